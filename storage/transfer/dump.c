@@ -167,16 +167,17 @@ static int put_value(struct dump *d, sqlite3_stmt *row, int column)
     return 0;
 }
 
-/* The rowid is written only if it is not the previous rowid plus one. */
-static int put_row(struct dump *d, const char *insert, const char *name, const struct schema_rows *rows,
-                   int64_t *last)
+/* The rowid is written only if it is not the previous rowid plus one, or if the table is virtual: not each
+ * of those can choose a rowid. */
+static int put_row(struct dump *d, const char *insert, const struct schema_object *table,
+                   const struct schema_rows *rows, int64_t *last)
 {
     int first = rows->rowid != NULL, rv = 0;
     int64_t rowid = first ? sqlite3_column_int64(rows->select, 0) : 0;
-    bool named = first && (rowid != *last + 1 || rows->columns == 0);
+    bool named = first && (rowid != *last + 1 || rows->columns == 0 || table->kind == SCHEMA_VIRTUAL);
 
     put_sql(d, insert);
-    put_quoted(d, name, strlen(name), '"');
+    put_quoted(d, table->name, strlen(table->name), '"');
     if (named || rows->generated) {
         put_sql(d, "(");
         put_sql(d, named ? rows->rowid : "");
@@ -208,6 +209,27 @@ static int note_long_row(struct dump *d, const char *table)
                      table, DETERMINISM_LENGTH_MAX >> 20);
 }
 
+/* The rows of SELECT give TABLE a counter if it has AUTOINCREMENT. Deletes that if the source has none. */
+static int dump_missing_counter(struct dump *d, const char *table, sqlite3_stmt *select)
+{
+    static const char sql[] = "SELECT 1 FROM main.sqlite_sequence WHERE name = ?1";
+    sqlite3_stmt *counter = NULL;
+    int counts = 0;
+
+    for (int i = 0; !counts && i < sqlite3_column_count(select); i++) {
+        sqlite3_table_column_metadata(d->db, "main", table, sqlite3_column_name(select, i), NULL, NULL, NULL,
+                                      NULL, &counts);
+    }
+    int rv = counts ? statement_with(d->db, sql, &counter, d->e, "s", table) : 0;
+    if (counts && !statement_next(counter, "reading counters", &rv, d->e)) {
+        put_sql(d, "DELETE FROM sqlite_sequence WHERE name=");
+        put_quoted(d, table, strlen(table), '\'');
+        put_sql(d, ";\n");
+    }
+    sqlite3_finalize(counter);
+    return rv;
+}
+
 static int dump_rows(struct dump *d, const struct schema_object *table)
 {
     /* The table's own ON CONFLICT could drop rows for which the store computes other values. Other tables
@@ -215,6 +237,7 @@ static int dump_rows(struct dump *d, const struct schema_object *table)
     bool aborts =
         d->for_store && table->kind == SCHEMA_TABLE && sqlite3_strlike("%on%conflict%", table->sql, 0) == 0;
     struct schema_rows rows;
+    uint64_t begin = d->bytes;
     int64_t last = 0;
     int rv = 0;
 
@@ -222,10 +245,13 @@ static int dump_rows(struct dump *d, const struct schema_object *table)
     while (d->failed == 0 && statement_next(rows.select, "reading rows", &rv, d->e)) {
         uint64_t before = d->bytes;
 
-        rv = put_row(d, aborts ? "INSERT OR ABORT INTO " : "INSERT INTO ", table->name, &rows, &last);
+        rv = put_row(d, aborts ? "INSERT OR ABORT INTO " : "INSERT INTO ", table, &rows, &last);
         if (rv == 0 && d->bytes - before > DETERMINISM_LENGTH_MAX) {
             rv = note_long_row(d, table->name);
         }
+    }
+    if (rv == 0 && d->bytes > begin) {
+        rv = dump_missing_counter(d, table->name, rows.select);
     }
     schema_rows_close(&rows);
     return rv;
@@ -251,7 +277,7 @@ static bool is_shadow_of(const struct schema_object *shadow, const char *table)
     size_t n = strlen(table);
 
     return shadow->kind == SCHEMA_SHADOW && sqlite3_strnicmp(shadow->name, table, (int)n) == 0 &&
-           shadow->name[n] == '_';
+           shadow->name + n == strrchr(shadow->name, '_');
 }
 
 /* Refuses the FTS5 table O if inserting its rows would not give the same index. HAS_CONTENT is true if a
@@ -343,16 +369,7 @@ static int dump_virtual(struct dump *d, const struct schema_list *l, const struc
 /* True if the list TABLES contains NAME. NULL or an empty list selects all tables. */
 static bool is_selected(const char *tables, const char *name)
 {
-    size_t n = strlen(name);
-
-    for (const char *p = tables; p != NULL && *p != '\0';) {
-        size_t part = strcspn(p, ",");
-        if (part == n && sqlite3_strnicmp(p, name, (int)n) == 0) {
-            return true;
-        }
-        p += part + (p[part] == ',');
-    }
-    return tables == NULL || tables[0] == '\0';
+    return tables == NULL || tables[0] == '\0' || schema_is_listed(tables, name);
 }
 
 /* Dumps the counters of AUTOINCREMENT. The target database may have counters of other tables, which must
@@ -534,8 +551,8 @@ static int dump_fail(sqlite3 *db, const char *path, struct error *e)
     return error_set(e, Q_INVALID, "%s: %s", path, sqlite3_errmsg(db));
 }
 
-/* Appends the names of all tables, separated by commas. It skips the history of imports, because each cluster
- * has its own. */
+/* Appends the names of all tables, each followed by a comma. It skips the history of imports, because each
+ * cluster has its own. */
 static int list_tables(sqlite3 *db, const char *path, struct buf *names, struct error *e)
 {
     static const char sql[] =
@@ -551,7 +568,7 @@ static int list_tables(sqlite3 *db, const char *path, struct buf *names, struct 
             rv = error_set(e, Q_INVALID, "the table \"%s\" has a comma in its name: rename it first",
                            name != NULL ? name : "");
         } else {
-            buf_printf(names, "%s%s", names->len > 0 ? "," : "", name);
+            buf_printf(names, "%s,", name);
         }
     }
     sqlite3_finalize(s);
@@ -575,10 +592,12 @@ static int count_rows(sqlite3 *db, const char *path, const char *names, struct d
         if (sql == NULL) {
             return error_set(e, Q_NOMEM, "out of memory");
         }
-        if (n > 0 &&
-            (sqlite3_prepare_v2(db, sql, -1, &s, NULL) != SQLITE_OK || sqlite3_step(s) != SQLITE_ROW)) {
+        /* A virtual table may refuse to be read. dump_virtual() decides whether its rows are needed. */
+        bool found = sqlite3_prepare_v2(db, sql, -1, &s, NULL) == SQLITE_OK &&
+                     (sqlite3_step(s) == SQLITE_ROW || sqlite3_errcode(db) == SQLITE_ERROR);
+        if (!found && n > 0) {
             rv = dump_fail(db, path, e);
-        } else if (n > 0) {
+        } else if (found) {
             facts->tables++;
             facts->rows += (uint64_t)sqlite3_column_int64(s, 0);
             rv = page_scan_table(db, p, n, e);
