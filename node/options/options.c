@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/spelling.h"
+#include "base/word.h"
 #include "env/address.h"
 #include "env/ini.h"
 #include "env/text_file.h"
@@ -111,39 +112,46 @@ static bool read_flag(const char *value, int64_t *ret_number)
     return false;
 }
 
-/* Checks that VALUE is one of CHOICES, a list that ends with NULL. */
-static int check_choice(const struct option_row *row, const char *value, const char *const *choices,
-                        struct error *e)
-{
-    char all[64] = "";
-    size_t n = 0;
+/* The values that a text option may have, if it has a fixed choice. */
+static const char *const *const choices[OPTION_COUNT] = {
+    [OPTION_storage] = WORD_LIST("sqlite", "memory"),
+    [OPTION_transactions] = WORD_LIST("exclusive", "concurrent", "deferred"),
+    [OPTION_peer_security] = WORD_LIST("auto", "tls", "certificate"),
+};
 
-    for (; *choices != NULL; choices++) {
-        if (strcmp(value, *choices) == 0) {
-            return 0;
-        }
-        n += (size_t)snprintf(all + n, sizeof all - n, "%s%s", n > 0 ? ", " : "", *choices);
-    }
-    return error_set(e, Q_INVALID, "option %s: \"%s\" is not one of: %s", row->name, value, all);
-}
-
-static int check_text(const struct option_row *row, const char *value, struct error *e)
+static int check_text(enum option option, const char *value, struct error *e)
 {
-    static const char *const transactions[] = {"exclusive", "concurrent", "deferred", NULL};
-    static const char *const storages[] = {"sqlite", "memory", NULL}, *const securities[] = {
-                                                                          "auto", "tls", "certificate", NULL};
+    const struct option_row *row = &rows[option];
     size_t n = strlen(value);
+
     if ((int64_t)n < row->min || (int64_t)n > row->max) {
         return error_set(e, Q_INVALID, "option %s: %zu bytes are not between %" PRId64 " and %" PRId64,
                          row->name, n, row->min, row->max);
     }
-    if (row == &rows[OPTION_storage]) {
-        return check_choice(row, value, storages, e);
+    if (choices[option] == NULL || word_is_any(value, n, choices[option])) {
+        return 0;
     }
-    if (row == &rows[OPTION_transactions]) {
-        return check_choice(row, value, transactions, e);
+    error_set(e, Q_INVALID, "option %s: \"%s\" is not one of", row->name, value);
+    for (size_t i = 0; choices[option][i] != NULL; i++) {
+        error_append(e, "%s %s", i == 0 ? ":" : ",", choices[option][i]);
     }
-    return row == &rows[OPTION_peer_security] ? check_choice(row, value, securities, e) : 0;
+    return Q_INVALID;
+}
+
+/* Checks VALUE for OPTION. RET_NUMBER gets its number, unless it is a text. E may be NULL. */
+static int parse(enum option option, const char *value, int64_t *ret_number, struct error *e)
+{
+    const struct option_row *row = &rows[option];
+
+    if (row->kind == OPTION_TEXT) {
+        return check_text(option, value, e);
+    }
+    if (row->kind != OPTION_FLAG) {
+        return parse_number(row, value, ret_number, e);
+    }
+    return read_flag(value, ret_number)
+               ? 0
+               : error_set(e, Q_INVALID, "option %s: \"%s\" is not true or false", row->name, value);
 }
 
 bool options_is_secret(enum option option)
@@ -163,28 +171,15 @@ static void forget_text(struct options *o, enum option option)
 static int assign(struct options *o, enum option option, const char *value, enum option_source source,
                   struct error *e)
 {
-    const struct option_row *row = &rows[option];
     int64_t number = 0;
-    char *copy;
-    int rv = 0;
+    int rv = parse(option, value, &number, e);
 
-    switch (row->kind) {
-    case OPTION_TEXT: rv = check_text(row, value, e); break;
-    case OPTION_FLAG:
-        rv = read_flag(value, &number)
-                 ? 0
-                 : error_set(e, Q_INVALID, "option %s: \"%s\" is not true or false", row->name, value);
-        break;
-    case OPTION_NUMBER:
-    case OPTION_SIZE:
-    case OPTION_TIME: rv = parse_number(row, value, &number, e); break;
-    }
     if (rv != 0 || source < o->source[option]) {
         return rv;
     }
-    copy = strdup(value);
+    char *copy = strdup(value);
     if (copy == NULL) {
-        return error_set(e, Q_NOMEM, "out of memory for option %s", row->name);
+        return error_set(e, Q_NOMEM, "out of memory for option %s", rows[option].name);
     }
     forget_text(o, option);
     o->text[option] = copy;
@@ -197,10 +192,8 @@ void options_init(struct options *o)
 {
     memset(o, 0, sizeof *o);
     for (enum option i = 0; i < OPTION_COUNT; i++) {
-        if (rows[i].kind == OPTION_FLAG) {
-            read_flag(rows[i].initial, &o->number[i]);
-        } else if (rows[i].kind != OPTION_TEXT && rows[i].initial[0] != '0') {
-            parse_number(&rows[i], rows[i].initial, &o->number[i], NULL);
+        if (rows[i].kind != OPTION_TEXT && rows[i].initial[0] != '0') {
+            parse(i, rows[i].initial, &o->number[i], NULL);
         }
     }
 }
@@ -295,18 +288,15 @@ struct reading {
  * notice. */
 static bool differs(const struct options *o, enum option option, const char *value, enum option_source source)
 {
-    const struct option_row *row = &rows[option];
-    int64_t number = o->number[option];
+    int64_t number = 0;
 
     if (o->source[option] != source) {
         return false;
     }
-    if (row->kind == OPTION_TEXT) {
+    if (rows[option].kind == OPTION_TEXT) {
         return strcmp(o->text[option], value) != 0;
     }
-    bool is_valid =
-        row->kind == OPTION_FLAG ? read_flag(value, &number) : parse_number(row, value, &number, NULL) == 0;
-    return is_valid && number != o->number[option];
+    return parse(option, value, &number, NULL) == 0 && number != o->number[option];
 }
 
 /* Returns where to append the next warning in O->notice, and in RET_ROOM the bytes that are left there. */

@@ -15,10 +15,10 @@
 #include <unistd.h>
 
 #include "backup/own_folders.h"
+#include "base/word.h"
 
 #define PREFIX    "quorate-temporary-"
 #define MARK_NAME "temporary"
-#define COUNT(a)  (sizeof(a) / sizeof((a)[0]))
 
 enum { MARK_MAX = 48, SECRET_BYTES = 16 };
 
@@ -31,17 +31,6 @@ struct temporary {
 /* Options that a temporary node refuses: they would make it a member of a cluster that outlives it. */
 static const enum option refused[] = {OPTION_dir,     OPTION_id,     OPTION_members,  OPTION_join,
                                       OPTION_replace, OPTION_listen, OPTION_advertise};
-
-/* The default options of a temporary node; explicit options override them. The address in the option
- * `members` is a placeholder to which no node connects. */
-static const struct {
-    enum option option;
-    const char *value;
-} defaults[] = {
-    {OPTION_id, "1"},
-    {OPTION_members, "1=127.0.0.1:1"},
-    {OPTION_listen, "127.0.0.1:0"},
-};
 
 /* Patterns for the files that a node creates in its directory. Its subdirectories hold only files. */
 static const char *const own_files[] = {"ballast",
@@ -64,7 +53,8 @@ static const char *const own_files[] = {"ballast",
                                         "restore-result",
                                         "restore-result.new",
                                         "sqlite-versions",
-                                        "sqlite-versions.new"};
+                                        "sqlite-versions.new",
+                                        NULL};
 
 static int open_dir(int at, const char *name)
 {
@@ -143,10 +133,8 @@ static void remove_file(int dir, const char *name)
 
 static void remove_own_file(int dir, const char *name)
 {
-    for (size_t i = 0; i < COUNT(own_files); i++) {
-        if (fnmatch(own_files[i], name, 0) == 0) {
-            remove_file(dir, name);
-        }
+    if (word_matches_any(name, own_files)) {
+        remove_file(dir, name);
     }
 }
 
@@ -222,6 +210,8 @@ static int set_default(struct options *o, enum option option, const char *value,
     return options_set(o, options_name(option), value, FROM_DEFAULT, e);
 }
 
+/* Sets the default options of a temporary node; explicit options override them. The address in the option
+ * `members` is a placeholder to which no node connects. */
 static int set_options(struct options *o, const char *dir, struct error *e)
 {
     uint8_t bytes[SECRET_BYTES];
@@ -230,9 +220,9 @@ static int set_options(struct options *o, const char *dir, struct error *e)
     if (getentropy(bytes, sizeof bytes) != 0) {
         return error_errno(e, errno, "cannot make a random secret");
     }
-    for (size_t i = 0; i < COUNT(defaults); i++) {
-        TRY(set_default(o, defaults[i].option, defaults[i].value, e));
-    }
+    TRY(set_default(o, OPTION_id, "1", e));
+    TRY(set_default(o, OPTION_members, "1=127.0.0.1:1", e));
+    TRY(set_default(o, OPTION_listen, "127.0.0.1:0", e));
     TRY(set_default(o, OPTION_dir, dir, e));
     return set_default(o, OPTION_secret, sodium_bin2hex(secret, sizeof secret, bytes, sizeof bytes), e);
 }
@@ -260,7 +250,7 @@ int temporary_new(struct options *o, struct temporary **ret_temporary, struct er
         *ret_temporary = NULL;
         return check_lasting(options_text(o, OPTION_dir), e);
     }
-    for (size_t i = 0; i < COUNT(refused); i++) {
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
         if (o->source[refused[i]] != FROM_DEFAULT) {
             return error_set(e, Q_INVALID,
                              "options temporary and %s do not go together: a temporary node is a single node "
