@@ -179,16 +179,8 @@ static void certificates_take(void *ctx, void *content)
 
     tls_context_release(c->context);
     c->context = content;
-    c->error[0] = '\0';
     begin_to_use(c);
     c->config.changed(c->config.ctx, c->config.is_node, c->context);
-}
-
-static void refused(void *ctx, const struct error *why)
-{
-    struct certificates *c = CAST(struct certificates, ctx, CERTIFICATES_MAGIC);
-
-    snprintf(c->error, sizeof c->error, "%s", why->text);
 }
 
 static void certificates_drop(void *content)
@@ -203,7 +195,6 @@ void certificates_watch(struct certificates *c, struct reload *reload)
         .path = {c->config.certificate, c->config.key, c->config.ca[0] != '\0' ? c->config.ca : NULL},
         .read = read_again,
         .take = certificates_take,
-        .refused = refused,
         .drop = certificates_drop,
         .ctx = c,
         .refusal = c->error,
@@ -256,7 +247,7 @@ int certificates_new(const struct certificates_config *config, struct certificat
     if (config->is_node && tls_context_expires(c->context) > now &&
         check_accepted(c, c->context, now, &why) != 0) {
         log_line(config->log, config->ctx, "certificate_refused error=\"%s\"", why.text);
-        refused(c, &why);
+        snprintf(c->error, sizeof c->error, "%s", why.text);
     }
     *ret_certificates = c;
     return 0;

@@ -123,10 +123,6 @@ static void tell_masters(void *ctx, UNUSED void *content)
         keys.masters > 1 ? key_id_text(&keys.master[1], second) : "");
 }
 
-static void drop_nothing(UNUSED void *content)
-{
-}
-
 /* Makes the node reload the master keys when their files change, but only if the option key-file-2, the file
  * for a new key, is set. Without it, a changed key-file must not take effect at once: an operator may replace
  * that file long before the restart that should use it. */
@@ -138,7 +134,6 @@ static bool watch_keys(struct encryption *c, struct reload *reload)
         .path = {options_text(c->config.options, OPTION_key_file_2), first[0] != '\0' ? first : NULL},
         .read = reload_keys,
         .take = tell_masters,
-        .drop = drop_nothing,
         .ctx = c,
     };
     void *content;

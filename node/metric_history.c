@@ -86,6 +86,13 @@ static void put_point(struct json *j, const struct metric_history_point *p)
     js_end_array(j);
 }
 
+static const struct metric_history_point *point_at(const struct metric_history *c, uint64_t time_ms)
+{
+    const struct metric_history_point *p = &c->point[slot_of(time_ms)];
+
+    return time_ms != 0 && p->time_ms == time_ms ? p : NULL;
+}
+
 void metric_history_put(const struct metric_history *c, struct json *j, uint64_t wall_ms)
 {
     uint64_t begin_ms = wall_ms - wall_ms % METRIC_HISTORY_STEP_MS;
@@ -94,21 +101,14 @@ void metric_history_put(const struct metric_history *c, struct json *j, uint64_t
     js_put_unsigned(j, "step_ms", METRIC_HISTORY_STEP_MS);
     js_put_array(j, "points");
     for (uint64_t back = METRIC_HISTORY_POINTS; back > 0; back--) {
-        uint64_t time_ms = begin_ms - back * METRIC_HISTORY_STEP_MS;
+        const struct metric_history_point *p = point_at(c, begin_ms - back * METRIC_HISTORY_STEP_MS);
 
-        if (time_ms != 0 && c->point[slot_of(time_ms)].time_ms == time_ms) {
-            put_point(j, &c->point[slot_of(time_ms)]);
+        if (p != NULL) {
+            put_point(j, p);
         }
     }
     js_end_array(j);
     js_end_object(j);
-}
-
-static const struct metric_history_point *point_at(const struct metric_history *c, uint64_t time_ms)
-{
-    const struct metric_history_point *p = &c->point[slot_of(time_ms)];
-
-    return time_ms != 0 && p->time_ms == time_ms ? p : NULL;
 }
 
 const struct metric_history_point *metric_history_last(const struct metric_history *c)

@@ -121,15 +121,16 @@ static void on_done(struct env_work *work)
     for (unsigned i = 0; i < looked; i++) {
         struct watched *w = &r->watched[i];
 
-        if (r->closed && w->content != NULL) {
+        if (r->closed && w->content != NULL && w->set.drop != NULL) {
             w->set.drop(w->content);
         } else if (!r->closed && w->read) {
             reload_tell(r, w);
             w->refused = w->content == NULL ? w->why : (struct error){.code = Q_OK};
-            if (w->content != NULL) {
+            if (w->set.refusal != NULL) {
+                memcpy(w->set.refusal, w->refused.text, ERROR_TEXT_MAX);
+            }
+            if (w->content != NULL && w->set.take != NULL) {
                 w->set.take(w->set.ctx, w->content);
-            } else if (w->set.refused != NULL) {
-                w->set.refused(w->set.ctx, &w->why);
             }
         }
         w->content = NULL;
@@ -206,7 +207,7 @@ void reload_put_status(const struct reload *r, struct json *j)
 {
     js_put_object(j, "files_refused");
     for (unsigned i = 0; i < r->count; i++) {
-        if (r->watched[i].refused.code != Q_OK && r->watched[i].set.refused == NULL) {
+        if (r->watched[i].refused.code != Q_OK && r->watched[i].set.refusal == NULL) {
             js_put_string(j, r->watched[i].set.name, r->watched[i].refused.text);
         }
     }

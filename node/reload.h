@@ -24,15 +24,15 @@ struct reload_set {
     /* Reads and parses the files, on another thread. An error names the file and the cause. */
     int (*read)(void *ctx, void **ret_content, struct error *e);
     /* This callback puts CONTENT, the newly parsed files, into use, and takes ownership of it. It runs on the
-     * event loop. */
+     * event loop. May be NULL. */
     void (*take)(void *ctx, void *content);
-    /* Called on the loop if the files could not be read or parsed; the old content stays in use. May be
-     * NULL. */
-    void (*refused)(void *ctx, const struct error *why);
-    /* This callback frees CONTENT, the newly parsed files, if the node stops before using it. Any thread. */
+    /* This callback frees CONTENT, the newly parsed files, if the node stops before using it. Any thread. May
+     * be NULL. */
     void (*drop)(void *content);
     void *ctx;
-    const char *refusal; /* why the files are refused from the start; NULL or "": they are not */
+    /* If not NULL, this text of ERROR_TEXT_MAX bytes says why the files are refused, or is "". The owner sets
+     * it at the start, and each reload replaces it. */
+    char *refusal;
 };
 
 /* Creates a file watcher. The callback LOG gets its log lines. Returns NULL if out of memory. */
@@ -44,7 +44,7 @@ void reload_free(struct reload *r);
  * RELOAD_SETS_MAX sets can be added. */
 void reload_add(struct reload *r, const struct reload_set *set);
 /* Appends the errors of the file sets whose last reload failed to J, as in "files_refused": {"accounts":
- * "why"}. Omits the sets that have a REFUSED callback. */
+ * "why"}. Omits the sets that have a REFUSAL, whose owner reports it. */
 void reload_put_status(const struct reload *r, struct json *j);
 /* Reads all files again soon, whether they have changed or not. */
 void reload_now(struct reload *r);
