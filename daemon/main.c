@@ -188,7 +188,7 @@ static int wait_for_signal(struct quorate *node, const sigset_t *signals, bool *
         if (signal_number > 0) {
             return signal_number;
         }
-        if (watchdog_every_ms > 0 && call_status(node, &status, &e) == 0) {
+        if (watchdog_every_ms > 0 && call_status(node, &status, NULL, &e) == 0) {
             notify("WATCHDOG=1");
         }
         if (*is_late && call_wait_ready(node, READY_LOOK_MS, &e) == 0) {

@@ -49,7 +49,7 @@ static uint64_t later(uint64_t at_ms, uint64_t by_ms)
 
 void call_prolong(struct call *call, uint64_t timeout_ms)
 {
-    atomic_store(&call->leave_ms, later(call_now_ms(), later(timeout_ms, LEAVE_MS)));
+    atomic_store(&call->leave_ms, later(clock_ms(), later(timeout_ms, LEAVE_MS)));
 }
 
 bool call_is_left(const struct call *call)
@@ -113,6 +113,14 @@ void call_end(struct call *call)
     call_release(call);
 }
 
+void call_end_with(struct call *call, const struct error *failed)
+{
+    if (failed != NULL) {
+        call->error = *failed;
+    }
+    call_end(call);
+}
+
 static int call_leave(struct call *call, bool cancelled, struct error *e)
 {
     __atomic_store_n(&call->left, 1, __ATOMIC_RELEASE);
@@ -170,19 +178,19 @@ static void watch_long_writes(struct call *call)
 
 static int wait_for_end(struct call *call, struct error *e)
 {
-    uint64_t watch_ms = call->is_patient ? call_now_ms() + WATCH_MS : UINT64_MAX;
+    uint64_t watch_ms = call->is_patient ? clock_ms() + WATCH_MS : UINT64_MAX;
     bool cancelled = false;
     int rv = 0;
 
     pthread_mutex_lock(&call->lock);
-    while (!call->done && !cancelled && call_now_ms() < atomic_load(&call->leave_ms)) {
+    while (!call->done && !cancelled && clock_ms() < atomic_load(&call->leave_ms)) {
         uint64_t leave_ms = atomic_load(&call->leave_ms);
         struct timespec look = call_next_wakeup(watch_ms < leave_ms ? watch_ms : leave_ms);
 
         pthread_cond_timedwait(&call->over, &call->lock, &look);
-        if (!call->done && call_now_ms() >= watch_ms) {
+        if (!call->done && clock_ms() >= watch_ms) {
             watch_long_writes(call);
-            watch_ms = call_now_ms() + WATCH_MS;
+            watch_ms = clock_ms() + WATCH_MS;
         }
         cancelled = !call->done && call_is_cancelled();
     }
@@ -236,12 +244,8 @@ static void command_close(struct call *call)
 
 static void command_ended(struct submission *s)
 {
-    struct call *call = &CONTAINER_OF(s, struct command_call, submission)->call;
-
-    if (s->error.code != Q_OK) {
-        call->error = s->error;
-    }
-    call_end(call);
+    call_end_with(&CONTAINER_OF(s, struct command_call, submission)->call,
+                  s->error.code != Q_OK ? &s->error : NULL);
 }
 
 static void command_enter(struct loop_queue_item *visit)
@@ -437,8 +441,7 @@ static void on_progress(struct replica_wait *wait, const struct error *failed)
     struct progress_call *c = CONTAINER_OF(wait, struct progress_call, wait);
 
     if (failed != NULL && failed->code == Q_CLOSED) {
-        c->call.error = *failed;
-        call_end(&c->call);
+        call_end_with(&c->call, failed);
     } else {
         /* An entry was applied or the replica's timer has fired. Check again whether the membership change is
          * complete, or the node is ready. */
@@ -453,7 +456,7 @@ static void call_look(struct progress_call *c)
 
     replica_status(node_replica(c->call.node), &status);
     bool done = changes ? member_status_shows(&status, &c->change) : status.ready;
-    if (!done && call_now_ms() < c->deadline_ms) {
+    if (!done && clock_ms() < c->deadline_ms) {
         c->wait =
             (struct replica_wait){.index = status.applied + 1, .deadline_ms = 0, .reached = on_progress};
         replica_wait(node_replica(c->call.node), &c->wait);
@@ -471,24 +474,11 @@ static void call_look(struct progress_call *c)
     call_end(&c->call);
 }
 
-/* Ends CALL from a completion callback, and wakes its caller. FAILED is the error, or NULL on success. */
-static void end_with(struct call *call, const struct error *failed)
-{
-    if (failed != NULL) {
-        call->error = *failed;
-    }
-    call_end(call);
-}
-
-/* Waits for CALL, and releases the caller's reference. On success, first copies N bytes from FROM, which
- * points into CALL, to TO. */
-static int call_finish(struct call *call, const void *from, void *to, size_t n, struct error *e)
+/* Waits for CALL, and releases the caller's reference. */
+static int call_finish(struct call *call, struct error *e)
 {
     int rv = call_wait(call, e);
 
-    if (rv == 0 && n > 0) {
-        memcpy(to, from, n);
-    }
     call_release(call);
     return rv;
 }
@@ -500,7 +490,7 @@ static void on_decided(struct replica_change *change, const struct error *failed
     if (failed == NULL && c->wait_ms > 0) {
         call_look(c);
     } else {
-        end_with(&c->call, failed);
+        call_end_with(&c->call, failed);
     }
 }
 
@@ -530,12 +520,12 @@ int call_change(struct quorate *node, const struct replica_change *change, uint6
     }
     c->change = *change;
     c->wait_ms = wait_ms;
-    c->deadline_ms = later(call_now_ms(), wait_ms);
+    c->deadline_ms = later(clock_ms(), wait_ms);
     c->change.timeout_ms = call_timeout_ms(node);
     c->change.done = on_decided;
     c->change.abandoned = change_is_left;
     c->call.changes = true;
-    return call_finish(&c->call, NULL, NULL, 0, e);
+    return call_finish(&c->call, e);
 }
 
 int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e)
@@ -545,8 +535,8 @@ int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e)
     if (c == NULL) {
         return Q_NOMEM;
     }
-    c->deadline_ms = later(call_now_ms(), timeout_ms);
-    return call_finish(&c->call, NULL, NULL, 0, e);
+    c->deadline_ms = later(clock_ms(), timeout_ms);
+    return call_finish(&c->call, e);
 }
 
 struct transfer_call {
@@ -557,7 +547,7 @@ struct transfer_call {
 
 static void on_transferred(struct peer_call *asked, const struct error *failed)
 {
-    end_with(&CONTAINER_OF(asked, struct transfer_call, asked)->call, failed);
+    call_end_with(&CONTAINER_OF(asked, struct transfer_call, asked)->call, failed);
 }
 
 static void transfer_enter(struct loop_queue_item *visit)
@@ -584,7 +574,7 @@ int call_transfer(struct quorate *node, uint64_t to, struct error *e)
     c->to = to;
     c->asked = (struct peer_call){.timeout_ms = call_timeout_ms(node), .done = on_transferred};
     c->call.changes = true;
-    return call_finish(&c->call, NULL, NULL, 0, e);
+    return call_finish(&c->call, e);
 }
 
 struct end_call {
@@ -594,7 +584,7 @@ struct end_call {
 
 static void on_write_ended(struct write_end *end, const struct error *failed)
 {
-    end_with(&CONTAINER_OF(end, struct end_call, end)->call, failed);
+    call_end_with(&CONTAINER_OF(end, struct end_call, end)->call, failed);
 }
 
 static void end_enter(struct loop_queue_item *visit)
@@ -614,7 +604,7 @@ int call_end_write(struct quorate *node, uint64_t id, struct error *e)
     c->end = (struct write_end){
         .id = id, .timeout_ms = call_timeout_ms(node), .client = "library", .done = on_write_ended};
     c->call.changes = true;
-    return call_finish(&c->call, NULL, NULL, 0, e);
+    return call_finish(&c->call, e);
 }
 
 struct vacuum_call {
@@ -628,7 +618,7 @@ static void on_vacuumed(struct vacuum_wait *wait, const struct error *failed)
     struct vacuum_call *c = CONTAINER_OF(wait, struct vacuum_call, wait);
 
     c->view = *replica_vacuum_view(node_replica(c->call.node));
-    end_with(&c->call, failed);
+    call_end_with(&c->call, failed);
 }
 
 static void vacuum_enter(struct loop_queue_item *visit)
@@ -665,7 +655,7 @@ struct rotation_call {
 
 static void on_rotated(struct rotation_wait *wait, const struct error *failed)
 {
-    end_with(&CONTAINER_OF(wait, struct rotation_call, wait)->call, failed);
+    call_end_with(&CONTAINER_OF(wait, struct rotation_call, wait)->call, failed);
 }
 
 static void rotation_enter(struct loop_queue_item *visit)
@@ -696,6 +686,8 @@ int call_rotate_key(struct quorate *node, uint64_t wait_ms, struct error *e)
 struct status_call {
     struct call call;
     struct node_status status;
+    bool wants_conditions;
+    json_t *conditions;
 };
 
 static void status_enter(struct loop_queue_item *visit)
@@ -705,47 +697,33 @@ static void status_enter(struct loop_queue_item *visit)
     replica_status(node_replica(c->call.node), &c->status.replica);
     c->status.long_write_count = replica_long_writes(node_replica(c->call.node), c->status.long_writes);
     c->status.start = *node_start_figures(c->call.node);
+    c->conditions = c->wants_conditions ? node_conditions(c->call.node) : NULL;
     call_end(&c->call);
 }
 
-int call_status(struct quorate *node, struct node_status *ret_status, struct error *e)
+static void status_close(struct call *call)
+{
+    json_decref(CONTAINER_OF(call, struct status_call, call)->conditions);
+}
+
+int call_status(struct quorate *node, struct node_status *ret_status, json_t **ret_conditions,
+                struct error *e)
 {
     struct status_call *c = call_new(sizeof *c, node, status_enter, call_timeout_ms(node), e);
-
-    return c != NULL ? call_finish(&c->call, &c->status, ret_status, sizeof *ret_status, e) : Q_NOMEM;
-}
-
-struct conditions_call {
-    struct call call;
-    json_t *list;
-};
-
-static void conditions_enter(struct loop_queue_item *visit)
-{
-    struct conditions_call *c = CONTAINER_OF(visit, struct conditions_call, call.visit);
-
-    c->list = node_conditions(c->call.node);
-    call_end(&c->call);
-}
-
-static void conditions_close(struct call *call)
-{
-    json_decref(CONTAINER_OF(call, struct conditions_call, call)->list);
-}
-
-int call_conditions(struct quorate *node, json_t **ret_list, struct error *e)
-{
-    struct conditions_call *c = call_new(sizeof *c, node, conditions_enter, call_timeout_ms(node), e);
 
     if (c == NULL) {
         return Q_NOMEM;
     }
-    c->call.close = conditions_close;
+    c->call.close = status_close;
+    c->wants_conditions = ret_conditions != NULL;
     int rv = call_wait(&c->call, e);
-    *ret_list = NULL;
-    if (rv == 0) { /* the list changes its owner, so that two threads never share it */
-        *ret_list = c->list;
-        c->list = NULL;
+    if (rv == 0) {
+        *ret_status = c->status;
+    }
+    if (rv == 0 && ret_conditions != NULL) {
+        /* The list changes its owner, so that two threads never share it. */
+        *ret_conditions = c->conditions;
+        c->conditions = NULL;
     }
     call_release(&c->call);
     return rv;

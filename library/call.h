@@ -61,6 +61,8 @@ int call_wait(struct call *call, struct error *e);
 void call_release(struct call *call);
 /* Ends CALL and wakes the caller. The loop must not use CALL afterwards. */
 void call_end(struct call *call);
+/* Like call_end(), from a completion callback. FAILED is the error, or NULL on success. */
+void call_end_with(struct call *call, const struct error *failed);
 /* Restarts the caller's timeout with TIMEOUT_MS from now. Any thread. */
 void call_prolong(struct call *call, uint64_t timeout_ms);
 /* True if the caller has stopped waiting, so work that has not begun can be skipped. Any thread. */
@@ -105,9 +107,9 @@ struct node_status {
     unsigned long_write_count;
 };
 
-/* Copies the node's status to RET_STATUS. Errors: Q_CLOSED. */
-int call_status(struct quorate *node, struct node_status *ret_status, struct error *e);
-/* Gets node_conditions(), which the caller releases. Errors: Q_CLOSED. */
-int call_conditions(struct quorate *node, struct json_t **ret_list, struct error *e);
+/* Copies the node's status to RET_STATUS. RET_CONDITIONS, unless NULL, gets node_conditions(), which the
+ * caller releases. Errors: Q_CLOSED. */
+int call_status(struct quorate *node, struct node_status *ret_status, struct json_t **ret_conditions,
+                struct error *e);
 
 #endif

@@ -65,7 +65,8 @@ void call_options_read(const struct quorate_call_options *options, struct call_l
     }
 }
 
-struct call_limits call_options_use(const struct quorate_call_options *options)
+/* Sets the calling thread's timeout, cancel flag and idempotency key from OPTIONS. Returns the old values. */
+static struct call_limits call_options_use(const struct quorate_call_options *options)
 {
     struct call_limits before = *call_limits();
 
@@ -87,7 +88,9 @@ static struct call_limits use_without_key(const struct quorate_call_options *opt
     return before;
 }
 
-int call_options_restore(const struct call_limits *before, int rv)
+/* Undoes call_options_use(): restores the thread's timeout, cancel flag and idempotency key from BEFORE.
+ * Returns RV unchanged. */
+static int call_options_restore(const struct call_limits *before, int rv)
 {
     *call_limits() = *before;
     return rv;

@@ -15,8 +15,6 @@
 #include "storage/engine/stream_run.h"
 #include "storage/statement/sql_text.h"
 
-enum { ROLLBACK_MS = 1000 };
-
 struct quorate_db {
     /* The connection holds a reference to the node (node_hold()). NODE is NULL if it failed to start. */
     struct quorate *node;
@@ -201,34 +199,16 @@ static int check_outcomes(struct quorate_db *db, struct stream_reply *reply)
     return set_error(db, code, &e);
 }
 
-/* Rolls the transaction back on the leader, so that the next writer need not wait. The answer is ignored. The
- * connection's timeout and cancel flag do not apply: the flag may still be set from a cancelled statement.
- * Blocking is allowed here even inside a callback, so that a callback can close a connection. */
 static void end_transaction(struct quorate_db *db)
 {
-    struct steps steps = {.bytes = {.max = SIZE_MAX}};
-    struct stream_reply reply;
-    struct repeat once;
-    struct error ignored;
-
     if (db->unknown) {
         /* The unanswered COMMIT may have reached the leader, so give the rollback a new sequence number.
          * Otherwise the leader would take it for a retry of that request. */
         skip_request(db);
     }
-    if (db->stream.failure == STREAM_NOT_BEGUN) {
-        renew_stream(db);
-        return;
+    if (db->stream.failure != STREAM_NOT_BEGUN) {
+        stream_call_roll_back(db->node, &db->stream);
     }
-    steps_add_close(&steps);
-    repeat_begin(&once, db->node, &(struct call_limits){.timeout_ms = ROLLBACK_MS});
-    call_limits()->in_callback = false;
-    if (stream_call_run(db->node, &db->stream, &(struct stream_call_order){.steps = &steps}, &reply,
-                        &ignored) == 0) {
-        stream_reply_close(&reply);
-    }
-    repeat_end(&once);
-    buf_close(&steps.bytes);
     renew_stream(db);
 }
 

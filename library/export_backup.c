@@ -43,12 +43,10 @@ static void on_taken(struct replica_take *take, const struct error *failed)
 {
     struct snapshot_call *c = CONTAINER_OF(take, struct snapshot_call, take);
 
-    if (failed != NULL) {
-        c->call.error = *failed;
-    } else {
+    if (failed == NULL) {
         c->snapshots = replica_hold_snapshots(node_replica(c->call.node));
     }
-    call_end(&c->call);
+    call_end_with(&c->call, failed);
 }
 
 static void take_enter(struct loop_queue_item *visit)
@@ -157,7 +155,7 @@ static int add_backup(struct backup_job *job, const struct backup_place *place, 
     TRY(call_snapshot(job, take_enter, NULL, e));
     TRY(tell_damage(job, in_place_manifest(job->snapshots, job->index, job->term, NULL, &job->manifest, e),
                     e));
-    TRY(call_status(job->node, &status, e));
+    TRY(call_status(job->node, &status, NULL, e));
     TRY(backup_place_check(place, &job->manifest, status.replica.commit, e));
     job->backup->stores_differences =
         command_version_has(status.replica.command_version, ABILITY_BACKUP_DIFFERENCES);
@@ -183,7 +181,7 @@ static int write_backup(void *ctx, struct env *files, struct error *e)
                                                .key_file = options_text(options, OPTION_backup_key_file),
                                                .owner = &status.replica.position};
 
-    TRY(call_status(job->node, &status, e));
+    TRY(call_status(job->node, &status, NULL, e));
     int rv = backup_place_open(&config, BACKUP_CREATE, &place, e);
     if (rv == 0) {
         rv = backup_open(place->env, place->dir, BACKUP_CREATE, &job->backup, e);

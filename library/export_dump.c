@@ -21,6 +21,7 @@ struct dump_job {
     /* The node writes the dump to this spool file, from which it is copied to the caller's path. */
     struct caller_file *file;
     uint64_t index, bytes;
+    struct buf piece; /* the part of the dump that is being copied */
 };
 
 /* ---- functions that run on the node's event loop ---- */
@@ -41,14 +42,11 @@ static void on_dumped(struct replica_dump *dump, const struct error *failed)
 {
     struct dump_call *c = CONTAINER_OF(dump, struct dump_call, dump);
 
-    if (failed != NULL) {
-        c->call.error = *failed;
-    }
     if (failed != NULL || call_is_left(&c->call)) {
         caller_file_release_later(c->file);
         c->file = NULL;
     }
-    call_end(&c->call);
+    call_end_with(&c->call, failed);
 }
 
 static void dump_call_enter(struct loop_queue_item *visit)
@@ -90,30 +88,16 @@ static int dump_in_node(struct dump_job *job, struct error *e)
     return rv;
 }
 
-/* Makes the dump in the node's directory, and copies it to TO through the buffer PIECE. */
-static int copy_dump(struct dump_job *job, struct env *files, struct env_file *to, struct buf *piece,
-                     struct error *e)
+/* Makes the dump in the node's directory, and copies it durably to TO. */
+static int copy_dump(struct dump_job *job, struct env *files, struct env_file *to, struct error *e)
 {
     TRY(dump_in_node(job, e));
     for (uint64_t at = 0; at < job->bytes; at += PIECE_BYTES) {
         size_t n = job->bytes - at < PIECE_BYTES ? (size_t)(job->bytes - at) : PIECE_BYTES;
 
         TRY(export_check_cancel(e));
-        TRY(caller_file_read(job->file, at, n, piece, e));
-        TRY(env_write(files, to, at, piece->data, n, e));
-    }
-    return 0;
-}
-
-static int fill(struct dump_job *job, struct env *files, struct env_file *to, struct error *e)
-{
-    struct buf piece = {.max = PIECE_BYTES};
-    int rv = copy_dump(job, files, to, &piece, e);
-
-    buf_close(&piece);
-    caller_file_release(job->file);
-    if (rv != 0) {
-        return rv;
+        TRY(caller_file_read(job->file, at, n, &job->piece, e));
+        TRY(env_write(files, to, at, job->piece.data, n, e));
     }
     return env_sync(files, to, e);
 }
@@ -153,8 +137,11 @@ static int write_dump(void *ctx, struct env *files, struct error *e)
         return error_set(e, Q_TOO_BIG, "the path of the dump is longer than %zu bytes", sizeof partial - 14);
     }
     TRY(check_path(job, e));
+    buf_init(&job->piece, PIECE_BYTES);
     TRY(env_open(files, partial, ENV_CREATE | ENV_WRITE, &to, e));
-    int rv = fill(job, files, to, e);
+    int rv = copy_dump(job, files, to, e);
+    buf_close(&job->piece);
+    caller_file_release(job->file);
     env_close(files, to);
     if (rv == 0) {
         rv = env_rename(files, partial, job->path, e);

@@ -83,13 +83,13 @@ static int next_change(struct quorate_follower *f, uint64_t timeout_ms,
     TRY(take_change(f, ret_change, e));
     follow_page_tables(&f->source, &wait.tables);
     for (bool again = true; *ret_change == NULL && again;) {
-        uint64_t began_ms = call_now_ms();
+        uint64_t began_ms = clock_ms();
 
         TRY(read_page(f, e));
         TRY(take_change(f, ret_change, e));
         if (*ret_change == NULL && !f->page.more) {
             wait.index = f->index;
-            wait.read_ms = call_now_ms() - began_ms;
+            wait.read_ms = clock_ms() - began_ms;
             TRY(table_wait(f->node, &f->limits, &wait, &again, e));
         }
     }

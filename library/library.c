@@ -316,9 +316,8 @@ struct told {
     struct quorate_condition *conditions;
 };
 
-static int tell_conditions(struct quorate *node, struct told *t, struct error *e)
+static int tell_conditions(struct told *t, struct error *e)
 {
-    TRY(call_conditions(node, &t->found, e));
     size_t count = json_array_size(t->found);
     t->conditions = calloc(count + 1, sizeof *t->conditions);
     t->condition_pointers = calloc(count + 1, sizeof(struct quorate_condition *));
@@ -403,13 +402,13 @@ int quorate_get_status(struct quorate *node, struct quorate_status **ret_status,
     HOLD_NODE_UNTIL_RETURN(node);
     struct told *t = calloc(1, sizeof *t);
     struct error e;
-    int rv =
-        t != NULL ? call_status(node, &t->from, &e) : error_set(&e, Q_NOMEM, "out of memory for the status");
+    int rv = t != NULL ? call_status(node, &t->from, &t->found, &e)
+                       : error_set(&e, Q_NOMEM, "out of memory for the status");
 
     *ret_status = NULL;
     if (rv == 0) {
         library_tell(t);
-        rv = tell_conditions(node, t, &e);
+        rv = tell_conditions(t, &e);
     }
     if (rv == 0) {
         *ret_status = &t->status;

@@ -198,13 +198,7 @@ int library_result_of(struct call_result *raw, const struct outcome *outcome,
     }
     *r = (struct quorate_result){
         .raw = *raw, .last_insert_id = outcome->last_rowid, .rows_affected = outcome->rows_affected};
-    int rv = library_result_parse(r, outcome->items, e);
-    if (rv != 0) {
-        quorate_result_free(r);
-        return rv;
-    }
-    *ret_result = r;
-    return 0;
+    return library_result_give(r, library_result_parse(r, outcome->items, e), ret_result);
 }
 
 int library_result_make_table(struct quorate_result *r, const char *const *names, size_t columns, size_t rows,

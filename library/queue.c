@@ -134,7 +134,7 @@ static void end_cancelled_calls(struct quorate_queue *q)
 static void on_watch(struct replica_wait *watch, UNUSED const struct error *failed)
 {
     struct quorate_queue *q = CONTAINER_OF(watch, struct quorate_queue, watch);
-    uint64_t now = call_now_ms();
+    uint64_t now = clock_ms();
 
     if (now >= q->watch_ms) {
         q->watch_ms = now + CALL_LOOK_MS;
@@ -218,7 +218,7 @@ static void take_ended(struct quorate_queue *q, uint64_t deadline_ms, struct lis
     eventfd_t ignored;
 
     pthread_mutex_lock(&q->lock);
-    while (list_empty(&q->ended) && !is_drained(q) && call_now_ms() < deadline_ms && !is_run_cancelled(q)) {
+    while (list_empty(&q->ended) && !is_drained(q) && clock_ms() < deadline_ms && !is_run_cancelled(q)) {
         struct timespec look = call_next_wakeup(deadline_ms);
         pthread_cond_timedwait(&q->changed, &q->lock, &look);
     }
@@ -260,7 +260,7 @@ static void *run_all_callbacks(void *queue)
 
 static int run_on_caller(struct quorate_queue *q, uint64_t timeout_ms, struct error *e)
 {
-    uint64_t now = call_now_ms();
+    uint64_t now = clock_ms();
 
     TRY(call_check(e));
     TRY(check_process(q, e));

@@ -11,7 +11,7 @@ uint64_t repeat_deadline_ms(uint64_t timeout_ms)
     /* Cap the timeout at 34 years, so that the deadline cannot overflow. */
     const uint64_t most = UINT64_C(1) << 40;
 
-    return call_now_ms() + (timeout_ms < most ? timeout_ms : most);
+    return clock_ms() + (timeout_ms < most ? timeout_ms : most);
 }
 
 void repeat_begin(struct repeat *r, const struct quorate *node, const struct call_limits *limits)
@@ -27,13 +27,13 @@ void repeat_begin(struct repeat *r, const struct quorate *node, const struct cal
     r->timeout_ms = call_timeout_ms(node);
     r->deadline_ms = repeat_deadline_ms(r->timeout_ms);
     if (call_limits()->timeout_ms > r->deadline_ms) {
-        call_limits()->timeout_ms = r->deadline_ms - call_now_ms();
+        call_limits()->timeout_ms = r->deadline_ms - clock_ms();
     }
 }
 
 bool repeat_again(struct repeat *r, int rv, const struct error *e)
 {
-    uint64_t next_ms = call_now_ms() + PAUSE_MS;
+    uint64_t next_ms = clock_ms() + PAUSE_MS;
     int before;
 
     if (call_limits()->saw_long_write && rv != Q_BUSY && rv != Q_TIMEOUT && r->restarts < RESTARTS_MAX) {
@@ -47,7 +47,7 @@ bool repeat_again(struct repeat *r, int rv, const struct error *e)
         return false;
     }
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
-    nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
+    clock_pause(PAUSE_MS);
     pthread_setcancelstate(before, NULL);
     call_limits()->timeout_ms = r->deadline_ms - next_ms;
     return true;

@@ -31,7 +31,7 @@ int quorate_wait_change(struct quorate_stmt *s, uint64_t timeout_ms)
 
     quorate_reset(s);
     for (bool again = true; again;) {
-        uint64_t began_ms = call_now_ms();
+        uint64_t began_ms = clock_ms();
         int rv = run_query(s);
 
         if (rv != 0 || !before.ran || stmt_seen(s).hash != before.hash) {
@@ -39,7 +39,7 @@ int quorate_wait_change(struct quorate_stmt *s, uint64_t timeout_ms)
         }
         quorate_reset(s);
         wait.index = stmt_seen(s).index;
-        wait.read_ms = call_now_ms() - began_ms;
+        wait.read_ms = clock_ms() - began_ms;
         if (table_wait(quorate_db_node(db), &limits, &wait, &again, &e) != 0) {
             return db_fail(db, &e);
         }

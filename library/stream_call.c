@@ -8,6 +8,8 @@
 #include "storage/command/result_spill.h"
 #include "storage/command/steps.h"
 
+enum { ROLLBACK_MS = 1000 };
+
 struct stream_call {
     struct call call;
     struct steps steps;
@@ -167,4 +169,19 @@ int stream_call_run(struct quorate *node, struct stream *stream, const struct st
     }
     call_release(&c->call);
     return rv;
+}
+
+void stream_call_roll_back(struct quorate *node, struct stream *stream)
+{
+    const struct call_limits before = *call_limits();
+    struct steps steps = {.bytes = {.max = SIZE_MAX}};
+    struct stream_reply reply = {.file = NULL};
+    struct error ignored;
+
+    steps_add_close(&steps);
+    *call_limits() = (struct call_limits){.timeout_ms = ROLLBACK_MS};
+    stream_call_run(node, stream, &(struct stream_call_order){.steps = &steps}, &reply, &ignored);
+    *call_limits() = before;
+    stream_reply_close(&reply);
+    buf_close(&steps.bytes);
 }

@@ -33,6 +33,10 @@ struct stream_reply {
  * stream_answer and of call_wait(). */
 int stream_call_run(struct quorate *node, struct stream *stream, const struct stream_call_order *order,
                     struct stream_reply *ret_reply, struct error *e);
+/* Rolls the transaction of STREAM back on the leader, so that the next writer need not wait. The answer is
+ * ignored. The thread's timeout and cancel flag do not apply: the flag may still be set from a cancelled
+ * call. Blocking is allowed here even inside a callback, so that a callback can close a connection. */
+void stream_call_roll_back(struct quorate *node, struct stream *stream);
 /* Frees the contents of REPLY, and zeroes it. A zeroed reply may be closed again. */
 void stream_reply_close(struct stream_reply *reply);
 

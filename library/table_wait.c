@@ -40,8 +40,7 @@ static void on_entry(struct replica_wait *entry, const struct error *failed)
     struct wait_call *c = CONTAINER_OF(entry, struct wait_call, entry);
 
     if (failed != NULL && failed->code == Q_CLOSED) {
-        c->call.error = *failed;
-        call_end(&c->call);
+        call_end_with(&c->call, failed);
     } else {
         look(c);
     }
@@ -65,7 +64,7 @@ static bool check_behind(struct wait_call *c, const struct replica_role *role, u
 static void look(struct wait_call *c)
 {
     struct replica *replica = node_replica(c->call.node);
-    uint64_t now = call_now_ms();
+    uint64_t now = clock_ms();
     struct replica_role role;
 
     replica_role(replica, &role);
@@ -128,7 +127,7 @@ static void put_commands(struct wait_call *c, const char *sql)
 int table_wait(struct quorate *node, const struct call_limits *limits, const struct table_wait *wait,
                bool *ret_again, struct error *e)
 {
-    uint64_t now = call_now_ms();
+    uint64_t now = clock_ms();
     struct repeat once;
 
     *ret_again = false;

@@ -7,7 +7,7 @@
 
 #include "library/call.h"
 
-/* The parameters of a wait for a change of tables. Points in time use the clock of call_now_ms(). */
+/* The parameters of a wait for a change of tables. Points in time use clock_ms(). */
 struct table_wait {
     /* The thread waits for a change of the tables that this SQL reads. If SQL is NULL, the next field names
      * the tables. */

@@ -12,7 +12,7 @@
 #include "storage/statement/sql_text.h"
 #include "storage/statement/sql_values.h"
 
-enum { ROLLBACK_MS = 1000, CODE_BUSY = 5 /* SQLite's result code SQLITE_BUSY */ };
+enum { CODE_BUSY = 5 /* SQLite's result code SQLITE_BUSY */ };
 
 struct quorate_transaction {
     struct quorate *node; /* The transaction holds a reference to the node (node_hold()). */
@@ -24,14 +24,6 @@ struct quorate_transaction {
 static struct steps no_steps(void)
 {
     return (struct steps){.bytes = {.max = STREAM_REQUEST_BYTES_MAX}};
-}
-
-static struct steps one_step(const char *sql)
-{
-    struct steps steps = no_steps();
-
-    steps_add(&steps, 0, cursor_of(NULL, 0), cursor_of(sql, strlen(sql)), 0);
-    return steps;
 }
 
 /* Sends the encoded statements STEPS as one request, and frees them. Errors: those of stream_call_run(). */
@@ -286,11 +278,12 @@ static int commit_unanswered(struct quorate_transaction *t, struct error *e)
 
 static int commit(struct quorate_transaction *t, struct error *e)
 {
-    struct steps steps = one_step("COMMIT");
+    struct steps steps = no_steps();
     struct call_result raw = {.bytes = NULL};
     struct outcome outcome;
-    int rv = send_steps(t, &steps, true, &raw, e);
 
+    steps_add(&steps, 0, cursor_of(NULL, 0), cursor_of("COMMIT", strlen("COMMIT")), 0);
+    int rv = send_steps(t, &steps, true, &raw, e);
     if (rv != 0) {
         return commit_unanswered(t, e);
     }
@@ -319,21 +312,13 @@ int quorate_commit(struct quorate_transaction *t, struct quorate_error *error)
     return library_report(error, rv, &e);
 }
 
-/* Rolls the transaction back on the leader, so that the next writer need not wait. The answer is ignored. So
- * are the thread's timeout and cancel flag, because a program rolls back after it has cancelled a call. */
+/* Rolls the transaction back on the leader, unless it has ended. */
 static void close_stream(struct quorate_transaction *t)
 {
-    const struct call_limits before = *call_limits();
-    struct call_result raw = {.bytes = NULL};
-    struct steps steps = no_steps();
-    struct error ignored;
-
-    steps_add_close(&steps);
-    *call_limits() = (struct call_limits){.timeout_ms = ROLLBACK_MS};
-    send_steps(t, &steps, false, &raw, &ignored);
-    *call_limits() = before;
-    free(raw.bytes);
-    t->stream.phase = STREAM_AUTOCOMMIT;
+    if (t->stream.phase != STREAM_AUTOCOMMIT) {
+        stream_call_roll_back(t->node, &t->stream);
+        t->stream.phase = STREAM_AUTOCOMMIT;
+    }
 }
 
 int quorate_rollback(struct quorate_transaction *t, struct quorate_error *error)
@@ -349,9 +334,7 @@ int quorate_rollback(struct quorate_transaction *t, struct quorate_error *error)
         e.code = t->state == QUORATE_TRANSACTION_UNKNOWN ? Q_UNKNOWN : e.code;
         return library_report(error, (int)e.code, &e);
     }
-    if (t->stream.phase != STREAM_AUTOCOMMIT) {
-        close_stream(t);
-    }
+    close_stream(t);
     t->state = t->state == QUORATE_TRANSACTION_OPEN ? QUORATE_TRANSACTION_ROLLED_BACK : t->state;
     return 0;
 }
@@ -365,9 +348,7 @@ void quorate_transaction_free(struct quorate_transaction *t)
         /* The leader may or may not have got the unanswered COMMIT, so do not reuse its request number. */
         stream_skip_request(&t->stream);
     }
-    if (t->stream.phase != STREAM_AUTOCOMMIT) {
-        close_stream(t);
-    }
+    close_stream(t);
     node_release(t->node);
     free(t);
 }

@@ -1,7 +1,5 @@
 #include "node/call_limits.h"
 
-#include "env/clock.h"
-
 static _Thread_local struct call_limits limits;
 
 struct call_limits *call_limits(void)
@@ -14,14 +12,9 @@ bool call_is_cancelled(void)
     return limits.cancel != NULL && __atomic_load_n(limits.cancel, __ATOMIC_ACQUIRE) != 0;
 }
 
-uint64_t call_now_ms(void)
-{
-    return clock_ms();
-}
-
 struct timespec call_next_wakeup(uint64_t deadline_ms)
 {
-    uint64_t at = limits.cancel != NULL ? call_now_ms() + CALL_LOOK_MS : deadline_ms;
+    uint64_t at = limits.cancel != NULL ? clock_ms() + CALL_LOOK_MS : deadline_ms;
 
     at = at < deadline_ms ? at : deadline_ms;
     /* Limit the seconds so that they fit a time_t of 32 bits. */

@@ -7,6 +7,7 @@
 #include <stdint.h>
 #include <time.h>
 
+#include "env/clock.h"
 #include "storage/command/command.h"
 
 /* The timeout and cancel flag of one thread's calls, and the idempotency key of its next write. */
@@ -33,7 +34,6 @@ enum { CALL_LOOK_MS = 20 /* interval between two checks of the cancel flag */ };
 /* Returns the limits of the calling thread, which the caller may change. */
 struct call_limits *call_limits(void);
 bool call_is_cancelled(void);
-uint64_t call_now_ms(void);
 /* Returns the monotonic time for the next pthread_cond_timedwait(): DEADLINE_MS, but at most CALL_LOOK_MS
  * from now if the thread has a cancel flag. */
 struct timespec call_next_wakeup(uint64_t deadline_ms);

@@ -34,7 +34,7 @@ enum {
 struct line {
     struct list link;
     uint64_t node;
-    struct timespec at;
+    uint64_t wall_ms;
     char text[];
 };
 
@@ -68,7 +68,7 @@ struct log_lines {
 static bool is_late(struct log_lines *l)
 {
     uint64_t deadline_ms = atomic_load(&l->deadline_ms);
-    return deadline_ms != 0 && call_now_ms() >= deadline_ms;
+    return deadline_ms != 0 && clock_ms() >= deadline_ms;
 }
 
 /* Waits until a line can be written to stderr without blocking; a writable pipe has room for PIPE_BUF bytes.
@@ -90,18 +90,19 @@ static void write_stderr(struct log_lines *l, const struct line *line)
 {
     size_t n = strlen(line->text) + STAMP_MAX, at;
     char *text = malloc(n), node[24] = "-";
+    time_t seconds = (time_t)(line->wall_ms / 1000);
     struct tm tm;
 
     if (text == NULL || !has_room(l)) {
         free(text);
         return;
     }
-    gmtime_r(&line->at.tv_sec, &tm);
+    gmtime_r(&seconds, &tm);
     at = strftime(text, n, "%Y-%m-%dT%H:%M:%S", &tm);
     if (line->node != 0) {
         snprintf(node, sizeof node, "%" PRIu64, line->node);
     }
-    at += (size_t)snprintf(text + at, n - at, ".%03ldZ node=%s %s\n", line->at.tv_nsec / 1000000, node,
+    at += (size_t)snprintf(text + at, n - at, ".%03uZ node=%s %s\n", (unsigned)(line->wall_ms % 1000), node,
                            line->text);
     if (write(STDERR_FILENO, text, at) < 0) {
         /* A failed write to stderr is ignored, because there is no other place to report it. */
@@ -122,14 +123,14 @@ static void log_lines_tell(struct log_lines *l, const struct line *line)
 }
 
 /* Copies TEXT, and replaces line breaks, such as those of an SQL error, with spaces. */
-static struct line *line_new(uint64_t node, const struct timespec *at, const char *text)
+static struct line *line_new(uint64_t node, uint64_t wall_ms, const char *text)
 {
     size_t n = strlen(text) + 1;
     struct line *line = malloc(sizeof *line + n);
 
     if (line != NULL) {
         line->node = node;
-        line->at = *at;
+        line->wall_ms = wall_ms;
         for (size_t i = 0; i < n; i++) {
             line->text[i] = text[i] == '\n' || text[i] == '\r' ? ' ' : text[i];
         }
@@ -140,12 +141,10 @@ static struct line *line_new(uint64_t node, const struct timespec *at, const cha
 static void tell_dropped(struct log_lines *l, uint64_t node, uint64_t dropped)
 {
     char text[64];
-    struct timespec now;
     struct line *line;
 
-    clock_gettime(CLOCK_REALTIME, &now);
     snprintf(text, sizeof text, "log_lines_dropped count=%" PRIu64, dropped);
-    line = line_new(node, &now, text);
+    line = line_new(node, clock_wall_ms(), text);
     if (line != NULL) {
         log_lines_tell(l, line);
     }
@@ -254,7 +253,7 @@ static void write_line(struct log_lines *l, uint64_t node, const char *line, uns
 {
     char text[LINE_BYTES + 64];
     int n = snprintf(text, sizeof text, "%.*s", LINE_BYTES, line);
-    struct timespec now;
+    uint64_t wall_ms = clock_wall_ms();
     struct line *queued;
     size_t bytes;
 
@@ -262,9 +261,8 @@ static void write_line(struct log_lines *l, uint64_t node, const char *line, uns
         n += snprintf(text + n, sizeof text - (size_t)n, " repeated=%u", repeated);
     }
     n += snprintf(text + n, sizeof text - (size_t)n, " level=%s", find_event(line)->level);
-    clock_gettime(CLOCK_REALTIME, &now);
-    events_add(l->config.events, node, (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000, text);
-    queued = line_new(node, &now, text);
+    events_add(l->config.events, node, wall_ms, text);
+    queued = line_new(node, wall_ms, text);
     bytes = (size_t)n + sizeof *queued;
     if (queued == NULL || l->bytes + bytes > LOG_QUEUE_BYTES) {
         l->dropped++;
@@ -358,7 +356,7 @@ void log_lines_tick(struct log_lines *l, uint64_t node, uint64_t now_ms, bool al
 static void hurry(struct log_lines *l)
 {
     if (l->deadline_ms == 0) {
-        l->deadline_ms = call_now_ms() + LOG_PATIENCE_MS;
+        l->deadline_ms = clock_ms() + LOG_PATIENCE_MS;
     }
 }
 

@@ -12,6 +12,7 @@
 
 #include "backup/backups.h"
 #include "backup/restore_schedule.h"
+#include "backup/s3/credentials.h"
 #include "base/log_line.h"
 #include "base/object.h"
 #include "base/whole_file.h"
@@ -33,7 +34,6 @@
 #include "node/call_limits.h"
 #include "node/caller_files.h"
 #include "node/certificates.h"
-#include "node/credentials_watch.h"
 #include "node/encryption.h"
 #include "node/events.h"
 #include "node/feature_list.h"
@@ -158,7 +158,7 @@ static void on_log(void *ctx, const char *line)
 {
     const struct quorate *node = node_of(ctx);
 
-    log_lines_put(node->lines, node->settings.replica.id, line, call_now_ms());
+    log_lines_put(node->lines, node->settings.replica.id, line, clock_ms());
 }
 
 #define say(node, ...) log_line(on_log, (node), __VA_ARGS__)
@@ -504,7 +504,7 @@ const struct start_figures *node_start_figures(struct quorate *node)
 
     if (node->start_watch.data != NULL) {
         replica_status(node->replica, &status);
-        if (last_start_update(&node->last_start, &status, call_now_ms())) {
+        if (last_start_update(&node->last_start, &status, clock_ms())) {
             end_start_watch(node);
         }
     }
@@ -707,7 +707,7 @@ static void on_tick(void *ctx)
     struct quorate *node = node_of(ctx);
     struct env *env = env_uv_env(node->env);
 
-    log_lines_tick(node->lines, node->settings.replica.id, call_now_ms(), false);
+    log_lines_tick(node->lines, node->settings.replica.id, clock_ms(), false);
     events_tick(node->events);
     if (can_read_metrics(node)) {
         metric_history_tick(&node->metric_history, &node->metrics, env_wall_ms(env));
@@ -856,6 +856,30 @@ static int watch_secrets(struct quorate *node, UNUSED struct error *e)
     return 0;
 }
 
+static int check_credentials(void *ctx, void **ret_content, struct error *e)
+{
+    struct credentials credentials;
+    int rv =
+        credentials_read(options_text(&node_of(ctx)->options, OPTION_backup_credentials), &credentials, e);
+
+    explicit_bzero(&credentials, sizeof credentials);
+    *ret_content = ctx;
+    return rv;
+}
+
+/* Logs when FILE, which the option backup-credentials names, becomes invalid. The object store clients read
+ * the file themselves, and keep their previous keys in that case. Does nothing if FILE is "", or names a
+ * cloud role such as role:ec2. */
+static void watch_credentials(struct quorate *node, const char *file)
+{
+    const struct reload_set set = {
+        .name = "backup-credentials", .path = {file}, .read = check_credentials, .ctx = node};
+
+    if (file[0] != '\0' && !credentials_is_role(file)) {
+        reload_add(node->reload, &set);
+    }
+}
+
 static int open_backups(struct quorate *node, struct error *e)
 {
     const struct options *o = &node->options;
@@ -876,7 +900,7 @@ static int open_backups(struct quorate *node, struct error *e)
     if (config.every_ms > 0) {
         TRY(backups_new(&config, &node->backups, e));
         backups_metrics(node->backups, &node->metrics);
-        credentials_watch(node->reload, config.credentials_file);
+        watch_credentials(node, config.credentials_file);
     }
     restore_schedule_start(node->replica, node->backups,
                            (uint64_t)options_number(o, OPTION_backup_test_every), &node->metrics);
@@ -1171,7 +1195,7 @@ static void *node_run(void *arg)
 static int wait_start(struct quorate *node, int give_up_fd, struct error *e)
 {
     const struct call_limits *limits = call_limits();
-    uint64_t until = limits->timeout_ms != 0 ? call_now_ms() + limits->timeout_ms : UINT64_MAX;
+    uint64_t until = limits->timeout_ms != 0 ? clock_ms() + limits->timeout_ms : UINT64_MAX;
     const uint64_t one = 1;
     bool gave_up = false;
     int rv;
@@ -1180,7 +1204,7 @@ static int wait_start(struct quorate *node, int give_up_fd, struct error *e)
     while (!node->started) {
         struct timespec wake_at = call_next_wakeup(gave_up ? UINT64_MAX : until);
         pthread_cond_timedwait(&node->changed, &node->lock, &wake_at);
-        if (!gave_up && !node->started && (call_now_ms() >= until || call_is_cancelled())) {
+        if (!gave_up && !node->started && (clock_ms() >= until || call_is_cancelled())) {
             gave_up = write(give_up_fd, &one, sizeof one) == sizeof one;
         }
     }
@@ -1207,7 +1231,7 @@ static struct quorate *node_new(void)
         node->magic = NODE_MAGIC;
         node->process = getpid();
         node->watch = (struct process_watch){.log = on_log, .ctx = node, .user = geteuid()};
-        node->last_start.began_ms = call_now_ms();
+        node->last_start.began_ms = clock_ms();
         node->stop.enter = on_stop;
         atomic_init(&node->holders, 1);
         metrics_init(&node->metrics);
@@ -1221,7 +1245,7 @@ static struct quorate *node_new(void)
 static void node_close(struct quorate *node)
 {
     if (node->lines != NULL) {
-        log_lines_tick(node->lines, node->settings.replica.id, call_now_ms(), true);
+        log_lines_tick(node->lines, node->settings.replica.id, clock_ms(), true);
     }
     for (unsigned i = 0; i < PORTS; i++) {
         certificates_free(node->certificates[i]);
@@ -1358,7 +1382,7 @@ void node_release(struct quorate *node)
 
 int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_why, struct error *e)
 {
-    uint64_t now = call_now_ms(), until = timeout_ms < UINT64_MAX - now ? now + timeout_ms : UINT64_MAX;
+    uint64_t now = clock_ms(), until = timeout_ms < UINT64_MAX - now ? now + timeout_ms : UINT64_MAX;
     int rv = Q_TIMEOUT, before;
 
     if (!is_own_process(node)) {
@@ -1366,7 +1390,7 @@ int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_w
     }
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     pthread_mutex_lock(&node->lock);
-    while (!node->ended && !node->stopping && call_now_ms() < until && !call_is_cancelled()) {
+    while (!node->ended && !node->stopping && clock_ms() < until && !call_is_cancelled()) {
         struct timespec wake_at = call_next_wakeup(until);
         pthread_cond_timedwait(&node->changed, &node->lock, &wake_at);
     }
