@@ -34,11 +34,14 @@ enum kind { TABLE, KEYS, LOG, QUEUE, KINDS };
 
 static const struct {
     const char *flag, *path;
+    /* This parameter names the followed source in the stored procedure that saves a consumer group's
+     * position. */
+    const char *parameter;
 } kinds[KINDS] = {
-    [TABLE] = {NULL, "/v1/follow/tables/"},
-    [KEYS] = {"keys", "/v1/follow/keys/"},
-    [LOG] = {"log", "/v1/follow/logs/"},
-    [QUEUE] = {"queue", "/v1/follow/queues/"},
+    [TABLE] = {NULL, "/v1/follow/tables/", "table"},
+    [KEYS] = {"keys", "/v1/follow/keys/", "ns"},
+    [LOG] = {"log", "/v1/follow/logs/", "log"},
+    [QUEUE] = {"queue", "/v1/follow/queues/", NULL},
 };
 
 struct follow {
@@ -49,14 +52,6 @@ struct follow {
     bool latest;  /* true with --from latest, until a node has reported the position to start at */
     int64_t from; /* The position of the next change to fetch; 0 lets the node choose where to start. */
 };
-
-/* POSTs the JSON value PARAMETERS to the URL path TARGET, and releases that value. */
-static int call(struct follow *f, const char *target, json_t *parameters, struct error *e)
-{
-    const struct client_request request = {
-        .method = "POST", .target = target, .json = parameters, .policy = CLIENT_REPEATABLE};
-    return answer_fetch(f->client, &request, NULL, e);
-}
 
 /* Converts the error GONE (the requested changes are no longer stored) into the "reset" change that
  * /v1/follow would send. error_number() of GONE gives the position to continue from. */
@@ -135,26 +130,14 @@ static int give_to(const char *command, const json_t *changes, struct error *e)
     return error_set(e, Q_IO, "%s: ended by signal %d", command, WTERMSIG(status));
 }
 
-/* Returns "table", "ns" or "log": the parameter that names the followed source in the stored procedure that
- * saves a consumer group's position. */
-static const char *source_parameter(const struct follow *f)
-{
-    switch (f->kind) {
-    case TABLE: return "table";
-    case KEYS: return "ns";
-    default: return "log";
-    }
-}
-
 /* Stores the last delivered position, f->from - 1, for the consumer group. A group that is already further
  * ahead keeps its position. */
 static int commit(struct follow *f, struct error *e)
 {
-    const char *source = source_parameter(f);
-    int rv = call(
-        f, f->kind == LOG ? "/v1/call/log.commit" : "/v1/call/changes.commit",
-        json_pack("{s:s, s:s, s:I}", source, f->name, "group", f->group, "position", (json_int_t)f->from - 1),
-        e);
+    json_t *position = json_pack("{s:s, s:s, s:I}", kinds[f->kind].parameter, f->name, "group", f->group,
+                                 "position", (json_int_t)f->from - 1);
+    int rv = answer_manage(f->client, "POST", "/v1/call/", f->kind == LOG ? "log.commit" : "changes.commit",
+                           position, NULL, e);
 
     if (rv != 0 && f->kind == LOG && error_reason(e) == Q_CONFLICT) {
         return 0;
@@ -249,8 +232,9 @@ static int follow(const struct args *a, struct client *client, struct error *e)
         return OUTCOME_USAGE;
     }
     if (args_flag(a, "enable")) {
-        rv = f.kind == KEYS ? call(&f, "/v1/call/changes.enable_keys", json_pack("{s:s}", "ns", f.name), e)
-                            : call(&f, "/v1/call/changes.enable", json_pack("{s:s}", "table", f.name), e);
+        rv = answer_manage(client, "POST", "/v1/call/",
+                           f.kind == KEYS ? "changes.enable_keys" : "changes.enable",
+                           json_pack("{s:s}", kinds[f.kind].parameter, f.name), NULL, e);
     }
     while (rv == 0 && more) {
         json_t *root = NULL;

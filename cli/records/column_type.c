@@ -6,7 +6,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/word.h"
+#include "base/text.h"
 #include "cli/common/memory.h"
 #include "cli/records/numeral.h"
 #include "cli/records/quoting.h"
@@ -142,9 +142,10 @@ static bool is_amount(struct column_cell x)
 
 static bool means_null(struct column_cell x)
 {
-    return word_is_any_caseless(x.p, x.len,
-                                WORD_LIST("NA", "N/A", "N.A.", "#N/A", "#NA", "<NA>", "NULL", "(null)", "\\N",
-                                          "None", "nil", "NaN", "-NaN", "-", "--", "–", "—", "?", ".", ".."));
+    struct cursor text = cursor_of(x.p, x.len);
+
+    return text_is(text, "\\N") ||
+           text_is_one_of(text, "na n/a n.a. #n/a #na <na> null (null) none nil nan -nan - -- – — ? . ..");
 }
 
 /* ---- collecting the traits of values ---- */

@@ -127,8 +127,9 @@ struct records_csv_options {
      * NULL. */
     const char *again;
 
-    /* The texts that mean NULL (--null). In quotes, they mean NULL only in a numeric column. */
-    const char *null_texts[RECORDS_NULLS_MAX];
+    /* The texts that mean NULL (--null). In quotes, they mean NULL only in a numeric column. NULL ends the
+     * list. */
+    const char *null_texts[RECORDS_NULLS_MAX + 1];
     /* The column types that the user chose. The array must outlive the reader. */
     const struct records_type *types;
     unsigned type_count;

@@ -8,6 +8,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "base/word.h"
 #include "cli/common/json_text.h"
 #include "cli/common/memory.h"
@@ -92,19 +93,9 @@ static struct column_cell raw_cell(const struct table *t, unsigned field)
     return (struct column_cell){.p = csv_text(&t->csv, field), .len = t->csv.fields[field].len};
 }
 
-static bool is_text(struct column_cell x, const char *text)
-{
-    return strlen(text) == x.len && memcmp(text, x.p, x.len) == 0;
-}
-
 static bool is_null_text(const struct table *t, struct column_cell x)
 {
-    for (unsigned i = 0; i < RECORDS_NULLS_MAX && t->options.null_texts[i] != NULL; i++) {
-        if (is_text(x, t->options.null_texts[i])) {
-            return true;
-        }
-    }
-    return false;
+    return t->options.null_texts[0] != NULL && word_is_any(x.p, x.len, t->options.null_texts);
 }
 
 /* Reads FIELD of the current row, or returns false if it is NULL. Unwraps ="007", which spreadsheets write to
@@ -158,8 +149,9 @@ static bool is_header_again(const struct table *t)
     for (unsigned i = 0; same && i < t->named; i++) {
         struct column_cell x = raw_cell(t, i);
         uint32_t mark = i == 0 && strncmp(x.p, "\ufeff", 3) == 0 ? 3 : 0;
-        same = is_text(column_cell_trim((struct column_cell){.p = x.p + mark, .len = x.len - mark}),
-                       t->columns[i].title);
+        x = column_cell_trim((struct column_cell){.p = x.p + mark, .len = x.len - mark});
+        struct cursor name = cursor_of(x.p, x.len);
+        same = cursor_is(&name, t->columns[i].title);
     }
     return same && last_filled(t) == t->named;
 }
@@ -391,7 +383,7 @@ static int find_column(const struct table *t, const struct records_type *type)
 
     for (unsigned i = 0; i < t->width; i++) {
         const char *name = t->columns[i].name;
-        if (strlen(name) == type->len && strncasecmp(name, type->column, type->len) == 0 &&
+        if (text_is(cursor_of(type->column, type->len), name) &&
             (found < 0 || strncmp(name, type->column, type->len) == 0)) {
             found = (int)i;
         }
@@ -445,10 +437,10 @@ static void end_types(struct table *t)
 
 static bool says_sum(struct column_cell x)
 {
-    x.len -= x.len > 0 && x.p[x.len - 1] == ':';
-    return word_is_any_caseless(
-        x.p, x.len,
-        WORD_LIST("total", "totals", "grand total", "sum", "summe", "gesamt", "totaal", "totale"));
+    struct cursor text = cursor_of(x.p, x.len - (x.len > 0 && x.p[x.len - 1] == ':'));
+
+    return text_is(text, "grand total") ||
+           text_is_one_of(text, "total totals sum summe gesamt totaal totale");
 }
 
 /* Records whether the current row may be a footer. LINE_BEFORE is the last line of the row above, or 0. */

@@ -11,6 +11,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "cli/common/memory.h"
 #include "cli/records/records.h"
 #include "cli/records/seen.h"
@@ -170,8 +171,7 @@ static int read_stanza(struct deb822 *d, size_t *ret_bytes, struct error *e)
 static const struct field *records_deb822_find(const struct deb822 *d, const char *name)
 {
     for (const struct field *f = d->fields; f < d->fields + d->field_count; f++) {
-        if (f->name_len == strlen(name) &&
-            strncasecmp((const char *)d->bytes.data + f->name, name, f->name_len) == 0) {
+        if (text_is(cursor_of(d->bytes.data + f->name, f->name_len), name)) {
             return f;
         }
     }
@@ -208,7 +208,7 @@ static int make_key(struct deb822 *d, struct error *e)
 static bool has_column(const char *name, size_t n)
 {
     for (unsigned i = 0; i < COLUMNS; i++) {
-        if (strlen(sources[i]) == n && strncasecmp(sources[i], name, n) == 0) {
+        if (text_is(cursor_of(name, n), sources[i])) {
             return true;
         }
     }

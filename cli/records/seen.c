@@ -1,5 +1,7 @@
 #include "cli/records/seen.h"
 
+#include <xxhash.h>
+
 #include "cli/common/memory.h"
 
 enum { SEEN_FIRST = 1024 };
@@ -10,35 +12,22 @@ void seen_close(struct seen *s)
     *s = (struct seen){0};
 }
 
-/* Returns the FNV-1a hash of the bytes, but never 0. */
-static uint64_t hash_of(const uint8_t *p, size_t n)
+/* Returns a hash of the bytes, but never 0. */
+static uint64_t hash_of(const void *p, size_t n)
 {
-    uint64_t h = UINT64_C(14695981039346656037);
-    for (size_t i = 0; i < n; i++) {
-        h = (h ^ p[i]) * UINT64_C(1099511628211);
-    }
+    uint64_t h = XXH3_64bits(p, n);
+
     return h != 0 ? h : 1;
 }
 
 /* Returns the index of the slot that holds HASH, or of the free slot where it belongs. */
 static size_t slot_of(const uint64_t *slots, size_t cap, uint64_t hash)
 {
-    size_t i = (size_t)(hash ^ (hash >> 32)) & (cap - 1);
+    size_t i = (size_t)hash & (cap - 1);
     while (slots[i] != 0 && slots[i] != hash) {
         i = (i + 1) & (cap - 1);
     }
     return i;
-}
-
-static bool seen_put(uint64_t *slots, size_t cap, uint64_t hash)
-{
-    size_t i = slot_of(slots, cap, hash);
-
-    if (slots[i] == hash) {
-        return false;
-    }
-    slots[i] = hash;
-    return true;
 }
 
 static void seen_grow(struct seen *s)
@@ -48,7 +37,7 @@ static void seen_grow(struct seen *s)
 
     for (size_t i = 0; i < s->cap; i++) {
         if (s->slots[i] != 0) {
-            seen_put(slots, cap, s->slots[i]);
+            slots[slot_of(slots, cap, s->slots[i])] = s->slots[i];
         }
     }
     free(s->slots);
@@ -61,7 +50,10 @@ bool seen_add(struct seen *s, const void *key, size_t n)
     if (s->count * 2 >= s->cap) {
         seen_grow(s);
     }
-    bool is_new = seen_put(s->slots, s->cap, hash_of(key, n));
+    uint64_t hash = hash_of(key, n), *slot = &s->slots[slot_of(s->slots, s->cap, hash)];
+    bool is_new = *slot == 0;
+
+    *slot = hash;
     s->count += is_new;
     return is_new;
 }

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/text.h"
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/records/encodings.h"
@@ -44,50 +45,35 @@ enum import_format import_format_of(const char *name)
     return FORMAT_UNKNOWN;
 }
 
-static bool begins_with_word(const char *text, const char *word)
-{
-    size_t n = strlen(word);
-    return strncasecmp(text, word, n) == 0 && strchr(" \t\r\n", text[n]) != NULL && text[n] != 0;
-}
-
 static enum import_format format_of_text(const char *text)
 {
-    static const char *const sql[] = {"CREATE", "INSERT", "BEGIN", "PRAGMA", "DROP", "REPLACE", "--"};
+    size_t word = strcspn(text, " \t\r\n");
 
-    text += strspn(text, " \t\r\n");
     if (*text == '{' || *text == '[') {
         return FORMAT_JSON;
     }
-    for (unsigned i = 0; i < sizeof sql / sizeof sql[0]; i++) {
-        if (begins_with_word(text, sql[i])) {
-            return FORMAT_SQL;
-        }
-    }
-    if (strncmp(text, "/*", 2) == 0) {
+    if (strncmp(text, "/*", 2) == 0 ||
+        (text[word] != 0 &&
+         text_is_one_of(cursor_of(text, word), "create insert begin pragma drop replace --"))) {
         return FORMAT_SQL;
     }
-    if (strncmp(text, "Package:", 8) == 0) {
-        return FORMAT_DEB822;
-    }
-    return FORMAT_CSV;
+    return strncmp(text, "Package:", 8) == 0 ? FORMAT_DEB822 : FORMAT_CSV;
 }
 
 /* Returns "HTML" or "XML" if TEXT begins like one, or NULL. Web applications export such files as .xls. */
-static const char *markup_of(const char *text)
+static const char *markup_of(struct cursor text)
 {
-    static const char *const html[] = {"<!DOCTYPE html", "<html",  "<head", "<body",        "<meta",
-                                       "<style",         "<table", "<div",  "MIME-Version:"};
-    static const char *const xml[] = {"<?xml", "<!", "<Workbook"};
+    static const struct {
+        const char *start, *markup;
+    } rows[] = {
+        {"<!DOCTYPE html", "HTML"}, {"<html", "HTML"},  {"<head", "HTML"},  {"<body", "HTML"},
+        {"<meta", "HTML"},          {"<style", "HTML"}, {"<table", "HTML"}, {"<div", "HTML"},
+        {"MIME-Version:", "HTML"},  {"<?xml", "XML"},   {"<!", "XML"},      {"<Workbook", "XML"},
+    };
 
-    text += strspn(text, " \t\r\n");
-    for (unsigned i = 0; i < sizeof html / sizeof html[0]; i++) {
-        if (strncasecmp(text, html[i], strlen(html[i])) == 0) {
-            return "HTML";
-        }
-    }
-    for (unsigned i = 0; i < sizeof xml / sizeof xml[0]; i++) {
-        if (strncasecmp(text, xml[i], strlen(xml[i])) == 0) {
-            return "XML";
+    for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (text_begins(text, rows[i].start)) {
+            return rows[i].markup;
         }
     }
     return NULL;
@@ -110,13 +96,14 @@ static void suggest(const char *path, const char *head, size_t n, struct text_in
         }
     }
     text[len] = 0;
-    input->markup = markup_of(text);
+    const char *start = text + strspn(text, " \t\r\n");
+    input->markup = markup_of(cursor_of(start, strlen(start)));
     if (n >= 16 && memcmp(head, "SQLite format 3", 16) == 0) {
         input->suggested = FORMAT_SQLITE;
     } else if (named != FORMAT_UNKNOWN && named != FORMAT_SQLITE) {
         input->suggested = named;
     } else {
-        input->suggested = format_of_text(text);
+        input->suggested = format_of_text(start);
     }
 }
 
@@ -293,11 +280,6 @@ static int open_decoder(struct decoder *d, const char *encoding, FILE **ret_from
     return 0;
 }
 
-static bool is_utf8(const char *encoding)
-{
-    return strcasecmp(encoding, "UTF-8") == 0 || strcasecmp(encoding, "UTF8") == 0;
-}
-
 int text_input_open(const char *path, const char *encoding, struct text_input *ret_input, struct error *e)
 {
     bool is_stdin = strcmp(path, "-") == 0;
@@ -336,7 +318,7 @@ int text_input_open(const char *path, const char *encoding, struct text_input *r
     /* A byte-order mark overrides --encoding, because those bytes are never text. */
     if (mark > 0 || encoding == NULL) {
         encoding = found;
-    } else if (is_utf8(encoding)) {
+    } else if (text_is_one_of(cursor_of(encoding, strlen(encoding)), "utf-8 utf8")) {
         encoding = NULL;
     }
     if (encoding != NULL && found == NULL && encodings_is_mostly_utf8(d->in, d->in_len)) {

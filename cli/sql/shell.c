@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/object.h"
 #include "base/spelling.h"
 #include "cli/common/files.h"
 #include "cli/common/memory.h"
@@ -220,9 +221,8 @@ struct shell {
 /* Set by Ctrl-C, while a line is being typed or while it runs. */
 static volatile sig_atomic_t cancelled;
 
-static void on_interrupt(int signal_number)
+static void on_interrupt(UNUSED int signal_number)
 {
-    (void)signal_number;
     cancelled = 1;
 }
 
@@ -230,7 +230,7 @@ static void on_interrupt(int signal_number)
 static bool says(const char *line, const char *word)
 {
     size_t n = strcspn(line, " ;\r\n");
-    return line[n + strspn(line + n, " ;\r")] == '\n' && n == strlen(word) && strncasecmp(line, word, n) == 0;
+    return line[n + strspn(line + n, " ;\r")] == '\n' && text_is(cursor_of(line, n), word);
 }
 
 static bool is_within_statement(const struct shell *shell)
@@ -316,11 +316,10 @@ static char *prompt(EditLine *line)
 }
 
 /* Handles Ctrl-C while a line is being typed. While a statement runs, Ctrl-C is a signal instead. */
-static unsigned char drop_line(EditLine *line, int key)
+static unsigned char drop_line(EditLine *line, UNUSED int key)
 {
     struct shell *shell = shell_of(line);
 
-    (void)key;
     shell->is_cancelled = el_line(line)->lastchar == el_line(line)->buffer && !is_within_statement(shell);
     cancelled = 1;
     printf("^C\n");
@@ -349,7 +348,7 @@ static bool is_in_string(struct shell *shell, const char *line, size_t n)
     return is_inside;
 }
 
-static unsigned char complete(EditLine *line, int key)
+static unsigned char complete(EditLine *line, UNUSED int key)
 {
     struct shell *shell = shell_of(line);
     const LineInfo *info = el_line(line);
@@ -357,7 +356,6 @@ static unsigned char complete(EditLine *line, int key)
     unsigned char result = CC_REFRESH;
     struct matches m;
 
-    (void)key;
     if (input_waits() || is_in_string(shell, info->buffer, n)) {
         el_insertstr(line, "\t");
         return result;
@@ -392,13 +390,12 @@ static unsigned char complete(EditLine *line, int key)
 
 /* Inserts pasted text literally: tabs do not complete, and its lines run only when the user types Enter. The
  * terminal sends ESC[200~ before the text and ESC[201~ after it. */
-static unsigned char insert_pasted(EditLine *line, int key)
+static unsigned char insert_pasted(EditLine *line, UNUSED int key)
 {
     static const wchar_t end[] = L"\033[201~";
     wchar_t letter[2] = L"";
     int matched = 0;
 
-    (void)key;
     while (end[matched] != 0 && el_wgetc(line, letter) == 1) {
         letter[0] = letter[0] == L'\r' ? L'\n' : letter[0];
         el_winsertstr(line, letter);

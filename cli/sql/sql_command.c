@@ -201,8 +201,7 @@ static int sql_command_run(const struct args *a, struct client *client, struct e
     }
     parameters_close(&s.parameters);
     if (sql_session_output(&s, stdout, &closing) != 0 && rv == 0) {
-        *e = closing;
-        rv = (int)closing.code;
+        rv = error_copy(e, &closing);
     }
     return interrupt_end(rv == 0 && s.left_out ? OUTCOME_SILENT : rv, e);
 }

@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/object.h"
 #include "base/spelling.h"
 #include "cli/common/command.h"
 #include "cli/common/files.h"
@@ -113,12 +114,10 @@ static int dot_schema(struct sql_session *s, const struct words *w, struct error
     return rv;
 }
 
-static int dot_databases(struct sql_session *s, const struct words *w, struct error *e)
+static int dot_databases(struct sql_session *s, UNUSED const struct words *w, UNUSED struct error *e)
 {
     const struct endpoints *nodes = &s->client->endpoints;
 
-    (void)w;
-    (void)e;
     fprintf(s->out, "main: one database on all nodes, by way of");
     for (unsigned i = 0; i < nodes->count; i++) {
         fprintf(s->out, "%s %s", i > 0 ? "," : "", nodes->url[i]);
@@ -255,9 +254,10 @@ static int dot_read(struct sql_session *s, const struct words *w, struct error *
 static int read_switch(const struct words *w, const char *name, bool *ret_on, struct error *e)
 {
     const char *word = w->word[0].text;
-    bool on = strcasecmp(word, "on") == 0 || strcmp(word, "1") == 0 || strcasecmp(word, "yes") == 0;
+    struct cursor text = cursor_of(word, strlen(word));
+    bool on = text_is_one_of(text, "on 1 yes");
 
-    if (!on && strcasecmp(word, "off") != 0 && strcmp(word, "0") != 0 && strcasecmp(word, "no") != 0) {
+    if (!on && !text_is_one_of(text, "off 0 no")) {
         return error_set(e, Q_INVALID, "%s: \"%s\" is neither on nor off", name, word);
     }
     *ret_on = on;
@@ -419,10 +419,8 @@ static int dot_width(struct sql_session *s, const struct words *w, struct error 
     return 0;
 }
 
-static int dot_quit(struct sql_session *s, const struct words *w, struct error *e)
+static int dot_quit(struct sql_session *s, UNUSED const struct words *w, UNUSED struct error *e)
 {
-    (void)w;
-    (void)e;
     s->left = true;
     return 0;
 }

@@ -1,9 +1,9 @@
 #include "cli/sql/sql_stream.h"
 
 #include <inttypes.h>
-#include <sodium.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/json.h"
 #include "cli/common/json_outline.h"
 #include "cli/common/memory.h"
@@ -220,7 +220,7 @@ static void put_value(struct buf *result, const json_t *from)
     const char *type = answer_text(from, "type"), *base64 = answer_text(from, "base64");
     const json_t *value = json_object_get(from, "value");
     struct value v = {.type = VALUE_NULL};
-    uint8_t *bytes = NULL;
+    struct buf bytes = {.max = SIZE_MAX};
 
     if (strcmp(type, "integer") == 0) {
         v = (struct value){VALUE_INTEGER, .integer = strtoll(answer_text(from, "value"), NULL, 10)};
@@ -231,15 +231,13 @@ static void put_value(struct buf *result, const json_t *from)
         v = (struct value){VALUE_TEXT,
                            .bytes = cursor_of(json_string_value(value), json_string_length(value))};
     } else if (strcmp(type, "blob") == 0) {
-        size_t length = strcspn(base64, "="), n = 0;
+        bool is_valid = base64_put_decoded_unpadded(&bytes, base64, strcspn(base64, "="));
 
-        bytes = memory_or_end(malloc(length + 1));
-        int rc = sodium_base642bin(bytes, length + 1, base64, length, NULL, &n, NULL,
-                                   sodium_base64_VARIANT_ORIGINAL_NO_PADDING);
-        v = (struct value){VALUE_BLOB, .bytes = cursor_of(bytes, rc == 0 ? n : 0)};
+        done_or_end(bytes.failed == Q_OK);
+        v = (struct value){VALUE_BLOB, .bytes = cursor_of(bytes.data, is_valid ? bytes.len : 0)};
     }
     value_put(result, &v);
-    free(bytes);
+    buf_close(&bytes);
 }
 
 /* Converts DONE, a statement's JSON result in libSQL's protocol Hrana, to the binary result format, and
