@@ -12,7 +12,7 @@ static inline char text_lower(char c)
 
 bool text_begins(struct cursor text, const char *prefix);
 bool text_is(struct cursor text, const char *word);
-/* WORDS have blanks between them, and each begins with a digit or a letter in lower case. */
+/* WORDS have blanks between them, and none begins with a capital letter or one of @[\]^_. */
 bool text_is_one_of(struct cursor text, const char *words);
 /* True if PART is anywhere in TEXT. This spares most statements from being tokenized. */
 bool text_holds(struct cursor text, const char *part);

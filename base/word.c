@@ -31,14 +31,6 @@ bool word_is_any(const char *p, size_t n, const char *const *texts)
     return *texts != NULL;
 }
 
-bool word_is_any_caseless(const char *p, size_t n, const char *const *texts)
-{
-    while (*texts != NULL && (strlen(*texts) != n || strncasecmp(*texts, p, n) != 0)) {
-        texts++;
-    }
-    return *texts != NULL;
-}
-
 bool word_matches_any(const char *text, const char *const *patterns)
 {
     while (*patterns != NULL && fnmatch(*patterns, text, 0) != 0) {

@@ -14,7 +14,6 @@ bool word_number(const char *text, uint64_t low, uint64_t high, uint64_t *ret_nu
 
 /* True if the N bytes at P equal one of TEXTS. */
 bool word_is_any(const char *p, size_t n, const char *const *texts);
-bool word_is_any_caseless(const char *p, size_t n, const char *const *texts);
 /* True if TEXT matches one of the PATTERNS of fnmatch(). */
 bool word_matches_any(const char *text, const char *const *patterns);
 

@@ -23,8 +23,6 @@ TEST_CASE(a_list_has_only_its_whole_texts)
 {
     assert_true(word_is_any("key-file", 3, WORD_LIST("id", "key")));
     assert_false(word_is_any("key-file", 3, WORD_LIST("ke", "key-file", "KEY")));
-    assert_true(word_is_any_caseless("key-file", 3, WORD_LIST("id", "KEY")));
-    assert_false(word_is_any_caseless("key-file", 3, WORD_LIST("KE", "KEY-FILE")));
     assert_true(word_matches_any("/tmp/a/b", WORD_LIST("/home/*", "/tmp/*")));
     assert_false(word_matches_any("/tmp", WORD_LIST("/home/*", "/tmp/*")));
 }
