@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/word.h"
 #include "env/clock.h"
 
 static struct process_settings settings;
@@ -36,13 +37,7 @@ unsigned process_generation(void)
 
 bool process_read_number(const char *text, uint64_t *ret_number)
 {
-    size_t n = strspn(text, "0123456789");
-
-    if (n == 0 || n > 15 || text[n] != '\0') {
-        return false;
-    }
-    *ret_number = strtoull(text, NULL, 10);
-    return true;
+    return strlen(text) <= 15 && word_number(text, 0, UINT64_MAX, ret_number);
 }
 
 /* Returns a copy of the environment VARIABLE that is never freed, or NULL if it is unset or empty. */
