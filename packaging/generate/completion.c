@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/object.h"
 #include "node/options/options.h"
 
 static const char source[] = "Written by quorate-generate from the tables of the programs.";
@@ -102,7 +103,7 @@ static const char bash_function[] =
     "}\n"
     "complete -F _quorated quorated\n";
 
-void completion_bash(FILE *to)
+void completion_bash(FILE *to, UNUSED const char *date)
 {
     unsigned count;
     const struct args_option *common = args_common_options(&count);
@@ -175,7 +176,7 @@ static void zsh_word(FILE *to, const char *word, int n, const char *help)
     fputc('\'', to);
 }
 
-void completion_zsh(FILE *to)
+void completion_zsh(FILE *to, UNUSED const char *date)
 {
     unsigned count;
     const struct args_option *common = args_common_options(&count);
@@ -250,7 +251,7 @@ static void fish_options(FILE *to, const char *condition, const struct args_opti
     }
 }
 
-void completion_fish(FILE *to)
+void completion_fish(FILE *to, UNUSED const char *date)
 {
     unsigned count;
     const struct args_option *common = args_common_options(&count);

@@ -13,9 +13,9 @@
 void manual_quorated(FILE *to, const char *date);
 void manual_quorate(FILE *to, const char *date);
 
-void completion_bash(FILE *to);
-void completion_zsh(FILE *to);
-void completion_fish(FILE *to);
+void completion_bash(FILE *to, const char *date);
+void completion_zsh(FILE *to, const char *date);
+void completion_fish(FILE *to, const char *date);
 
 /* The length of the first word of a command's name: "kv" of "kv get". */
 int family_length(const struct command *command);

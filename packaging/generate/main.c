@@ -18,52 +18,32 @@ bool begins_family(unsigned i)
            strncmp(command_at(i - 1)->name, command_at(i)->name, (size_t)n) != 0;
 }
 
-static FILE *create(const char *dir, const char *name)
-{
-    char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/%s", dir, name);
-    FILE *file = fopen(path, "we");
-
-    if (file == NULL) {
-        perror(path);
-        exit(EXIT_FAILURE);
-    }
-    return file;
-}
-
-static void finish(FILE *file, const char *name)
-{
-    if (ferror(file) != 0 || fclose(file) != 0) {
-        perror(name);
-        exit(EXIT_FAILURE);
-    }
-}
-
 int main(int argc, char **argv)
 {
     static const struct {
         const char *name;
         void (*write)(FILE *to, const char *date);
-    } pages[] = {{"quorated.8", manual_quorated}, {"quorate.1", manual_quorate}};
-    static const struct {
-        const char *name;
-        void (*write)(FILE *to);
-    } completions[] = {
-        {"quorate.bash", completion_bash}, {"_quorate", completion_zsh}, {"quorate.fish", completion_fish}};
+    } files[] = {
+        {"quorated.8", manual_quorated}, {"quorate.1", manual_quorate},     {"quorate.bash", completion_bash},
+        {"_quorate", completion_zsh},    {"quorate.fish", completion_fish},
+    };
+    char path[PATH_MAX];
 
     if (argc != 3) {
         fputs("usage: quorate-generate DIR DATE\n", stderr);
         return EXIT_FAILURE;
     }
-    for (unsigned i = 0; i < sizeof pages / sizeof pages[0]; i++) {
-        FILE *file = create(argv[1], pages[i].name);
-        pages[i].write(file, argv[2]);
-        finish(file, pages[i].name);
-    }
-    for (unsigned i = 0; i < sizeof completions / sizeof completions[0]; i++) {
-        FILE *file = create(argv[1], completions[i].name);
-        completions[i].write(file);
-        finish(file, completions[i].name);
+    for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++) {
+        snprintf(path, sizeof path, "%s/%s", argv[1], files[i].name);
+        FILE *file = fopen(path, "we");
+
+        if (file != NULL) {
+            files[i].write(file, argv[2]);
+        }
+        if (file == NULL || ferror(file) != 0 || fclose(file) != 0) {
+            perror(path);
+            return EXIT_FAILURE;
+        }
     }
     return EXIT_SUCCESS;
 }
