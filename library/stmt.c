@@ -303,6 +303,7 @@ static void add_batch(struct steps *steps, struct quorate_stmt *const *stmts, in
     condition_put(&condition, CONDITION_DONE, steps->count - 1);
     condition_put(&condition, CONDITION_NOT, 0);
     steps_add(steps, 0, cursor_of(condition.data, condition.len), text_of("ROLLBACK"), 0);
+    steps->bytes.failed = condition.failed != Q_OK ? condition.failed : steps->bytes.failed;
     buf_close(&condition);
 }
 

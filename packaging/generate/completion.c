@@ -140,7 +140,7 @@ void completion_bash(FILE *to, UNUSED const char *date)
     }
     fputs("    esac\n}\nquorated_options='--help --version", to);
     for (enum option i = 0; i < OPTION_COUNT; i++) {
-        if (i != OPTION_secret) {
+        if (!options_is_secret(i)) {
             fprintf(to, " --%s", options_name(i));
         }
     }
@@ -187,7 +187,7 @@ void completion_zsh(FILE *to, UNUSED const char *date)
             "if [[ $service = quorated ]]; then\n    _arguments",
             source);
     for (enum option i = 0; i < OPTION_COUNT; i++) {
-        if (i != OPTION_secret) {
+        if (!options_is_secret(i)) {
             zsh_option(to, options_name(i), options_row(i)->help, options_value(options_row(i)->kind));
         }
     }
@@ -285,7 +285,7 @@ void completion_fish(FILE *to, UNUSED const char *date)
         fish_options(to, condition, command->options, command->option_count);
     }
     for (enum option i = 0; i < OPTION_COUNT; i++) {
-        if (i != OPTION_secret) {
+        if (!options_is_secret(i)) {
             fprintf(to, "complete -c quorated -l %s %s -d '", options_name(i),
                     options_row(i)->kind == OPTION_FLAG ? "" : "-r");
             put_quoted(to, options_row(i)->help, "\\", "\\'");

@@ -184,9 +184,9 @@ void manual_quorated(FILE *to, const char *date)
             fprintf(to, ".SS %s\n", options_group(i));
         }
         fputs(".TP\n\\fB", to);
-        put_plain(to, i == OPTION_secret ? "" : "--"); /* not a flag */
+        put_plain(to, options_is_secret(i) ? "" : "--"); /* not a flag */
         put_plain(to, row->name);
-        fputs(i == OPTION_secret ? "\\fR = \\fI" : "\\fR \\fI", to);
+        fputs(options_is_secret(i) ? "\\fR = \\fI" : "\\fR \\fI", to);
         put_plain(to, options_value(row->kind));
         fputs("\\fR\n", to);
         put_help(to, row->help);
