@@ -7,8 +7,11 @@
 #include "base/transitions.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/fitness.h"
+#include "cluster/disk/drain.h"
 #include "cluster/requests/requests.h"
 #include "cluster/streams/runner.h"
+#include "cluster/streams/stream_server.h"
+#include "cluster/streams/transactions.h"
 #include "storage/command/result_spill.h"
 
 /* A request waits for a leader for this many election timeouts. Then it fails: its client may know a better
@@ -17,12 +20,21 @@ enum { SEEK_ELECTIONS = 10 };
 
 static const struct error not_found = {.code = Q_NO_LEADER, .text = "leader not found"};
 
+struct streams {
+    struct replica_part part;
+    struct context *context;
+    struct transactions transactions;
+    struct stream_server server;
+    struct list under_way; /* struct routed_request */
+    const char *broken;    /* see transitions.h */
+};
+
 enum state {
     SEEKING,   /* the next tick routes it again, until SEEK_UNTIL_MS */
     HERE,      /* RUNNER has it */
     SERVED,    /* the stream server has WAITER */
     FORWARDED, /* CALL is pending */
-    ANSWERED,  /* it was answered inside streams_submit(): CALL is pending, and delivers the answer */
+    ANSWERED,  /* it was answered inside replica_submit_stream(): CALL is pending, and delivers the answer */
     STATES
 };
 
@@ -41,7 +53,7 @@ struct routed_request {
     struct stream_request *request;
     struct steps_summary summary;
     enum state state; /* only set_state() changes it */
-    bool submitting;  /* true only inside streams_submit() */
+    bool submitting;  /* true only inside replica_submit_stream() */
     bool may_have_written;
     uint64_t seek_until_ms;        /* 0 until it first waits for a leader */
     uint64_t sent_ms, deadline_ms; /* SERVED and FORWARDED */
@@ -53,7 +65,13 @@ struct routed_request {
     struct stream_answer answer; /* ANSWERED */
 };
 
+static const struct replica_part_type part_type;
 static void route(struct routed_request *q);
+
+static struct streams *streams_of(const struct replica_part *part)
+{
+    return CONTAINER_OF(part, struct streams, part);
+}
 
 static uint64_t now_ms(const struct routed_request *q)
 {
@@ -307,9 +325,10 @@ static void refuse_without_memory(struct rpc_call *call, const struct rpc_reply 
     request->done(request, &(struct stream_answer){.error = reply->error});
 }
 
-void streams_submit(struct streams *s, struct stream_request *request)
+void replica_submit_stream(struct replica *r, struct stream_request *request)
 {
     static const struct error no_memory = {.code = Q_NOMEM, .text = "out of memory for a request"};
+    struct streams *s = streams_of(replica_part(r, &part_type));
     struct routed_request *q = calloc(1, sizeof *q);
     struct error e;
 
@@ -354,12 +373,13 @@ static void abort_request(struct routed_request *q, const struct error *why)
     streams_fail(q, why);
 }
 
-/* Calls EACH for every request that waits for a leader. Callbacks may end other requests, and add new
- * ones. */
-static void for_each_waiting(struct streams *s, void (*each)(struct routed_request *q))
+/* Polls the transactions, and calls EACH for every request that waits for a leader. Callbacks may end other
+ * requests, and add new ones. */
+static void poll_waiting(struct streams *s, void (*each)(struct routed_request *q))
 {
     struct list pending, *link;
 
+    transactions_poll(&s->transactions);
     list_take(&pending, &s->under_way);
     while ((link = list_pop(&pending)) != NULL) {
         struct routed_request *q = CONTAINER_OF(link, struct routed_request, link);
@@ -402,12 +422,6 @@ static void tick(struct routed_request *q)
     }
 }
 
-void streams_tick(struct streams *s)
-{
-    transactions_poll(&s->transactions);
-    for_each_waiting(s, tick);
-}
-
 static void close_one(struct routed_request *q)
 {
     static const struct error stopping = {.code = Q_CLOSED, .text = "this node is stopping"};
@@ -415,15 +429,15 @@ static void close_one(struct routed_request *q)
     abort_request(q, &stopping);
 }
 
-void streams_abort_waiting(struct streams *s)
+static void on_tick(struct replica_part *part)
 {
-    transactions_poll(&s->transactions);
-    for_each_waiting(s, close_one);
+    poll_waiting(streams_of(part), tick);
 }
 
-bool streams_idle(const struct streams *s)
+/* Ends all requests that wait for a leader, like requests_abort_waiting(). */
+static void on_abort(struct replica_part *part)
 {
-    return list_empty(&s->under_way) && stream_server_idle(&s->server) && transactions_idle(&s->transactions);
+    poll_waiting(streams_of(part), close_one);
 }
 
 /* ---- invariants ---- */
@@ -442,8 +456,10 @@ static const char *check_request(const struct routed_request *q)
     return q->submitting ? "streams: submitting is true only inside a call" : NULL;
 }
 
-const char *streams_check_state(const struct streams *s)
+/* It includes the stream server and the transactions. */
+static const char *check_state(const struct replica_part *part)
 {
+    const struct streams *s = streams_of(part);
     const char *broken = s->broken;
 
     for (struct list *link = s->under_way.next; broken == NULL && link != &s->under_way; link = link->next) {
@@ -455,26 +471,74 @@ const char *streams_check_state(const struct streams *s)
     return broken != NULL ? broken : transactions_check_state(&s->transactions);
 }
 
-/* ---- lifecycle ---- */
+/* ---- the part of the replica ---- */
 
-void streams_init(struct streams *s)
+static void on_applied(struct replica_part *part)
 {
-    list_init(&s->under_way);
-    s->transactions.context = s->server.context = s->context;
-    s->context->transactions = &s->transactions;
-    transactions_init(&s->transactions);
-    stream_server_init(&s->server);
+    transactions_wake(streams_of(part)->context);
 }
 
-void streams_close(struct streams *s)
+static void register_metrics(struct replica_part *part, struct metrics *metrics)
 {
-    if (s->under_way.next == NULL) {
-        return;
-    }
+    struct transactions *transactions = &streams_of(part)->transactions;
+
+    metrics_register(metrics, transactions->counters, TRANSACTIONS_COUNTERS);
+    transactions->conflicts.metrics = metrics;
+}
+
+static bool is_idle(const struct replica_part *part)
+{
+    const struct streams *s = streams_of(part);
+
+    return list_empty(&s->under_way) && stream_server_idle(&s->server) && transactions_idle(&s->transactions);
+}
+
+/* Requests in progress get no callback. The store is still open, and all that they may wait for is closed. */
+static void on_free(struct replica_part *part)
+{
+    struct streams *s = streams_of(part);
+
     while (!list_empty(&s->under_way)) {
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each turn removes the first item of the list */
         streams_forget(CONTAINER_OF(s->under_way.next, struct routed_request, link));
     }
     stream_server_close(&s->server);
     transactions_close(&s->transactions);
+    free(s);
+}
+
+static const struct replica_part_type part_type = {
+    .tick = on_tick,
+    .applied = on_applied,
+    .register_metrics = register_metrics,
+    .check_state = check_state,
+    .abort = on_abort,
+    .is_idle = is_idle,
+    .free = on_free,
+};
+
+int streams_attach(struct replica *r, struct error *e)
+{
+    struct streams *s = calloc(1, sizeof *s);
+
+    if (s == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for the streams");
+    }
+    s->part.type = &part_type;
+    s->context = s->transactions.context = s->server.context = replica_context(r);
+    s->context->drain->ended = transactions_wake;
+    s->context->transactions = &s->transactions;
+    list_init(&s->under_way);
+    transactions_init(&s->transactions);
+    stream_server_init(&s->server);
+    replica_attach(r, &s->part);
+    return 0;
+}
+
+unsigned replica_conflicts(struct replica *r, const struct conflict **ret_conflicts)
+{
+    const struct conflict_stats *conflicts = &streams_of(replica_part(r, &part_type))->transactions.conflicts;
+
+    *ret_conflicts = conflicts->statement;
+    return conflicts->count;
 }

@@ -9,10 +9,12 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cluster/context/command_version.h"
 #include "cluster/membership/membership.h"
+#include "cluster/requests/requests.h"
 
 enum {
     ASK_MS = 500,       /* interval at which a request is repeated */
@@ -25,7 +27,15 @@ enum {
 
 enum verb { VACUUM_ASK_TURN = 1, VACUUM_TURN, VACUUM_BEGIN, VACUUM_POLL, VACUUM_REPORT, VACUUM_END_TURN };
 
+static struct vacuum *vacuum_of(const struct replica_part *part)
+{
+    return CONTAINER_OF(part, struct vacuum, part);
+}
+
 /* ---- frames ---- */
+
+static int on_received(struct replica_part *part, uint64_t from, const uint8_t *body, size_t n,
+                       struct error *e);
 
 /* Sends VERB and RUN, followed by the N bytes at MORE. A frame to this node is handled at once. */
 static void send_frame(struct vacuum *v, uint64_t to, enum verb verb, uint64_t run, const void *more,
@@ -39,7 +49,7 @@ static void send_frame(struct vacuum *v, uint64_t to, enum verb verb, uint64_t r
     buf_put_u64(&body, run);
     buf_put_bytes(&body, more, n);
     if (to == v->context->id) {
-        vacuum_received(v, to, body.data, body.len, &e);
+        on_received(&v->part, to, body.data, body.len, &e);
     } else {
         context_send(v->context, to, PEERS_URGENT, FRAME_VACUUM, body.data, body.len);
     }
@@ -67,12 +77,12 @@ static void grant_turn(struct vacuum *v, uint64_t from, uint64_t run)
  * this run. */
 static void send_report(struct vacuum *v, uint64_t to, uint64_t run, bool begin)
 {
-    const struct rewrite *own = v->rewrite;
+    const struct rewrite *own = &v->rewrite;
     struct vacuum_node node = {.state = VACUUM_PENDING}; /* the answer if the run is unknown */
     struct error refused;
     struct buf body;
 
-    if (begin && own->run != run && rewrite_begin(v->rewrite, run, &refused) != 0) {
+    if (begin && own->run != run && rewrite_begin(&v->rewrite, run, &refused) != 0) {
         node.state = VACUUM_FAILED;
         snprintf(node.why, sizeof node.why, "%s", refused.text);
     } else if (own->run == run) {
@@ -179,8 +189,10 @@ static void receive_report(struct vacuum *v, uint64_t from, struct cursor *c)
     v->has_begun = state != VACUUM_PENDING;
 }
 
-int vacuum_received(struct vacuum *v, uint64_t from, const uint8_t *body, size_t n, struct error *e)
+static int on_received(struct replica_part *part, uint64_t from, const uint8_t *body, size_t n,
+                       struct error *e)
 {
+    struct vacuum *v = vacuum_of(part);
     struct cursor c = cursor_of(body, n);
     unsigned verb = cursor_u8(&c);
     uint64_t run = cursor_u64(&c), holder = verb == VACUUM_TURN ? cursor_u64(&c) : 0;
@@ -226,10 +238,7 @@ static void log_transfer(const struct vacuum *v, const struct error *failed)
 
 static void on_transferred(struct rpc_call *call, const struct rpc_reply *reply)
 {
-    struct vacuum *v = CONTAINER_OF(call, struct vacuum, transfer);
-
-    v->transferring = false;
-    log_transfer(v, &reply->error);
+    log_transfer(CONTAINER_OF(call, struct vacuum, transfer), &reply->error);
 }
 
 /* Asks the leader to transfer leadership. Returns true while a transfer may be under way, and false if the
@@ -240,7 +249,7 @@ static bool transfer_leadership(struct vacuum *v, uint64_t now)
     uint64_t leader = consensus_leader(v->context->consensus);
     struct error e = {.code = Q_OK};
 
-    if (v->transferring || (v->transfers > 0 && now - v->transferred_ms < LEADER_MS)) {
+    if (rpc_is_pending(&v->transfer) || (v->transfers > 0 && now - v->transferred_ms < LEADER_MS)) {
         return true;
     }
     if (v->transfers >= TRANSFERS_MAX || !can_transfer(v)) {
@@ -251,10 +260,9 @@ static bool transfer_leadership(struct vacuum *v, uint64_t now)
     v->transfer = (struct rpc_call){.timeout_ms = LEADER_MS, .done = on_transferred};
     if (leader == v->context->id) {
         membership_hand_over(v->context->membership, 0, &e);
-    } else {
-        v->transferring =
-            rpc_send(v->context->rpc, leader, RPC_TRANSFER, 0, any_voter, sizeof any_voter, &v->transfer);
-        error_set(&e, v->transferring ? Q_OK : Q_NO_LEADER, "leader not found");
+    } else if (!rpc_send(v->context->rpc, leader, RPC_TRANSFER, 0, any_voter, sizeof any_voter,
+                         &v->transfer)) {
+        error_set(&e, Q_NO_LEADER, "leader not found");
     }
     log_transfer(v, &e);
     return true;
@@ -333,8 +341,11 @@ static void ask_for_turn(struct vacuum *v, uint64_t now)
     }
 }
 
-void vacuum_tick(struct vacuum *v)
+static void on_tick(struct replica_part *part)
 {
+    struct vacuum *v = vacuum_of(part);
+
+    rewrite_tick(&v->rewrite);
     uint64_t now = env_now_ms(v->context->env);
     struct error e;
 
@@ -378,7 +389,7 @@ static void begin_vacuum(struct vacuum *v)
     v->since_ms = env_now_ms(v->context->env);
 }
 
-int vacuum_ask(void *ctx, struct vacuum_wait *wait, struct error *e)
+static int vacuum_ask(void *ctx, struct vacuum_wait *wait, struct error *e)
 {
     struct vacuum *v = ((struct context *)ctx)->vacuum;
 
@@ -393,8 +404,12 @@ int vacuum_ask(void *ctx, struct vacuum_wait *wait, struct error *e)
     return 0;
 }
 
-void vacuum_stop(struct vacuum *v)
+/* ---- the part of the replica ---- */
+
+/* Ends all waits. */
+static void on_stop(struct replica_part *part)
 {
+    struct vacuum *v = vacuum_of(part);
     struct error closed;
 
     if (v->view.running) {
@@ -403,10 +418,13 @@ void vacuum_stop(struct vacuum *v)
     }
 }
 
-const char *vacuum_check_state(const struct vacuum *v)
+static const char *check_state(const struct replica_part *part)
 {
-    if (v->broken != NULL) {
-        return v->broken;
+    const struct vacuum *v = vacuum_of(part);
+    const char *broken = rewrite_check_state(&v->rewrite);
+
+    if (broken != NULL || v->broken != NULL) {
+        return broken != NULL ? broken : v->broken;
     }
     for (const struct vacuum_node *node = v->view.nodes; node < v->view.nodes + v->view.count; node++) {
         if ((node->state == VACUUM_RUNNING) != (node == v->current)) {
@@ -416,8 +434,92 @@ const char *vacuum_check_state(const struct vacuum *v)
             return "vacuum: each member has an outcome when the run has ended";
         }
     }
-    if (v->transferring != rpc_is_pending(&v->transfer)) {
-        return "vacuum: transferring is true exactly while the call is pending";
-    }
     return !v->view.running && !list_empty(&v->waiting) ? "vacuum: each wait ends with its run" : NULL;
+}
+
+static void on_applied(struct replica_part *part)
+{
+    rewrite_advanced(&vacuum_of(part)->rewrite);
+}
+
+static bool is_idle(const struct replica_part *part)
+{
+    return vacuum_of(part)->rewrite.step == REWRITE_IDLE;
+}
+
+static bool copies_database(const struct replica_part *part)
+{
+    return !is_idle(part);
+}
+
+static void register_metrics(struct replica_part *part, struct metrics *metrics)
+{
+    metrics_register(metrics, vacuum_of(part)->rewrite.metrics, REWRITE_METRICS);
+}
+
+static void on_free(struct replica_part *part)
+{
+    rewrite_close(&vacuum_of(part)->rewrite);
+    free(vacuum_of(part));
+}
+
+static const struct replica_part_type part_type = {
+    .tick = on_tick,
+    .applied = on_applied,
+    .frame_type = FRAME_VACUUM,
+    .received = on_received,
+    .copies_database = copies_database,
+    .register_metrics = register_metrics,
+    .check_state = check_state,
+    .stop = on_stop,
+    .is_idle = is_idle,
+    .free = on_free,
+};
+
+int vacuum_attach(struct replica *r, struct error *e)
+{
+    struct context *c = replica_context(r);
+    struct vacuum *v = calloc(1, sizeof *v);
+
+    if (v == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for the vacuum");
+    }
+    v->part.type = &part_type;
+    v->context = v->rewrite.context = c;
+    rewrite_init(&v->rewrite);
+    list_init(&v->waiting);
+    rewrite_sweep(c);
+    c->vacuum = v;
+    c->requests->sender.vacuum = vacuum_ask;
+    replica_attach(r, &v->part);
+    return 0;
+}
+
+int replica_vacuum(struct replica *r, struct vacuum_wait *wait, struct error *e)
+{
+    return vacuum_ask(replica_context(r), wait, e);
+}
+
+void replica_forget_vacuum(struct vacuum_wait *wait)
+{
+    list_remove(&wait->link);
+}
+
+const struct vacuum_view *replica_vacuum_view(const struct replica *r)
+{
+    return &vacuum_of(replica_part(r, &part_type))->view;
+}
+
+int replica_rewrite(struct replica *r, uint64_t run, struct error *e)
+{
+    struct rewrite *w = &vacuum_of(replica_part(r, &part_type))->rewrite;
+
+    if (w->run != run) {
+        TRY(rewrite_begin(w, run, e));
+    }
+    switch (w->report.state) {
+    case VACUUM_DONE: return 0;
+    case VACUUM_FAILED: return error_copy(e, &w->why);
+    default: return error_set(e, Q_BUSY, "the database file is being rewritten");
+    }
 }

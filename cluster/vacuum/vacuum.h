@@ -18,6 +18,7 @@
 #ifndef QUORATE_CLUSTER_VACUUM_VACUUM_H
 #define QUORATE_CLUSTER_VACUUM_VACUUM_H
 
+#include "cluster/replica/replica.h"
 #include "cluster/requests/request.h"
 #include "cluster/vacuum/rewrite.h"
 
@@ -30,20 +31,18 @@ struct vacuum_view {
     struct vacuum_node nodes[PEERS_MAX];
 };
 
-/* The owner allocates this struct, sets the first group of fields, and zeroes the rest. */
+/* Private. */
 struct vacuum {
+    struct replica_part part;
     struct context *context;
-    struct rewrite *rewrite; /* of this node's file */
-
-    struct list waiting;     /* struct vacuum_wait; the owner initializes it */
-    struct vacuum_view view; /* read-only for other modules */
-    /* Private. */
+    struct rewrite rewrite; /* of this node's file */
+    struct list waiting;    /* struct vacuum_wait */
+    struct vacuum_view view;
     struct vacuum_node *current; /* the member in VIEW that is rewriting its file, or NULL */
     bool has_turn;
     bool has_begun; /* True if CURRENT has reported that it has begun. */
     uint64_t ask_ms, since_ms, heard_ms, leader_seen_ms;
     struct rpc_call transfer;
-    bool transferring;
     unsigned transfers;
     uint64_t transferred_ms; /* when the last transfer was requested */
     struct {                 /* on the leader: the node that has the turn */
@@ -52,13 +51,19 @@ struct vacuum {
     const char *broken; /* see transitions.h */
 };
 
-/* Implements replica_vacuum(). */
-int vacuum_ask(void *ctx, struct vacuum_wait *wait, struct error *e);
-/* FRAME_VACUUM from member FROM. Errors: Q_CORRUPT. */
-int vacuum_received(struct vacuum *v, uint64_t from, const uint8_t *body, size_t n, struct error *e);
-void vacuum_tick(struct vacuum *v); /* about every 50 ms */
-void vacuum_stop(struct vacuum *v); /* ends all waits */
-/* As replica_check_state(). */
-const char *vacuum_check_state(const struct vacuum *v);
+/* As replica_attach(). It deletes the file of an interrupted vacuum. Errors: Q_NOMEM. */
+int vacuum_attach(struct replica *r, struct error *e);
+
+/* Makes one member after the other rewrite its database file without unused pages, or joins the run that this
+ * node directs already. WAIT is kept until DONE or replica_forget_vacuum(), after which the run continues.
+ * Errors, without DONE: Q_CLOSED; Q_NO_LEADER (this node was removed from the cluster). */
+int replica_vacuum(struct replica *r, struct vacuum_wait *wait, struct error *e);
+void replica_forget_vacuum(struct vacuum_wait *wait);
+/* The result is borrowed, and changes with the run. */
+const struct vacuum_view *replica_vacuum_view(const struct replica *r);
+
+/* Rewrites the database file of this node alone, once for each RUN (not 0). Call it again until it returns 0.
+ * Errors: Q_BUSY (this rewrite or another one is running), or the cause of its failure. */
+int replica_rewrite(struct replica *r, uint64_t run, struct error *e);
 
 #endif

@@ -303,7 +303,7 @@ CLUSTER_TEST(the_new_file_waits_while_a_reader_keeps_pages_in_its_wal, set_up)
     sqlite3 *reader;
 
     start(1);
-    const struct rewrite *rewrite = node->replica->context.vacuum->rewrite;
+    const struct rewrite *rewrite = &node->replica->context.vacuum->rewrite;
     scene.write_always = true;
     begin(node, &w);
     CLUSTER_UNTIL(rewrite->step == REWRITE_CHECKING);
@@ -329,7 +329,7 @@ CLUSTER_TEST(a_rewrite_that_loses_the_file_in_a_postponed_swap_fails, set_up)
     sqlite3 *reader;
 
     start(1);
-    const struct rewrite *rewrite = node->replica->context.vacuum->rewrite;
+    const struct rewrite *rewrite = &node->replica->context.vacuum->rewrite;
     scene.write_always = true;
     begin(node, &w);
     CLUSTER_UNTIL(rewrite->step == REWRITE_CHECKING);
@@ -355,7 +355,7 @@ CLUSTER_TEST(the_final_size_enters_the_report_only_with_the_end_of_the_rewrite, 
     struct waiting w;
 
     start(1);
-    const struct rewrite *rewrite = node->replica->context.vacuum->rewrite;
+    const struct rewrite *rewrite = &node->replica->context.vacuum->rewrite;
     begin(node, &w);
     CLUSTER_UNTIL(rewrite->step == REWRITE_CLEANING);
     uint64_t so_far = rewrite->report.after;
