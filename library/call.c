@@ -12,7 +12,6 @@
 #include "cluster/replica/member_status.h"
 #include "cluster/replica/peer_call.h"
 #include "cluster/vacuum/vacuum.h"
-#include "cluster/vacuum/vacuum_part.h"
 #include "env/env_thread.h"
 #include "env/thread_state.h"
 #include "node/encryption.h"

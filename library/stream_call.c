@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "cluster/streams/streams_part.h"
+#include "cluster/streams/streams.h"
 #include "storage/command/check_statement.h"
 #include "storage/command/result_spill.h"
 #include "storage/command/steps.h"

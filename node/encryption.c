@@ -10,7 +10,7 @@
 #include "base/log_line.h"
 #include "cluster/replica/replica.h"
 #include "cluster/replica/replica_snapshots.h"
-#include "cluster/vacuum/vacuum_part.h"
+#include "cluster/vacuum/vacuum.h"
 #include "env/crypt/key_rotation.h"
 #include "storage/sqlite/vfs_layer.h"
 

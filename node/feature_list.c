@@ -1,8 +1,8 @@
 #include "node/feature_list.h"
 
 #include "backup/restore_schedule.h"
-#include "cluster/streams/streams_part.h"
-#include "cluster/vacuum/vacuum_part.h"
+#include "cluster/streams/streams.h"
+#include "cluster/vacuum/vacuum.h"
 #include "stores/jobs.h"
 
 int feature_list_attach(struct replica *r, enum backup_role backup_role, struct error *e)

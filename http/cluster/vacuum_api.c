@@ -2,7 +2,6 @@
  * that is still "running", the answer's "bytes_after" is the size of its new file so far. */
 
 #include "cluster/vacuum/vacuum.h"
-#include "cluster/vacuum/vacuum_part.h"
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"

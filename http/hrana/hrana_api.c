@@ -7,7 +7,7 @@
 #include <xxhash.h>
 
 #include "base/object.h"
-#include "cluster/streams/streams_part.h"
+#include "cluster/streams/streams.h"
 #include "http/access/accounts.h"
 #include "http/api/admission.h"
 #include "http/api/deferred.h"

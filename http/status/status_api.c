@@ -13,7 +13,7 @@
 #include "cluster/replica/committed_log.h"
 #include "cluster/replica/member_status.h"
 #include "cluster/replica/replica_long_writes.h"
-#include "cluster/streams/streams_part.h"
+#include "cluster/streams/streams.h"
 #include "http/access/login.h"
 #include "http/api/api.h"
 #include "http/api/params.h"

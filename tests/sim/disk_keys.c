@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cluster/replica/replica_snapshots.h"
-#include "cluster/vacuum/vacuum_part.h"
+#include "cluster/vacuum/vacuum.h"
 #include "env/crypt/block_file.h"
 #include "env/crypt/node_files.h"
 

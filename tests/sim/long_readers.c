@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cluster/streams/streams_part.h"
+#include "cluster/streams/streams.h"
 #include "tests/sim/peek.h"
 
 enum {

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/streams/streams_part.h"
+#include "cluster/streams/streams.h"
 #include "tests/sim/slow_statements.h"
 
 enum {

@@ -3,7 +3,7 @@
 #include <assert.h>
 
 #include "cluster/replica/replica_impl.h"
-#include "cluster/vacuum/vacuum_part.h"
+#include "cluster/vacuum/vacuum.h"
 #include "raft_glue/core/driver.h"
 #include "raft_glue/log/segment_pool.h"
 

@@ -7,7 +7,7 @@
 
 #include "cluster/streams/stream_request.h"
 #include "cluster/streams/stream_request_body.h"
-#include "cluster/streams/streams_part.h"
+#include "cluster/streams/streams.h"
 #include "tests/sim/rush.h"
 #include "tests/sim/transaction_oracle.h"
 

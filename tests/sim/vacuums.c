@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "cluster/vacuum/vacuum_part.h"
+#include "cluster/vacuum/vacuum.h"
 
 enum { LOOK_US = 100000, EVERY_US = 5000000 };
 

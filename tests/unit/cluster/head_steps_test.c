@@ -2,7 +2,7 @@
  * simulator in turn. The judge is what their clients and a reader were told. */
 #include "cluster/integrity/content_check.h"
 #include "cluster/replica/replica_impl.h"
-#include "cluster/vacuum/vacuum_part.h"
+#include "cluster/vacuum/vacuum.h"
 #include "tests/unit/cluster/snapshot_scene.h"
 
 #define FIRST_WRITE  "INSERT INTO mark VALUES ('first', randomblob(30000))"

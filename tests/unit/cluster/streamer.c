@@ -1,6 +1,6 @@
 #include "tests/unit/cluster/streamer.h"
 
-#include "cluster/streams/streams_part.h"
+#include "cluster/streams/streams.h"
 
 static void take_outcome(struct streamer *s, struct outcome *outcome)
 {

@@ -5,7 +5,7 @@
 #include "cluster/replica/replica_status.h"
 #include "cluster/requests/key_clock.h"
 #include "cluster/streams/stream_request.h"
-#include "cluster/streams/streams_part.h"
+#include "cluster/streams/streams.h"
 #include "tests/unit/cluster/streamer.h"
 
 enum { TURN_MS = 5000, TIMEOUT_MS = 10000 };

@@ -4,7 +4,6 @@
 #include <sqlite3.h>
 
 #include "cluster/replica/replica_impl.h"
-#include "cluster/vacuum/vacuum_part.h"
 #include "storage/command/result.h"
 #include "tests/unit/cluster/silent_member.h"
 #include "tests/unit/cluster/snapshot_scene.h"

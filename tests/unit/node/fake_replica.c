@@ -10,8 +10,8 @@
 #include "cluster/replica/replica_long_writes.h"
 #include "cluster/replica/replica_snapshots.h"
 #include "cluster/replica/replica_status.h"
-#include "cluster/streams/streams_part.h"
-#include "cluster/vacuum/vacuum_part.h"
+#include "cluster/streams/streams.h"
+#include "cluster/vacuum/vacuum.h"
 #include "storage/transfer/dump.h"
 #include "tests/unit/test.h"
 
