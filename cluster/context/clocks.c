@@ -61,10 +61,12 @@ static unsigned read_other_clocks(const struct clocks *k, bool connected,
     const struct context *c = k->context;
     unsigned n = 0;
 
-    for (const struct member_clock *m = k->members; m < k->members + PEERS_MAX; m++) {
-        if (m->id != 0 && consensus_is_voter(c->consensus, m->id) &&
-            connected == (c->peers != NULL && peers_connected(c->peers, m->id))) {
-            ret_clocks[n++] = (struct clock_reading){running_ms(k) + m->offset_ms, m->is_steady};
+    for (unsigned i = 0; i < PEERS_MAX; i++) {
+        uint64_t id = k->slots.id[i];
+
+        if (id != 0 && consensus_is_voter(c->consensus, id) && connected == peers_connected(c->peers, id)) {
+            ret_clocks[n++] =
+                (struct clock_reading){running_ms(k) + k->members[i].offset_ms, k->members[i].is_steady};
         }
     }
     return n;
@@ -136,30 +138,15 @@ void clocks_report(const struct clocks *k, uint64_t id)
     context_send(k->context, id, PEERS_URGENT, FRAME_CLOCK, body, sizeof body);
 }
 
-/* Returns the row of member ID, or else one that no member needs; NULL if there is none. */
-static struct member_clock *row_for(struct clocks *k, uint64_t id)
-{
-    struct member_clock *unused = NULL;
-
-    for (struct member_clock *m = k->members; m < k->members + PEERS_MAX; m++) {
-        if (m->id == id) {
-            return m;
-        }
-        unused = members_find_active(k->context->members, m->id) == NULL ? m : unused;
-    }
-    return unused;
-}
-
 int clocks_received(struct clocks *k, uint64_t from, const uint8_t *body, size_t n, struct error *e)
 {
-    struct member_clock *row = row_for(k, from);
-
     if (n < CLOCK_FRAME_BYTES || get_le64(body) > CLOCK_MAX_MS) {
         return error_set(e, Q_CORRUPT, "a frame of %zu bytes about a clock is not understood", n);
     }
-    if (row != NULL) {
-        *row = (struct member_clock){from, (int64_t)get_le64(body) - running_ms(k),
-                                     n > CLOCK_FRAME_BYTES && body[CLOCK_FRAME_BYTES] == 1};
+    unsigned i = member_slots_take(&k->slots, k->context->members, from);
+    if (i < PEERS_MAX) {
+        k->members[i] = (struct member_clock){(int64_t)get_le64(body) - running_ms(k),
+                                              n > CLOCK_FRAME_BYTES && body[CLOCK_FRAME_BYTES] == 1};
     }
     return 0;
 }

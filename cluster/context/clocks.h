@@ -21,6 +21,7 @@
 
 #include "base/metrics.h"
 #include "cluster/context/context.h"
+#include "cluster/context/member_slots.h"
 
 enum { CLOCKS_FAR_MS = 10000, CLOCKS_REPORT_MS = 2000 };
 
@@ -30,11 +31,11 @@ struct clocks {
     struct metric gauge;
     /* Private. */
     struct context *context;
+    struct member_slots slots;
     struct member_clock {
-        uint64_t id;       /* 0: a free row */
         int64_t offset_ms; /* its clock minus running_ms() */
         bool is_steady;
-    } members[PEERS_MAX];
+    } members[PEERS_MAX];       /* by slot */
     int64_t reported_offset_ms; /* of this node, at REPORTED_MS */
     uint64_t reported_ms;
     uint64_t tick_ms;      /* env_now_ms() at the last tick */

@@ -3,58 +3,38 @@
 #include "cluster/directory/members.h"
 #include "raft_glue/applier.h"
 
-/* Returns PEERS_MAX if no slot has that ID. */
-static unsigned slot_of(const struct member_versions *versions, uint64_t id)
-{
-    unsigned i = 0;
-
-    while (i < PEERS_MAX && versions->member[i].id != id) {
-        i++;
-    }
-    return i;
-}
-
-void command_version_forget(struct member_versions *versions, uint64_t id)
-{
-    unsigned i = slot_of(versions, id);
-
-    if (i < PEERS_MAX) {
-        versions->member[i].id = 0;
-    }
-}
-
 int command_version_received(struct member_versions *versions, uint64_t id, const uint8_t *body, size_t n,
                              struct error *e)
 {
-    unsigned i = slot_of(versions, id);
+    unsigned i = member_slots_find(&versions->slots, id);
 
     if (n != 1) {
         return error_set(e, Q_CORRUPT, "a frame of %zu bytes about rules is not understood", n);
     }
     if (i == PEERS_MAX) {
-        i = slot_of(versions, 0);
+        i = member_slots_find(&versions->slots, 0);
     }
     /* If former members occupy all slots, this member counts as one of the first release. */
     if (i < PEERS_MAX) {
-        versions->member[i].id = id;
-        versions->member[i].max = body[0];
+        versions->slots.id[i] = id;
+        versions->max[i] = body[0];
     }
     return 0;
 }
 
 bool command_version_has_announced(const struct member_versions *versions, uint64_t id)
 {
-    return slot_of(versions, id) < PEERS_MAX;
+    return member_slots_find(&versions->slots, id) < PEERS_MAX;
 }
 
 bool command_version_lacks(const struct context *c, uint64_t id, enum ability ability)
 {
-    unsigned slot = slot_of(c->versions, id);
+    unsigned slot = member_slots_find(&c->versions->slots, id);
 
     if (id == c->id) {
         return !command_version_has(c->versions->own, ability);
     }
-    return slot < PEERS_MAX && !command_version_has(c->versions->member[slot].max, ability);
+    return slot < PEERS_MAX && !command_version_has(c->versions->max[slot], ability);
 }
 
 uint8_t command_version_common(const struct context *c, uint64_t *ret_waiting)
@@ -68,8 +48,8 @@ uint8_t command_version_common(const struct context *c, uint64_t *ret_waiting)
         if (id == c->id) {
             continue;
         }
-        unsigned slot = slot_of(versions, id);
-        uint8_t max = slot < PEERS_MAX ? versions->member[slot].max : COMMAND_VERSION_0;
+        unsigned slot = member_slots_find(&versions->slots, id);
+        uint8_t max = slot < PEERS_MAX ? versions->max[slot] : COMMAND_VERSION_0;
 
         if (max < common) {
             common = max;

@@ -11,18 +11,15 @@
 #define QUORATE_CLUSTER_CONTEXT_COMMAND_VERSION_H
 
 #include "cluster/context/context.h"
+#include "cluster/context/member_slots.h"
 #include "storage/command/batch.h"
 
 struct member_versions {
     uint8_t own; /* the version that this node announces */
-    struct {
-        uint64_t id; /* 0: a free slot */
-        uint8_t max; /* the version that the member has announced */
-    } member[PEERS_MAX];
+    struct member_slots slots;
+    uint8_t max[PEERS_MAX]; /* by slot: the version that the member has announced */
 };
 
-/* Call it for a new connection from member ID, which may now run another release. */
-void command_version_forget(struct member_versions *versions, uint64_t id);
 /* Handles a FRAME_COMMAND_VERSION from member ID. Errors: Q_CORRUPT. */
 int command_version_received(struct member_versions *versions, uint64_t id, const uint8_t *body, size_t n,
                              struct error *e);

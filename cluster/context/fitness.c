@@ -54,20 +54,9 @@ const char *fitness_explain(unsigned reasons)
 
 /* ---- The other members ---- */
 
-/* Returns PEERS_MAX if no slot has that ID. */
-static unsigned fitness_slot(const struct fitness *f, uint64_t id)
-{
-    unsigned i = 0;
-
-    while (i < PEERS_MAX && f->members[i].id != id) {
-        i++;
-    }
-    return i;
-}
-
 const struct member_fitness *fitness_announced(const struct fitness *f, uint64_t id)
 {
-    unsigned i = fitness_slot(f, id);
+    unsigned i = member_slots_find(&f->slots, id);
 
     return id != 0 && i < PEERS_MAX && peers_connected(f->context->peers, id) ? &f->members[i] : NULL;
 }
@@ -88,31 +77,18 @@ void fitness_up(struct fitness *f, uint64_t id)
     context_send(f->context, id, PEERS_URGENT, FRAME_FITNESS, body, sizeof body);
 }
 
-void fitness_forget(struct fitness *f, uint64_t id)
-{
-    unsigned i = fitness_slot(f, id);
-
-    if (i < PEERS_MAX) {
-        f->members[i].id = 0;
-    }
-}
-
 int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size_t n, struct error *e)
 {
-    unsigned i = fitness_slot(f, from);
-
     if (n < FITNESS_FRAME_BYTES) {
         return error_set(e, Q_CORRUPT, "a frame of %zu bytes about the fitness to lead is not understood", n);
     }
-    if (i == PEERS_MAX) {
+    if (member_slots_find(&f->slots, from) == PEERS_MAX) {
         fitness_up(f, from); /* it has missed the changes since the connection came up */
     }
-    for (unsigned k = 0; i == PEERS_MAX && k < PEERS_MAX; k++) {
-        i = members_find_active(f->context->members, f->members[k].id) == NULL ? k : i;
-    }
+    unsigned i = member_slots_take(&f->slots, f->context->members, from);
     if (i < PEERS_MAX) {
         f->members[i] =
-            (struct member_fitness){from, body[0], get_le32(body + 1), n > LAGS_AT && body[LAGS_AT] != 0,
+            (struct member_fitness){body[0], get_le32(body + 1), n > LAGS_AT && body[LAGS_AT] != 0,
                                     n >= WHOLE_FRAME_BYTES ? get_le64(body + MEMORY_AT) : 0};
     }
     return 0;
@@ -121,8 +97,8 @@ int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size
 static void announce_change(struct fitness *f)
 {
     for (unsigned i = 0; i < PEERS_MAX; i++) {
-        if (f->members[i].id != 0) {
-            fitness_up(f, f->members[i].id);
+        if (f->slots.id[i] != 0) {
+            fitness_up(f, f->slots.id[i]);
         }
     }
 }

@@ -20,6 +20,7 @@
 #define QUORATE_CLUSTER_CONTEXT_FITNESS_H
 
 #include "cluster/context/context.h"
+#include "cluster/context/member_slots.h"
 
 /* Bits. Of two sums, the higher one is worse. */
 enum unfit_reason {
@@ -36,7 +37,6 @@ enum unfit_reason {
 enum { FITNESS_LAGS = 256 };
 
 struct member_fitness {
-    uint64_t id; /* 0: a free slot */
     unsigned reasons;
     uint32_t disk_wait_ms; /* see cluster/disk/disk_watch.h */
     bool lags;             /* true if it applies committed entries late */
@@ -50,8 +50,9 @@ struct fitness {
 
     /* Read-only for other modules. */
     struct member_fitness own;
-    uint64_t successor;                       /* the voter to which this node leaves leadership; 0: none */
-    struct member_fitness members[PEERS_MAX]; /* what they have announced last */
+    uint64_t successor; /* the voter to which this node leaves leadership; 0: none */
+    struct member_slots slots;
+    struct member_fitness members[PEERS_MAX]; /* by slot: what they have announced last */
     /* Private. */
     enum consensus_claim limit;
     uint64_t changed_ms;    /* when the reasons last changed */
@@ -85,8 +86,6 @@ bool fitness_is_left_behind(const struct fitness *f);
 
 /* Sends this node's state to member ID, whose connection has come up. */
 void fitness_up(struct fitness *f, uint64_t id);
-/* Call it for a new connection from member ID, which may have restarted. */
-void fitness_forget(struct fitness *f, uint64_t id);
 /* Handles a FRAME_FITNESS. Errors: Q_CORRUPT. */
 int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size_t n, struct error *e);
 

@@ -27,20 +27,9 @@ static const char file_name[] = "sqlite-versions";
 
 /* ---- The table ---- */
 
-/* Returns PEERS_MAX if member ID has no row. */
-static unsigned row_of(const struct sqlite_versions *v, uint64_t id)
-{
-    unsigned i = 0;
-
-    while (i < PEERS_MAX && v->rows[i].id != id) {
-        i++;
-    }
-    return i;
-}
-
 static struct member_version reported_by(const struct sqlite_versions *v, uint64_t id)
 {
-    unsigned i = row_of(v, id);
+    unsigned i = member_slots_find(&v->slots, id);
 
     if (id == v->context->id) {
         return (struct member_version){id,
@@ -175,12 +164,10 @@ static bool has_version(const struct sqlite_versions *v, uint64_t id, struct bui
  * changed. */
 static bool set_row(struct sqlite_versions *v, const struct member_version *row)
 {
-    unsigned i = row_of(v, row->id);
+    unsigned i = member_slots_find(&v->slots, row->id);
     bool changes = build_id_compare(i < PEERS_MAX ? v->rows[i].build : v->own, row->build) != 0;
 
-    for (unsigned k = 0; i == PEERS_MAX && k < PEERS_MAX; k++) {
-        i = members_find_active(v->context->members, v->rows[k].id) == NULL ? k : i;
-    }
+    i = member_slots_take(&v->slots, v->context->members, row->id);
     if (i == PEERS_MAX) {
         return false;
     }
@@ -207,7 +194,7 @@ static size_t encode(const struct sqlite_versions *v, bool with_self, uint8_t re
     for (unsigned i = 0; i < members_count(v->context->members); i++) {
         uint64_t id = members_at(v->context->members, i)->id;
 
-        if (id == v->context->id ? with_self : row_of(v, id) < PEERS_MAX) {
+        if (id == v->context->id ? with_self : member_slots_find(&v->slots, id) < PEERS_MAX) {
             struct member_version row = reported_by(v, id);
             n += encode_row(&row, ret_table + n);
         }
@@ -234,7 +221,7 @@ static int merge(struct sqlite_versions *v, uint64_t from, struct cursor table, 
     }
     while (cursor_left(&table) > 0) {
         struct member_version row = {.id = cursor_u64(&table)};
-        unsigned i = row_of(v, row.id);
+        unsigned i = member_slots_find(&v->slots, row.id);
 
         row.boots = cursor_u64(&table);
         row.build.number = cursor_u32(&table);
@@ -250,9 +237,10 @@ static int merge(struct sqlite_versions *v, uint64_t from, struct cursor table, 
             *ret_changed |= set_row(v, &row);
         }
     }
-    if (from != 0 && row_of(v, from) < PEERS_MAX) {
-        v->rows[row_of(v, from)].has_pinned = has_pinned;
-        v->rows[row_of(v, from)].has_room = has_room;
+    unsigned sender = member_slots_find(&v->slots, from);
+    if (from != 0 && sender < PEERS_MAX) {
+        v->rows[sender].has_pinned = has_pinned;
+        v->rows[sender].has_room = has_room;
     }
     return 0;
 }
@@ -309,7 +297,7 @@ static int assume_last_sqlite(struct sqlite_versions *v, struct error *e)
          i++) {
         uint64_t id = members_at(c->members, i)->id;
 
-        if (row_of(v, id) == PEERS_MAX) {
+        if (member_slots_find(&v->slots, id) == PEERS_MAX) {
             set_row(v, &(struct member_version){.id = id, .build = build_id_of((const char *)text.data)});
         }
     }
@@ -579,12 +567,8 @@ static void hand_over(struct sqlite_versions *v)
     }
 }
 
-static void on_transfer_reply(struct rpc_call *call, UNUSED const struct rpc_reply *reply)
+static void ignore_reply(UNUSED struct rpc_call *call, UNUSED const struct rpc_reply *reply)
 {
-    struct sqlite_versions *v = CONTAINER_OF(call, struct sqlite_versions, request);
-
-    assert(v->is_requesting);
-    v->is_requesting = false;
 }
 
 /* A leader of an older release neither transfers leadership by itself, nor has its writes confirmed. */
@@ -594,14 +578,15 @@ static void ask_for_leadership(struct sqlite_versions *v, uint64_t leader)
     uint8_t body[8];
 
     assert(leader != c->id);
-    if (v->is_requesting || c->stopping || version_of(v, leader).heard || has_version(v, leader, v->own) ||
-        !consensus_is_voter(c->consensus, c->id) || consensus_meta(c->consensus)->fence != META_NO_FENCE) {
+    if (rpc_is_pending(&v->request) || c->stopping || version_of(v, leader).heard ||
+        has_version(v, leader, v->own) || !consensus_is_voter(c->consensus, c->id) ||
+        consensus_meta(c->consensus)->fence != META_NO_FENCE) {
         return;
     }
     put_le64(body, c->id);
     v->transfer_ms = env_now_ms(c->env);
-    v->request = (struct rpc_call){.done = on_transfer_reply, .timeout_ms = c->config->election_ms};
-    v->is_requesting = rpc_send(c->rpc, leader, RPC_TRANSFER, 0, body, sizeof body, &v->request);
+    v->request = (struct rpc_call){.done = ignore_reply, .timeout_ms = c->config->election_ms};
+    rpc_send(c->rpc, leader, RPC_TRANSFER, 0, body, sizeof body, &v->request);
 }
 
 /* Stops this node if the cluster runs on another architecture. join.c has not refused it if it is one of the
@@ -716,7 +701,7 @@ void sqlite_versions_up(struct sqlite_versions *v, uint64_t id)
 
 void sqlite_versions_down(struct sqlite_versions *v, uint64_t id)
 {
-    unsigned i = row_of(v, id);
+    unsigned i = member_slots_find(&v->slots, id);
 
     if (i < PEERS_MAX) {
         v->rows[i].heard = false;

@@ -38,6 +38,7 @@
 
 #include "base/metrics.h"
 #include "cluster/context/context.h"
+#include "cluster/context/member_slots.h"
 #include "cluster/context/rpc.h"
 #include "storage/sql/build.h"
 
@@ -53,14 +54,15 @@ struct sqlite_versions {
     /* Private. */
     struct build_id own, pinned; /* PINNED is zero in a build without one */
     enum which_sqlite which;     /* of OWN */
+    struct member_slots slots;
     struct member_version {
-        uint64_t id, boots; /* id 0: a free row */
+        uint64_t id, boots;
         struct build_id build;
         bool heard;      /* true if the member reported it, and is still connected */
         bool has_pinned; /* true if its last report named PINNED */
         bool has_room;   /* for the change to it */
-    } rows[PEERS_MAX];
-    bool lacks_room; /* for the change to PINNED */
+    } rows[PEERS_MAX];   /* by slot */
+    bool lacks_room;     /* for the change to PINNED */
     bool may_change; /* true if the first batch may give each member the SQLite of its system, unreported */
     enum { FIRST_BATCH_UNSEEN, FIRST_BATCH_PINNED, FIRST_BATCH_OTHER } first_batch; /* its SQLite */
     bool unsaved;
@@ -68,7 +70,6 @@ struct sqlite_versions {
     uint64_t leaderless_ms;  /* since when this node knows no leader; 0: it knows one */
     uint64_t transfer_ms;    /* when this node last began or requested a leadership transfer */
     struct rpc_call request; /* asks the leader for leadership */
-    bool is_requesting;      /* true while REQUEST waits for its reply */
     uint32_t logged;         /* checksum of the last description in the log */
 };
 

@@ -22,9 +22,11 @@ uint64_t write_memory_max(const struct context *c, bool by_option)
         return option;
     }
     uint64_t max = fit(DEFAULT_MAX, c->config->memory_bytes);
-    for (const struct member_fitness *m = c->fitness->members; m < c->fitness->members + PEERS_MAX; m++) {
-        if (m->id != 0 && fit(max, m->memory_bytes) < max && consensus_is_voter(c->consensus, m->id)) {
-            max = fit(max, m->memory_bytes);
+    for (unsigned i = 0; i < PEERS_MAX; i++) {
+        uint64_t id = c->fitness->slots.id[i], bytes = c->fitness->members[i].memory_bytes;
+
+        if (id != 0 && fit(max, bytes) < max && consensus_is_voter(c->consensus, id)) {
+            max = fit(max, bytes);
         }
     }
     return option > max ? option : max;

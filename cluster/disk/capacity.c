@@ -185,27 +185,16 @@ void capacity_on_connected(struct capacity *c, uint64_t id)
     }
 }
 
-/* Uses the slot of member ID, or else the slot that expires first. */
-static void remember(struct capacity *c, uint64_t id, uint64_t until_ms, uint64_t room)
-{
-    unsigned place = 0;
-
-    for (unsigned i = 0; i < PEERS_MAX && c->full[place].id != id; i++) {
-        if (c->full[i].id == id || c->full[i].until_ms < c->full[place].until_ms) {
-            place = i;
-        }
-    }
-    c->full[place].id = id;
-    c->full[place].until_ms = until_ms;
-    c->full[place].room = room;
-}
-
 int capacity_received(struct capacity *c, uint64_t from, const uint8_t *body, size_t n, struct error *e)
 {
     if (n != SPACE_FRAME_BYTES || body[0] > 1) {
         return error_set(e, Q_CORRUPT, "a frame of %zu bytes about the room on a disk is not understood", n);
     }
-    remember(c, from, body[0] ? env_now_ms(c->context->env) + SPACE_VALID_MS : 0, get_le64(body + 1));
+    unsigned i = member_slots_take(&c->slots, c->context->members, from);
+    if (i < PEERS_MAX) {
+        c->full[i].until_ms = body[0] ? env_now_ms(c->context->env) + SPACE_VALID_MS : 0;
+        c->full[i].room = get_le64(body + 1);
+    }
     return 0;
 }
 
@@ -215,12 +204,8 @@ static bool has_room(const struct capacity *c, uint64_t id, uint64_t cost)
     if (id == c->context->id) {
         return !c->space->full || room_for_deletes(c) > cost;
     }
-    for (unsigned i = 0; i < PEERS_MAX; i++) {
-        if (c->full[i].id == id) {
-            return env_now_ms(c->context->env) >= c->full[i].until_ms || c->full[i].room > cost;
-        }
-    }
-    return true;
+    unsigned i = member_slots_find(&c->slots, id);
+    return i == PEERS_MAX || env_now_ms(c->context->env) >= c->full[i].until_ms || c->full[i].room > cost;
 }
 
 bool capacity_member_is_full(const struct capacity *c, uint64_t id)

@@ -14,6 +14,7 @@
 #define QUORATE_CLUSTER_DISK_CAPACITY_H
 
 #include "cluster/context/context.h"
+#include "cluster/context/member_slots.h"
 #include "cluster/directory/members.h"
 #include "cluster/disk/space.h"
 #include "raft_glue/batcher.h"
@@ -26,9 +27,10 @@ struct capacity {
 
     /* Private. */
     uint64_t told_ms; /* when this node last announced the state of its disk */
+    struct member_slots slots;
     struct {
-        uint64_t id, until_ms, room;
-    } full[PEERS_MAX]; /* members that announced a full disk, valid until UNTIL_MS; ROOM is for deletes */
+        uint64_t until_ms, room;
+    } full[PEERS_MAX]; /* by slot: the member has announced a full disk until UNTIL_MS; ROOM is for deletes */
 };
 
 void capacity_tick(struct capacity *c); /* call about every 50 ms */

@@ -457,8 +457,9 @@ static void on_peer_down(void *ctx, uint64_t id)
 static void on_peer_reconnected(void *ctx, uint64_t id)
 {
     struct replica *r = replica_of(ctx);
-    command_version_forget(&r->versions, id);
-    fitness_forget(&r->fitness, id);
+    /* The member may have restarted, and may now run another release. */
+    member_slots_forget(&r->versions.slots, id);
+    member_slots_forget(&r->fitness.slots, id);
     sqlite_versions_down(&r->sqlite_versions, id);
     replica_update_writes(r);
     EACH_PART(r, reconnected, id);
