@@ -6,7 +6,6 @@
 
 #include "cluster/context/api_address.h"
 #include "cluster/replica/replica_impl.h"
-#include "cluster/transport/inbound.h"
 #include "cluster/transport/peer.h"
 #include "cluster/transport/rivals.h"
 #include "raft_glue/member/consensus_contact.h"
@@ -509,6 +508,7 @@ int replica_start(struct replica *r, struct error *e)
         .elsewhere = r->config.elsewhere,
         .elsewhere_count = r->config.elsewhere_count,
         .received = replica_on_received,
+        .arriving = on_frame_arriving,
         .moved = on_peer_moved,
         .asked_to_join = membership_asked_to_join,
         .up = on_peer_up,
@@ -536,7 +536,6 @@ int replica_start(struct replica *r, struct error *e)
     if (rv != 0) {
         return rv;
     }
-    inbounds_watch(r->context.peers, on_frame_arriving);
     TRY(replica_run(r, e));
     env_timer_start(r->config.env, r->tick, env_now_us(r->config.env) + UINT64_C(1000) * REPLICA_TICK_MS);
     return 0;

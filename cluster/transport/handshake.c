@@ -127,15 +127,22 @@ void handshake_start(struct handshake *h, struct buf *out)
     put_message(out, HANDSHAKE_HELLO, &body);
 }
 
-/* Derives the key for the MACs of an encrypted connection from KEY and the binding. */
-static bool bind_key(const struct handshake *h, const uint8_t *key, size_t key_len,
-                     uint8_t ret_bound[HANDSHAKE_MAC_BYTES])
+/* Marks the refusal as not to be sent to the other side. Returns RV. */
+static int refuse_silently(struct handshake *h, int rv)
+{
+    h->silent = true;
+    return rv;
+}
+
+static int hmac(const uint8_t *key, size_t key_len, const uint8_t *p, size_t n,
+                uint8_t ret_mac[HANDSHAKE_MAC_BYTES], struct error *e)
 {
     unsigned len = 0;
 
-    return HMAC(EVP_sha256(), key, (int)key_len, h->protection.binding, sizeof h->protection.binding,
-                ret_bound, &len) != NULL &&
-           len == HANDSHAKE_MAC_BYTES;
+    if (HMAC(EVP_sha256(), key, (int)key_len, p, n, ret_mac, &len) == NULL || len != HANDSHAKE_MAC_BYTES) {
+        return error_set(e, Q_NOMEM, "the crypto library could not make an HMAC-SHA256");
+    }
+    return 0;
 }
 
 /* True if this node has a key for the MACs of this connection. */
@@ -144,15 +151,15 @@ static bool has_key(const struct handshake *h)
     return h->mutual || h->self->secrets->count > 0;
 }
 
-/* Computes a MAC with this node's secret number SECRET. */
-static int make_mac_with(const struct handshake *h, unsigned secret, const char *label, uint64_t index,
-                         uint8_t mac[HANDSHAKE_MAC_BYTES], struct error *e)
+/* Computes a MAC with this node's secret number SECRET. A failure is not sent to the other side. */
+static int make_mac(struct handshake *h, unsigned secret, const char *label, uint64_t index,
+                    uint8_t mac[HANDSHAKE_MAC_BYTES], struct error *e)
 {
     const uint8_t *key = h->self->secrets->secret[secret].bytes;
     size_t key_len = h->self->secrets->secret[secret].len;
     uint8_t bound[HANDSHAKE_MAC_BYTES];
     struct buf text;
-    unsigned len = 0;
+    int rv = 0;
 
     if (!has_key(h)) {
         memset(mac, 0, HANDSHAKE_MAC_BYTES);
@@ -163,9 +170,8 @@ static int make_mac_with(const struct handshake *h, unsigned secret, const char 
         key_len = sizeof certified_key - 1;
     }
     if (h->protection.encrypted) {
-        if (!bind_key(h, key, key_len, bound)) {
-            return error_set(e, Q_NOMEM, "the crypto library could not make an HMAC-SHA256");
-        }
+        /* The key for the MACs of an encrypted connection derives from the binding, too. */
+        rv = hmac(key, key_len, h->protection.binding, sizeof h->protection.binding, bound, e);
         key = bound;
         key_len = sizeof bound;
     }
@@ -174,20 +180,13 @@ static int make_mac_with(const struct handshake *h, unsigned secret, const char 
     buf_put_blob(&text, h->hello[HANDSHAKE_DIALLER], h->hello_len[HANDSHAKE_DIALLER]);
     buf_put_blob(&text, h->hello[HANDSHAKE_ACCEPTOR], h->hello_len[HANDSHAKE_ACCEPTOR]);
     buf_put_u64(&text, index);
-    int rv = buf_check(&text, "a handshake", e);
-    if (rv == 0 && (HMAC(EVP_sha256(), key, (int)key_len, text.data, text.len, mac, &len) == NULL ||
-                    len != HANDSHAKE_MAC_BYTES)) {
-        rv = error_set(e, Q_NOMEM, "the crypto library could not make an HMAC-SHA256");
+    if (rv == 0) {
+        rv = text.failed == Q_OK ? hmac(key, key_len, text.data, text.len, mac, e)
+                                 : buf_check(&text, "a handshake", e);
     }
     buf_close(&text);
     explicit_bzero(bound, sizeof bound);
-    return rv;
-}
-
-static int make_mac(const struct handshake *h, const char *label, uint64_t index,
-                    uint8_t mac[HANDSHAKE_MAC_BYTES], struct error *e)
-{
-    return make_mac_with(h, h->secret, label, index, mac, e);
+    return rv != 0 ? refuse_silently(h, rv) : 0;
 }
 
 /* Sets *RET_VALID if MAC was made with one of this node's secrets. The rest of the handshake uses that
@@ -202,7 +201,7 @@ static int check_mac(struct handshake *h, const char *label, uint64_t index, con
         return 0;
     }
     for (unsigned i = 0; i < (h->mutual ? 1 : h->self->secrets->count) && !*ret_valid; i++) {
-        TRY(make_mac_with(h, i, label, index, wanted, e));
+        TRY(make_mac(h, i, label, index, wanted, e));
         if (CRYPTO_memcmp(wanted, mac, sizeof wanted) == 0) {
             h->secret = i;
             *ret_valid = true;
@@ -220,20 +219,13 @@ static uint8_t *next_secret(const struct handshake *h)
                : NULL;
 }
 
-/* Marks the refusal as not to be sent to the other side. Returns RV. */
-static int refuse_silently(struct handshake *h, int rv)
-{
-    h->silent = true;
-    return rv;
-}
-
 /* The other side was removed at INDEX. Sends REMOVED with a MAC, so that it can trust the message. */
 static int refuse_removed(struct handshake *h, uint64_t index, struct buf *out, struct error *e)
 {
     uint8_t mac[HANDSHAKE_MAC_BYTES];
     struct buf body;
 
-    if (make_mac(h, removed_label, index, mac, e) == 0) {
+    if (make_mac(h, h->secret, removed_label, index, mac, e) == 0) {
         buf_init(&body, HANDSHAKE_READ_MAX);
         buf_put_u64(&body, index);
         buf_put_bytes(&body, mac, sizeof mac);
@@ -327,9 +319,7 @@ static int put_proof(struct handshake *h, struct buf *out, struct error *e)
     uint8_t proof[HANDSHAKE_MAC_BYTES];
     struct buf body;
 
-    if (make_mac(h, role_labels[HANDSHAKE_DIALLER], 0, proof, e) != 0) {
-        return refuse_silently(h, (int)e->code);
-    }
+    TRY(make_mac(h, h->secret, role_labels[HANDSHAKE_DIALLER], 0, proof, e));
     buf_init(&body, HANDSHAKE_READ_MAX);
     buf_put_bytes(&body, proof, sizeof proof);
     put_message(out, HANDSHAKE_PROOF, &body);
@@ -464,9 +454,7 @@ static int authenticate(struct handshake *h, enum handshake_role role, const uin
         explain_certificates(h, why);
         return error_set(e, Q_DENIED, "%s has no secret, and %s", name_of(h, false).text, why);
     }
-    if (check_mac(h, role_labels[role], 0, mac, &is_valid, e) != 0) {
-        return refuse_silently(h, (int)e->code);
-    }
+    TRY(check_mac(h, role_labels[role], 0, mac, &is_valid, e));
     if (!is_valid) {
         if (h->guest) {
             return error_set(e, Q_DENIED,
@@ -500,9 +488,7 @@ static int on_hello(struct handshake *h, struct cursor in, struct buf *out, stru
     if (next_secret(h) != NULL) {
         h->secret = *next_secret(h) % h->self->secrets->count;
     }
-    if (make_mac(h, role_labels[HANDSHAKE_ACCEPTOR], 0, mac, e) != 0) {
-        return refuse_silently(h, (int)e->code);
-    }
+    TRY(make_mac(h, h->secret, role_labels[HANDSHAKE_ACCEPTOR], 0, mac, e));
     buf_init(&body, HANDSHAKE_READ_MAX);
     buf_put_blob(&body, h->hello[h->role], h->hello_len[h->role]);
     buf_put_bytes(&body, mac, sizeof mac);
@@ -586,9 +572,7 @@ static int on_removed(struct handshake *h, struct cursor in, struct error *e)
     if (in.bad || cursor_left(&in) != 0 || index == 0 || h->guest || h->other.id == 0) {
         return refuse_malformed(h, HANDSHAKE_REMOVED, e);
     }
-    if (check_mac(h, removed_label, index, mac, &is_valid, e) != 0) {
-        return refuse_silently(h, (int)e->code);
-    }
+    TRY(check_mac(h, removed_label, index, mac, &is_valid, e));
     if (!is_valid) {
         return refuse_silently(h, error_set(e, Q_DENIED,
                                             "a peer that claims to be node %" PRIu64

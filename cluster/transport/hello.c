@@ -15,8 +15,7 @@ bool hello_address_ok(const char *address, size_t n)
 
 bool hello_is_guest(const struct hello *h)
 {
-    static const uint8_t no_cluster[CLUSTER_ID_BYTES];
-    return h->id == 0 && h->wanted == 0 && memcmp(h->cluster_id, no_cluster, sizeof no_cluster) == 0;
+    return h->id == 0 && h->wanted == 0 && is_all_zero(h->cluster_id, CLUSTER_ID_BYTES);
 }
 
 static uint8_t *put_life(uint8_t *p, const struct meta_peer *life)
@@ -98,19 +97,17 @@ int hello_read(const void *p, size_t n, struct hello *ret_hello, struct error *e
                          "speaks version %d of the peer protocol, but the other side version %u",
                          HELLO_VERSION, (unsigned)version);
     }
-    const uint8_t *cluster_id = cursor_bytes(&in, CLUSTER_ID_BYTES);
+    cursor_copy(&in, h.cluster_id, CLUSTER_ID_BYTES);
     h.id = cursor_u64(&in);
     h.wanted = cursor_u64(&in);
     h.life = get_life(&in);
     h.seen = get_life(&in);
-    const uint8_t *nonce = cursor_bytes(&in, HELLO_NONCE_BYTES);
+    cursor_copy(&in, h.nonce, HELLO_NONCE_BYTES);
     hello_get_address(&in, h.api_address);
     hello_get_address(&in, h.address);
     if (in.bad || cursor_left(&in) != 0) {
         return error_set(e, Q_CORRUPT, "a hello of %zu bytes is not understood", n);
     }
-    memcpy(h.cluster_id, cluster_id, CLUSTER_ID_BYTES);
-    memcpy(h.nonce, nonce, HELLO_NONCE_BYTES);
     if (h.id == 0 && !hello_is_guest(&h)) {
         return error_set(e, Q_CORRUPT, "a hello of node 0, which is none");
     }

@@ -182,8 +182,8 @@ static void on_progress(void *owner)
         return;
     }
     i->member->last_received_ms = env_now_ms(i->peers->env);
-    if (i->peers->arriving != NULL) {
-        i->peers->arriving(i->peers->self.ctx, i->member->id);
+    if (i->peers->config.arriving != NULL) {
+        i->peers->config.arriving(i->peers->self.ctx, i->member->id);
     }
 }
 
@@ -244,11 +244,6 @@ void inbounds_accept(struct peers *peers, struct env_conn *conn)
     }
     list_push(&peers->inbounds, &i->link);
     limit_half_open(peers);
-}
-
-void inbounds_watch(struct peers *peers, void (*arriving)(void *ctx, uint64_t from))
-{
-    peers->arriving = arriving;
 }
 
 struct session *inbounds_session(const struct peer *m)

@@ -23,8 +23,6 @@ enum {
 
 /* Takes a connection from the listener. */
 void inbounds_accept(struct peers *peers, struct env_conn *conn);
-/* Calls ARRIVING, like a callback of the config, whenever the bytes from a member end inside a frame. */
-void inbounds_watch(struct peers *peers, void (*arriving)(void *ctx, uint64_t from));
 /* The connection that M has dialled, or NULL. */
 struct session *inbounds_session(const struct peer *m);
 /* Closes the connections that M has dialled. */

@@ -138,7 +138,7 @@ int join_answer_get(const void *p, size_t n, struct join_answer *ret_answer, str
     uint16_t code = cursor_u16(&c);
     get_string(&c, a.error.text, ERROR_TEXT_MAX - 1);
     a.id = cursor_u64(&c);
-    const uint8_t *cluster_id = cursor_bytes(&c, CLUSTER_ID_BYTES);
+    cursor_copy(&c, a.cluster_id, CLUSTER_ID_BYTES);
     get_string(&c, a.cluster_name, JOIN_NAME_MAX);
     uint32_t count = cursor_u32(&c);
     bool joined = code == Q_OK;
@@ -150,7 +150,6 @@ int join_answer_get(const void *p, size_t n, struct join_answer *ret_answer, str
     if (!sane || c.bad || cursor_left(&c) != 0) {
         return error_set(e, Q_CORRUPT, "a JOINED of %zu bytes is not understood", n);
     }
-    memcpy(a.cluster_id, cluster_id, CLUSTER_ID_BYTES);
     a.error.code = (enum error_code)code;
     a.count = count;
     *ret_answer = a;

@@ -1,9 +1,10 @@
 #include "cluster/transport/node_identity.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-enum { DIGITS_MAX = 18 };
+#include "base/word.h"
+
+#define NODE_ID_MAX UINT64_C(999999999999999999) /* 18 digits */
 
 /* True if TEXT is not empty, and safe to write into a log line. */
 static bool is_word(const char *text, size_t n)
@@ -19,22 +20,18 @@ static bool is_word(const char *text, size_t n)
 bool node_identity_read(const char *text, struct node_identity *ret_identity)
 {
     const size_t prefix = sizeof NODE_IDENTITY_PREFIX - 1;
-    const char *cluster = text + prefix, *id;
+    const char *cluster = text + prefix;
+    uint64_t id;
 
     if (strncmp(text, NODE_IDENTITY_PREFIX, prefix) != 0) {
         return false;
     }
     size_t n = strcspn(cluster, "/");
-    id = cluster + n + 1;
-    if (!is_word(cluster, n) || cluster[n] == '\0' || id[0] == '0') {
+    if (!is_word(cluster, n) || cluster[n] == '\0' || cluster[n + 1] == '0' ||
+        !word_number(cluster + n + 1, 1, NODE_ID_MAX, &id)) {
         return false;
     }
-    size_t digits = strspn(id, "0123456789");
-    if (digits == 0 || digits > DIGITS_MAX || id[digits] != '\0') {
-        return false;
-    }
-    *ret_identity =
-        (struct node_identity){.cluster = cluster, .cluster_len = n, .id = strtoull(id, NULL, 10)};
+    *ret_identity = (struct node_identity){.cluster = cluster, .cluster_len = n, .id = id};
     return true;
 }
 

@@ -95,6 +95,8 @@ struct peers_config {
     const char (*elsewhere)[PEERS_ADDRESS_MAX + 1];
     unsigned elsewhere_count;
     void (*received)(void *ctx, uint64_t from, uint8_t type, const uint8_t *body, size_t n); /* borrowed */
+    /* Optional. The bytes that have arrived from member FROM end inside a frame. */
+    void (*arriving)(void *ctx, uint64_t from);
     void (*up)(void *ctx, uint64_t id);   /* frames can be sent to ID now */
     void (*down)(void *ctx, uint64_t id); /* frames can no longer be sent to ID */
     /* Member ID reports the new ADDRESS, where it is dialled from now on. Called after every handshake, until

@@ -81,7 +81,6 @@ struct peers {
     struct env_listener *listener;
     struct env_timer *end; /* calls CLOSED */
     void (*closed)(void *ctx);
-    void (*arriving)(void *ctx, uint64_t from); /* see inbounds_watch(); may be NULL */
     struct metric metrics[TRANSPORT_METRICS_COUNT];
 };
 
