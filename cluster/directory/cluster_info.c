@@ -32,8 +32,8 @@ void cluster_semantics_read(const char *text, bool *ret_foreign_keys, uint64_t *
     *ret_instructions_max = instructions != NULL ? strtoull(instructions + strlen(option), NULL, 10) : 0;
 }
 
-void cluster_semantics_differ(const char *one, const char *other, char ret_one[CLUSTER_SEMANTICS_MAX],
-                              char ret_other[CLUSTER_SEMANTICS_MAX])
+const char *cluster_semantics_differ(const char *one, const char *other, char ret_one[CLUSTER_SEMANTICS_MAX],
+                                     char ret_other[CLUSTER_SEMANTICS_MAX])
 {
     const char *const texts[] = {one, other};
     char *const ret[] = {ret_one, ret_other};
@@ -57,15 +57,6 @@ void cluster_semantics_differ(const char *one, const char *other, char ret_one[C
             snprintf(ret[i], CLUSTER_SEMANTICS_MAX, "%s", texts[i]);
         }
     }
-}
-
-const char *cluster_semantics_advice(const char *one, const char *other)
-{
-    uint64_t instructions[2];
-    bool foreign_keys[2];
-
-    cluster_semantics_read(one, &foreign_keys[0], &instructions[0]);
-    cluster_semantics_read(other, &foreign_keys[1], &instructions[1]);
     if (foreign_keys[0] != foreign_keys[1]) {
         return "; on the running cluster, set PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA;
     }
@@ -84,7 +75,6 @@ int cluster_id_make(const char *name, const struct peers_member *members, unsign
                     const char *semantics, const uint8_t origin[CLUSTER_ORIGIN_BYTES],
                     uint8_t ret_id[CLUSTER_ID_BYTES], struct error *e)
 {
-    static const uint8_t none[CLUSTER_ORIGIN_BYTES];
     const struct peers_member *sorted[PEERS_MAX];
     uint8_t hash[SHA256_DIGEST_LENGTH];
     struct buf text;
@@ -99,7 +89,7 @@ int cluster_id_make(const char *name, const struct peers_member *members, unsign
     for (unsigned i = 0; i < count; i++) {
         buf_printf(&text, "%" PRIu64 "=%s\n", sorted[i]->id, sorted[i]->address);
     }
-    if (memcmp(origin, none, sizeof none) != 0) {
+    if (!is_all_zero(origin, CLUSTER_ORIGIN_BYTES)) {
         buf_printf(&text, "restored from\n");
         buf_put_bytes(&text, origin, CLUSTER_ORIGIN_BYTES);
     }

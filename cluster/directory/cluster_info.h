@@ -22,12 +22,10 @@
 enum { CLUSTER_SEMANTICS_MAX = 128 };
 void cluster_semantics(bool foreign_keys, uint64_t instructions_max, char ret_text[CLUSTER_SEMANTICS_MAX]);
 /* Reduces two such texts to the options that differ, with defaults written out: "sql-instructions=1000000000"
- * and "sql-instructions=5000000". */
-void cluster_semantics_differ(const char *one, const char *other, char ret_one[CLUSTER_SEMANTICS_MAX],
-                              char ret_other[CLUSTER_SEMANTICS_MAX]);
-/* Returns the end of a message about such a difference: how a running cluster changes that setting. Static.
- */
-const char *cluster_semantics_advice(const char *one, const char *other);
+ * and "sql-instructions=5000000". Returns the end of a message about the difference: how a running cluster
+ * changes that setting. Static. */
+const char *cluster_semantics_differ(const char *one, const char *other, char ret_one[CLUSTER_SEMANTICS_MAX],
+                                     char ret_other[CLUSTER_SEMANTICS_MAX]);
 
 /* Parses such a text. A default instruction limit is returned as 0. */
 void cluster_semantics_read(const char *text, bool *ret_foreign_keys, uint64_t *ret_instructions_max);

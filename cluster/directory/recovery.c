@@ -389,16 +389,6 @@ static void choose_semantics(const struct recovery *r, const struct recovery_opt
     }
 }
 
-static int bring_up_to_date(const struct copying *c, const struct seed_config *config, struct error *e)
-{
-    struct store *s;
-
-    TRY(seed_open_store(config, true, &s, e)); /* checks all pages: no other node could repair one later */
-    int rv = apply_log(c->recovery, c->options->left_out, s, e);
-    store_close(s);
-    return rv;
-}
-
 /* Makes DIR/recovery, empty. */
 static int recovery_prepare(const struct recovery *r, char ret_dir[PATH_BYTES], struct error *e)
 {
@@ -417,10 +407,15 @@ static int recovery_prepare(const struct recovery *r, char ret_dir[PATH_BYTES], 
 /* Copies the database into the new directory, and applies the log to the copy. */
 static int build_database(struct copying *c, const struct seed_config *config, struct error *e)
 {
+    struct store *s;
+
     for (unsigned i = 0; i < sizeof database_files / sizeof database_files[0]; i++) {
         TRY(copy_file(c, database_files[i], e));
     }
-    return bring_up_to_date(c, config, e);
+    TRY(seed_open_store(config, true, &s, e)); /* checks all pages: no other node could repair one later */
+    int rv = apply_log(c->recovery, c->options->left_out, s, e);
+    store_close(s);
+    return rv;
 }
 
 static int build_new_state(const struct recovery *r, const struct recovery_options *options, struct error *e)

@@ -64,8 +64,7 @@ static bool adds_nothing(struct cursor text, bool *deletes)
 {
     struct sql_text script = sql_text_in(text), s;
 
-    if (cursor_left(&text) == strlen(PROCEDURES_TABLE_SQL) &&
-        memcmp(text.p, PROCEDURES_TABLE_SQL, cursor_left(&text)) == 0) {
+    if (cursor_is(&text, PROCEDURES_TABLE_SQL)) {
         return true; /* each change of a procedure begins with it */
     }
     while (sql_text_next(&script, &s)) {

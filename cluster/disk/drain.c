@@ -40,9 +40,7 @@ int drain_open(struct drain *d, struct error *e)
 
 void drain_close(struct drain *d)
 {
-    if (d->timer != NULL) {
-        env_timer_free(d->context->env, d->timer);
-    }
+    env_timer_free(d->context->env, d->timer);
 }
 
 void drain_run(struct drain *d, struct env_work *work, bool is_forced)

@@ -40,11 +40,7 @@ static const struct metric gauge_table[SPACE_GAUGES] = {
 /* The blocks become free for other files only when the removal is durable. */
 static int delete_ballast(struct space *s, struct error *e)
 {
-    int rv = env_unlink(s->context->env, s->path, e);
-
-    if (rv != 0 && rv != Q_NOT_FOUND) {
-        return rv;
-    }
+    TRY(whole_file_remove(s->context->env, s->context->config->dir, "ballast", e));
     s->seen_ballast = 0;
     return env_sync_dir(s->context->env, s->context->config->dir, e);
 }

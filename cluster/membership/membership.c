@@ -63,14 +63,11 @@ static bool answers(const struct membership *m, uint64_t id, uint64_t silent_ms)
     return id == m->context->id || (peers_connected(peers, id) && received_ms + silent_ms > now_ms(m));
 }
 
-bool membership_answers(const struct membership *m, uint64_t id)
+bool membership_answers(void *ctx, uint64_t id)
 {
-    return answers(m, id, patience_ms(m, true));
-}
+    const struct membership *m = membership_of(ctx);
 
-bool membership_member_answers(void *ctx, uint64_t id)
-{
-    return membership_answers(membership_of(ctx), id);
+    return answers(m, id, patience_ms(m, true));
 }
 
 /* Returns the incarnation from the table, or else the one from the member's handshake. */
@@ -183,7 +180,7 @@ static int check_successor(struct membership *m, uint64_t to, struct error *e)
     if (!consensus_is_voter(m->context->consensus, to)) {
         return 0; /* consensus_transfer() reports the error */
     }
-    if (!membership_answers(m, to)) {
+    if (!membership_answers(m->context, to)) {
         return error_set(e, Q_CONFLICT, "node %" PRIu64 " does not answer", to);
     }
     return sqlite_versions_check_leader(m->context->sqlite_versions, to, e);
@@ -504,11 +501,10 @@ static void move_if_needed(struct membership *m)
 
 static void on_id_holder(void *ctx, const struct join_answer *answer, UNUSED const struct error *failed)
 {
-    static const uint8_t no_cluster[CLUSTER_ID_BYTES];
     struct membership *m = membership_of(ctx);
 
     assert(m->id_holder.question != NULL);
-    if (memcmp(answer->cluster_id, no_cluster, sizeof no_cluster) != 0) {
+    if (!is_all_zero(answer->cluster_id, CLUSTER_ID_BYTES)) {
         m->id_holder.runs = answer->id == m->context->id;
     }
     m->id_holder.asked = true;
@@ -630,8 +626,8 @@ int membership_open(struct membership *m, struct error *e)
     }
     m->changes = (struct changes){.context = m->context, .view = get_view};
     m->reconciler = (struct reconciler){.context = m->context, .changes = &m->changes};
-    m->join_server = (struct join_server){
-        .context = m->context, .changes = &m->changes, .answers = membership_member_answers};
+    m->join_server =
+        (struct join_server){.context = m->context, .changes = &m->changes, .answers = membership_answers};
     join_server_init(&m->join_server);
     TRY(changes_serve(&m->changes, e));
     return read_table(m, e);

@@ -72,9 +72,8 @@ bool membership_idle(const struct membership *m);
 /* Call it between two events. Returns the violated invariant as a static text, or NULL. */
 const char *membership_check_state(const struct membership *m);
 
-/* True if ID is this node, or a connected member that sent a frame recently. */
-bool membership_answers(const struct membership *m, uint64_t id);
-bool membership_member_answers(void *ctx, uint64_t id); /* the same; CTX is the context */
+/* True if ID is this node, or a connected member that sent a frame recently. CTX is the context. */
+bool membership_answers(void *ctx, uint64_t id);
 /* On the leader: true if the log of member ID is nearly as long as this node's, and it needs no snapshot. */
 bool membership_is_close(const struct membership *m, uint64_t id);
 /* On the leader: policy_next_leader(); 0: none. CTX is the context. */

@@ -67,7 +67,7 @@ static enum verdict confirmations_judge(const struct confirmations *c, const str
             agree +=
                 reported->known != NOT_KNOWN && memcmp(reported->digest, entry->digest, DIGEST_BYTES) == 0;
         } else {
-            awaited += membership_answers(c->context->membership, all[i].id);
+            awaited += membership_answers(c->context, all[i].id);
         }
     }
     if (agree > voters / 2) {

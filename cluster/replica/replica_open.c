@@ -278,14 +278,9 @@ static int find_self(struct replica *r, struct error *e)
 static int open_members(struct replica *r, struct error *e)
 {
     const struct join_answer *joined = r->config.joined;
-    char path[REPLICA_DIR_MAX];
 
     if (joined != NULL) {
-        snprintf(path, sizeof path, "%.*s/members", (int)sizeof path - 16, r->dir);
-        int rv = env_unlink(r->config.env, path, e);
-        if (rv != 0 && rv != Q_NOT_FOUND) {
-            return rv;
-        }
+        TRY(whole_file_remove(r->config.env, r->dir, "members", e));
     }
     TRY(members_open(r->config.env, r->dir, r->first, r->config.count, &r->context.members, e));
     if (joined != NULL) {
@@ -336,12 +331,12 @@ static int check_cluster_info(struct replica *r, const struct cluster_info *kept
     if (strcmp(r->context.info.semantics, kept->semantics) != 0) {
         char stored[CLUSTER_SEMANTICS_MAX], given[CLUSTER_SEMANTICS_MAX];
 
-        cluster_semantics_differ(kept->semantics, r->context.info.semantics, stored, given);
+        const char *advice =
+            cluster_semantics_differ(kept->semantics, r->context.info.semantics, stored, given);
         return error_set(e, Q_MISMATCH,
                          "the cluster of %.200s works with %s, and this node is started with %s: the option "
                          "is the same on all members and cannot be changed%s",
-                         r->dir, stored, given,
-                         cluster_semantics_advice(kept->semantics, r->context.info.semantics));
+                         r->dir, stored, given, advice);
     }
     if (kept->name[0] != '\0') {
         snprintf(r->context.info.name, sizeof r->context.info.name, "%s", kept->name);
@@ -742,7 +737,7 @@ static void link_modules(struct replica *r, struct env *env)
     r->context.fitness = &r->fitness;
     r->fitness = (struct fitness){.context = &r->context, .fitter_voter = membership_fitter_voter};
     r->context.disk_watch = &r->disk_watch;
-    r->disk_watch = (struct disk_watch){.context = &r->context, .answers = membership_member_answers};
+    r->disk_watch = (struct disk_watch){.context = &r->context, .answers = membership_answers};
     r->file_watch.context = &r->context;
     r->context.confirmations = &r->confirmations;
     r->confirmations = (struct confirmations){.context = &r->context};

@@ -11,7 +11,7 @@
 #include "storage/command/vacuum_statement.h"
 #include "storage/statement/sql_text.h"
 
-enum { SPLIT_MAGIC = 0x51c0de31, RESULT_HEAD_BYTES = 2 };
+enum { SPLIT_MAGIC = 0x51c0de31 };
 
 struct split {
     OBJECT_MAGIC;

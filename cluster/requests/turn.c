@@ -420,9 +420,7 @@ int turn_open(struct turn *t, struct error *e)
 
 void turn_close(struct turn *t)
 {
-    if (t->soon != NULL) {
-        env_timer_free(t->context->env, t->soon);
-    }
+    env_timer_free(t->context->env, t->soon);
 }
 
 /* ---- invariants ---- */

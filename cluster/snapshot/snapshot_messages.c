@@ -30,7 +30,6 @@ int snapshot_get_question(const uint8_t *body, size_t n, struct snapshot_questio
 {
     struct cursor c = cursor_of(body, n);
     struct snapshot_question q = {.head = rpc_get_head(&c)};
-    const uint8_t *name = NULL, *sums = NULL;
     uint8_t base = 0;
 
     q.kind = (enum snapshot_kind)cursor_u8(&c);
@@ -43,20 +42,13 @@ int snapshot_get_question(const uint8_t *body, size_t n, struct snapshot_questio
         q.index = cursor_u64(&c);
         q.term = cursor_u64(&c);
         q.chunk = cursor_u32(&c);
-        name = cursor_bytes(&c, sizeof q.name.sha256);
+        cursor_copy(&c, q.name.sha256, sizeof q.name.sha256);
         base = cursor_u8(&c);
-        sums = base == 1 ? cursor_bytes(&c, sizeof q.base) : NULL;
+        q.has_base = base == 1 && cursor_copy(&c, q.base, sizeof q.base);
     }
     if (c.bad || cursor_left(&c) != 0 || base > 1 ||
         (q.kind != SNAPSHOT_MANIFEST && q.kind != SNAPSHOT_CHUNK)) {
         return error_set(e, Q_CORRUPT, "a question of %zu bytes about a snapshot is not understood", n);
-    }
-    if (name != NULL) {
-        memcpy(q.name.sha256, name, sizeof q.name.sha256);
-    }
-    if (sums != NULL) {
-        memcpy(q.base, sums, sizeof q.base);
-        q.has_base = true;
     }
     *ret_question = q;
     return 0;

@@ -9,14 +9,11 @@
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/snapshots.h"
 #include "cluster/integrity/fence.h"
+#include "cluster/requests/long_writes.h"
 #include "raft_glue/applier.h"
 #include "snapshots/stage.h"
 
 enum {
-    /* The wait for other copies of the file, and for reads that hold it open, ends after this time and a
-     * second for each megabyte. It needs a limit, because the log is kept meanwhile. */
-    FILE_WAIT_MS = 10 * 60 * 1000,
-    FILE_WAIT_BYTES_PER_MS = 1000,
     SWAP_RETRY_MS = 1000,
     MEASURE_MS = 200,    /* interval between two syncs of the new file, which also measure its size */
     READS_WAIT_MS = 100, /* limit of the wait for running reads, while entries and new reads wait */
@@ -355,11 +352,6 @@ static uint64_t lag(const struct rewrite *w)
     return applicable > at ? applicable - at : 0;
 }
 
-static uint64_t file_wait_ms(const struct rewrite *w)
-{
-    return FILE_WAIT_MS + store_database_bytes(w->context->store) / FILE_WAIT_BYTES_PER_MS;
-}
-
 /* Postpones the swap because the old file is in use. Both databases resume applying entries. */
 static void postpone_swap(struct rewrite *w, const struct error *why)
 {
@@ -370,7 +362,7 @@ static void postpone_swap(struct rewrite *w, const struct error *why)
     set_step(w, REWRITE_FOLLOWING);
     w->retry_at_ms = now + SWAP_RETRY_MS;
     if (w->wait_until_ms == UINT64_MAX) { /* the time in which the new file has caught up does not count */
-        w->wait_until_ms = now + file_wait_ms(w);
+        w->wait_until_ms = now + long_writes_patience_ms(w->context);
     } else if (now >= w->wait_until_ms) {
         rewrite_fail(w, why);
     }
@@ -593,7 +585,9 @@ int rewrite_begin(struct rewrite *w, uint64_t run, struct error *e)
     w->loan = (struct file_loan){.ready = on_lent, .ended = on_loan_ended};
     w->lent = false;
     w->since_ms = env_now_ms(c->env);
-    w->wait_until_ms = w->since_ms + file_wait_ms(w);
+    /* The waits for other copies of the file, and for reads that hold it open, have the time of a long write.
+     * They need a limit, because the log is kept meanwhile. */
+    w->wait_until_ms = w->since_ms + long_writes_patience_ms(c);
     w->retry_at_ms = 0;
     w->tries = 0;
     w->measure_at_ms = w->since_ms + MEASURE_MS;

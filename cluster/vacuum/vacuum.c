@@ -222,7 +222,7 @@ static bool can_transfer(const struct vacuum *v)
     for (unsigned i = 0; i < v->view.count; i++) {
         uint64_t id = v->view.nodes[i].id;
         if (id != consensus_leader(c->consensus) && consensus_is_voter(c->consensus, id) &&
-            membership_answers(c->membership, id)) {
+            membership_answers(v->context, id)) {
             return true;
         }
     }
