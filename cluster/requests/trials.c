@@ -20,7 +20,7 @@
 #include "storage/transfer/load.h"
 
 enum {
-    TRIALS_MAGIC = 0x51c0de21,
+    TRIALS_MAGIC = 0x51c0de32,
     LONG_US = 50000,                   /* the COMMIT of a transaction that ran this long is a long entry */
     LARGE_BYTES = 16 * 1024 * 1024,    /* so is a write of this size */
     COUNTED_BELOW = 256 * 1024 * 1024, /* with less disk space, the bytes of a trial are counted exactly */
