@@ -113,7 +113,7 @@ void peek(struct replica *r, struct peek *ret_peek)
 struct peek_long peek_long(struct replica *r)
 {
     const struct applier *copy =
-        CONTAINER_OF(replica_vacuum_view(r), const struct vacuum, view)->rewrite->follower;
+        CONTAINER_OF(replica_vacuum_view(r), const struct vacuum, view)->rewrite.follower;
 
     return (struct peek_long){.applied = applier_position(r->context.applier)->index,
                               .held = applier_held_index(r->context.applier),
