@@ -16,14 +16,15 @@ static uint64_t fit(uint64_t max, uint64_t memory_bytes)
 
 uint64_t write_memory_max(const struct context *c, bool by_option)
 {
+    const struct fitness *f = c->fitness;
     uint64_t option = c->config->write_memory_max;
 
     if (by_option && option > 0) {
         return option;
     }
     uint64_t max = fit(DEFAULT_MAX, c->config->memory_bytes);
-    for (unsigned i = 0; i < PEERS_MAX; i++) {
-        uint64_t id = c->fitness->slots.id[i], bytes = c->fitness->members[i].memory_bytes;
+    for (size_t i = 0; i < PEERS_MAX; i++) {
+        uint64_t id = f->slots.id[i], bytes = f->members[i].memory_bytes;
 
         if (id != 0 && fit(max, bytes) < max && consensus_is_voter(c->consensus, id)) {
             max = fit(max, bytes);
