@@ -16,15 +16,18 @@ static uint64_t fit(uint64_t max, uint64_t memory_bytes)
 
 uint64_t write_memory_max(const struct context *c, bool by_option)
 {
+    const struct fitness *f = c->fitness;
     uint64_t option = c->config->write_memory_max;
 
     if (by_option && option > 0) {
         return option;
     }
     uint64_t max = fit(DEFAULT_MAX, c->config->memory_bytes);
-    for (const struct member_fitness *m = c->fitness->members; m < c->fitness->members + PEERS_MAX; m++) {
-        if (m->id != 0 && fit(max, m->memory_bytes) < max && consensus_is_voter(c->consensus, m->id)) {
-            max = fit(max, m->memory_bytes);
+    for (size_t i = 0; i < PEERS_MAX; i++) {
+        uint64_t id = f->slots.id[i], bytes = f->members[i].memory_bytes;
+
+        if (id != 0 && fit(max, bytes) < max && consensus_is_voter(c->consensus, id)) {
+            max = fit(max, bytes);
         }
     }
     return option > max ? option : max;

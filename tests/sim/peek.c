@@ -3,7 +3,7 @@
 #include <assert.h>
 
 #include "cluster/replica/replica_impl.h"
-#include "cluster/vacuum/vacuum_part.h"
+#include "cluster/vacuum/vacuum.h"
 #include "raft_glue/core/driver.h"
 #include "raft_glue/log/segment_pool.h"
 
@@ -113,7 +113,7 @@ void peek(struct replica *r, struct peek *ret_peek)
 struct peek_long peek_long(struct replica *r)
 {
     const struct applier *copy =
-        CONTAINER_OF(replica_vacuum_view(r), const struct vacuum, view)->rewrite->follower;
+        CONTAINER_OF(replica_vacuum_view(r), const struct vacuum, view)->rewrite.follower;
 
     return (struct peek_long){.applied = applier_position(r->context.applier)->index,
                               .held = applier_held_index(r->context.applier),
