@@ -19,15 +19,19 @@ int whole_file_path(const char *dir, const char *name, char ret_path[WHOLE_FILE_
     return 0;
 }
 
-bool whole_file_is_there(struct env *env, const char *dir, const char *name)
+int whole_file_find(struct env *env, const char *dir, const char *name, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
     struct env_file *file;
-    if (whole_file_path(dir, name, path, NULL) != 0 || env_open(env, path, 0, &file, NULL) != 0) {
-        return false;
-    }
+    TRY(whole_file_path(dir, name, path, e));
+    TRY(env_open(env, path, 0, &file, e));
     env_close(env, file);
-    return true;
+    return 0;
+}
+
+bool whole_file_is_there(struct env *env, const char *dir, const char *name)
+{
+    return whole_file_find(env, dir, name, NULL) == 0;
 }
 
 int whole_file_size(struct env *env, const char *path, unsigned flags, uint64_t *ret_size, struct error *e)

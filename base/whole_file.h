@@ -12,6 +12,8 @@ enum { WHOLE_FILE_PATH_MAX = 4096 };
 
 /* Builds the path DIR/NAME. Errors: Q_TOO_BIG. */
 int whole_file_path(const char *dir, const char *name, char ret_path[WHOLE_FILE_PATH_MAX], struct error *e);
+/* Opens DIR/NAME, and closes it again. Errors: Q_TOO_BIG; those of env_open(). */
+int whole_file_find(struct env *env, const char *dir, const char *name, struct error *e);
 /* True if DIR/NAME can be opened. */
 bool whole_file_is_there(struct env *env, const char *dir, const char *name);
 /* FLAGS are those of env_open(). RET_SIZE is 0 if the file is missing or cannot be opened. */
