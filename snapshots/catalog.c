@@ -338,15 +338,9 @@ const struct catalog_entry *catalog_find(const struct catalog *c, uint64_t index
 
 bool catalog_has_file(const struct catalog *c, uint64_t index, uint64_t term)
 {
-    char name[CATALOG_FILE_MAX], path[WHOLE_FILE_PATH_MAX];
-    struct env_file *file = NULL;
+    char name[CATALOG_FILE_MAX];
     file_name(index, term, name);
-    int rv = whole_file_path(c->dir, name, path, NULL);
-    if (rv == 0) {
-        rv = env_open(c->env, path, 0, &file, NULL);
-    }
-    env_close(c->env, file);
-    return rv != Q_NOT_FOUND;
+    return whole_file_find(c->env, c->dir, name, NULL) != Q_NOT_FOUND;
 }
 
 int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term, struct buf *ret_bytes,

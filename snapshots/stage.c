@@ -430,17 +430,6 @@ int stage_replace_database(struct env *env, const char *dir, const char *from, s
     return env_sync_dir(env, dir, e);
 }
 
-static int check_snapshot(struct env *env, const char *dir, uint64_t index, uint64_t term, struct error *e)
-{
-    char path[WHOLE_FILE_PATH_MAX];
-    struct env_file *file;
-    int rv = whole_file_path(dir, database_name, path, e);
-    if (rv == 0 && (rv = env_open(env, path, 0, &file, e)) == 0) {
-        env_close(env, file);
-    }
-    return rv == 0 ? 0 : error_wrap(e, "the snapshot of index %" PRIu64 ", term %" PRIu64, index, term);
-}
-
 /* The files that the stage has of the requested snapshot. */
 struct staged {
     char ready[NAME_MAX_BYTES], done[NAME_MAX_BYTES];
@@ -469,8 +458,8 @@ int stage_swap(struct env *env, const char *dir, uint64_t index, uint64_t term, 
         return error_set(e, Q_NOT_FOUND, "%.300s holds no snapshot of index %" PRIu64 ", term %" PRIu64,
                          stage, index, term);
     }
-    if (!s.has_snapshot) {
-        TRY(check_snapshot(env, dir, index, term, e));
+    if (!s.has_snapshot && whole_file_find(env, dir, database_name, e) != 0) {
+        return error_wrap(e, "the snapshot of index %" PRIu64 ", term %" PRIu64, index, term);
     }
     if (!s.is_ready) {
         return 0;

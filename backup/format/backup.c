@@ -22,14 +22,8 @@ static bool is_lockless(const struct backup *b)
  * an earlier release that was copied there has such chunks. */
 static int ensure_whole_chunks(struct backup *b, struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX];
-    struct env_file *mark = NULL;
-    int rv = whole_file_path(b->dir, "whole", path, e);
+    int rv = whole_file_find(b->env, b->dir, "whole", e);
 
-    if (rv == 0) {
-        rv = env_open(b->env, path, 0, &mark, e);
-    }
-    env_close(b->env, mark);
     if (rv != Q_NOT_FOUND) {
         return rv;
     }

@@ -13,6 +13,7 @@ enum {
     MAGIC_BYTES = 8,
     CLAIM_BYTES_MAX = MAGIC_BYTES + 2 * MANIFEST_CHUNKS_MAX * CHUNK_NAME_BYTES,
     CLAIMS_MAX = 100000,
+    CLAIM_FILE_MAX = sizeof "claims/" + CLAIMS_NAME_MAX,
 };
 
 static const char claim_magic[] = "QRTCLAI1";
@@ -31,13 +32,10 @@ static void name_claim(struct claim *claim)
              claim->index, claim->random, claim->is_keep ? "keep" : "remove");
 }
 
-static int claim_path(const struct claims *c, const char *name, char ret_path[WHOLE_FILE_PATH_MAX],
-                      struct error *e)
+/* The path of the claim NAME below the backup directory. */
+static void claim_file(const char *name, char ret_file[CLAIM_FILE_MAX])
 {
-    char below[sizeof "claims/" + CLAIMS_NAME_MAX];
-
-    snprintf(below, sizeof below, "claims/%s", name);
-    return whole_file_path(c->dir, below, ret_path, e);
+    snprintf(ret_file, CLAIM_FILE_MAX, "claims/%s", name);
 }
 
 static int write_claim_file(const struct claims *c, const char *name, const struct buf *bytes,
@@ -72,17 +70,12 @@ static int write_claim(const struct claims *c, struct claim *claim, const void *
 /* The removal is durable on return. A missing file is not an error. */
 static int unlink_claim(const struct claims *c, const char *name, struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX];
-    int rv = claim_path(c, name, path, e);
+    char file[CLAIM_FILE_MAX], dir[WHOLE_FILE_PATH_MAX];
 
-    if (rv == 0) {
-        rv = env_unlink(c->env, path, e);
-    }
-    if (rv != 0 && rv != Q_NOT_FOUND) {
-        return rv;
-    }
-    TRY(whole_file_path(c->dir, "claims", path, e));
-    return env_sync_dir(c->env, path, e);
+    claim_file(name, file);
+    TRY(whole_file_remove(c->env, c->dir, file, e));
+    TRY(whole_file_path(c->dir, "claims", dir, e));
+    return env_sync_dir(c->env, dir, e);
 }
 
 /* No chunk has a name of zeros, so zeros stand where a name was lost. */
@@ -103,14 +96,12 @@ static int apply_claim(const struct claims *c, const struct claim *claim,
                        int (*apply)(struct name_set *, const struct chunk_name *, struct error *),
                        struct name_set *names, struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX];
-    struct buf bytes;
+    char file[CLAIM_FILE_MAX], path[WHOLE_FILE_PATH_MAX];
+    struct buf bytes = {.max = CLAIM_BYTES_MAX};
 
-    buf_init(&bytes, CLAIM_BYTES_MAX);
-    int rv = claim_path(c, claim->name, path, e);
-    if (rv == 0) {
-        rv = whole_file_read(c->env, path, &bytes, e);
-    }
+    claim_file(claim->name, file);
+    TRY(whole_file_path(c->dir, file, path, e));
+    int rv = whole_file_read(c->env, path, &bytes, e);
     if (rv == 0 && !is_intact(&bytes)) {
         rv = error_set(e, Q_CORRUPT, "%.400s is damaged: delete it when no backup or prune runs", path);
     }
@@ -216,14 +207,10 @@ int claims_keep(struct claims *c, uint64_t index, const struct chunk_name *names
 
 int claims_check(const struct claims *c, struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX];
-    struct env_file *file = NULL;
-    int rv = claim_path(c, c->own, path, e);
+    char file[CLAIM_FILE_MAX];
 
-    if (rv == 0) {
-        rv = env_open(c->env, path, 0, &file, e);
-    }
-    env_close(c->env, file);
+    claim_file(c->own, file);
+    int rv = whole_file_find(c->env, c->dir, file, e);
     if (rv == Q_NOT_FOUND) {
         return error_set(e, Q_BUSY,
                          "the unfinished backup was removed by a purge, or after a day by a prune");
