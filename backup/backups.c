@@ -216,13 +216,10 @@ static int open_and_find_newest(struct dir *d, enum backup_use use)
         return 0;
     }
     find_oldest(d);
-    const struct catalog *catalog = d->backup->catalog;
-    for (const struct catalog_entry *entry = catalog->entry; entry < catalog->entry + catalog->count;
-         entry++) {
-        if (!entry->damaged) {
-            d->newest_ms = made_ms_of(d, entry);
-            d->newest_index = entry->index;
-        }
+    const struct catalog_entry *newest = catalog_up_to(d->backup->catalog, UINT64_MAX);
+    if (newest != NULL) {
+        d->newest_ms = made_ms_of(d, newest);
+        d->newest_index = newest->index;
     }
     return 0;
 }

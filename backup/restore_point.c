@@ -31,20 +31,7 @@ void restore_source_close(struct restore_source *s)
     s->backup = NULL;
 }
 
-/* The newest one up to INDEX whose manifest can be read; NULL: there is none. */
-static const struct catalog_entry *backup_up_to(const struct restore_source *s, uint64_t index)
-{
-    const struct catalog *catalog = s->backup->catalog;
-
-    for (unsigned i = catalog->count; i > 0; i--) {
-        if (!catalog->entry[i - 1].damaged && catalog->entry[i - 1].index <= index) {
-            return &catalog->entry[i - 1];
-        }
-    }
-    return NULL;
-}
-
-/* The oldest one behind INDEX; NULL: there is none. */
+/* The oldest backup behind INDEX whose manifest can be read; NULL: there is none. */
 static const struct catalog_entry *backup_behind(const struct restore_source *s, uint64_t index)
 {
     const struct catalog *catalog = s->backup->catalog;
@@ -82,10 +69,10 @@ static const struct catalog_entry *backup_near(const struct restore_source *s,
                                                const struct restore_target *target)
 {
     const struct catalog_entry *backup =
-        backup_up_to(s, target->before != 0 ? target->before - 1 : UINT64_MAX);
+        catalog_up_to(s->backup->catalog, target->before != 0 ? target->before - 1 : UINT64_MAX);
 
     while (backup != NULL && target->at_ms != 0 && backup->time_ms > target->at_ms) {
-        backup = backup_up_to(s, backup->index - 1);
+        backup = catalog_up_to(s->backup->catalog, backup->index - 1);
     }
     return backup;
 }
@@ -97,7 +84,7 @@ static int list_near(struct restore_source *s, const struct restore_target *targ
     const struct catalog_entry *last = backup_behind(s, first != NULL ? first->index : 0);
 
     if (target->at_ms != 0) {
-        first = first != NULL ? backup_up_to(s, first->index - 1) : NULL;
+        first = first != NULL ? catalog_up_to(s->backup->catalog, first->index - 1) : NULL;
         last = last != NULL ? backup_behind(s, last->index) : NULL;
     }
     s->until = last != NULL ? last->index : 0;
@@ -168,7 +155,7 @@ struct restore_reach restore_source_reach(const struct restore_source *s, const 
 /* There is a backup. */
 static uint64_t newest_index(const struct restore_source *s)
 {
-    uint64_t of_backups = backup_up_to(s, UINT64_MAX)->index;
+    uint64_t of_backups = catalog_up_to(s->backup->catalog, UINT64_MAX)->index;
     uint64_t of_log = s->log.ranges > 0 ? s->log.range[s->log.ranges - 1].last : 0;
 
     return of_log > of_backups ? of_log : of_backups;
@@ -284,7 +271,7 @@ static int judge_end(const struct restore_source *s, const struct search *found,
     const struct restore_reach reach = restore_source_reach(s, backup);
     bool is_backup = backup->index == found->index;
     bool has_log = archive_list_range_after(&s->log, found->index - 1) != NULL;
-    bool log_follows = reach.hole_last != 0 && backup_up_to(s, reach.hole_last) == backup;
+    bool log_follows = reach.hole_last != 0 && catalog_up_to(s->backup->catalog, reach.hole_last) == backup;
 
     if (is_backup && backup->mark.time_ms == found->at_ms) {
         *ret_fit = RESTORE_EXACT;
@@ -374,7 +361,7 @@ static int find_time(const struct restore_source *s, uint64_t at_ms, struct rest
     if (search_entries(s, &found, e) != 0) {
         return restore_point_advise(found.index, found.time_ms, e);
     }
-    const struct catalog_entry *backup = backup_up_to(s, found.index);
+    const struct catalog_entry *backup = catalog_up_to(s->backup->catalog, found.index);
     point->index = found.index;
     if (backup != NULL) {
         TRY(check_nothing_later(s, &found, backup, e));
@@ -406,7 +393,7 @@ static int find_backup(const struct restore_source *s, const struct restore_targ
 /* If the newest backup up to the point does not lead there, no older one does. */
 static int choose_backup(const struct restore_source *s, struct restore_point *point, struct error *e)
 {
-    const struct catalog_entry *backup = backup_up_to(s, point->index);
+    const struct catalog_entry *backup = catalog_up_to(s->backup->catalog, point->index);
 
     if (backup == NULL) {
         return refuse_too_early(s, e);

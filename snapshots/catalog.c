@@ -170,8 +170,8 @@ static int read_entry(struct catalog *c, struct catalog_entry *entry, struct err
         return rv == Q_NOT_FOUND ? rv : 0;
     }
     *entry = catalog_entry_of(&m);
-    if (c->each != NULL) {
-        c->each(c->ctx, &m);
+    if (c->each != NULL && c->failed == 0) {
+        c->failed = c->each(c->ctx, &m, e);
     }
     manifest_close(&m);
     return 0;
@@ -217,11 +217,10 @@ static int read_all_undamaged(struct catalog *c, const char *dir, struct error *
                              c->entry[i].index, c->entry[i].term);
         }
     }
-    return 0;
+    return c->failed;
 }
 
-int catalog_each(struct env *env, const char *dir, void (*each)(void *ctx, const struct manifest *m),
-                 void *ctx, struct error *e)
+int catalog_each(struct env *env, const char *dir, catalog_visitor *each, void *ctx, struct error *e)
 {
     struct catalog c = {.env = env, .each = each, .ctx = ctx};
     int rv = read_all_undamaged(&c, dir, e);
@@ -229,25 +228,17 @@ int catalog_each(struct env *env, const char *dir, void (*each)(void *ctx, const
     return rv;
 }
 
-struct name_adding {
-    struct name_set *names;
-    struct error *e;
-    int rv;
-};
-
-static void add_names(void *ctx, const struct manifest *m)
+static int add_names(void *names, const struct manifest *m, struct error *e)
 {
-    struct name_adding *a = ctx;
-    for (uint32_t i = 0; a->rv == 0 && i < m->chunks; i++) {
-        a->rv = name_set_add(a->names, &m->chunk[i], a->e);
+    for (uint32_t i = 0; i < m->chunks; i++) {
+        TRY(name_set_add(names, &m->chunk[i], e));
     }
+    return 0;
 }
 
 int catalog_add_names(struct env *env, const char *dir, struct name_set *names, struct error *e)
 {
-    struct name_adding adding = {.names = names, .e = e};
-    TRY(catalog_each(env, dir, add_names, &adding, e));
-    return adding.rv;
+    return catalog_each(env, dir, add_names, names, e);
 }
 
 static int load_newest(struct catalog *c, const char *dir, struct manifest *ret_m, struct error *e)
@@ -336,6 +327,16 @@ const struct catalog_entry *catalog_find(const struct catalog *c, uint64_t index
     return c->count == 0 ? NULL : bsearch(&wanted, c->entry, c->count, sizeof wanted, by_index);
 }
 
+const struct catalog_entry *catalog_up_to(const struct catalog *c, uint64_t index)
+{
+    for (unsigned i = c->count; i > 0; i--) {
+        if (!c->entry[i - 1].damaged && c->entry[i - 1].index <= index) {
+            return &c->entry[i - 1];
+        }
+    }
+    return NULL;
+}
+
 bool catalog_has_file(const struct catalog *c, uint64_t index, uint64_t term)
 {
     char name[CATALOG_FILE_MAX];
@@ -375,7 +376,7 @@ static int save_as(struct catalog *c, const char *name, struct manifest *m, bool
     return env_sync_dir(c->env, c->dir, e);
 }
 
-static int save_version(struct catalog *c, struct manifest *m, bool has_differences, struct error *e)
+int catalog_save(struct catalog *c, struct manifest *m, bool has_differences, struct error *e)
 {
     char name[CATALOG_FILE_MAX];
     struct buf bytes;
@@ -384,16 +385,6 @@ static int save_version(struct catalog *c, struct manifest *m, bool has_differen
     int rv = save_as(c, name, m, has_differences, &bytes, e);
     buf_close(&bytes);
     return rv == 0 ? 0 : error_wrap(e, "manifest %s", name);
-}
-
-int catalog_save(struct catalog *c, struct manifest *m, struct error *e)
-{
-    return save_version(c, m, false, e);
-}
-
-int catalog_save_with_differences(struct catalog *c, struct manifest *m, struct error *e)
-{
-    return save_version(c, m, true, e);
 }
 
 int catalog_remove(struct catalog *c, uint64_t index, uint64_t term, struct error *e)

@@ -31,6 +31,8 @@ struct catalog_entry {
     uint8_t digest[MANIFEST_DIGEST_BYTES], hash[CHUNK_NAME_BYTES];
 };
 
+typedef int catalog_visitor(void *ctx, const struct manifest *m, struct error *e);
+
 struct catalog {
     /* Read-only for other modules. Sorted by index, then term. Each save or remove changes it. */
     struct catalog_entry *entry;
@@ -42,7 +44,7 @@ struct catalog {
     size_t room;
     struct error *e; /* while the directory is listed: receives the first failure to add a name */
     int failed;
-    void (*each)(void *ctx, const struct manifest *m); /* the callback of catalog_each(), or NULL */
+    catalog_visitor *each; /* the callback of catalog_each(), or NULL */
     void *ctx;
 };
 
@@ -58,15 +60,16 @@ struct catalog_entry catalog_entry_of(const struct manifest *m);
  * Q_NO_SPACE. */
 int catalog_open(struct env *env, const char *dir, bool reads, struct catalog **ret_catalog, struct error *e);
 void catalog_close(struct catalog *c); /* NULL is fine */
-/* Calls EACH for every manifest in DIR; M is borrowed. Errors: Q_CORRUPT if a manifest is damaged; those of
- * catalog_open(). */
-int catalog_each(struct env *env, const char *dir, void (*each)(void *ctx, const struct manifest *m),
-                 void *ctx, struct error *e);
+/* Calls EACH for every manifest in DIR, until it fails; M is borrowed. Errors: Q_CORRUPT if a manifest is
+ * damaged; those of catalog_open() and of EACH. */
+int catalog_each(struct env *env, const char *dir, catalog_visitor *each, void *ctx, struct error *e);
 /* Adds the chunks of every manifest in DIR to NAMES. Errors: those of catalog_each(). */
 int catalog_add_names(struct env *env, const char *dir, struct name_set *names, struct error *e);
 
 /* NULL if there is none. Borrowed until the next save or remove. */
 const struct catalog_entry *catalog_find(const struct catalog *c, uint64_t index, uint64_t term);
+/* The same for the newest entry up to INDEX whose manifest can be read. */
+const struct catalog_entry *catalog_up_to(const struct catalog *c, uint64_t index);
 
 /* Returns Q_MISMATCH if the manifests belong to more than one history. Older releases or copied files can
  * cause that. */
@@ -87,10 +90,9 @@ int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term
  * Q_NOMEM. */
 int catalog_read_newest(struct env *env, const char *dir, struct manifest *ret_m, struct error *e);
 /* Saves M durably, and fills in its hash. Replaces a manifest of the same index and term. The chunks of M
- * must be durable already. Errors: those of manifest_encode(); Q_NO_SPACE, Q_IO. */
-int catalog_save(struct catalog *c, struct manifest *m, struct error *e);
-/* Like catalog_save(), but with version 2. */
-int catalog_save_with_differences(struct catalog *c, struct manifest *m, struct error *e);
+ * must be durable already. With HAS_DIFFERENCES the file has version 2. Errors: those of manifest_encode();
+ * Q_NO_SPACE, Q_IO. */
+int catalog_save(struct catalog *c, struct manifest *m, bool has_differences, struct error *e);
 /* Removes a manifest durably; afterwards its chunks may be removed. A missing file is no error. Errors:
  * Q_IO. */
 int catalog_remove(struct catalog *c, uint64_t index, uint64_t term, struct error *e);

@@ -142,16 +142,12 @@ void backup_close(struct backup *b)
 /* Loads the newest intact manifest, which identifies the history of these backups. */
 static int load_previous(struct backup *b, struct error *e)
 {
-    unsigned i = b->catalog->count;
+    const struct catalog_entry *newest = catalog_up_to(b->catalog, UINT64_MAX);
 
     manifest_close(&b->before);
-    while (i > 0 && b->catalog->entry[i - 1].damaged) {
-        i--;
-    }
-    if (i == 0) {
+    if (newest == NULL) {
         return 0;
     }
-    const struct catalog_entry *newest = &b->catalog->entry[i - 1];
     int rv = catalog_load(b->catalog, newest->index, newest->term, &b->before, e);
     if (rv == Q_NOT_FOUND) {
         /* Another process has made a newer backup since the directory was opened, and has pruned. */
@@ -410,7 +406,7 @@ static int save_manifest(struct backup *b, struct error *e)
     /* A prune of an earlier release removes the manifests that it cannot read, if one that it can read
      * follows. */
     bool is_version_2 = uses_differences || (b->stores_differences && b->catalog->has_differences);
-    TRY(is_version_2 ? catalog_save_with_differences(b->catalog, m, e) : catalog_save(b->catalog, m, e));
+    TRY(catalog_save(b->catalog, m, is_version_2, e));
     int rv = catalog_load(b->catalog, m->index, m->term, &stored, &why);
     manifest_close(&stored);
     if (rv == Q_NOT_FOUND || rv == Q_CORRUPT) {

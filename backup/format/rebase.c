@@ -19,7 +19,6 @@ struct rebase {
     struct difference_base old_base, new_base;
     struct buf encoded;
     uint8_t plain[CHUNK_BYTES];
-    struct error failed; /* of add_links() */
 };
 
 /* ---- which chunks ---- */
@@ -40,15 +39,16 @@ static int add_chunk_links(struct rebase *r, const struct chunk_name *chunk, uin
     return name_set_add(&r->named, chunk, e);
 }
 
-static void add_links(void *ctx, const struct manifest *m)
+static int add_links(void *ctx, const struct manifest *m, struct error *e)
 {
     struct rebase *r = ctx;
 
-    for (uint32_t i = 0; r->failed.code == Q_OK && i < m->chunks; i++) {
+    for (uint32_t i = 0; i < m->chunks; i++) {
         if (!name_set_has(&r->named, &m->chunk[i])) {
-            add_chunk_links(r, &m->chunk[i], m->index, &r->failed);
+            TRY(add_chunk_links(r, &m->chunk[i], m->index, e));
         }
     }
+    return 0;
 }
 
 static int by_base_then_newest(const void *a, const void *b)
@@ -65,9 +65,6 @@ static int find_links(struct rebase *r, struct env *env, const char *dir, struct
     size_t n = 0;
 
     TRY(catalog_each(env, dir, add_links, r, e));
-    if (r->failed.code != Q_OK) {
-        return error_copy(e, &r->failed);
-    }
     for (size_t i = 0; i < r->count; i++) {
         if (!name_set_has(&r->named, &r->link[i].base)) {
             r->link[n++] = r->link[i];

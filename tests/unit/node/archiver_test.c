@@ -231,7 +231,7 @@ static uint64_t purge(void)
     m.index = status.applied;
     m.term = status.term;
     memcpy(m.digest, status.digest, sizeof m.digest);
-    must(catalog_save(b->catalog, &m, &scene.e), &scene.e);
+    must(catalog_save(b->catalog, &m, false, &scene.e), &scene.e);
     must(backup_prune(b, &prune, &scene.e), &scene.e);
     manifest_close(&m);
     backup_close(b);
@@ -799,7 +799,7 @@ ARCHIVER_TEST(a_backup_of_another_sqlite_is_followed_by_a_new_one)
     must(catalog_load(b->catalog, b->catalog->entry[0].index, b->catalog->entry[0].term, &m, &scene.e),
          &scene.e);
     m.sqlite[0] = '2';
-    must(catalog_save(b->catalog, &m, &scene.e), &scene.e);
+    must(catalog_save(b->catalog, &m, false, &scene.e), &scene.e);
     manifest_close(&m);
     backup_close(b);
 

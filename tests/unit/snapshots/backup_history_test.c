@@ -57,7 +57,7 @@ HISTORY_TEST(two_histories_that_were_copied_together_are_not_pruned)
     struct backup_verify verify = {.backups = 0};
 
     m.history.bytes[0] = 2;
-    must(catalog_save(b->catalog, &m, &r->error), &r->error);
+    must(catalog_save(b->catalog, &m, false, &r->error), &r->error);
 
     must_fail(backup_prune(b, &(struct backup_prune){.keep = 1}, &r->error), &r->error, Q_MISMATCH, "10-1");
     backup_close(b);

@@ -49,7 +49,7 @@ static void save(struct scene *s, uint64_t index, uint64_t term)
                          .chunk = chunk};
     chunk_name_of(&index, sizeof index, &chunk[0]);
     chunk_name_of(&term, sizeof term, &chunk[1]);
-    must(catalog_save(s->catalog, &m, &e), &e);
+    must(catalog_save(s->catalog, &m, false, &e), &e);
     assert_memory_equal(m.hash, catalog_find(s->catalog, index, term)->hash, sizeof m.hash);
 }
 
@@ -170,7 +170,7 @@ SCENE_TEST(a_full_disk_leaves_all_as_it_was)
                          .chunk = &chunk};
     save(s, 1, 1);
     rig_fill_disk(&s->r);
-    assert_int_equal(catalog_save(s->catalog, &m, &s->r.error), Q_NO_SPACE);
+    assert_int_equal(catalog_save(s->catalog, &m, false, &s->r.error), Q_NO_SPACE);
     assert_int_equal(s->catalog->count, 1);
     assert_false(rig_exists(&s->r, "a/manifests/2-1.manifest.new"));
 }

@@ -194,13 +194,14 @@ static int prune(struct process *p, bool purge)
     return rv;
 }
 
-static void expect_chunks(UNUSED void *ctx, const struct manifest *m)
+static int expect_chunks(UNUSED void *ctx, const struct manifest *m, UNUSED struct error *e)
 {
     for (uint32_t i = 0; i < m->chunks; i++) {
         if (!rig_exists(rig, rig_chunk_path("backups", &m->chunk[i]))) {
             fail_msg("backup %d lacks chunk %u", (int)m->index, i);
         }
     }
+    return 0;
 }
 
 static void expect_whole_backups(void)

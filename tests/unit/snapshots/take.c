@@ -102,5 +102,5 @@ int take_finish(struct take *t, struct catalog *catalog, struct error *e)
      * 2. The power fails before the names of its chunks reach the disk.
      * 3. The catalog lists a snapshot that cannot be read. */
     TRY(chunk_store_sync(t->config.store, e));
-    return catalog_save(catalog, &t->config.manifest, e);
+    return catalog_save(catalog, &t->config.manifest, false, e);
 }
