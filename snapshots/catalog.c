@@ -344,21 +344,17 @@ bool catalog_has_file(const struct catalog *c, uint64_t index, uint64_t term)
     return whole_file_find(c->env, c->dir, name, NULL) != Q_NOT_FOUND;
 }
 
-int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term, struct buf *ret_bytes,
-                 struct manifest *ret_m, struct error *e)
+int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term, struct manifest *ret_m,
+                 struct error *e)
 {
     char manifests[WHOLE_FILE_PATH_MAX];
-    struct buf own, *bytes = ret_bytes != NULL ? ret_bytes : &own;
-    buf_init(&own, MANIFEST_BYTES_MAX);
-    buf_clear(bytes);
-    int rv = whole_file_path(dir, "manifests", manifests, e);
+    struct buf bytes = {.max = MANIFEST_BYTES_MAX};
+    TRY(whole_file_path(dir, "manifests", manifests, e));
+    int rv = read_bytes(env, manifests, index, term, &bytes, e);
     if (rv == 0) {
-        rv = read_bytes(env, manifests, index, term, bytes, e);
+        rv = catalog_decode(&bytes, index, term, ret_m, e);
     }
-    if (rv == 0) {
-        rv = catalog_decode(bytes, index, term, ret_m, e);
-    }
-    buf_close(&own);
+    buf_close(&bytes);
     return rv;
 }
 

@@ -82,10 +82,9 @@ bool catalog_has_file(const struct catalog *c, uint64_t index, uint64_t term);
  * in manifest_decode(), with the file's path; Q_CORRUPT if the manifest has another index or term; Q_IO,
  * Q_NOMEM. */
 int catalog_load(struct catalog *c, uint64_t index, uint64_t term, struct manifest *ret_m, struct error *e);
-/* Like catalog_load(), but without a catalog object, so another thread may use one meanwhile. RET_BYTES, if
- * not NULL, is emptied and receives the file's bytes. */
-int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term, struct buf *ret_bytes,
-                 struct manifest *ret_m, struct error *e);
+/* Like catalog_load(), but without a catalog object, so another thread may use one meanwhile. */
+int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term, struct manifest *ret_m,
+                 struct error *e);
 /* Reads the newest undamaged manifest of DIR, and no older one. Errors: Q_NOT_FOUND if there is none; Q_IO,
  * Q_NOMEM. */
 int catalog_read_newest(struct env *env, const char *dir, struct manifest *ret_m, struct error *e);

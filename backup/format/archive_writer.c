@@ -59,7 +59,7 @@ static int check_newest_backup(struct archive_writer *w, uint64_t term, struct e
 {
     struct manifest m;
     struct error why;
-    int rv = catalog_read(w->env, w->dir, w->newest_backup, term, NULL, &m, &why);
+    int rv = catalog_read(w->env, w->dir, w->newest_backup, term, &m, &why);
 
     if (rv != 0) {
         return rv == Q_CORRUPT || rv == Q_TOO_BIG || rv == Q_NOT_FOUND ? 0 : error_copy(e, &why);

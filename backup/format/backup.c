@@ -482,7 +482,7 @@ int backup_has_chunks(struct backup *b, const struct catalog_entry *entry, bool 
 static bool is_pruned(struct env *env, const char *dir, const struct manifest *m)
 {
     struct manifest again = {.chunks = 0};
-    int rv = catalog_read(env, dir, m->index, m->term, NULL, &again, NULL);
+    int rv = catalog_read(env, dir, m->index, m->term, &again, NULL);
 
     manifest_close(&again);
     return rv == Q_NOT_FOUND;

@@ -27,7 +27,7 @@ int whose_read(const struct backup_place *place, const struct catalog_entry *ent
     int rv = Q_NOT_FOUND;
 
     if (entry != NULL && !entry->damaged) {
-        rv = catalog_read(place->env, place->dir, entry->index, entry->term, NULL, &m, e);
+        rv = catalog_read(place->env, place->dir, entry->index, entry->term, &m, e);
     }
     if (rv == Q_NOT_FOUND) {
         rv = catalog_read_newest(place->env, place->dir, &m, e);
