@@ -14,6 +14,7 @@
 #include "backup/s3/bucket.h"
 #include "backup/s3/object_store.h"
 #include "backup/sealed/sealed_backups.h"
+#include "backup/sealed/sealed_env.h"
 
 enum {
     FOLDER_BYTES = BACKUP_PLACE_FOLDER_MAX,
@@ -233,7 +234,7 @@ static int try_folder(const struct backup_place_config *config, const char *top,
     struct env *stored = place->env;
     int rv = read_folder(config, top, folder, place, e);
 
-    sealed_backups_close(place->sealed);
+    sealed_env_free(place->sealed);
     place->sealed = NULL;
     place->env = stored;
     if (rv != 0) {
@@ -483,7 +484,7 @@ bool backup_place_keeps_versions(const struct backup_place *place)
 void backup_place_close(struct backup_place *place)
 {
     if (place != NULL) {
-        sealed_backups_close(place->sealed);
+        sealed_env_free(place->sealed);
         object_store_close(place->objects);
         free(place);
     }
@@ -556,7 +557,7 @@ static int add_history(const struct backup_place_config *config, const char *top
 
     snprintf(h.folder, sizeof h.folder, "%s", folder);
     int rv = read_history(config, top, place, &h, e);
-    sealed_backups_close(place->sealed);
+    sealed_env_free(place->sealed);
     place->sealed = NULL;
     place->env = stored;
     if (rv == Q_IO || rv == Q_NOMEM) {

@@ -7,23 +7,6 @@
 
 /* ---- what a directory has ---- */
 
-int restore_source_open(const struct backup_place *place, enum backup_use use,
-                        struct restore_source *ret_source, struct error *e)
-{
-    struct restore_source s = {.env = place->env, .dir = place->dir};
-    int rv = backup_open(s.env, s.dir, use, &s.backup, e);
-
-    if (rv == 0) {
-        rv = archive_list_read(s.env, s.dir, &s.log, e);
-    }
-    if (rv != 0) {
-        restore_source_close(&s);
-        return rv;
-    }
-    *ret_source = s;
-    return 0;
-}
-
 void restore_source_close(struct restore_source *s)
 {
     archive_list_close(&s->log);
@@ -91,19 +74,26 @@ static int list_near(struct restore_source *s, const struct restore_target *targ
     return archive_list_part(s->env, s->dir, first != NULL ? first->index : 0, s->until, &s->log, e);
 }
 
-int restore_source_open_near(const struct backup_place *place, const struct restore_target *target,
-                             struct restore_source *ret_source, struct error *e)
+int restore_source_open_near(const struct backup_place *place, enum backup_use use,
+                             const struct restore_target *target, struct restore_source *ret_source,
+                             struct error *e)
 {
     struct restore_source s = {.env = place->env, .dir = place->dir};
 
-    TRY(backup_open(s.env, s.dir, BACKUP_READ, &s.backup, e));
-    int rv = list_near(&s, target, e);
+    TRY(backup_open(s.env, s.dir, use, &s.backup, e));
+    int rv = target != NULL ? list_near(&s, target, e) : archive_list_read(s.env, s.dir, &s.log, e);
     if (rv != 0) {
         restore_source_close(&s);
         return rv;
     }
     *ret_source = s;
     return 0;
+}
+
+int restore_source_open(const struct backup_place *place, enum backup_use use,
+                        struct restore_source *ret_source, struct error *e)
+{
+    return restore_source_open_near(place, use, NULL, ret_source, e);
 }
 
 int restore_source_list_all(struct restore_source *s, struct error *e)

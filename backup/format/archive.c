@@ -137,7 +137,6 @@ static int find_ranges(struct archive_list *list, struct error *e)
         struct archive_range *range = &list->range[list->ranges - 1];
         range->last = name->last > range->last ? name->last : range->last;
         range->time_ms = name->time_ms > range->time_ms ? name->time_ms : range->time_ms;
-        range->objects++;
     }
     return 0;
 }
@@ -456,8 +455,7 @@ static int remove_old_objects(struct env *env, const char *dir, const struct arc
     return rv;
 }
 
-int archive_prune(struct env *env, const char *dir, uint64_t index, uint64_t node, uint64_t *ret_removed,
-                  struct error *e)
+int archive_prune(struct env *env, const char *dir, uint64_t index, uint64_t *ret_removed, struct error *e)
 {
     struct archive_list list = {.objects = 0}, unfinished = {.objects = 0};
     uint64_t removed = 0, removed_unfinished = 0;
@@ -475,7 +473,7 @@ int archive_prune(struct env *env, const char *dir, uint64_t index, uint64_t nod
         struct archive_name *name = &list.object[i];
 
         if (name->first <= index && index < name->last) {
-            rv = archive_cut(env, dir, name, index, node, e);
+            rv = archive_cut(env, dir, name, index, 0, e);
             removed += rv == 0;
         }
     }

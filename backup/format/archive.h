@@ -18,7 +18,6 @@
 struct archive_range {
     uint64_t first, last;
     uint64_t time_ms; /* the latest time of its objects (struct archive_name); 0: it has no batch */
-    size_t objects;
 };
 
 /* The caller may read all fields. Takes 32 bytes of memory per object. */
@@ -71,11 +70,10 @@ int archive_find_end(struct env *env, const char *dir, uint64_t backup, struct h
                      struct error *e);
 
 /* Removes the entries up to INDEX, the index of the oldest backup, from all files in DIR/log, finished or
- * not. NODE is passed to archive_cut(); the process that holds the lock of the backups passes 0. RET_REMOVED
+ * not. The rest of an object that is cut becomes an object of node 0. RET_REMOVED
  * gets the number of removed objects, and may be NULL. After an error, repeat the call to continue. Errors:
  * as archive_cut(). */
-int archive_prune(struct env *env, const char *dir, uint64_t index, uint64_t node, uint64_t *ret_removed,
-                  struct error *e);
+int archive_prune(struct env *env, const char *dir, uint64_t index, uint64_t *ret_removed, struct error *e);
 
 /* archive_verify() reads each object, and skips an object that is pruned meanwhile. Holes are not damage:
  * archive_list_read() shows them. */

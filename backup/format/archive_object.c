@@ -37,26 +37,15 @@ static bool is_range(uint64_t first, uint64_t last)
     return first > 0 && first <= last && last < UINT64_MAX;
 }
 
-/* Parses the number at *TEXT, and moves *TEXT past the dash that follows. */
-static uint64_t take_number(const char **text, int base)
-{
-    char *end;
-    uint64_t number = strtoull(*text, &end, base);
-
-    *text = *end == '-' ? end + 1 : end;
-    return number;
-}
-
 bool archive_name_parse(const char *text, struct archive_name *ret_name)
 {
     char again[ARCHIVE_NAME_MAX];
     struct archive_name name;
-    const char *at = text;
 
-    name.first = take_number(&at, 16);
-    name.last = take_number(&at, 16);
-    name.time_ms = take_number(&at, 10);
-    name.node = take_number(&at, 10);
+    if (sscanf(text, "%16" SCNx64 "-%16" SCNx64 "-%20" SCNu64 "-%20" SCNu64, &name.first, &name.last,
+               &name.time_ms, &name.node) != 4) {
+        return false;
+    }
     archive_name_text(&name, again);
     if (strcmp(text, again) != 0 || !is_range(name.first, name.last)) {
         return false;

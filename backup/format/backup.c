@@ -691,7 +691,7 @@ static int prune_archive(struct backup *b, struct backup_prune *prune, struct er
         rv = env_list_dir(b->env, path, lower_to_backup, &oldest, e);
     }
     if (rv == 0) {
-        rv = archive_prune(b->env, b->dir, oldest, 0, &prune->log_objects, e);
+        rv = archive_prune(b->env, b->dir, oldest, &prune->log_objects, e);
     }
     return rv == 0 ? 0 : error_wrap(e, "old entries of the log are left until a prune succeeds");
 }

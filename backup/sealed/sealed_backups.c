@@ -223,8 +223,3 @@ int sealed_backups_open(const struct sealed_backups_config *config, struct env *
     }
     return rv;
 }
-
-void sealed_backups_close(struct env *env)
-{
-    sealed_env_free(env);
-}

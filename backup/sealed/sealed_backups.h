@@ -25,7 +25,6 @@ struct sealed_backups_config {
  * backups, and CREATES is false; Q_CONFLICT a key is given, and DIR is a node's; Q_CORRUPT its keys are
  * damaged or lost; those of master_key_read(). Also Q_IO, Q_NO_SPACE. */
 int sealed_backups_open(const struct sealed_backups_config *config, struct env **ret_env, struct error *e);
-void sealed_backups_close(struct env *env); /* close its files first; accepts NULL */
 
 enum directory_kind {
     DIRECTORY_EMPTY,

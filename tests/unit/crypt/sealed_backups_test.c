@@ -6,6 +6,7 @@
 
 #include "backup/format/backup.h"
 #include "backup/sealed/backup_keys.h"
+#include "backup/sealed/sealed_env.h"
 #include "base/env_layer.h"
 #include "tests/unit/crypt/known_keys.h"
 #include "tests/unit/snapshots/kit.h"
@@ -44,7 +45,7 @@ static void set_up(struct scene *s, uint64_t seed)
 static void tear_down(struct scene *s)
 {
     while (s->layers > 0) {
-        sealed_backups_close(s->layer[--s->layers]);
+        sealed_env_free(s->layer[--s->layers]);
     }
     unlink(s->a);
     unlink(s->b);

@@ -129,7 +129,7 @@ static void expect_error(struct scene *s, enum error_code code, const char *text
 
 static void prune(struct scene *s, uint64_t index)
 {
-    must(archive_prune(s->r.env, "a", index, 0, NULL, &s->r.error), &s->r.error);
+    must(archive_prune(s->r.env, "a", index, NULL, &s->r.error), &s->r.error);
 }
 
 SCENE_TEST(entries_of_two_writers_come_once_and_in_order_after_a_power_loss)
@@ -153,7 +153,7 @@ SCENE_TEST(a_directory_without_an_archive_has_no_entries)
 
     must(archive_reader_open(&config, &s->reader, &s->r.error), &s->r.error);
     expect_end(s);
-    must(archive_prune(s->r.env, "b", 5, 0, NULL, &s->r.error), &s->r.error);
+    must(archive_prune(s->r.env, "b", 5, NULL, &s->r.error), &s->r.error);
 }
 
 SCENE_TEST(the_list_has_ranges_with_their_times_and_ignores_other_files)
@@ -339,7 +339,7 @@ TEST_CASE(a_power_loss_at_any_step_of_a_prune_loses_no_entry_behind_the_backup)
         write_object(s, 1, 10, 1);
         write_object(s, 11, 20, 1);
         sim_node_crash_in(s->r.node, run % 25 + 1);
-        interrupted += archive_prune(s->r.env, "a", 15, 0, NULL, &s->r.error) != 0;
+        interrupted += archive_prune(s->r.env, "a", 15, NULL, &s->r.error) != 0;
         if (sim_node_env(s->r.node) != NULL) {
             sim_node_crash(s->r.node);
         }
