@@ -180,14 +180,14 @@ static int open_chunk(struct chunk_store *s, const struct chunk_name *name, stru
 }
 
 /* BYTES is emptied first. */
-static int read_file(struct env *env, const char *chunks, const struct chunk_name *name, struct buf *bytes,
+static int read_file(const struct chunk_store *s, const struct chunk_name *name, struct buf *bytes,
                      struct error *e)
 {
     char text[CHUNK_HEX], path[WHOLE_FILE_PATH_MAX];
     chunk_name_text(name, text);
     buf_clear(bytes);
-    int rv = whole_file_path(chunks, text, path, e);
-    if (rv == 0 && (rv = whole_file_read(env, path, bytes, e)) == Q_TOO_BIG) {
+    int rv = whole_file_path(s->dir, text, path, e);
+    if (rv == 0 && (rv = whole_file_read(s->env, path, bytes, e)) == Q_TOO_BIG) {
         return error_set(e, Q_CORRUPT, "chunk %s: its file is longer than any chunk's", text);
     }
     return rv == 0 ? 0 : error_wrap(e, "chunk %s", text);
@@ -217,17 +217,17 @@ static void pair_free(struct pair *p)
     free(p);
 }
 
-static int read_chunk(struct env *env, const char *chunks, const struct chunk_name *name, unsigned depth,
+static int read_chunk(const struct chunk_store *s, const struct chunk_name *name, unsigned depth,
                       struct buf *ret_encoded, struct error *e);
 
 /* Replaces BYTES, a difference to BASE, with the whole encoded chunk. */
-static int resolve(struct env *env, const char *chunks, const struct chunk_name *base, unsigned depth,
-                   struct pair *p, struct buf *bytes, struct error *e)
+static int resolve(const struct chunk_store *s, const struct chunk_name *base, unsigned depth, struct pair *p,
+                   struct buf *bytes, struct error *e)
 {
     if (depth == DEPTH_MAX) {
         return error_set(e, Q_CORRUPT, "it is a difference to one of %d more", DEPTH_MAX);
     }
-    int rv = read_chunk(env, chunks, base, depth + 1, &p->bytes, e);
+    int rv = read_chunk(s, base, depth + 1, &p->bytes, e);
     if (rv == 0) {
         /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): pair_new() has set P, or it has failed */
         rv = chunk_decode(p->bytes.data, p->bytes.len, base, p->base, &p->base_n, e);
@@ -244,32 +244,32 @@ static int resolve(struct env *env, const char *chunks, const struct chunk_name 
 }
 
 /* Reads the chunk NAME into BYTES again. True if it is no longer stored as a difference to BASE. */
-static bool has_left_base(struct env *env, const char *chunks, const struct chunk_name *name,
+static bool has_left_base(const struct chunk_store *s, const struct chunk_name *name,
                           const struct chunk_name *base, struct buf *bytes)
 {
     struct chunk_name now;
     struct error ignored;
-    return read_file(env, chunks, name, bytes, &ignored) == 0 &&
+    return read_file(s, name, bytes, &ignored) == 0 &&
            !(chunk_over_base(bytes->data, bytes->len, &now) && chunk_name_equal(&now, base));
 }
 
-static int read_chunk(struct env *env, const char *chunks, const struct chunk_name *name, unsigned depth,
+static int read_chunk(const struct chunk_store *s, const struct chunk_name *name, unsigned depth,
                       struct buf *ret_encoded, struct error *e)
 {
     struct chunk_name base;
     struct pair *p = NULL;
-    TRY(read_file(env, chunks, name, ret_encoded, e));
+    TRY(read_file(s, name, ret_encoded, e));
     if (!chunk_over_base(ret_encoded->data, ret_encoded->len, &base)) {
         return 0;
     }
     int rv = pair_new(&p, e);
     if (rv == 0) {
-        rv = resolve(env, chunks, &base, depth, p, ret_encoded, e);
+        rv = resolve(s, &base, depth, p, ret_encoded, e);
         pair_free(p);
     }
     /* Another process may have rewritten the chunk since its file was read, and removed the base. */
-    if (rv == Q_CORRUPT && depth < DEPTH_MAX && has_left_base(env, chunks, name, &base, ret_encoded)) {
-        return read_chunk(env, chunks, name, depth + 1, ret_encoded, e);
+    if (rv == Q_CORRUPT && depth < DEPTH_MAX && has_left_base(s, name, &base, ret_encoded)) {
+        return read_chunk(s, name, depth + 1, ret_encoded, e);
     }
     if (rv != 0) {
         char text[CHUNK_HEX];
@@ -282,10 +282,10 @@ static int read_chunk(struct env *env, const char *chunks, const struct chunk_na
 int chunk_store_get(struct chunk_store *s, const struct chunk_name *name, struct buf *ret_encoded,
                     struct error *e)
 {
-    int rv = read_chunk(s->env, s->dir, name, 0, ret_encoded, e);
+    int rv = read_chunk(s, name, 0, ret_encoded, e);
     if (rv != 0 && s->waiting_count > 0) { /* the chunk or its base may still wait for its sync */
         TRY(sync_waiting(s, e));
-        rv = read_chunk(s->env, s->dir, name, 0, ret_encoded, e);
+        rv = read_chunk(s, name, 0, ret_encoded, e);
     }
     s->bytes_read += ret_encoded->len;
     return rv;
@@ -295,7 +295,7 @@ int chunk_store_get_file(struct chunk_store *s, const struct chunk_name *name, s
                          struct error *e)
 {
     TRY(sync_if_waiting(s, name, e));
-    TRY(read_file(s->env, s->dir, name, ret_bytes, e));
+    TRY(read_file(s, name, ret_bytes, e));
     s->bytes_read += ret_bytes->len;
     return 0;
 }
@@ -323,14 +323,6 @@ void chunk_store_prefetch(const struct chunk_store *s, const struct chunk_name *
 bool chunk_store_is_unavailable(const struct chunk_store *s, int rv)
 {
     return rv == Q_IO && s->env->ops->lockless;
-}
-
-int chunk_store_read(struct env *env, const char *dir, const struct chunk_name *name, struct buf *ret_encoded,
-                     struct error *e)
-{
-    char chunks[WHOLE_FILE_PATH_MAX];
-    TRY(whole_file_path(dir, "chunks", chunks, e));
-    return read_chunk(env, chunks, name, 0, ret_encoded, e);
 }
 
 int chunk_store_base(struct chunk_store *s, const struct chunk_name *name, bool *ret_is_over,

@@ -7,8 +7,7 @@
  * chunk_store_sync(). So after a power failure each chunk is either complete or absent. Later damage is
  * detected when the chunk is decoded: the reader removes it, and the next writer that needs it puts it again.
  *
- * Threads: any thread, one at a time per object; calls block. One object per directory; chunk_store_read()
- * needs none. */
+ * Threads: any thread, one at a time per object; calls block. One object per directory. */
 #ifndef QUORATE_SNAPSHOTS_CHUNKS_CHUNK_STORE_H
 #define QUORATE_SNAPSHOTS_CHUNKS_CHUNK_STORE_H
 
@@ -94,9 +93,6 @@ void chunk_store_prefetch(const struct chunk_store *s, const struct chunk_name *
 /* True if RV, the result of reading a chunk, means that an object store is unavailable. That is not
  * damage. */
 bool chunk_store_is_unavailable(const struct chunk_store *s, int rv);
-/* Like chunk_store_get(), but without a store object, so another thread may use one meanwhile. */
-int chunk_store_read(struct env *env, const char *dir, const struct chunk_name *name, struct buf *ret_encoded,
-                     struct error *e);
 /* A missing chunk is no error. A power failure before the next chunk_store_sync() may undo the removal. A
  * read-only store only forgets the name. Errors: Q_IO. */
 int chunk_store_remove(struct chunk_store *s, const struct chunk_name *name, struct error *e);

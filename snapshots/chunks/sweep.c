@@ -18,7 +18,7 @@ static int keep_chunk(struct sweep *w, struct chunk_name name, struct error *e)
     while (rv == 0 && is_over && !name_set_has(&w->kept, &name)) {
         is_over = false;
         rv = name_set_add(&w->kept, &name, e);
-        if (rv == 0 && !w->whole && name_set_has(&w->store->names, &name)) {
+        if (rv == 0 && name_set_has(&w->store->names, &name)) {
             rv = chunk_store_base(w->store, &name, &is_over, &name, e);
         }
     }

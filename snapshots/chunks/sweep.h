@@ -12,11 +12,10 @@
 #include "snapshots/chunks/manifest.h"
 #include "snapshots/chunks/name_set.h"
 
-/* The caller allocates this struct, sets the first three fields, and zeroes the rest. sweep_end() frees its
+/* The caller allocates this struct, sets the first two fields, and zeroes the rest. sweep_end() frees its
  * memory. */
 struct sweep {
     struct chunk_store *store;
-    bool whole; /* True if STORE has no differences, like a node's own store. Then no chunk is read. */
     struct chunk_progress progress;
     struct name_set kept, needed; /* chunks; their differences and bases */
     struct buf

@@ -193,6 +193,16 @@ static void take(struct bench *b, const char *what, uint64_t bytes, uint64_t ind
     chunk_store_close(store);
 }
 
+static void read_source_chunk(struct bench *b, const struct chunk_name *name, struct buf *ret_encoded)
+{
+    char text[CHUNK_HEX], path[WHOLE_FILE_PATH_MAX + 2 * CHUNK_HEX];
+    struct error e;
+    chunk_name_text(name, text);
+    snprintf(path, sizeof path, "%s/chunks/%s", b->source, text);
+    buf_clear(ret_encoded);
+    must(whole_file_read(b->env, path, ret_encoded, &e), &e);
+}
+
 /* One chunk from the source's store, as a delta if the stage has something in its place; and whole if that
  * was in vain. Returns what travelled, both ways. */
 static size_t fetch(struct bench *b, struct stage *s, const struct manifest *m, uint32_t chunk,
@@ -207,7 +217,7 @@ static size_t fetch(struct bench *b, struct stage *s, const struct manifest *m, 
     int rc = Q_CONFLICT;
     buf_init(&encoded, CHUNK_ENCODED_MAX);
     buf_init(&delta, DELTA_ENCODED_MAX);
-    must(chunk_store_read(b->env, b->source, &m->chunk[chunk], &encoded, &e), &e);
+    read_source_chunk(b, &m->chunk[chunk], &encoded);
     must(stage_base_sums(s, chunk, sums, &has_base, &e), &e);
     if (has_base) {
         must(chunk_decode(encoded.data, encoded.len, &m->chunk[chunk], plain, &n, &e), &e);
@@ -283,7 +293,7 @@ static void keep(struct bench *b, const struct manifest *m, unsigned count)
             if (chunk_store_has(store, name)) {
                 continue;
             }
-            must(chunk_store_read(b->env, b->source, name, &encoded, &e), &e);
+            read_source_chunk(b, name, &encoded);
             must(chunk_store_put(store, name, encoded.data, encoded.len, &e), &e);
             must(chunk_store_bytes(store, name, &bytes, &e), &e);
             stored += bytes;

@@ -20,7 +20,7 @@ int backups_copy(struct rig *r, struct backup *backup, const struct manifest *m,
 
     buf_init(&encoded, CHUNK_ENCODED_MAX);
     while (n >= 0 && (unsigned)n < max && backup_find_missing(backup, chunk, &chunk)) {
-        if (chunk_store_read(r->env, "a", &m->chunk[chunk], &encoded, &e) != 0 ||
+        if (rig_read_chunk(r, "a", &m->chunk[chunk], &encoded, &e) != 0 ||
             backup_put(backup, chunk, false, encoded.data, encoded.len, &e) != 0) {
             n = -1;
         } else {

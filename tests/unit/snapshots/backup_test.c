@@ -198,7 +198,7 @@ RIG_TEST(a_chunk_that_is_not_what_the_manifest_says_is_not_kept)
 
     buf_init(&encoded, CHUNK_ENCODED_MAX);
     begin(r, &snapshot, 10, 0);
-    must(chunk_store_read(r->env, "a", &m.chunk[3], &encoded, &e), &e);
+    must(rig_read_chunk(r, "a", &m.chunk[3], &encoded, &e), &e);
     assert_int_equal(backup_put(b, 4, false, encoded.data, encoded.len, &e), Q_CORRUPT);
     encoded.data[encoded.len / 2] ^= 1;
     assert_int_equal(backup_put(b, 3, false, encoded.data, encoded.len, &e), Q_CORRUPT);

@@ -200,20 +200,6 @@ SCENE_TEST(chunks_that_wait_for_their_sync_are_there_until_it_fails)
     }
 }
 
-SCENE_TEST(a_chunk_is_read_beside_the_object_that_another_uses)
-{
-    struct buf back;
-    buf_init(&back, CHUNK_ENCODED_MAX);
-    assert_int_equal(chunk_store_read(s->r.env, "a", &s->name[0], &back, &s->r.error), Q_NOT_FOUND);
-    put(s, 0);
-    for (unsigned i = 0; i < 2; i++) { /* twice: the second empties what the first left */
-        must(chunk_store_read(s->r.env, "a", &s->name[0], &back, &s->r.error), &s->r.error);
-        assert_int_equal(back.len, s->encoded[0].len);
-        assert_memory_equal(back.data, s->encoded[0].data, back.len);
-    }
-    buf_close(&back);
-}
-
 /* ---- chunks that earlier releases stored as differences to others ---- */
 
 /* Whether it is stored as a difference, and to which one. */

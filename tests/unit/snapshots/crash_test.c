@@ -14,7 +14,7 @@ static void expect_whole_chunks(void *ctx, const struct chunk_name *name)
     struct error e;
     size_t n;
     buf_init(&encoded, CHUNK_ENCODED_MAX);
-    must(chunk_store_read(r->env, "a", name, &encoded, &e), &e);
+    must(rig_read_chunk(r, "a", name, &encoded, &e), &e);
     must(chunk_decode(encoded.data, encoded.len, name, plain, &n, &e), &e);
     buf_close(&encoded);
 }
@@ -160,7 +160,7 @@ static bool try_to_stage(struct scene *s)
         rc = stage_step(stage, 1, &scanned, &e);
     }
     while (rc == 0 && stage_missing(stage, 0, &chunk)) {
-        rc = chunk_store_read(s->r.env, "a", &s->m.chunk[chunk], &encoded, &e);
+        rc = rig_read_chunk(&s->r, "a", &s->m.chunk[chunk], &encoded, &e);
         rc = rc == 0 ? stage_put(stage, chunk, false, encoded.data, encoded.len, &e) : rc;
     }
     rc = rc == 0 ? stage_finish(stage, &e) : rc;

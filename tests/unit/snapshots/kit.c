@@ -144,13 +144,20 @@ const char *rig_chunk_path(const char *dir, const struct chunk_name *name)
     return path;
 }
 
+int rig_read_chunk(struct rig *r, const char *dir, const struct chunk_name *name, struct buf *ret_encoded,
+                   struct error *e)
+{
+    buf_clear(ret_encoded);
+    return whole_file_read(r->env, rig_chunk_path(dir, name), ret_encoded, e);
+}
+
 static size_t read_plain(struct rig *r, const char *dir, const struct chunk_name *name, uint8_t *ret_plain)
 {
     struct buf encoded;
     struct error e;
     size_t n;
     buf_init(&encoded, CHUNK_OVER_MAX);
-    must(chunk_store_read(r->env, dir, name, &encoded, &e), &e);
+    must(rig_read_chunk(r, dir, name, &encoded, &e), &e);
     must(chunk_decode(encoded.data, encoded.len, name, ret_plain, &n, &e), &e);
     buf_close(&encoded);
     return n;
@@ -262,7 +269,7 @@ unsigned rig_fetch(struct rig *r, struct stage *s, const struct manifest *m, uns
     uint32_t chunk;
     buf_init(&encoded, CHUNK_ENCODED_MAX);
     while (count < max && stage_missing(s, 0, &chunk)) {
-        must(chunk_store_read(r->env, "a", &m->chunk[chunk], &encoded, &e), &e);
+        must(rig_read_chunk(r, "a", &m->chunk[chunk], &encoded, &e), &e);
         must(stage_put(s, chunk, false, encoded.data, encoded.len, &e), &e);
         count++;
     }

@@ -48,6 +48,9 @@ void rig_flip(struct rig *r, const char *path, uint64_t at, unsigned bit);
 void rig_fill_disk(struct rig *r);
 /* Where the node's directory DIR has a chunk. Static until the call after the next. */
 const char *rig_chunk_path(const char *dir, const struct chunk_name *name);
+/* Empties RET_ENCODED, and reads the file of the chunk NAME in DIR into it. */
+int rig_read_chunk(struct rig *r, const char *dir, const struct chunk_name *name, struct buf *ret_encoded,
+                   struct error *e);
 /* The chunk NAME in DIR becomes a difference to the chunk BASE there, as earlier releases stored it. */
 void rig_make_difference(struct rig *r, const char *dir, const struct chunk_name *name,
                          const struct chunk_name *base);

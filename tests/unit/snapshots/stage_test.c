@@ -70,7 +70,7 @@ static void change(struct scene *s, uint32_t chunk)
 
 static void get_chunk(struct scene *s, uint32_t chunk)
 {
-    must(chunk_store_read(s->r.env, "a", &s->m.chunk[chunk], &s->bytes, &s->r.error), &s->r.error);
+    must(rig_read_chunk(&s->r, "a", &s->m.chunk[chunk], &s->bytes, &s->r.error), &s->r.error);
 }
 
 static int put_chunk(struct scene *s, uint32_t chunk)
