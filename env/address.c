@@ -7,14 +7,9 @@
 #include <strings.h>
 #include <uv.h>
 
-/* Returns the decimal port at P, or -1 if P is anything else. */
-static long parse_port(const char *p)
-{
-    size_t n = strspn(p, "0123456789");
-    long port = n > 0 && n < 10 && p[n] == '\0' ? strtol(p, NULL, 10) : -1;
+#include "base/word.h"
 
-    return port <= UINT16_MAX ? port : -1;
-}
+enum { PORT_DIGITS_MAX = 9 }; /* with leading zeros */
 
 /* Splits TEXT at the colon before the port. Returns false if TEXT is not of the form host:port. */
 static bool split(const char *text, const char **ret_host, size_t *ret_len, const char **ret_port)
@@ -40,12 +35,12 @@ static bool split(const char *text, const char **ret_host, size_t *ret_len, cons
     return *ret_len > 0;
 }
 
-static int parse_address(const char *text, long least_port, struct address *ret_address, struct error *e)
+static int parse_address(const char *text, unsigned least_port, struct address *ret_address, struct error *e)
 {
     struct address a;
     const char *host, *port_text;
     size_t n;
-    long port;
+    uint64_t port;
 
     if (!split(text, &host, &n, &port_text)) {
         return error_set(e, Q_INVALID, "address \"%.100s\" is not of the form host:port or [v6]:port", text);
@@ -58,9 +53,8 @@ static int parse_address(const char *text, long least_port, struct address *ret_
             return error_set(e, Q_INVALID, "address \"%.100s\" has a blank in its host", text);
         }
     }
-    port = parse_port(port_text);
-    if (port < least_port) {
-        return error_set(e, Q_INVALID, "address \"%.100s\" has no port from %ld to 65535", text, least_port);
+    if (strlen(port_text) > PORT_DIGITS_MAX || !word_number(port_text, least_port, UINT16_MAX, &port)) {
+        return error_set(e, Q_INVALID, "address \"%.100s\" has no port from %u to 65535", text, least_port);
     }
     memcpy(a.host, host, n);
     a.host[n] = '\0';
@@ -72,6 +66,16 @@ static int parse_address(const char *text, long least_port, struct address *ret_
 int address_parse(const char *text, struct address *ret_address, struct error *e)
 {
     return parse_address(text, 0, ret_address, e);
+}
+
+bool address_parse_host(const char *text, struct address *ret_address)
+{
+    char with_port[2 * ADDRESS_TEXT_MAX];
+    const char *colon = strrchr(text, ':');
+
+    snprintf(with_port, sizeof with_port, "%s%s", text,
+             colon != NULL && strchr(colon, ']') == NULL ? "" : ":1");
+    return address_parse(with_port, ret_address, NULL) == 0;
 }
 
 bool address_numeric(const struct address *address, struct sockaddr_storage *ret_socket)

@@ -27,6 +27,8 @@ struct address {
 /* Parses TEXT as host:port. Errors: Q_INVALID with a text that says what is wrong; Q_TOO_BIG for a host above
  * ADDRESS_HOST_MAX. */
 int address_parse(const char *text, struct address *ret_address, struct error *e);
+/* Parses the host of a URL. Its port may be missing, and is then 1. */
+bool address_parse_host(const char *text, struct address *ret_address);
 /* Fills RET_SOCKET and returns true if the host is an IP address, and not a name. */
 bool address_numeric(const struct address *address, struct sockaddr_storage *ret_socket);
 /* True if the host means "every address of this machine", such as 0.0.0.0. A server can listen on it, but no

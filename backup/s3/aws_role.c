@@ -29,7 +29,6 @@ static int set_url(struct aws_role_endpoint *to, const char *variable, const cha
                    struct error *e)
 {
     bool tls = strncmp(base, "https://", 8) == 0;
-    char text[sizeof to->host + 2];
     struct address address;
 
     if (snprintf(to->url, sizeof to->url, "%s%s", base, path) >= (int)sizeof to->url) {
@@ -38,9 +37,7 @@ static int set_url(struct aws_role_endpoint *to, const char *variable, const cha
     const char *host = tls || strncmp(base, "http://", 7) == 0 ? strstr(to->url, "//") + 2 : "";
     size_t n = strcspn(host, "/");
     snprintf(to->host, sizeof to->host, "%.*s", (int)n, host);
-    const char *colon = strrchr(to->host, ':');
-    snprintf(text, sizeof text, "%s%s", to->host, colon != NULL && strchr(colon, ']') == NULL ? "" : ":1");
-    if (strspn(to->host, ALPHANUMERIC ".-_:[]") < n || address_parse(text, &address, NULL) != 0) {
+    if (strspn(to->host, ALPHANUMERIC ".-_:[]") < n || !address_parse_host(to->host, &address)) {
         return error_set(e, Q_INVALID, "%s is no URL such as http://HOST:PORT/PATH", variable);
     }
     bool is_local = address_is_loopback(&address);

@@ -109,15 +109,6 @@ static void choose_amazon(const struct credentials *c, struct bucket *b)
              b->in_host ? "." : "", b->region, strncmp(b->region, "cn-", 3) == 0 ? ".cn" : "");
 }
 
-static bool parse_host(const struct bucket *b, struct address *ret_address)
-{
-    char text[BUCKET_HOST_MAX + 2];
-    const char *colon = strrchr(b->host, ':');
-
-    snprintf(text, sizeof text, "%s%s", b->host, colon != NULL && strchr(colon, ']') == NULL ? "" : ":1");
-    return address_parse(text, ret_address, NULL) == 0;
-}
-
 /* A name cannot be put before an IP address. The bucket then stays in the path, as with AWS tools. */
 static int put_name_into_host(struct bucket *b, struct error *e)
 {
@@ -125,7 +116,7 @@ static int put_name_into_host(struct bucket *b, struct error *e)
     struct address address;
     char host[BUCKET_HOST_MAX];
 
-    if (parse_host(b, &address) && address_numeric(&address, &ignored)) {
+    if (address_parse_host(b->host, &address) && address_numeric(&address, &ignored)) {
         return 0;
     }
     if (snprintf(host, sizeof host, "%s.%s", b->name, b->host) >= (int)sizeof host) {
@@ -215,7 +206,7 @@ bool bucket_is_local(const struct bucket *b)
 {
     struct address address;
 
-    if (!parse_host(b, &address)) {
+    if (!address_parse_host(b->host, &address)) {
         return false;
     }
     const char *last = strrchr(address.host, '.');

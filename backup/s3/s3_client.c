@@ -500,7 +500,7 @@ bool s3_client_keeps_versions(struct s3_client *c)
     s3_start(c, r);
     bool never_had = s3_wait(c, r, NULL) == 0 && r->answer.len > 0 &&
                      memmem(r->answer.data, r->answer.len, root, strlen(root)) != NULL &&
-                     !s3_xml_text(r->answer.data, r->answer.len, "Status", status, sizeof status);
+                     !s3_xml_text(cursor_of(r->answer.data, r->answer.len), "Status", status, sizeof status);
     s3_request_free(c, r);
     return !never_had;
 }

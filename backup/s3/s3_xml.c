@@ -73,9 +73,7 @@ static size_t encode_character(unsigned long c, uint8_t ret_bytes[4])
     return n;
 }
 
-/* Copies the text of the first element NAME. Returns false if there is no such element, or if RET_TEXT has
- * only the beginning of the text. */
-static bool element_text(struct cursor in, const char *name, char *ret_text, size_t room)
+bool s3_xml_text(struct cursor in, const char *name, char *ret_text, size_t room)
 {
     struct cursor content;
     size_t len = 0;
@@ -98,11 +96,6 @@ static bool element_text(struct cursor in, const char *name, char *ret_text, siz
     return true;
 }
 
-bool s3_xml_text(const void *p, size_t n, const char *name, char *ret_text, size_t room)
-{
-    return element_text(cursor_of(p, n), name, ret_text, room);
-}
-
 static bool is_file_name(const char *name)
 {
     return name[0] != '\0' && strlen(name) <= NAME_MAX && strchr(name, '/') == NULL &&
@@ -117,7 +110,7 @@ static int list_entries(struct cursor in, const char *outer, const char *inner, 
     char key[S3_KEY_MAX];
 
     while (next_element(&in, outer, &entry)) {
-        if (!element_text(entry, inner, key, sizeof key)) {
+        if (!s3_xml_text(entry, inner, key, sizeof key)) {
             continue;
         }
         if (strncmp(key, prefix, strlen(prefix)) != 0) {
@@ -145,8 +138,8 @@ int s3_xml_listing(const void *p, size_t n, const char *prefix, void (*each)(voi
         return error_set(e, Q_IO, "its answer is no listing of S3: check host, port and bucket");
     }
     ret_token[0] = '\0';
-    if (element_text(in, "IsTruncated", truncated, sizeof truncated) && strcmp(truncated, "true") == 0 &&
-        (!element_text(in, "NextContinuationToken", ret_token, S3_TOKEN_MAX) || ret_token[0] == '\0')) {
+    if (s3_xml_text(in, "IsTruncated", truncated, sizeof truncated) && strcmp(truncated, "true") == 0 &&
+        (!s3_xml_text(in, "NextContinuationToken", ret_token, S3_TOKEN_MAX) || ret_token[0] == '\0')) {
         return error_set(e, Q_IO, "its listing is cut and has no continuation token: it lacks ListObjectsV2");
     }
     TRY(list_entries(in, "Contents", "Key", prefix, each, ctx, e));
@@ -186,9 +179,9 @@ void s3_xml_refusal(const void *p, size_t n, struct s3_refusal *ret_refusal)
 {
     struct cursor in = cursor_of(p, n);
 
-    element_text(in, "Code", ret_refusal->code, sizeof ret_refusal->code);
-    element_text(in, "Message", ret_refusal->message, sizeof ret_refusal->message);
-    element_text(in, "Region", ret_refusal->region, sizeof ret_refusal->region);
+    s3_xml_text(in, "Code", ret_refusal->code, sizeof ret_refusal->code);
+    s3_xml_text(in, "Message", ret_refusal->message, sizeof ret_refusal->message);
+    s3_xml_text(in, "Region", ret_refusal->region, sizeof ret_refusal->region);
     s3_xml_make_printable(ret_refusal->code);
     s3_xml_make_printable(ret_refusal->message);
     s3_xml_make_printable(ret_refusal->region);

@@ -23,8 +23,9 @@ struct s3_refusal {
 /* True if the root element is that of an error response. No file of a backup begins like that. */
 bool s3_xml_is_refusal(const void *p, size_t n);
 void s3_xml_refusal(const void *p, size_t n, struct s3_refusal *ret_refusal);
-/* Copies the text of the first element NAME. Returns false if there is none, or if it does not fit. */
-bool s3_xml_text(const void *p, size_t n, const char *name, char *ret_text, size_t room);
+/* Copies the text of the first element NAME. Returns false if there is none, or if RET_TEXT has only the
+ * beginning of the text. */
+bool s3_xml_text(struct cursor in, const char *name, char *ret_text, size_t room);
 /* Replaces each character of TEXT that is not safe in a log line or on a terminal. */
 void s3_xml_make_printable(char *text);
 

@@ -33,7 +33,7 @@ static int take_field(const struct document *d, const char *name, bool required,
 
     ret_value[0] = '\0';
     if (d->json == NULL) {
-        is_valid = s3_xml_text(d->text->data, d->text->len, name, ret_value, room);
+        is_valid = s3_xml_text(cursor_of(d->text->data, d->text->len), name, ret_value, room);
     } else if (json_is_string(field)) {
         is_valid = snprintf(ret_value, room, "%s", json_string_value(field)) < (int)room;
     }
