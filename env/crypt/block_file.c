@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "env/crypt/block_layout.h"
 
@@ -12,11 +13,6 @@ enum {
     SPAN_BYTES = 31 * 4120,
     PLAIN_WAL_KEPT = 4, /* bytes of SQLite's magic number */
 };
-
-static size_t least(uint64_t a, uint64_t b)
-{
-    return (size_t)(a < b ? a : b);
-}
 
 /* ---- the header ---- */
 
@@ -66,7 +62,7 @@ static int read_header(struct block_file *f, uint64_t *ret_stored, struct error 
     if (*ret_stored == 0) {
         return 0;
     }
-    TRY(f->ops->read(f->raw, 0, bytes, least(*ret_stored, sizeof bytes), &n, e));
+    TRY(f->ops->read(f->raw, 0, bytes, (size_t)MIN(*ret_stored, sizeof bytes), &n, e));
     TRY(block_header_read(f->ring, bytes, n, &found, e));
     f->plain = found.identity.kind == FILE_PLAIN && keyring_state(f->ring) != KEYRING_ENCRYPTED;
     if (found.identity.kind != FILE_ENCRYPTED || found.identity.header.shape == FILE_SEALED) {
@@ -202,7 +198,7 @@ static struct part part_at(const struct block_file *f, const struct span *s, uin
     struct block_unit unit = block_layout_unit(f->shape, offset);
     struct part part = {.tweak = unit.tweak, .skip = (size_t)(offset - unit.plain_at)};
 
-    part.n = least(unit.plain_bytes - part.skip, s->end - offset);
+    part.n = (size_t)MIN(unit.plain_bytes - part.skip, s->end - offset);
     part.first = (size_t)xts_floor(part.skip);
     part.last = (size_t)xts_ceiling(part.skip + part.n);
     part.stored = f->buffer + (unit.stored_at + part.first - s->from);
@@ -271,7 +267,7 @@ int block_file_read(struct block_file *f, uint64_t offset, void *p, size_t n, si
                         : read_encrypted(f, offset, p, n, ret_n, e);
     }
     uint64_t size = plain_size(f, stored);
-    *ret_n = offset < size ? least(n, size - offset) : 0;
+    *ret_n = offset < size ? (size_t)MIN(n, size - offset) : 0;
     memset(p, UNREADABLE_BYTE, *ret_n);
     return 0;
 }
@@ -290,7 +286,7 @@ static int read_edges(struct block_file *f, uint64_t offset, uint64_t end, struc
     struct block_unit last = block_layout_unit(f->shape, end - 1);
     size_t before = (size_t)(offset - block_layout_unit(f->shape, offset).plain_at) % XTS_BYTES;
     size_t used = (size_t)(end - last.plain_at), n;
-    size_t after = least(xts_ceiling(used), last.plain_bytes) - used;
+    size_t after = (size_t)MIN(xts_ceiling(used), last.plain_bytes) - used;
 
     *edges = (struct edges){.end = end};
     TRY(read_encrypted(f, offset - before, edges->before, before, &n, e));

@@ -165,22 +165,10 @@ int sealed_file_sync(struct sealed_file *s, struct error *e)
 
 /* ---- opening ---- */
 
-static int make_header(struct sealed_file *s, const struct data_key *key, struct error *e)
-{
-    struct file_key file_key;
-    int rv = file_header_make(s->below, FILE_SEALED, key, s->header, &file_key, e);
-
-    if (rv == 0) {
-        rv = gcm_new(file_key.bytes, &s->gcm, e);
-    }
-    explicit_bzero(&file_key, sizeof file_key);
-    return rv;
-}
-
-static int check_header(struct sealed_file *s, const struct data_key *key, struct error *e)
+static int check_header(struct sealed_file *s, const struct data_key *key, struct file_key *ret_key,
+                        struct error *e)
 {
     struct file_header header;
-    struct file_key file_key;
     size_t n = 0;
 
     TRY(env_read(s->below, s->file, 0, s->header, sizeof s->header, &n, e));
@@ -189,12 +177,7 @@ static int check_header(struct sealed_file *s, const struct data_key *key, struc
         return error_set(e, Q_CORRUPT, "the encrypted file has shape %d instead of %d", header.shape,
                          FILE_SEALED);
     }
-    int rv = file_header_open(s->header, key, &file_key, e);
-    if (rv == 0) {
-        rv = gcm_new(file_key.bytes, &s->gcm, e);
-    }
-    explicit_bzero(&file_key, sizeof file_key);
-    return rv;
+    return file_header_open(s->header, key, ret_key, e);
 }
 
 static int check_size(struct sealed_file *s, struct error *e)
@@ -231,7 +214,13 @@ static int sealed_file_new(struct env *below, struct env_file *file, const struc
     s->below = below;
     s->file = file;
     memcpy(s->label, label, label_len + 1);
-    int rv = creates ? make_header(s, key, e) : check_header(s, key, e);
+    struct file_key file_key;
+    int rv = creates ? file_header_make(below, FILE_SEALED, key, s->header, &file_key, e)
+                     : check_header(s, key, &file_key, e);
+    if (rv == 0) {
+        rv = gcm_new(file_key.bytes, &s->gcm, e);
+    }
+    explicit_bzero(&file_key, sizeof file_key);
     if (rv == 0 && !creates) {
         rv = check_size(s, e);
     }
