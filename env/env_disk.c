@@ -36,23 +36,18 @@ void env_disk_cut(struct env_disk *d)
 
 bool env_disk_is_cut(const struct env_disk *d)
 {
-    return d != NULL && atomic_load(&d->cut);
+    return atomic_load(&d->cut);
 }
 
 bool env_disk_wait(struct env_disk *d, int errno_value)
 {
-    return d != NULL && descriptors_wait(&d->descriptors, errno_value,
-                                         !pthread_equal(pthread_self(), atomic_load(&d->loop)));
+    return descriptors_wait(&d->descriptors, errno_value,
+                            !pthread_equal(pthread_self(), atomic_load(&d->loop)));
 }
 
 static struct env_disk *disk_of(struct env *env)
 {
     return (struct env_disk *)env; /* ENV is the first member of struct env_disk */
-}
-
-static struct held_files *held_files_of(struct env *env)
-{
-    return env != NULL ? &disk_of(env)->held : NULL;
 }
 
 /* Returns Q_CLOSED if env_disk_cut() has stopped all changes to the disk. */
@@ -65,8 +60,7 @@ static int env_disk_check(const struct env_disk *d, const char *verb, const char
 static void begin_directory_call(struct env_disk *d, const char *path, struct disk_call *call,
                                  enum disk_verb verb)
 {
-    disk_call_add(call, d != NULL ? &d->calls : NULL,
-                  d != NULL ? disk_calls_file(&d->calls, path) : DISK_OTHER);
+    disk_call_add(call, &d->calls, disk_calls_file(&d->calls, path));
     disk_call_begin(call, verb, 0);
 }
 
@@ -197,7 +191,7 @@ int env_disk_open(struct env *env, const char *path, unsigned flags, struct env_
         return error_set(e, Q_NOMEM, "cannot open %s: out of memory", path);
     }
     f->disk = disk_of(env);
-    f->watched_as = f->disk != NULL ? disk_calls_file(&f->disk->calls, path) : DISK_OTHER;
+    f->watched_as = disk_calls_file(&f->disk->calls, path);
     if (flags & (ENV_CREATE | ENV_WRITE) && env_disk_check(f->disk, "open", path, e) != 0) {
         env_disk_close(f);
         return Q_CLOSED;
@@ -222,7 +216,7 @@ int env_disk_open(struct env *env, const char *path, unsigned flags, struct env_
     if (flags & ENV_DIRECT) {
         f->direct_fd = open_direct(f->disk, path, how, f->fd);
     }
-    if (f->durable && f->disk != NULL) { /* only the Raft log and the file `meta` are opened as durable */
+    if (f->durable) { /* only the Raft log and the file `meta` are opened as durable */
         f->held = held_files_add(&f->disk->held, path, NULL);
     }
     *ret_file = f;
@@ -272,7 +266,7 @@ int env_disk_size(struct env_file *f, uint64_t *ret_size, struct error *e)
  * I/O call needs its own CALL, because threads may share F. */
 static void begin_call(const struct env_file *f, struct disk_call *call, enum disk_verb verb, uint64_t n)
 {
-    disk_call_add(call, f->disk != NULL ? &f->disk->calls : NULL, f->watched_as);
+    disk_call_add(call, &f->disk->calls, f->watched_as);
     disk_call_begin(call, verb, n);
 }
 
@@ -390,9 +384,9 @@ int env_disk_rename(struct env *env, const char *from, const char *to, struct er
     TRY(env_disk_check(disk_of(env), "rename", from, e));
     begin_directory_call(disk_of(env), to, &call, DISK_LOOKUP);
     begin_removal(&call, to);
-    held_files_begin_change(held_files_of(env), &change);
+    held_files_begin_change(&disk_of(env)->held, &change);
     int rv = rename(from, to) == 0 ? 0 : error_errno(e, errno, "cannot rename %s to %s", from, to);
-    held_files_end_change(held_files_of(env), &change, rv == 0);
+    held_files_end_change(&disk_of(env)->held, &change, rv == 0);
     disk_call_remove(&call);
     return rv;
 }
@@ -405,9 +399,9 @@ int env_disk_unlink(struct env *env, const char *path, struct error *e)
     TRY(env_disk_check(disk_of(env), "unlink", path, e));
     begin_directory_call(disk_of(env), path, &call, DISK_LOOKUP);
     begin_removal(&call, path);
-    held_files_begin_change(held_files_of(env), &change);
+    held_files_begin_change(&disk_of(env)->held, &change);
     int rv = unlink(path) == 0 ? 0 : error_errno(e, errno, "cannot unlink %s", path);
-    held_files_end_change(held_files_of(env), &change, rv == 0 || rv == Q_NOT_FOUND);
+    held_files_end_change(&disk_of(env)->held, &change, rv == 0 || rv == Q_NOT_FOUND);
     disk_call_remove(&call);
     return rv;
 }

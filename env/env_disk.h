@@ -29,8 +29,7 @@ struct vfs_layer;
 
 /* The state that the files of one node share. */
 struct env_disk {
-    /* Pass this member as the ENV argument of this module's file functions. They also accept NULL, for a file
-     * that belongs to no node. */
+    /* Pass this member as the ENV argument of this module's file functions. */
     struct env env;
     atomic_bool cut;
     /* The thread that runs the event loop. It must never sleep to wait for a free file descriptor. */
@@ -48,7 +47,7 @@ struct env_disk {
 
 struct env_file {
     OBJECT_MAGIC;
-    struct env_disk *disk; /* the disk state of the node that owns this file; NULL if no node owns it */
+    struct env_disk *disk; /* the disk state of the node that owns this file */
     int fd;
     int direct_fd; /* a second descriptor for the same file, opened with O_DIRECT; -1 if there is none */
     bool durable, is_lock;
@@ -74,7 +73,7 @@ int env_disk_open_vfs(struct env_disk *d, struct error *e);
 void env_disk_end(struct env_disk *d);
 /* Stops all further changes to the disk, permanently. Any thread. */
 void env_disk_cut(struct env_disk *d);
-/* True if env_disk_cut() has stopped all changes to the disk. D may be NULL. */
+/* True if env_disk_cut() has stopped all changes to the disk. */
 bool env_disk_is_cut(const struct env_disk *d);
 /* True if a system call that failed with ERRNO_VALUE should be retried, because a file descriptor may be free
  * now; see descriptors_wait(). */

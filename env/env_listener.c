@@ -52,7 +52,7 @@ static void on_readable(uv_poll_t *readable, int status, UNUSED int events)
         if (fd < 0 && (is_of_the_connection(errno) || env_disk_wait(l->net->disk, errno))) {
             continue;
         }
-        if (fd < 0 || env_net_adopt(l->net, fd, &c, NULL) != 0) {
+        if (fd < 0 || (c = env_net_adopt(l->net, fd)) == NULL) {
             uv_poll_stop(&l->readable);
             uv_timer_start(&l->pause, on_pause_over, LISTENER_PAUSE_MS, 0);
             return;

@@ -724,26 +724,24 @@ struct env_conn *env_net_connect(struct env_net *net, const char *address,
     return c;
 }
 
-int env_net_adopt(struct env_net *net, int fd, struct env_conn **ret_conn, struct error *e)
+struct env_conn *env_net_adopt(struct env_net *net, int fd)
 {
     struct env_conn *c = conn_new(net, CONN_NEW);
     struct sockaddr_storage peer = {0};
-    int n = sizeof peer, rc;
+    int n = sizeof peer;
 
     if (c == NULL) {
         close(fd);
-        return error_set(e, Q_NOMEM, "cannot take a connection: out of memory");
+        return NULL;
     }
-    rc = uv_tcp_open(&c->tcp, fd);
-    if (rc < 0) {
+    if (uv_tcp_open(&c->tcp, fd) < 0) {
         close(fd);
         begin_close(c);
-        return error_errno(e, -rc, "cannot take a connection");
+        return NULL;
     }
     uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&peer, &n);
     address_print((struct sockaddr *)&peer, c->peer, sizeof c->peer);
-    *ret_conn = c;
-    return 0;
+    return c;
 }
 
 bool env_net_is_new(const struct env_conn *c)

@@ -83,7 +83,7 @@ void env_net_protection(struct env_conn *c, struct env_protection *ret_protectio
 
 /* Creates a connection in the state NEW, which takes ownership of the accepted socket FD. Errors: Q_NOMEM,
  * Q_IO. */
-int env_net_adopt(struct env_net *net, int fd, struct env_conn **ret_conn, struct error *e);
+struct env_conn *env_net_adopt(struct env_net *net, int fd);
 /* True while neither env_net_accept() nor env_net_conn_close() was called for the connection C. */
 bool env_net_is_new(const struct env_conn *c);
 

@@ -180,9 +180,6 @@ bool held_files_find_moved(struct held_files *set, bool only_written, char *ret_
 
 void held_files_begin_change(struct held_files *set, struct held_change *change)
 {
-    if (set == NULL) {
-        return;
-    }
     /* The inodes identify a file whose path was spelled otherwise when it was opened. */
     if (change->from == NULL || lstat(change->from, &change->source) != 0) {
         change->source = (struct stat){0};
@@ -216,9 +213,6 @@ static void follow_change(struct held_file *f, const struct held_change *change)
 
 void held_files_end_change(struct held_files *set, const struct held_change *change, bool succeeded)
 {
-    if (set == NULL) {
-        return;
-    }
     pthread_mutex_lock(&set->lock);
     LIST_EACH (&set->all, link) {
         if (succeeded && held_file_of(link)->path != NULL) {

@@ -55,7 +55,7 @@ struct held_change {
     struct stat source, target; /* private */
 };
 
-/* Call these before and after the system call. SET may be NULL. */
+/* Call these before and after the system call. */
 void held_files_begin_change(struct held_files *set, struct held_change *change);
 void held_files_end_change(struct held_files *set, const struct held_change *change, bool succeeded);
 

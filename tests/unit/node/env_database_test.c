@@ -11,6 +11,7 @@ struct scene {
     struct scratch scratch;
     const char *path;
     sqlite3 *db;
+    struct env_disk disk;
     struct env_file *file;
     struct error e;
 };
@@ -31,7 +32,9 @@ static void open_scene(struct scene *s)
     assert_int_equal(sqlite3_open(s->path, &s->db), SQLITE_OK);
     run(s, "PRAGMA journal_mode = WAL");
     run(s, "CREATE TABLE t (x); INSERT INTO t VALUES (1); PRAGMA wal_checkpoint");
-    if (env_disk_open(NULL, s->path, ENV_DATABASE, &s->file, &e) != 0) {
+    s->disk = (struct env_disk){.vfs = NULL};
+    env_disk_init(&s->disk, 0);
+    if (env_disk_open(&s->disk.env, s->path, ENV_DATABASE, &s->file, &e) != 0) {
         fail_msg("%s", e.text);
     }
 }
@@ -39,6 +42,7 @@ static void open_scene(struct scene *s)
 static void close_scene(struct scene *s)
 {
     env_disk_close(s->file);
+    env_disk_end(&s->disk);
     sqlite3_close(s->db);
     scratch_close(&s->scratch);
 }
@@ -91,6 +95,6 @@ SCENE_TEST(a_missing_one_is_not_found)
 {
     struct env_file *missing;
 
-    assert_int_equal(env_disk_open(NULL, "/nowhere/db", ENV_DATABASE, &missing, &s->e), Q_NOT_FOUND);
+    assert_int_equal(env_disk_open(&s->disk.env, "/nowhere/db", ENV_DATABASE, &missing, &s->e), Q_NOT_FOUND);
     assert_says(s->e.text, "/nowhere/db");
 }

@@ -256,14 +256,16 @@ TEST_CASE(a_lock_dies_with_its_process)
     char path[] = "/tmp/quorate-lock-XXXXXX";
     int ready[2], finish[2], status;
     struct env_file *f = NULL;
+    struct env_disk disk = {.vfs = NULL};
     char byte;
+    env_disk_init(&disk, 0);
     close(mkstemp(path));
     assert_int_equal(pipe2(ready, O_CLOEXEC), 0);
     assert_int_equal(pipe2(finish, O_CLOEXEC), 0);
 
     pid_t child = fork();
     if (child == 0) {
-        byte = env_disk_lock(NULL, path, &f, NULL) == 0 ? 'y' : 'n';
+        byte = env_disk_lock(&disk.env, path, &f, NULL) == 0 ? 'y' : 'n';
         close(finish[1]);
         if (write(ready[1], &byte, 1) == 1 && read(finish[0], &byte, 1) == 0) {
             _exit(0);
@@ -272,13 +274,14 @@ TEST_CASE(a_lock_dies_with_its_process)
     }
     assert_int_equal(read(ready[0], &byte, 1), 1);
     assert_int_equal(byte, 'y');
-    assert_int_equal(env_disk_lock(NULL, path, &f, NULL), Q_CONFLICT);
+    assert_int_equal(env_disk_lock(&disk.env, path, &f, NULL), Q_CONFLICT);
     close(finish[1]);
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_int_equal(status, 0);
 
-    assert_int_equal(env_disk_lock(NULL, path, &f, NULL), 0);
+    assert_int_equal(env_disk_lock(&disk.env, path, &f, NULL), 0);
     env_disk_close(f);
+    env_disk_end(&disk);
     close(ready[0]);
     close(ready[1]);
     close(finish[0]);
