@@ -81,8 +81,8 @@ void env_net_conn_close(struct env_conn *c);
 void env_net_peer(struct env_conn *c, char *p, size_t n);
 void env_net_protection(struct env_conn *c, struct env_protection *ret_protection);
 
-/* Creates a connection in the state NEW, which takes ownership of the accepted socket FD. Errors: Q_NOMEM,
- * Q_IO. */
+/* Creates a connection in the state NEW, which takes ownership of the accepted socket FD. Returns NULL
+ * if out of memory, or if libuv refuses the socket. */
 struct env_conn *env_net_adopt(struct env_net *net, int fd);
 /* True while neither env_net_accept() nor env_net_conn_close() was called for the connection C. */
 bool env_net_is_new(const struct env_conn *c);

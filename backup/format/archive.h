@@ -70,9 +70,8 @@ int archive_find_end(struct env *env, const char *dir, uint64_t backup, struct h
                      struct error *e);
 
 /* Removes the entries up to INDEX, the index of the oldest backup, from all files in DIR/log, finished or
- * not. The rest of an object that is cut becomes an object of node 0. RET_REMOVED
- * gets the number of removed objects, and may be NULL. After an error, repeat the call to continue. Errors:
- * as archive_cut(). */
+ * not. The rest of an object that is cut becomes an object of node 0. RET_REMOVED gets the number of removed
+ * objects, and may be NULL. After an error, repeat the call to continue. Errors: as archive_cut(). */
 int archive_prune(struct env *env, const char *dir, uint64_t index, uint64_t *ret_removed, struct error *e);
 
 /* archive_verify() reads each object, and skips an object that is pruned meanwhile. Holes are not damage:

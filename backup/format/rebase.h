@@ -29,8 +29,8 @@ int rebase_check(struct env *env, const char *dir, struct chunk_store *store, st
  * those of catalog_load(); Q_NO_SPACE. */
 int rebase_old(struct catalog *catalog, struct chunk_store *store, const struct chunk_progress *progress,
                struct error *e);
-/* Stores every old difference of STORE whole, durably. Reads each chunk. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM.
- */
+/* Stores every old difference of STORE whole, durably. Reads each chunk. Errors: Q_NO_SPACE, Q_IO,
+ * Q_NOMEM. */
 int rebase_all_old(struct chunk_store *store, struct error *e);
 
 #endif

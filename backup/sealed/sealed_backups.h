@@ -19,11 +19,11 @@ struct sealed_backups_config {
     bool writes;          /* if false, nothing in DIR changes */
 };
 
-/* *RET_ENV is an encrypting env (sealed_env.h). It is NULL if there is no key and DIR is not encrypted: then
- * use BELOW directly. Errors, after which nothing has changed: Q_DENIED DIR is encrypted and the key is
- * missing or wrong, or DIR has plain backups and a key is given; Q_NOT_FOUND a key is given, DIR holds no
- * backups, and CREATES is false; Q_CONFLICT a key is given, and DIR is a node's; Q_CORRUPT its keys are
- * damaged or lost; those of master_key_read(). Also Q_IO, Q_NO_SPACE. */
+/* *RET_ENV is an encrypting env, which sealed_env_free() frees. It is NULL if there is no key and DIR is not
+ * encrypted: then use BELOW directly. Errors, after which nothing has changed: Q_DENIED DIR is encrypted and
+ * the key is missing or wrong, or DIR has plain backups and a key is given; Q_NOT_FOUND a key is given, DIR
+ * holds no backups, and CREATES is false; Q_CONFLICT a key is given, and DIR is a node's; Q_CORRUPT its keys
+ * are damaged or lost; those of master_key_read(). Also Q_IO, Q_NO_SPACE. */
 int sealed_backups_open(const struct sealed_backups_config *config, struct env **ret_env, struct error *e);
 
 enum directory_kind {
