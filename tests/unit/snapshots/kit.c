@@ -153,11 +153,14 @@ int rig_read_chunk(struct rig *r, const char *dir, const struct chunk_name *name
 
 static size_t read_plain(struct rig *r, const char *dir, const struct chunk_name *name, uint8_t *ret_plain)
 {
+    struct chunk_store *store;
     struct buf encoded;
     struct error e;
     size_t n;
     buf_init(&encoded, CHUNK_OVER_MAX);
-    must(rig_read_chunk(r, dir, name, &encoded, &e), &e);
+    must(chunk_store_open(r->env, dir, true, &store, &e), &e);
+    must(chunk_store_get(store, name, &encoded, &e), &e);
+    chunk_store_close(store);
     must(chunk_decode(encoded.data, encoded.len, name, ret_plain, &n, &e), &e);
     buf_close(&encoded);
     return n;
