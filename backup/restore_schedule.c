@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "backup/backup_turn.h"
 #include "backup/restore_job.h"
@@ -54,11 +55,6 @@ struct restore_schedule {
 static struct restore_schedule *schedule_of(const struct replica_part *part)
 {
     return CONTAINER_OF(part, struct restore_schedule, part);
-}
-
-static uint64_t at_most_interval(const struct restore_schedule *t, uint64_t ms)
-{
-    return t->every_ms < ms ? t->every_ms : ms;
 }
 
 /* ---- the result ---- */
@@ -150,7 +146,7 @@ static void publish_result(struct restore_schedule *t, uint64_t index, const str
 
 static void postpone(struct restore_schedule *t)
 {
-    t->next_ms = env_now_ms(t->node->env) + at_most_interval(t, RETRY_MS);
+    t->next_ms = env_now_ms(t->node->env) + MIN(t->every_ms, RETRY_MS);
 }
 
 /* A new backup needs nothing of the archive before it. It is requested once, because each backup makes a
@@ -179,7 +175,7 @@ static void on_job_done(void *owner, uint64_t index, const struct error *failed)
         return;
     } else {
         log_event(t, "restore_test_failed error=\"%s\" retry_ms=%" PRIu64, failed->text,
-                  at_most_interval(t, RETRY_MS));
+                  MIN(t->every_ms, RETRY_MS));
         request_backup(t, failed);
     }
     publish_result(t, index, failed);
@@ -226,7 +222,7 @@ static bool may_start(const struct restore_schedule *t)
     enum backups_reach reach = backups_reach(t->backups, t->config.index);
 
     return reach == BACKUPS_REACHED || (reach == BACKUPS_FAILING && env_now_ms(t->node->env) - t->began_ms >=
-                                                                        at_most_interval(t, PATIENCE_MS));
+                                                                        MIN(t->every_ms, PATIENCE_MS));
 }
 
 static void on_tick(struct replica_part *part)

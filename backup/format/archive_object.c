@@ -41,11 +41,12 @@ bool archive_name_parse(const char *text, struct archive_name *ret_name)
 {
     char again[ARCHIVE_NAME_MAX];
     struct archive_name name;
+    char *end;
 
-    if (sscanf(text, "%16" SCNx64 "-%16" SCNx64 "-%20" SCNu64 "-%20" SCNu64, &name.first, &name.last,
-               &name.time_ms, &name.node) != 4) {
-        return false;
-    }
+    name.first = strtoull(text, &end, 16);
+    name.last = strtoull(end + (*end == '-'), &end, 16);
+    name.time_ms = strtoull(end + (*end == '-'), &end, 10);
+    name.node = strtoull(end + (*end == '-'), &end, 10);
     archive_name_text(&name, again);
     if (strcmp(text, again) != 0 || !is_range(name.first, name.last)) {
         return false;

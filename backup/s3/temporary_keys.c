@@ -7,6 +7,7 @@
 
 #include "backup/s3/aws_role.h"
 #include "backup/s3/s3_xml.h"
+#include "env/clock.h"
 #include "env/shell_command.h"
 #include "stores/json_tree.h"
 
@@ -162,13 +163,12 @@ static struct source *find_source(const struct credentials *c)
 static struct source *renew_source(const struct credentials *c, const char *region, time_t now)
 {
     struct error failed = {.code = Q_OK};
-    struct timespec before, after;
     struct temporary_keys keys;
 
     pthread_mutex_unlock(&sources_mutex);
-    clock_gettime(CLOCK_MONOTONIC, &before);
+    uint64_t began_s = clock_ms() / 1000;
     int rv = fetch_keys(c, region, &keys, &failed);
-    clock_gettime(CLOCK_MONOTONIC, &after);
+    time_t took_s = (time_t)(clock_ms() / 1000 - began_s);
     pthread_mutex_lock(&sources_mutex);
     struct source *s = find_source(c);
     if (rv == 0) {
@@ -177,7 +177,7 @@ static struct source *renew_source(const struct credentials *c, const char *regi
     explicit_bzero(&keys, sizeof keys);
     s->failed = failed;
     s->asked = now;
-    now += after.tv_sec - before.tv_sec;
+    now += took_s;
     s->due = now + MAX(RENEW_MIN_S, MIN(RENEW_MAX_S, (s->keys.expires - now) / 2));
     return s;
 }

@@ -319,15 +319,16 @@ static bool make_pages(struct cursor body, const uint8_t *base, size_t base_n, u
     return cursor_left(&fresh) == 0;
 }
 
-static int apply(struct cursor *c, const uint8_t *base, size_t base_n, uint32_t chunk,
+static int apply(struct cursor c, const uint8_t *base, size_t base_n, uint32_t chunk,
                  const struct chunk_name *name, uint8_t *ret_plain, size_t *ret_n, struct error *e)
 {
     uint8_t body[CHUNK_BYTES], sums[DELTA_SUMS_BYTES];
     size_t len = 0;
-    const uint8_t *begin = cursor_bytes(c, sizeof magic);
-    uint32_t n = cursor_u32(c);
-    uint64_t of = cursor_u64(c);
-    if (c->bad || memcmp(begin, magic, sizeof magic) != 0 || n == 0 || n > CHUNK_BYTES ||
+    assert(base_n <= CHUNK_BYTES);
+    const uint8_t *begin = cursor_bytes(&c, sizeof magic);
+    uint32_t n = cursor_u32(&c);
+    uint64_t of = cursor_u64(&c);
+    if (c.bad || memcmp(begin, magic, sizeof magic) != 0 || n == 0 || n > CHUNK_BYTES ||
         n % PAGE_BYTES != 0) {
         return error_set(e, Q_CORRUPT, "not a delta");
     }
@@ -337,7 +338,7 @@ static int apply(struct cursor *c, const uint8_t *base, size_t base_n, uint32_t 
             return error_set(e, Q_CONFLICT, "the delta was made for another base");
         }
     }
-    if (chunk_unpack(c->p, cursor_left(c), body, &len, e) != 0) {
+    if (chunk_unpack(c.p, cursor_left(&c), body, &len, e) != 0) {
         return error_wrap(e, "content of a delta");
     }
     if (!make_pages(cursor_of(body, len), base, base_n, chunk, ret_plain, n)) {
@@ -350,21 +351,17 @@ static int apply(struct cursor *c, const uint8_t *base, size_t base_n, uint32_t 
 int delta_unpack(const void *p, size_t len, const uint8_t *base, size_t base_n, uint32_t chunk,
                  uint8_t *ret_plain, size_t *ret_n, struct error *e)
 {
-    struct cursor c = cursor_of(p, len);
-    assert(base_n <= CHUNK_BYTES);
-    return apply(&c, base, base_n, chunk, NULL, ret_plain, ret_n, e);
+    return apply(cursor_of(p, len), base, base_n, chunk, NULL, ret_plain, ret_n, e);
 }
 
 int delta_apply(const void *p, size_t len, const uint8_t *base, size_t base_n, uint32_t chunk,
                 const struct chunk_name *name, uint8_t *ret_plain, size_t *ret_n, struct error *e)
 {
-    struct cursor c = cursor_of(p, len);
     struct chunk_name found;
     char text[CHUNK_HEX];
     size_t n;
-    assert(base_n <= CHUNK_BYTES);
     chunk_name_text(name, text);
-    if (apply(&c, base, base_n, chunk, name, ret_plain, &n, e) != 0) {
+    if (apply(cursor_of(p, len), base, base_n, chunk, name, ret_plain, &n, e) != 0) {
         return error_wrap(e, "chunk %s", text);
     }
     chunk_name_of(ret_plain, n, &found);
