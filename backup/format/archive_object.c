@@ -37,26 +37,16 @@ static bool is_range(uint64_t first, uint64_t last)
     return first > 0 && first <= last && last < UINT64_MAX;
 }
 
-/* Parses the number at *TEXT, and moves *TEXT past the dash that follows. */
-static uint64_t take_number(const char **text, int base)
-{
-    char *end;
-    uint64_t number = strtoull(*text, &end, base);
-
-    *text = *end == '-' ? end + 1 : end;
-    return number;
-}
-
 bool archive_name_parse(const char *text, struct archive_name *ret_name)
 {
     char again[ARCHIVE_NAME_MAX];
     struct archive_name name;
-    const char *at = text;
+    char *end;
 
-    name.first = take_number(&at, 16);
-    name.last = take_number(&at, 16);
-    name.time_ms = take_number(&at, 10);
-    name.node = take_number(&at, 10);
+    name.first = strtoull(text, &end, 16);
+    name.last = strtoull(end + (*end == '-'), &end, 16);
+    name.time_ms = strtoull(end + (*end == '-'), &end, 10);
+    name.node = strtoull(end + (*end == '-'), &end, 10);
     archive_name_text(&name, again);
     if (strcmp(text, again) != 0 || !is_range(name.first, name.last)) {
         return false;

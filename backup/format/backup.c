@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "backup/format/archive.h"
-#include "backup/format/old_differences.h"
 #include "backup/format/rebase.h"
 #include "base/object.h"
 #include "snapshots/chunks/sweep.h"
@@ -22,18 +21,12 @@ static bool is_lockless(const struct backup *b)
  * an earlier release that was copied there has such chunks. */
 static int ensure_whole_chunks(struct backup *b, struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX];
-    struct env_file *mark = NULL;
-    int rv = whole_file_path(b->dir, "whole", path, e);
+    int rv = whole_file_find(b->env, b->dir, "whole", e);
 
-    if (rv == 0) {
-        rv = env_open(b->env, path, 0, &mark, e);
-    }
-    env_close(b->env, mark);
     if (rv != Q_NOT_FOUND) {
         return rv;
     }
-    TRY(old_differences_make_whole(b->chunks, e));
+    TRY(rebase_all_old(b->chunks, e));
     TRY(whole_file_write(b->env, b->dir, "whole", NULL, 0, e));
     return env_sync_dir(b->env, b->dir, e);
 }
@@ -148,16 +141,12 @@ void backup_close(struct backup *b)
 /* Loads the newest intact manifest, which identifies the history of these backups. */
 static int load_previous(struct backup *b, struct error *e)
 {
-    unsigned i = b->catalog->count;
+    const struct catalog_entry *newest = catalog_up_to(b->catalog, UINT64_MAX);
 
     manifest_close(&b->before);
-    while (i > 0 && b->catalog->entry[i - 1].damaged) {
-        i--;
-    }
-    if (i == 0) {
+    if (newest == NULL) {
         return 0;
     }
-    const struct catalog_entry *newest = &b->catalog->entry[i - 1];
     int rv = catalog_load(b->catalog, newest->index, newest->term, &b->before, e);
     if (rv == Q_NOT_FOUND) {
         /* Another process has made a newer backup since the directory was opened, and has pruned. */
@@ -416,7 +405,7 @@ static int save_manifest(struct backup *b, struct error *e)
     /* A prune of an earlier release removes the manifests that it cannot read, if one that it can read
      * follows. */
     bool is_version_2 = uses_differences || (b->stores_differences && b->catalog->has_differences);
-    TRY(is_version_2 ? catalog_save_with_differences(b->catalog, m, e) : catalog_save(b->catalog, m, e));
+    TRY(catalog_save(b->catalog, m, is_version_2, e));
     int rv = catalog_load(b->catalog, m->index, m->term, &stored, &why);
     manifest_close(&stored);
     if (rv == Q_NOT_FOUND || rv == Q_CORRUPT) {
@@ -492,7 +481,7 @@ int backup_has_chunks(struct backup *b, const struct catalog_entry *entry, bool 
 static bool is_pruned(struct env *env, const char *dir, const struct manifest *m)
 {
     struct manifest again = {.chunks = 0};
-    int rv = catalog_read(env, dir, m->index, m->term, NULL, &again, NULL);
+    int rv = catalog_read(env, dir, m->index, m->term, &again, NULL);
 
     manifest_close(&again);
     return rv == Q_NOT_FOUND;
@@ -613,19 +602,7 @@ static int sweep(struct backup *b, struct backup_prune *prune, struct error *e)
 
 static int rebase(struct backup *b, const struct backup_prune *prune, struct error *e)
 {
-    struct old_differences old = {.store = b->chunks, .progress = prune->progress};
-    int rv = 0;
-
-    for (unsigned i = b->catalog->count; rv == 0 && i > 0; i--) {
-        const struct catalog_entry *entry = &b->catalog->entry[i - 1];
-        struct manifest m;
-        rv = catalog_load(b->catalog, entry->index, entry->term, &m, e);
-        if (rv == 0) {
-            rv = old_differences_keep(&old, &m, e);
-            manifest_close(&m);
-        }
-    }
-    TRY(old_differences_end(&old, rv, e));
+    TRY(rebase_old(b->catalog, b->chunks, &prune->progress, e));
     return rebase_run(b->env, b->dir, b->chunks, &prune->progress, e);
 }
 
@@ -714,7 +691,7 @@ static int prune_archive(struct backup *b, struct backup_prune *prune, struct er
         rv = env_list_dir(b->env, path, lower_to_backup, &oldest, e);
     }
     if (rv == 0) {
-        rv = archive_prune(b->env, b->dir, oldest, 0, &prune->log_objects, e);
+        rv = archive_prune(b->env, b->dir, oldest, &prune->log_objects, e);
     }
     return rv == 0 ? 0 : error_wrap(e, "old entries of the log are left until a prune succeeds");
 }
