@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "backup/format/archive.h"
+#include "backup/format/old_differences.h"
 #include "backup/format/rebase.h"
 #include "base/object.h"
 #include "snapshots/chunks/sweep.h"
@@ -26,7 +27,7 @@ static int ensure_whole_chunks(struct backup *b, struct error *e)
     if (rv != Q_NOT_FOUND) {
         return rv;
     }
-    TRY(rebase_all_old(b->chunks, e));
+    TRY(old_differences_make_whole(b->chunks, e));
     TRY(whole_file_write(b->env, b->dir, "whole", NULL, 0, e));
     return env_sync_dir(b->env, b->dir, e);
 }
@@ -602,7 +603,19 @@ static int sweep(struct backup *b, struct backup_prune *prune, struct error *e)
 
 static int rebase(struct backup *b, const struct backup_prune *prune, struct error *e)
 {
-    TRY(rebase_old(b->catalog, b->chunks, &prune->progress, e));
+    struct old_differences old = {.store = b->chunks, .progress = prune->progress};
+    int rv = 0;
+
+    for (unsigned i = b->catalog->count; rv == 0 && i > 0; i--) {
+        const struct catalog_entry *entry = &b->catalog->entry[i - 1];
+        struct manifest m;
+        rv = catalog_load(b->catalog, entry->index, entry->term, &m, e);
+        if (rv == 0) {
+            rv = old_differences_keep(&old, &m, e);
+            manifest_close(&m);
+        }
+    }
+    TRY(old_differences_end(&old, rv, e));
     return rebase_run(b->env, b->dir, b->chunks, &prune->progress, e);
 }
 

@@ -6,14 +6,10 @@
  * This module adds files, and removes only those that are damaged. A sweep removes the old files, if it
  * finds the new ones. So after a crash every chunk can be read, and no lock is needed.
  *
- * Releases up to 0.2 stored a difference under the chunk's own name. Such an old difference is rewritten
- * whole, and its file is replaced atomically.
- *
  * Threads: as the store's; calls block. */
 #ifndef QUORATE_BACKUP_FORMAT_REBASE_H
 #define QUORATE_BACKUP_FORMAT_REBASE_H
 
-#include "snapshots/catalog.h"
 #include "snapshots/chunks/chunk_store.h"
 
 /* STORE is that of DIR, and is listed. The new files are durable on return. Errors, after which some chunks
@@ -23,14 +19,5 @@ int rebase_run(struct env *env, const char *dir, struct chunk_store *store,
 /* Call it after the sweep. Errors: Q_BUSY a backup of another process has kept such a base; Q_CORRUPT, Q_IO,
  * Q_NOMEM. */
 int rebase_check(struct env *env, const char *dir, struct chunk_store *store, struct error *e);
-
-/* Rewrites the old differences of CATALOG's backups whose base no backup names, and removes those that are
- * damaged. Call chunk_store_sync() before removing a base. Errors, after which some chunks may be rewritten:
- * those of catalog_load(); Q_NO_SPACE. */
-int rebase_old(struct catalog *catalog, struct chunk_store *store, const struct chunk_progress *progress,
-               struct error *e);
-/* Stores every old difference of STORE whole, durably. Reads each chunk. Errors: Q_NO_SPACE, Q_IO,
- * Q_NOMEM. */
-int rebase_all_old(struct chunk_store *store, struct error *e);
 
 #endif
