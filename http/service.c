@@ -241,16 +241,13 @@ static bool allows_dry_run(struct http_request *r)
 {
     const struct http_route *route = http_route_of(r);
 
-    return http_method(r) == HTTP_METHOD_GET || http_method(r) == HTTP_METHOD_HEAD ||
-           (route != NULL && route->dry);
+    return http_is_get(r) || (route != NULL && route->dry);
 }
 
 /* Returns the reason why the If-Match of a write can never match, or NULL if it can. */
 static const char *explain_weak_match(const struct http_request *r)
 {
-    bool reads = http_method(r) == HTTP_METHOD_GET || http_method(r) == HTTP_METHOD_HEAD;
-
-    return !reads && path_form_is_v1(r) ? etag_explain_weak(http_header(r, "If-Match")) : NULL;
+    return !http_is_get(r) && path_form_is_v1(r) ? etag_explain_weak(http_header(r, "If-Match")) : NULL;
 }
 
 bool service_gate(void *ctx, struct http_request *r)

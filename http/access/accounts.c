@@ -12,6 +12,7 @@
 #include <time.h>
 
 #include "base/spelling.h"
+#include "base/text.h"
 #include "base/word.h"
 #include "env/text_file.h"
 #include "env/tls.h"
@@ -38,16 +39,12 @@ static int refuse_at(struct reader *r, const char *at, const char *format, ...)
 static int refuse_at(struct reader *r, const char *at, const char *format, ...)
 {
     char why[300];
-    unsigned line = 1;
     va_list ap;
 
-    for (const char *p = r->text; p < at; p++) {
-        line += *p == '\n';
-    }
     va_start(ap, format);
     vsnprintf(why, sizeof why, format, ap);
     va_end(ap);
-    return error_set(r->e, Q_INVALID, "%s, line %u: %s", r->where, line, why);
+    return error_set(r->e, Q_INVALID, "%s, line %zu: %s", r->where, text_line_ends(r->text, at) + 1, why);
 }
 
 static int no_memory(struct error *e)

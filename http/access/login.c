@@ -35,7 +35,7 @@ struct kept {
 
 /* The recent failed logins of a client address. */
 struct address {
-    uint64_t hash, at_ms;
+    uint64_t at_ms;
     unsigned failures;
 };
 
@@ -180,7 +180,6 @@ static struct address *address_of(struct login *l, uint64_t hash)
     if (now - a->at_ms > FAILURES_KEPT_MS) {
         a->failures = 0;
     }
-    a->hash = hash;
     a->at_ms = now;
     return a;
 }
@@ -346,10 +345,7 @@ static bool read_basic(const char *letters, char to[CREDENTIALS_MAX], char **ret
     if (good) {
         *(*ret_password)++ = '\0';
     }
-    if (text.data != NULL) {
-        sodium_memzero(text.data, text.len);
-    }
-    buf_close(&text);
+    buf_wipe(&text);
     return good;
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/log_line.h"
 #include "base/utf8.h"
 #include "env/address.h"
 #include "http/access/login.h"
@@ -423,12 +424,12 @@ void admission_name_client(const struct http_request *r, char *ret_text, size_t 
  * browser's first request never has them. */
 static void log_refusal(const struct api *api, const struct http_request *r, const struct error *why)
 {
-    char client[COMMAND_SENDER_MAX], line[COMMAND_SENDER_MAX + ERROR_TEXT_MAX + 40];
+    char client[COMMAND_SENDER_MAX];
 
     if (api->config.log != NULL && (logged_in(r) != NULL || http_header(r, "Authorization") != NULL)) {
         admission_name_client(r, client, sizeof client);
-        snprintf(line, sizeof line, "request_refused client=\"%s\" why=\"%s\"", client, why->text);
-        api->config.log(api->config.ctx, line);
+        log_line(api->config.log, api->config.ctx, "request_refused client=\"%s\" why=\"%s\"", client,
+                 why->text);
     }
 }
 

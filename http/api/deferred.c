@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "http/api/exchange.h"
 #include "http/api/refusal.h"
 
 enum { DEFERRED_MAGIC = 0x434c4931 };

@@ -186,14 +186,11 @@ int exchange_read_wait(struct exchange *x, struct error *e)
 
 int exchange_begin_read(struct exchange *x, struct error *e)
 {
-    enum read_level level = READ_LINEARIZABLE;
-    int rv = exchange_read_level(x, &level, e);
+    enum read_level level;
 
-    if (rv == 0) {
-        rv = exchange_read_wait(x, e);
-    }
+    TRY(exchange_read_level(x, &level, e));
     exchange_set_level(x, level);
-    return rv;
+    return exchange_read_wait(x, e);
 }
 
 int exchange_read_condition(const struct http_request *r, enum kv_condition *ret_condition, struct error *e)
@@ -238,8 +235,7 @@ struct json *exchange_begin_json(struct exchange *x)
 
 void exchange_respond(struct exchange *x, int status)
 {
-    js_end_object(&x->json);
-    http_respond(x->http, status, API_JSON, &x->body);
+    api_respond_json(x->http, status, &x->json);
 }
 
 /* ---- error responses ---- */
@@ -328,14 +324,6 @@ static void respond_unchanged(struct exchange *x)
     exchange_free(x);
 }
 
-static void refuse_closed(struct exchange *x, const char *why)
-{
-    struct error closed;
-
-    error_set(&closed, Q_CLOSED, "%s", why);
-    exchange_refuse(x, &closed);
-}
-
 static void on_client_left(void *ctx)
 {
     struct exchange *x = ctx;
@@ -365,9 +353,9 @@ static void on_woken(struct waiting_request *waiting, enum waiting_why why)
         CAST(struct exchange, CONTAINER_OF(waiting, struct exchange, waiting), EXCHANGE_MAGIC);
 
     if (why == WAITING_CLOSED) {
-        refuse_closed(x, "this node is stopping");
+        exchange_refuse(x, ERROR_OF(Q_CLOSED, "this node is stopping"));
     } else if (why == WAITING_OVER && http_client_left(x->http)) {
-        refuse_closed(x, "the client has left");
+        exchange_refuse(x, ERROR_OF(Q_CLOSED, "the client has left"));
     } else if (x->again != NULL && why == WAITING_LEADERLESS) {
         exchange_refuse(x, ERROR_OF(Q_NO_LEADER, "leader not found"));
     } else if (x->again != NULL) {
@@ -394,7 +382,7 @@ static void on_parsed(struct env_work *work)
 
     x->failed.code = Q_OK;
     if (x->api->closed) {
-        refuse_closed(x, "this node is stopping");
+        exchange_refuse(x, ERROR_OF(Q_CLOSED, "this node is stopping"));
     } else {
         x->parsed(x, x->rv, &e);
     }
@@ -461,7 +449,7 @@ static void begin_waiting(struct exchange *x)
 void exchange_wait(struct exchange *x, uint64_t due_us, void (*again)(struct exchange *x))
 {
     if (http_client_left(x->http)) { /* on_client_left() would never end the wait */
-        refuse_closed(x, "the client has left");
+        exchange_refuse(x, ERROR_OF(Q_CLOSED, "the client has left"));
         return;
     }
     x->again = again;
@@ -485,7 +473,7 @@ static bool handle_unchanged(struct exchange *x, const struct replica_answer *an
         return false;
     }
     if (http_client_left(x->http)) {
-        refuse_closed(x, "the client has left");
+        exchange_refuse(x, ERROR_OF(Q_CLOSED, "the client has left"));
     } else if (now_us < x->wait_until_us) {
         uint64_t left_ms = x->due_ms > wall_ms ? x->due_ms - wall_ms : 1;
         x->waiting.due_us = x->due_ms != 0 ? now_us + left_ms * 1000 : 0;
@@ -512,9 +500,8 @@ static void refuse_oversized_answer(struct exchange *x, struct replica_answer an
 bool exchange_refuse_if_mismatch(struct exchange *x, const char *tag)
 {
     const char *match = http_header(x->http, "If-Match"), *weak = etag_explain_weak(match);
-    bool reads = http_method(x->http) == HTTP_METHOD_GET || http_method(x->http) == HTTP_METHOD_HEAD;
 
-    if (!reads || match == NULL || tag[0] == '\0' || etag_is_in(match, tag, ETAG_STRONGLY)) {
+    if (!http_is_get(x->http) || match == NULL || tag[0] == '\0' || etag_is_in(match, tag, ETAG_STRONGLY)) {
         return false;
     }
     http_set_header(x->http, "ETag", tag);
@@ -562,7 +549,7 @@ static void on_rendered(struct env_work *work)
     struct exchange *x = CONTAINER_OF(work, struct exchange, work);
 
     if (x->api->closed) {
-        refuse_closed(x, "this node is stopping");
+        exchange_refuse(x, ERROR_OF(Q_CLOSED, "this node is stopping"));
     } else {
         complete_exchange(x, &x->answer);
     }
@@ -574,7 +561,7 @@ static void on_done(struct replica_request *request, const struct replica_answer
         CAST(struct exchange, CONTAINER_OF(request, struct exchange, request), EXCHANGE_MAGIC);
 
     if (x->api->closed) {
-        refuse_closed(x, "this node is stopping");
+        exchange_refuse(x, ERROR_OF(Q_CLOSED, "this node is stopping"));
         return;
     }
     x->index = answer->index;
@@ -614,14 +601,6 @@ static bool is_abandoned(const struct replica_request *request)
     return http_client_left(CONTAINER_OF(request, const struct exchange, request)->http);
 }
 
-int exchange_read_key(const struct http_request *r, const char **ret_key, struct error *e)
-{
-    const char *key = http_header(r, "Idempotency-Key");
-
-    *ret_key = key;
-    return key != NULL ? origin_check_key(key, e) : 0;
-}
-
 struct requester exchange_requester(const struct api *api, const struct http_request *r)
 {
     const struct account *account = http_client(r);
@@ -651,8 +630,7 @@ size_t exchange_name_sender(struct api *api, const struct http_request *r,
 static struct origin origin_of(struct exchange *x, char sender[COMMAND_SENDER_MAX])
 {
     const struct account *account = http_client(x->http);
-    enum http_method method = http_method(x->http);
-    bool keyed = !x->unkeyed && method != HTTP_METHOD_GET && method != HTTP_METHOD_HEAD;
+    bool keyed = !x->unkeyed && !http_is_get(x->http);
     size_t named = command_takes_key(&x->command) ? exchange_name_sender(x->api, x->http, sender) : 0;
 
     return (struct origin){

@@ -139,8 +139,6 @@ int exchange_begin_read(struct exchange *x, struct error *e);
 /* Sets the consistency level of X's read, which is initially READ_LINEARIZABLE. For a linearizable read, it
  * also applies the query parameter linearizable_timeout. */
 void exchange_set_level(struct exchange *x, enum read_level level);
-/* Returns the header Idempotency-Key, borrowed from R, or NULL if there is none. Errors: Q_INVALID. */
-int exchange_read_key(const struct http_request *r, const char **ret_key, struct error *e);
 /* Describes R's client for the leader: its account name, and whether its timeout excludes the time in which
  * its write runs. The name is valid until R's permissions are next checked. */
 struct requester exchange_requester(const struct api *api, const struct http_request *r);

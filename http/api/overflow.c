@@ -1,12 +1,12 @@
 #include "http/api/overflow.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <xxhash.h>
 
 #include "base/object.h"
 #include "cluster/replica/replica_snapshots.h"
 #include "cluster/replica/replica_status.h"
+#include "http/api/deferred.h"
 
 enum {
     STATUS_AGE_MS = 1000,
@@ -154,56 +154,44 @@ void overflow_hash(struct overflow *o, const struct buf *body, uint64_t ret_hash
 /* Sends a large answer from its temporary files, and then deletes them. If there is no answer to send, it
  * only deletes them. */
 struct sender {
-    struct api *api; /* a counted reference to the API's shared state, from api_hold() */
-    struct env_work work;
-    /* `busy` is true while file I/O runs on a thread. `gone` is true once the streamed response has ended. */
-    bool busy, gone;
+    struct deferred x;
+    bool gone; /* true once the streamed response has ended */
     struct spill_dir dir;
     struct spill_file rows, text;
     struct http_stream stream;
     struct buf piece, tail;
     uint64_t sent;
-    bool failed;
 };
 
-static void overflow_run(struct sender *s, void (*on_thread)(struct env_work *),
-                         void (*done)(struct env_work *))
+static int remove_files(void *x, UNUSED struct error *e)
 {
-    s->busy = true;
-    s->work = (struct env_work){.run = on_thread, .done = done, .thread = ENV_READER};
-    env_run(s->api->config.env, &s->work);
-}
-
-static void remove_files(struct env_work *work)
-{
-    struct sender *s = CONTAINER_OF(work, struct sender, work);
+    struct sender *s = x;
 
     spill_file_remove(&s->dir, &s->rows);
     spill_file_remove(&s->dir, &s->text);
+    return 0;
 }
 
-static void removed(struct env_work *work)
+static void removed(void *x, UNUSED const struct error *failed)
 {
-    struct sender *s = CONTAINER_OF(work, struct sender, work);
+    struct sender *s = x;
 
     buf_close(&s->piece);
     buf_close(&s->tail);
-    api_release(s->api);
-    free(s);
+    deferred_free(&s->x);
 }
 
 /* Moves the temporary files of a large answer from O to a new struct sender, which sends or deletes them.
  * Returns NULL if memory runs out. */
 static struct sender *take_files(struct overflow *o)
 {
-    struct sender *s = malloc(sizeof *s);
+    struct sender *s = deferred_new(sizeof *s, o->api, NULL, NULL);
 
     if (s != NULL) {
-        *s = (struct sender){.api = api_hold(o->api),
-                             .dir = o->dir,
-                             .rows = o->rows,
-                             .text = o->text,
-                             .piece = {.max = SIZE_MAX}};
+        s->dir = o->dir;
+        s->rows = o->rows;
+        s->text = o->text;
+        buf_init(&s->piece, SIZE_MAX);
         o->rows = o->text = (struct spill_file){.file = NULL};
     }
     return s;
@@ -215,7 +203,7 @@ void overflow_close(struct overflow *o)
         struct sender *s = take_files(o);
 
         if (s != NULL) {
-            overflow_run(s, remove_files, removed);
+            deferred_run(&s->x, remove_files, removed);
         }
         /* Delete any remaining temporary files on the event loop. They remain only if there was no memory to
          * pass them to a thread. */
@@ -229,39 +217,35 @@ void overflow_close(struct overflow *o)
     buf_close(&o->piece);
 }
 
-static void make_piece(struct env_work *work)
+static int make_piece(void *x, struct error *e)
 {
-    struct sender *s = CONTAINER_OF(work, struct sender, work);
+    struct sender *s = x;
     uint64_t left = s->text.bytes - s->sent;
-    struct error e;
-    int rv =
-        spill_file_read(&s->dir, &s->text, s->sent, left < SEND_BYTES ? left : SEND_BYTES, &s->piece, &e);
 
+    TRY(spill_file_read(&s->dir, &s->text, s->sent, left < SEND_BYTES ? left : SEND_BYTES, &s->piece, e));
     s->sent += s->piece.len;
     if (s->sent == s->text.bytes) {
         buf_put_bytes(&s->piece, s->tail.data, s->tail.len);
     }
-    s->failed = rv != 0 || s->piece.failed != Q_OK;
+    return buf_check(&s->piece, "a piece of the answer", e);
 }
 
-static void piece_made(struct env_work *work)
+static void piece_made(void *x, const struct error *failed)
 {
-    struct sender *s = CONTAINER_OF(work, struct sender, work);
-    bool fails = s->failed || s->api->closed;
+    struct sender *s = x;
 
-    s->busy = false;
-    if (!s->gone && fails) {
+    if (!s->gone && failed != NULL) {
         /* The client notices the failure, because it gets fewer bytes than Content-Length announced. */
         http_stream_fail(&s->stream);
     }
-    if (s->gone || fails || !http_stream_put(&s->stream, &s->piece, s->sent == s->text.bytes)) {
-        overflow_run(s, remove_files, removed);
+    if (s->gone || failed != NULL || !http_stream_put(&s->stream, &s->piece, s->sent == s->text.bytes)) {
+        deferred_run(&s->x, remove_files, removed);
     }
 }
 
 static void on_wanted(struct http_stream *stream)
 {
-    overflow_run(CONTAINER_OF(stream, struct sender, stream), make_piece, piece_made);
+    deferred_run(&CONTAINER_OF(stream, struct sender, stream)->x, make_piece, piece_made);
 }
 
 static void on_ended(struct http_stream *stream)
@@ -269,8 +253,8 @@ static void on_ended(struct http_stream *stream)
     struct sender *s = CONTAINER_OF(stream, struct sender, stream);
 
     s->gone = true;
-    if (!s->busy) {
-        overflow_run(s, remove_files, removed);
+    if (!s->x.busy) {
+        deferred_run(&s->x, remove_files, removed);
     }
 }
 
@@ -291,6 +275,6 @@ void overflow_respond(struct overflow *o, struct http_request *r, const char *ty
     s->stream =
         (struct http_stream){.length = s->text.bytes + s->tail.len, .wanted = on_wanted, .ended = on_ended};
     if (!http_respond_stream(r, 200, type, &s->stream)) {
-        overflow_run(s, remove_files, removed);
+        deferred_run(&s->x, remove_files, removed);
     }
 }

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/word.h"
 #include "http/api/path_form.h"
@@ -153,12 +152,7 @@ int params_check(const struct http_request *r, struct error *e)
 
 static bool is_on(const char *text)
 {
-    static const char *const off[] = {"false", "0", "no", "off"};
-
-    for (unsigned i = 0; text != NULL && i < sizeof off / sizeof off[0]; i++) {
-        text = strcasecmp(text, off[i]) == 0 ? NULL : text;
-    }
-    return text != NULL;
+    return text != NULL && !word_is_any_caseless(text, strlen(text), WORD_LIST("false", "0", "no", "off"));
 }
 
 bool params_flag(const struct http_request *r, const char *name)

@@ -205,12 +205,10 @@ static void transfer(struct api *api, struct http_request *r, uint64_t to, uint6
 /* The actions on a member, selected by the path members/ID/NAME. */
 static const struct verb {
     const char *name; /* the last segment of the path members/ID/NAME; NULL for the path members/ID */
-    enum http_method method;
     enum replica_verb verb;
 } verbs[] = {
-    {NULL, HTTP_METHOD_DELETE, REPLICA_REMOVE},     {"promote", HTTP_METHOD_POST, REPLICA_PROMOTE},
-    {"demote", HTTP_METHOD_POST, REPLICA_DEMOTE},   {"move", HTTP_METHOD_POST, REPLICA_MOVE},
-    {"replace", HTTP_METHOD_POST, REPLICA_REPLACE},
+    {NULL, REPLICA_REMOVE}, {"promote", REPLICA_PROMOTE}, {"demote", REPLICA_DEMOTE},
+    {"move", REPLICA_MOVE}, {"replace", REPLICA_REPLACE},
 };
 
 /* Parses TEXT, which may be NULL, as a decimal member id of at least 1, with nothing after it. */
@@ -220,9 +218,8 @@ static bool read_id(const char *text, uint64_t *ret_id)
 }
 
 /* Parses REST, the URL path after .../members ("", /ID or /ID/VERB), into the membership change that it
- * requests and the HTTP method that it requires. */
-static int find_change(const char *rest, struct replica_change *ret_change, enum http_method *ret_method,
-                       struct error *e)
+ * requests. */
+static int find_change(const char *rest, struct replica_change *ret_change, struct error *e)
 {
     const struct verb *verb = NULL;
     char text[24];
@@ -230,7 +227,6 @@ static int find_change(const char *rest, struct replica_change *ret_change, enum
 
     if (*rest == '\0') {
         *ret_change = (struct replica_change){.verb = REPLICA_ADD};
-        *ret_method = HTTP_METHOD_POST;
         return 0;
     }
     size_t n = strcspn(++rest, "/");
@@ -253,7 +249,6 @@ static int find_change(const char *rest, struct replica_change *ret_change, enum
         return error_set(e, Q_INVALID, "invalid member id \"%s\": must be a number from 1", text);
     }
     *ret_change = (struct replica_change){.id = id, .verb = verb->verb};
-    *ret_method = verb->method;
     return 0;
 }
 
@@ -356,11 +351,11 @@ static int read_change(const struct http_request *r, struct replica_change *chan
 void cluster_api_change(void *ctx, struct http_request *r)
 {
     struct replica_change change;
-    enum http_method method = HTTP_METHOD_GET;
     struct error e;
-    int rv = find_change(http_path(r) + strlen("/v1/cluster/members"), &change, &method, &e);
+    int rv = find_change(http_path(r) + strlen("/v1/cluster/members"), &change, &e);
 
-    if (rv == 0 && http_method(r) != method) {
+    if (rv == 0 &&
+        http_method(r) != (change.verb == REPLICA_REMOVE ? HTTP_METHOD_DELETE : HTTP_METHOD_POST)) {
         http_respond(r, 405, NULL, NULL);
     } else if (rv != 0 || read_change(r, &change, &e) != 0) {
         refuse_change(r, &e);

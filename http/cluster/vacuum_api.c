@@ -92,8 +92,7 @@ static void vacuum_api_begin(struct api *api, struct http_request *r)
     list_init(&v->wait.link);
     deferred_on_close(&v->x, on_close);
     if (replica_vacuum(api->config.replica, &v->wait, &e) != 0) {
-        refuse_change(r, &e);
-        vacuum_api_end(v);
+        on_over(&v->wait, &e);
     } else if (!params_flag(r, "wait")) {
         vacuum_api_respond(api, r, 202);
         vacuum_api_end(v);

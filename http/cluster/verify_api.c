@@ -97,7 +97,6 @@ void verify_api_handle(void *ctx, struct http_request *r)
     v->check.done = on_checked;
     request_progress_offer(r, fill_progress, v);
     if (replica_check(v->x.api->config.replica, &v->check, &e) != 0) {
-        refuse_json(r, 503, &e);
-        deferred_free(&v->x);
+        on_checked(&v->check, &e);
     }
 }

@@ -30,22 +30,15 @@ static void on_write_ended(struct write_end *end, const struct error *failed)
     deferred_free(&ending->x);
 }
 
-static int read_write_id(const char *text, uint64_t *ret_id, struct error *e)
-{
-    if (!word_number(text, 1, UINT64_MAX, ret_id)) {
-        return error_set(e, Q_INVALID,
-                         "invalid write id \"%.40s\": must be a number from long_writes in /status", text);
-    }
-    return 0;
-}
-
 void writes_api_end(void *ctx, struct http_request *r)
 {
     struct api *api = ctx;
     struct error e;
     uint64_t id = 0;
 
-    if (read_write_id(api_path_rest(r), &id, &e) != 0) {
+    if (!word_number(api_path_rest(r), 1, UINT64_MAX, &id)) {
+        error_set(&e, Q_INVALID, "invalid write id \"%.40s\": must be a number from long_writes in /status",
+                  api_path_rest(r));
         refuse_change(r, &e);
         return;
     }

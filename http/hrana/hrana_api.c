@@ -7,6 +7,7 @@
 #include <xxhash.h>
 
 #include "base/object.h"
+#include "cluster/requests/origin.h"
 #include "cluster/streams/streams_part.h"
 #include "http/access/accounts.h"
 #include "http/api/admission.h"
@@ -121,26 +122,17 @@ static void on_rendered(void *x, const struct error *failed)
     }
 }
 
-static bool has_write(struct cursor outcomes)
+/* Finds the first statement that failed, and whether the request may have written. */
+static void read_outcomes(struct hrana_request *h, struct cursor outcomes)
 {
     struct outcome o;
 
-    while (outcome_next(&outcomes, &o)) {
-        if (o.end == OUTCOME_DONE && o.writes) {
-            return true;
+    h->may_have_written = h->request.body.stream.phase != STREAM_AUTOCOMMIT;
+    while ((h->first_failure.code == Q_OK || !h->may_have_written) && outcome_next(&outcomes, &o)) {
+        if (o.end == OUTCOME_FAILED && h->first_failure.code == Q_OK) {
+            outcome_error(&o, &h->first_failure);
         }
-    }
-    return false;
-}
-
-static void find_first_failure(struct cursor outcomes, struct error *ret_why)
-{
-    struct outcome o;
-
-    while (ret_why->code == Q_OK && outcome_next(&outcomes, &o)) {
-        if (o.end == OUTCOME_FAILED) {
-            outcome_error(&o, ret_why);
-        }
+        h->may_have_written = h->may_have_written || (o.end == OUTCOME_DONE && o.writes);
     }
 }
 
@@ -180,8 +172,7 @@ static void on_done(struct stream_request *request, const struct stream_answer *
     }
     h->pipeline.baton.stream = answer->stream;
     h->outcomes = answer->outcomes;
-    find_first_failure(answer->outcomes, &h->first_failure);
-    h->may_have_written = request->body.stream.phase != STREAM_AUTOCOMMIT || has_write(answer->outcomes);
+    read_outcomes(h, answer->outcomes);
     if (h->x.api->closed) {
         on_rendered(h, ERROR_OF(Q_CLOSED, "this node is stopping"));
     } else if (n + body_bytes(h) <= ON_LOOP_MAX && !overflow_has_rows(&h->overflow)) {
@@ -296,19 +287,20 @@ static void on_parsed(void *x, const struct error *failed)
 static int make_baton(struct hrana_request *h, struct error *e)
 {
     const struct account *account = http_client(h->x.http);
-    const char *name = account != NULL ? account->name : NULL, *key;
+    const char *name = account != NULL ? account->name : NULL;
+    const char *key = http_header(h->x.http, "Idempotency-Key");
     struct baton *baton = &h->pipeline.baton;
-    int rv = exchange_read_key(h->x.http, &key, e);
 
     baton->account = name != NULL ? XXH3_64bits(name, strlen(name)) | 1 : 0;
-    if (rv == 0 && key != NULL) {
+    h->has_key = key != NULL;
+    if (key != NULL) {
+        TRY(origin_check_key(key, e));
         XXH128_hash_t hash = XXH3_128bits_withSeed(key, strlen(key), baton->account);
 
         put_le64(baton->stream.id, hash.low64);
         put_le64(baton->stream.id + 8, hash.high64);
     }
-    h->has_key = rv == 0 && key != NULL;
-    return rv;
+    return 0;
 }
 
 static void hrana_api_run(struct api *api, struct http_request *r, bool is_cursor)

@@ -12,7 +12,7 @@
 static_assert((int)PIPELINE_NESTING_MAX < (int)CONDITION_DEPTH_MAX,
               "each level keeps one value on the stack");
 
-static const char *const types[PIPELINE_TYPES] = {
+const char *const pipeline_types_json[PIPELINE_TYPES] = {
     [PIPELINE_EXECUTE] = "\"execute\"",
     [PIPELINE_BATCH] = "\"batch\"",
     [PIPELINE_SEQUENCE] = "\"sequence\"",
@@ -40,11 +40,6 @@ struct parser {
 struct members {
     struct cursor type, stmt, batch, sql, sql_id;
 };
-
-const char *pipeline_type_json(enum pipeline_type type)
-{
-    return types[type];
-}
 
 static int invalid(const struct parser *p, const char *text)
 {
@@ -465,7 +460,7 @@ static int read_request(struct parser *p, struct cursor view)
     if (JSON_SCAN_MEMBERS(view, {"type", &m.type}, {"stmt", &m.stmt}, {"batch", &m.batch}, {"sql", &m.sql},
                           {"sql_id", &m.sql_id})) {
         for (enum pipeline_type type = 0; type < PIPELINE_TYPES; type++) {
-            if (json_scan_is(m.type, types[type])) {
+            if (json_scan_is(m.type, pipeline_types_json[type])) {
                 return add_request(p, type, &m);
             }
         }

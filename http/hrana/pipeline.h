@@ -65,7 +65,7 @@ struct pipeline {
 int pipeline_parse(struct pipeline *p, const void *body, size_t n, struct error *e);
 void pipeline_close(struct pipeline *p);
 
-/* Returns the name of TYPE as a static JSON string, with its quotes. */
-const char *pipeline_type_json(enum pipeline_type type);
+/* The name of each type as a JSON string, with its quotes. */
+extern const char *const pipeline_types_json[PIPELINE_TYPES];
 
 #endif

@@ -342,7 +342,7 @@ static void put_result(struct writer *w, const struct pipeline_request *request)
         return;
     }
     PUT(w, "{\"type\":\"ok\",\"response\":{\"type\":");
-    buf_put_text(w->out, pipeline_type_json(request->type));
+    buf_put_text(w->out, pipeline_types_json[request->type]);
     if (request->type == PIPELINE_EXECUTE) {
         PUT(w, ",\"result\":");
         put_statement_result(w, &o);

@@ -1,7 +1,6 @@
 #include "http/server/connection.h"
 
 #include <assert.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -113,13 +112,6 @@ static void on_sent(struct line *l, bool failed)
 
 static void on_time(uv_timer_t *timer);
 
-static void on_shutdown(uv_shutdown_t *shutdown, int status)
-{
-    (void)shutdown;
-    /* If the shutdown has failed, a failed read or the linger timeout still closes the connection. */
-    (void)status;
-}
-
 /* ---- sending responses ---- */
 
 static unsigned metric_of_status(int status)
@@ -191,7 +183,7 @@ static void end_without_answer(struct http_request *r)
 /* Handles an answer that exceeds the server's memory: sends 503 if a retry is safe, or else disconnects. */
 static void refuse_answer(struct http_request *r, struct buf *body)
 {
-    bool repeatable = r->repeatable || r->method == HTTP_METHOD_GET || r->method == HTTP_METHOD_HEAD;
+    bool repeatable = r->repeatable || http_is_get(r);
 
     if (body != NULL) {
         buf_close(body);
@@ -341,8 +333,6 @@ static void tell_refused(const struct connection *c, const char *why)
     }
 }
 
-static const char no_room[] = "the server has no memory for this request now";
-
 /* True if the rest of the refused request R is read and discarded, so that the connection stays usable. */
 static bool is_skipped(const struct http_request *r)
 {
@@ -356,7 +346,7 @@ static bool refuse_body(struct connection *c)
     struct http_request *r = c->incoming;
 
     if (!is_skipped(r)) {
-        return connection_refuse(c, 503, no_room);
+        return connection_refuse(c, 503, HTTP_REQUEST_NO_ROOM);
     }
     http_request_drop_input(r);
     r->unwanted = true;
@@ -373,7 +363,7 @@ static bool on_part(void *ctx, enum parser_part part, const char *p, size_t n)
     case 400: return connection_refuse(c, status, "control characters in a header");
     case 414: return connection_refuse(c, status, "request target too long");
     case 431: return connection_refuse(c, status, "request header too large");
-    default: return connection_refuse(c, status, no_room);
+    default: return connection_refuse(c, status, HTTP_REQUEST_NO_ROOM);
     }
 }
 
@@ -540,7 +530,7 @@ static bool connection_begin(struct connection *c)
     list_push(&c->line.requests, &r->link);
     c->incoming = r;
     c->arrive_ms = connection_now(c) + config->head_ms;
-    return http_request_admit(r) || connection_refuse(c, 503, no_room);
+    return http_request_admit(r) || connection_refuse(c, 503, HTTP_REQUEST_NO_ROOM);
 }
 
 static bool is_safe(const struct http_request *r)
@@ -621,7 +611,7 @@ static void take_whole(struct connection *c)
     if (r->admission != HTTP_ADMITTED) {
         c->all->config.deny(c->all->config.ctx, r, r->admission);
     } else if (r->unwanted) {
-        respond_refusal(r, 503, no_room);
+        respond_refusal(r, 503, HTTP_REQUEST_NO_ROOM);
     } else {
         r->held = true;
         r->any_order = says_any_order(r);
@@ -912,7 +902,8 @@ static void linger(struct connection *c)
         if (c->line.tls != NULL) {
             tls_stream_end(c->line.tls);
         }
-        if (uv_shutdown(&c->shutdown, (uv_stream_t *)&c->tcp, on_shutdown) != 0) {
+        /* If the shutdown fails later, a failed read or the linger timeout still closes the connection. */
+        if (uv_shutdown(&c->shutdown, (uv_stream_t *)&c->tcp, NULL) != 0) {
             close_now(c);
         }
     }

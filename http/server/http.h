@@ -24,6 +24,8 @@ struct http_request;
 struct tls_session;
 
 enum http_method http_method(const struct http_request *r);
+/* True for GET, and for HEAD, which is handled as a GET. */
+bool http_is_get(const struct http_request *r);
 const char *http_method_name(const struct http_request *r);
 /* Returns the path as sent: without the query, still percent-encoded, NUL-terminated. */
 const char *http_path(const struct http_request *r);

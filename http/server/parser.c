@@ -17,7 +17,6 @@ typedef http_parser_settings library_settings_t;
 
 struct parser {
     library_t library;
-    library_settings_t settings;
     const struct parser_events *events;
     void *ctx;
     bool stopped, done;
@@ -119,6 +118,19 @@ static int on_message_complete(library_t *l)
 #endif
 }
 
+static const library_settings_t settings = {
+    .on_url = on_url,
+    .on_header_field = on_header_field,
+    .on_header_value = on_header_value,
+#ifdef QUORATE_LLHTTP
+    .on_url_complete = on_url_complete,
+    .on_header_field_complete = on_header_field_complete,
+#endif
+    .on_headers_complete = on_headers_complete,
+    .on_body = on_body,
+    .on_message_complete = on_message_complete,
+};
+
 struct parser *parser_new(const struct parser_events *events, void *ctx)
 {
     struct parser *p = calloc(1, sizeof *p);
@@ -128,22 +140,7 @@ struct parser *parser_new(const struct parser_events *events, void *ctx)
     p->events = events;
     p->ctx = ctx;
 #ifdef QUORATE_LLHTTP
-    llhttp_settings_init(&p->settings);
-#else
-    http_parser_settings_init(&p->settings);
-#endif
-    p->settings.on_url = on_url;
-    p->settings.on_header_field = on_header_field;
-    p->settings.on_header_value = on_header_value;
-#ifdef QUORATE_LLHTTP
-    p->settings.on_url_complete = on_url_complete;
-    p->settings.on_header_field_complete = on_header_field_complete;
-#endif
-    p->settings.on_headers_complete = on_headers_complete;
-    p->settings.on_body = on_body;
-    p->settings.on_message_complete = on_message_complete;
-#ifdef QUORATE_LLHTTP
-    llhttp_init(&p->library, HTTP_REQUEST, &p->settings);
+    llhttp_init(&p->library, HTTP_REQUEST, &settings);
 #else
     http_parser_init(&p->library, HTTP_REQUEST);
 #endif
@@ -237,7 +234,7 @@ static enum parser_result feed(struct parser *p, const char *bytes, size_t n, si
         return PARSER_BAD;
     }
     p->library.nread = 0;
-    *ret_used = http_parser_execute(&p->library, &p->settings, bytes, n);
+    *ret_used = http_parser_execute(&p->library, &settings, bytes, n);
     code = HTTP_PARSER_ERRNO(&p->library);
     if (p->paused && code == HPE_PAUSED) {
         http_parser_pause(&p->library, 0);

@@ -10,8 +10,6 @@
 #include "http/server/framing.h"
 #include "http/server/query.h"
 
-#define NO_ROOM "the server has no memory for this request now"
-
 static const char *const method_names[] = {
     [HTTP_METHOD_GET] = "GET",     [HTTP_METHOD_HEAD] = "HEAD",     [HTTP_METHOD_POST] = "POST",
     [HTTP_METHOD_PUT] = "PUT",     [HTTP_METHOD_DELETE] = "DELETE", [HTTP_METHOD_OPTIONS] = "OPTIONS",
@@ -369,14 +367,14 @@ int http_request_finish_head(struct http_request *r, const char *method, unsigne
 {
     r->in_trailer = true;
     if (!room_for(r, &r->headers, 1) || !room_for(r, &r->target, 1)) {
-        return request_refuse(503, NO_ROOM, ret_why);
+        return request_refuse(503, HTTP_REQUEST_NO_ROOM, ret_why);
     }
     if (r->in_value) {
         end_value(r);
     }
     buf_put_u8(&r->target, 0);
     if (r->headers.failed == Q_NOMEM || r->target.failed != Q_OK) {
-        return request_refuse(503, NO_ROOM, ret_why);
+        return request_refuse(503, HTTP_REQUEST_NO_ROOM, ret_why);
     }
     r->method = HTTP_METHOD_OTHER;
     for (unsigned i = 0; i < sizeof method_names / sizeof method_names[0]; i++) {
@@ -420,7 +418,7 @@ int http_request_finish_head(struct http_request *r, const char *method, unsigne
         }
     }
     r->wants_events = wants_events(r);
-    return parse_query(r) ? 0 : request_refuse(503, NO_ROOM, ret_why);
+    return parse_query(r) ? 0 : request_refuse(503, HTTP_REQUEST_NO_ROOM, ret_why);
 }
 
 const char *http_request_too_large(struct http_request *r, uint64_t size)
@@ -466,7 +464,7 @@ int http_request_check_body(struct http_request *r, const char **ret_why)
         return request_refuse(413, http_request_too_large(r, r->announced), ret_why);
     }
     if (r->announced != UINT64_MAX && !http_memory_has(r->memory, r->announced)) {
-        return request_refuse(503, NO_ROOM, ret_why);
+        return request_refuse(503, HTTP_REQUEST_NO_ROOM, ret_why);
     }
     return 0;
 }
@@ -491,6 +489,11 @@ void http_set_client(struct http_request *r, void *client, void (*release)(void 
 enum http_method http_method(const struct http_request *r)
 {
     return r->method;
+}
+
+bool http_is_get(const struct http_request *r)
+{
+    return r->method == HTTP_METHOD_GET || r->method == HTTP_METHOD_HEAD;
 }
 
 const char *http_method_name(const struct http_request *r)

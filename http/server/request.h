@@ -18,6 +18,8 @@ enum {
     HTTP_REQUEST_ANSWER_MIN = 4096, /* bytes that each request reserves in advance for its answer */
 };
 
+#define HTTP_REQUEST_NO_ROOM "the server has no memory for this request now"
+
 struct connection;
 struct request_progress;
 struct line;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/hex.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "http/sql/timestamp.h"
 #include "storage/command/statement_error.h"
@@ -18,8 +19,7 @@ enum look { LOOK_PLAIN, LOOK_TEXT, LOOK_BOOLEAN, LOOK_TIME };
 struct column {
     struct cursor name;
     /* The column's type name in lower case; static, or points into `types` of struct table. */
-    const char *type;
-    size_t type_len;
+    struct cursor type;
     enum look look;
     /* True if the column has blobs, but is reported as text because all its blobs so far were valid UTF-8. */
     bool holds_blobs;
@@ -37,27 +37,24 @@ struct table {
     struct buf packed; /* binary rows that wait to be written as one base64 string (option `packed`) */
 };
 
-static bool is(const char *type, size_t n, const char *name)
-{
-    return n == strlen(name) && memcmp(type, name, n) == 0;
-}
-
-static enum look look_of(const char *type, size_t n)
+static enum look look_of(const struct cursor *type)
 {
     static const char *const prefixes[] = {"varchar",          "varying character", "nchar",
                                            "native character", "nvarchar",          "clob"};
+    size_t n = cursor_left(type);
+
     for (unsigned i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
-        if (n >= strlen(prefixes[i]) && memcmp(type, prefixes[i], strlen(prefixes[i])) == 0) {
+        if (n >= strlen(prefixes[i]) && memcmp(type->p, prefixes[i], strlen(prefixes[i])) == 0) {
             return LOOK_TEXT;
         }
     }
-    if (n == 0 || is(type, n, "text") || is(type, n, "json")) {
+    if (n == 0 || cursor_is(type, "text") || cursor_is(type, "json")) {
         return LOOK_TEXT;
     }
-    if (is(type, n, "date") || is(type, n, "datetime") || is(type, n, "timestamp")) {
+    if (cursor_is(type, "date") || cursor_is(type, "datetime") || cursor_is(type, "timestamp")) {
         return LOOK_TIME;
     }
-    return is(type, n, "boolean") ? LOOK_BOOLEAN : LOOK_PLAIN;
+    return cursor_is(type, "boolean") ? LOOK_BOOLEAN : LOOK_PLAIN;
 }
 
 static void table_close(struct table *t)
@@ -91,12 +88,11 @@ static int table_init(struct table *t, const struct result_sql *item, struct err
         struct cursor type;
         column->name = cursor_blob(&c);
         type = cursor_blob(&c);
-        column->type = t->types + at;
-        column->type_len = cursor_left(&type);
+        column->type = cursor_of(t->types + at, cursor_left(&type));
         for (const uint8_t *p = type.p; p < type.end; p++) {
-            t->types[at++] = (char)(*p >= 'A' && *p <= 'Z' ? *p + ('a' - 'A') : *p);
+            t->types[at++] = text_lower((char)*p);
         }
-        column->look = look_of(column->type, column->type_len);
+        column->look = look_of(&column->type);
     }
     return 0;
 }
@@ -108,9 +104,8 @@ static bool is_text(const struct cursor *bytes)
 
 static void set_type(struct column *column, const char *type)
 {
-    column->type = type;
-    column->type_len = strlen(type);
-    column->look = look_of(type, column->type_len);
+    column->type = cursor_of(type, strlen(type));
+    column->look = look_of(&column->type);
 }
 
 /* Returns a cursor at the values of the next row of ROWS, or NULL if there is none. */
@@ -136,7 +131,7 @@ static void infer_types(struct table *t, struct cursor rows)
             struct column *column = &t->columns[i];
             struct value v = value_get(c);
 
-            if (first && column->type_len == 0) {
+            if (first && cursor_left(&column->type) == 0) {
                 set_type(column, names[v.type]);
                 column->holds_blobs = v.type == VALUE_BLOB;
                 blobs = blobs || column->holds_blobs;
@@ -280,7 +275,7 @@ static void put_associative(struct json *j, struct table *t, struct cursor *rows
     for (uint32_t i = 0; i < t->shown; i++) {
         const struct column *column = &t->columns[t->order[i]];
         js_key_bytes(j, column->name.p, cursor_left(&column->name));
-        js_text(j, column->type, column->type_len);
+        js_text(j, column->type.p, cursor_left(&column->type));
     }
     js_end_object(j);
     js_put_array(j, "rows");
@@ -361,7 +356,7 @@ static void put_positional(struct json *j, struct table *t, struct cursor *rows,
     js_end_array(j);
     js_put_array(j, "types");
     for (uint32_t i = 0; i < t->count; i++) {
-        js_text(j, t->columns[i].type, t->columns[i].type_len);
+        js_text(j, t->columns[i].type.p, cursor_left(&t->columns[i].type));
     }
     js_end_array(j);
     for (struct cursor *c; j->out->failed == Q_OK && (c = next_row(t, rows)) != NULL;) {

@@ -167,7 +167,7 @@ static int put_command(struct sql_exchange *s, enum command_op op, uint32_t *ret
     size_t n;
     const void *body = http_body(r, &n);
 
-    if (http_method(r) == HTTP_METHOD_GET || http_method(r) == HTTP_METHOD_HEAD) {
+    if (http_is_get(r)) {
         const char *q = http_param_bytes(r, "q", &n);
         *ret_statements = put_one(&s->x, op, flags, q, q != NULL ? n : 0);
         return 0;
