@@ -27,6 +27,22 @@ void call_sql_put(struct buf *command, enum command_op op, const char *sql, cons
     call_sql_put_statement(command, sql, values, count);
 }
 
+void call_sql_put_named(struct buf *command, const char *sql, const struct call_argument *arguments,
+                        uint32_t count)
+{
+    uint32_t given = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        given += arguments[i].name != NULL;
+    }
+    command_put_statement(command, sql, strlen(sql), given);
+    for (uint32_t i = 0; i < count; i++) {
+        if (arguments[i].name != NULL) {
+            command_put_parameter(command, arguments[i].name, strlen(arguments[i].name), &arguments[i].value);
+        }
+    }
+}
+
 struct value call_sql_text(const char *text)
 {
     return text == NULL ? (struct value){.type = VALUE_NULL}
@@ -65,15 +81,21 @@ const struct call_refusal *call_sql_refusal(const struct error *e)
     return NULL;
 }
 
+int call_sql_old_member(const char *what, struct error *e)
+{
+    error_set(e, Q_BUSY, "a member does not know %s yet, or the cluster has just started: try again", what);
+    error_because(e, REASON_OLD_MEMBER, 0);
+    return Q_BUSY;
+}
+
 int call_sql_explain(struct error *e, const char *what)
 {
     const struct call_refusal *refusal = call_sql_refusal(e);
 
     if (e->reason == REASON_UNKNOWN_CALL) {
-        error_set(e, Q_BUSY, "a member does not know %s yet, or the cluster has just started: try again",
-                  what);
-        error_because(e, REASON_OLD_MEMBER, 0);
-    } else if (refusal != NULL) {
+        return call_sql_old_member(what, e);
+    }
+    if (refusal != NULL) {
         const char *rest = e->text + strlen(refusal->name);
 
         rest += strspn(rest, ": ");
@@ -190,7 +212,7 @@ static int put_calls(struct buf *command, const char *name, json_t *root, struct
     for (size_t i = 0; i < count; i++) {
         TRY(put_call(command, name, json_is_array(root) ? json_array_get(root, i) : root, e));
     }
-    return 0;
+    return buf_check(command, "the call", e);
 }
 
 static int explain_json_error(const json_error_t *why, struct error *e)
@@ -265,9 +287,6 @@ int call_sql_put_json(const char *name, const void *body, size_t n, struct buf *
     TRY(parse_body(body, n, &root, e));
     *ret_several = json_is_array(root);
     int rv = put_calls(command, name, root, e);
-    if (rv == 0) {
-        rv = buf_check(command, "the call", e);
-    }
     json_decref(root);
     return rv;
 }

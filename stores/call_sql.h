@@ -17,6 +17,16 @@ void call_sql_put_statement(struct buf *command, const char *sql, const struct v
 /* Appends a whole command that runs this one statement as a transaction. */
 void call_sql_put(struct buf *command, enum command_op op, const char *sql, const struct value *values,
                   uint32_t count);
+
+struct call_argument {
+    const char *name; /* NULL: the argument is left out */
+    struct value value;
+};
+
+/* Appends SQL with the COUNT ARGUMENTS as its named parameters. */
+void call_sql_put_named(struct buf *command, const char *sql, const struct call_argument *arguments,
+                        uint32_t count);
+
 struct value call_sql_text(const char *text); /* a NULL pointer gives SQL NULL */
 struct value call_sql_number(uint64_t number);
 
@@ -25,6 +35,15 @@ struct value call_sql_number(uint64_t number);
  * result_open(). */
 int call_sql_open(const uint8_t *result, size_t n, struct result_sql *ret_item, struct cursor *ret_rows,
                   struct error *e);
+
+/* Returns the next value of ROW, and the name of its column. COLUMN starts as that of struct result_sql. */
+static inline struct value call_sql_next_value(struct cursor *column, struct cursor *row,
+                                               struct cursor *ret_name)
+{
+    *ret_name = cursor_blob(column);
+    cursor_blob(column); /* the declared type */
+    return value_get(row);
+}
 
 /* An error that a procedure or assert() raises. Its text begins with NAME and a colon. */
 struct call_refusal {
@@ -39,6 +58,8 @@ const struct call_refusal *call_sql_refusal(const struct error *e);
  * at the start of its text. Otherwise the code is Q_BUSY if a member does not support WHAT yet, else
  * Q_SQL. */
 int call_sql_explain(struct error *e, const char *what);
+/* Returns Q_BUSY, with the error that a member does not support WHAT yet. */
+int call_sql_old_member(const char *what, struct error *e);
 
 /* Appends to COMMAND the call, or calls, of procedure NAME with the parameters in the N bytes at BODY; there
  * are no parameters if N is 0. *RET_SEVERAL is true if the body is an array. Errors: Q_INVALID, Q_TOO_BIG,

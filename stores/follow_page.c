@@ -12,28 +12,20 @@ enum { POSITION, AT, OP, KEY, BODY, COLUMNS }; /* of changes.follow */
 
 void follow_page_put_command(const struct follow_source *source, uint64_t from, struct buf *command)
 {
-    const struct value name = call_sql_text(source->name);
-    const struct value values[] = {name,
-                                   from == FOLLOW_LATEST ? call_sql_text("latest") : call_sql_number(from),
-                                   call_sql_number(FOLLOW_PAGE_RECORDS), call_sql_number(FOLLOW_PAGE_BYTES),
-                                   call_sql_text(source->group)};
-    static const char *const parameters[][sizeof values / sizeof values[0]] = {
-        [SOURCE_TABLE] = {"table", "from", "max", "bytes", "group"},
-        [SOURCE_KEYS] = {"ns", "from", "max", "bytes", "group"},
-        [SOURCE_LOG] = {"log", "from", "max", "bytes", "group"},
-        [SOURCE_QUEUE] = {"queue"},
+    static const char *const names[] = {
+        [SOURCE_TABLE] = "table", [SOURCE_KEYS] = "ns", [SOURCE_LOG] = "log", [SOURCE_QUEUE] = "queue"};
+    const struct call_argument arguments[] = {
+        {names[source->kind], call_sql_text(source->name)},
+        {"from", from == FOLLOW_LATEST ? call_sql_text("latest") : call_sql_number(from)},
+        {"max", call_sql_number(FOLLOW_PAGE_RECORDS)},
+        {"bytes", call_sql_number(FOLLOW_PAGE_BYTES)},
+        {source->has_group ? "group" : NULL, call_sql_text(source->group)},
     };
     bool is_queue = source->kind == SOURCE_QUEUE;
-    const char *sql = is_queue ? "CALL queue.take.ready" : "CALL changes.follow";
-    uint32_t count = is_queue ? 1 : sizeof values / sizeof values[0] - !source->has_group;
 
     command_put_sql(command, COMMAND_SQL_QUERY, COMMAND_TRANSACTION, 1);
-    command_put_statement(command, sql, strlen(sql), count);
-    for (uint32_t i = 0; i < count; i++) {
-        const char *parameter = parameters[source->kind][i];
-
-        command_put_parameter(command, parameter, strlen(parameter), &values[i]);
-    }
+    call_sql_put_named(command, is_queue ? "CALL queue.take.ready" : "CALL changes.follow", arguments,
+                       is_queue ? 1 : sizeof arguments / sizeof arguments[0]);
 }
 
 void follow_page_tables(const struct follow_source *source, struct touched_tables *ret_tables)
@@ -54,8 +46,7 @@ void follow_page_close(struct follow_page *page)
 
 static bool is_text(const struct value *v, const char *text)
 {
-    return v->type == VALUE_TEXT && cursor_left(&v->bytes) == strlen(text) &&
-           memcmp(v->bytes.p, text, strlen(text)) == 0;
+    return v->type == VALUE_TEXT && cursor_is(&v->bytes, text);
 }
 
 /* Appends the members of the JSON object BODY, on one line. Returns false and appends nothing if BODY is

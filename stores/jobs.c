@@ -220,14 +220,6 @@ struct outcome {
     struct result_sql item;
 };
 
-/* Returns the next value of ROW, and the name of its column. */
-static struct value next_value(struct cursor *column, struct cursor *row, struct cursor *ret_name)
-{
-    *ret_name = cursor_blob(column);
-    cursor_blob(column); /* the declared type */
-    return value_get(row);
-}
-
 /* Reads the first row of the first statement. */
 static void read_row(struct cursor row, const struct result_sql *item, struct outcome *o)
 {
@@ -236,7 +228,7 @@ static void read_row(struct cursor row, const struct result_sql *item, struct ou
     o->row = row;
     o->item = *item;
     for (uint32_t i = 0; i < item->columns; i++) {
-        struct value v = next_value(&column, &row, &name);
+        struct value v = call_sql_next_value(&column, &row, &name);
 
         o->value = i == 0 ? v : o->value;
         if (cursor_is(&name, "more")) {
@@ -281,18 +273,14 @@ static void read_item(struct cursor *body, const struct result_sql *item, bool f
 static struct outcome take_answer(struct jobs *j, const struct replica_answer *answer)
 {
     struct outcome o = {.value = {.type = VALUE_NULL}};
-    struct cursor body = cursor_of(answer->result, answer->len);
-    struct error failed = answer->error, e;
-    enum result_kind kind = RESULT_ERROR;
+    struct cursor body;
+    struct error failed = answer->error;
     struct result_sql item;
 
     j->busy = false;
     o.is_node_error = error_lacks_leader(failed.code) || failed.code == Q_CLOSED || failed.code == Q_BUSY ||
                       (failed.code == Q_UNKNOWN && j->checks_time); /* the table shows the outcome */
-    if (failed.code == Q_OK && result_decode(&body, &kind, &failed, &e) != 0) {
-        failed = e;
-    }
-    if (failed.code != Q_OK || kind != RESULT_SQL) {
+    if (failed.code != Q_OK || result_open(answer->result, answer->len, RESULT_SQL, &body, &failed) != 0) {
         snprintf(o.failed, sizeof o.failed, "%s", failed.text);
         return o;
     }
@@ -500,7 +488,7 @@ static uint32_t put_found(struct jobs *j, const struct outcome *found, bool coun
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < found->item.columns; i++) {
-        struct value v = next_value(&column, &row, &name);
+        struct value v = call_sql_next_value(&column, &row, &name);
 
         if (i > 0 && !cursor_is(&name, "more") && !cursor_is(&name, "position")) {
             count++;
@@ -592,20 +580,17 @@ static void on_ready_queried(struct replica_request *request, const struct repli
 
 static void query_ready(struct jobs *j, struct job *job)
 {
-    const struct value position = {.type = VALUE_INTEGER, .integer = job->position};
+    const struct call_argument position = {"position", {.type = VALUE_INTEGER, .integer = job->position}};
     char sql[PROCEDURES_NAME_MAX + 20];
-    int n = snprintf(sql, sizeof sql, "CALL \"%s.ready\"", job->name);
 
+    snprintf(sql, sizeof sql, "CALL \"%s.ready\"", job->name);
     job->due_ms = now_ms(j) + job->every_ms;
     job->counted_ms = job->is_scanning ? job->counted_ms : now_ms(j);
     j->running = job;
     j->scan.was_on = job->is_scanning;
     j->scan.began_at = job->position;
     begin_command(j, COMMAND_SQL_QUERY, 1);
-    command_put_statement(&j->command, sql, (size_t)n, job->is_scanning ? 1 : 0);
-    if (job->is_scanning) {
-        command_put_parameter(&j->command, "position", strlen("position"), &position);
-    }
+    call_sql_put_named(&j->command, sql, &position, job->is_scanning ? 1 : 0);
     submit_command(j, on_ready_queried);
 }
 
@@ -699,13 +684,12 @@ static void remove_unlisted_jobs(struct jobs *j)
 static void on_listed(struct replica_request *request, const struct replica_answer *answer)
 {
     struct jobs *j = CONTAINER_OF(request, struct jobs, request);
-    struct cursor body = cursor_of(answer->result, answer->len);
-    enum result_kind kind = RESULT_ERROR;
+    struct cursor body;
     struct result_sql item;
-    struct error failed, e;
+    struct error e;
 
     j->busy = false;
-    if (answer->error.code != Q_OK || result_decode(&body, &kind, &failed, &e) != 0 || kind != RESULT_SQL) {
+    if (answer->error.code != Q_OK || result_open(answer->result, answer->len, RESULT_SQL, &body, &e) != 0) {
         return;
     }
     for (unsigned i = 0; i < j->count; i++) {

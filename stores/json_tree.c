@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/json_scan.h"
+#include "base/text.h"
 #include "env/thread_state.h"
 
 /* Iterates over the numbers of a JSON text. */
@@ -33,9 +34,7 @@ static json_t *fail_at_number(const struct numbers *s, enum json_error_code code
 
     if (why != NULL) {
         *why = (json_error_t){.line = 1, .position = (int)(s->current.end - s->text)};
-        for (const uint8_t *p = s->text; p < s->current.p; p++) {
-            why->line += *p == '\n';
-        }
+        why->line += (int)text_line_ends(s->text, s->current.p);
         snprintf(why->text, sizeof why->text, "%s near '%.*s'",
                  code == json_error_out_of_memory ? "out of memory" : "real number overflow",
                  (int)(len < SHOWN_MAX ? len : SHOWN_MAX), (const char *)s->current.p);

@@ -6,6 +6,7 @@
 
 #include "storage/command/metric_label.h"
 #include "storage/stores/procedures.h"
+#include "stores/call_sql.h"
 
 /* COLUMN is that of rule.list. A series whose value is NULL is left out. */
 static const struct {
@@ -67,7 +68,7 @@ static void close_series(struct rule_series *r)
 /* Returns false if out of memory. */
 static bool add_row(struct rule_metrics *m, const struct result_sql *item, struct cursor *row)
 {
-    struct cursor column = item->column;
+    struct cursor column = item->column, name;
 
     if (!array_grow(&m->rule, m->count, &m->cap, sizeof *m->rule)) {
         return false;
@@ -75,10 +76,8 @@ static bool add_row(struct rule_metrics *m, const struct result_sql *item, struc
     struct rule_series *r = &m->rule[m->count];
     *r = (struct rule_series){.labels = {.max = SIZE_MAX}, .state_labels = {.max = SIZE_MAX}};
     for (uint32_t i = 0; i < item->columns; i++) {
-        struct cursor name = cursor_blob(&column);
-        struct value v = value_get(row);
+        struct value v = call_sql_next_value(&column, row, &name);
 
-        cursor_blob(&column); /* the declared type */
         take_value(r, &name, &v);
     }
     buf_put_u8(&r->labels, 0);

@@ -94,13 +94,13 @@ static const struct http_route routes[] = {
     {"/v1/procedures/{name}", GET, RIGHT_QUERY, procedure_api_show, .help = "show a procedure",
      "version versions redirect" OF_ALL, NULL,
      "the same with `body`, and for your own `etag`, which is also the header `ETag`"},
-    {"/v1/procedures/{name}", PUT, RIGHT_PROCEDURE, deploy_api_put, .help = "make or replace a procedure",
+    {"/v1/procedures/{name}", PUT, RIGHT_PROCEDURE, deploy_api_handle, .help = "make or replace a procedure",
      "parameters every at cron dry_run redirect" OF_ALL,
      "its SQL statements, which use parameters as `:name`",
      "`{\"rows\":[],\"changed\":1,\"result\":\"added\",\"etag\":TEXT,\"version\":N,\"index\":N}` "
      "with `every` `at` `cron` `next_at`; 412 if `If-Match` or `If-None-Match: *` does not hold",
      .dry = true},
-    {"/v1/procedures", POST, RIGHT_PROCEDURE, deploy_api_post,
+    {"/v1/procedures", POST, RIGHT_PROCEDURE, deploy_api_handle,
      .help = "make or replace [several procedures](../use/deploying.md), all or none",
      "dry_run redirect" OF_ALL,
      "`[{\"name\":NAME,\"body\":SQL}]`; each may have `parameters`, `every`, `at` or `cron`, and `etag` or "
@@ -108,7 +108,7 @@ static const struct http_route routes[] = {
      "`procedures` with `name` `result` `etag` `version` `every` `at` `cron` `next_at`, or `element`, "
      "from 0, beside the error",
      .takes = HTTP_BODY_LARGE, .dry = true},
-    {"/v1/procedures/{name}", DELETE, RIGHT_PROCEDURE, deploy_api_delete, .help = "delete a procedure",
+    {"/v1/procedures/{name}", DELETE, RIGHT_PROCEDURE, deploy_api_handle, .help = "delete a procedure",
      "redirect" OF_ALL, NULL, "`{\"rows\":[],\"changed\":1,\"index\":N}`; `changed` is 0 if there was none"},
     {"/v1/rules", GET, RIGHT_PRIVACY, call_api_rules,
      .help = "list the [rules](../PRIVACY.md) for how long rows stay", "redirect" OF_ALL, NULL,

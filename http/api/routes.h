@@ -11,7 +11,7 @@ typedef void api_handler(void *ctx, struct http_request *r);
 api_handler sql_api_execute, sql_api_query, sql_api_request, analyze_api_handle;
 api_handler hrana_api_version, hrana_api_pipeline, hrana_api_cursor, hrana_api_protobuf;
 api_handler call_api_call, call_api_rules, call_api_rule, call_api_changes, call_api_audit;
-api_handler procedure_api_list, procedure_api_show, deploy_api_put, deploy_api_post, deploy_api_delete;
+api_handler procedure_api_list, procedure_api_show, deploy_api_handle;
 api_handler follow_api_table, follow_api_keys, follow_api_log, follow_api_queue;
 api_handler forget_api_forget, kv_api_handle, blob_api_handle, blob_api_list;
 api_handler ready_api_readyz, health_api_healthz, status_api_status, status_api_events, status_api_metrics;

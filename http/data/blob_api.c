@@ -573,15 +573,6 @@ static void upload_free(struct blob_upload *u)
     }
 }
 
-static void finish_hash(struct blob_upload *u)
-{
-    struct error e;
-
-    if (blob_calls_end_hash(u->hash, &u->content, &e) != 0) {
-        blob_api_fail(u, &e);
-    }
-}
-
 /* Sends the next pieces, and creates the blob after the last one. May free U. */
 static void blob_api_go_on(struct blob_upload *u)
 {
@@ -645,12 +636,10 @@ static void on_abandoned(struct http_sink *sink)
 static void on_close(void *x)
 {
     struct blob_upload *u = x;
-    struct error e;
 
-    error_set(&e, Q_CLOSED, "this node is stopping");
     env_timer_stop(u->x.api->config.env, u->x.timer);
     drop_waiting(u);
-    blob_api_fail(u, &e);
+    blob_api_fail(u, ERROR_OF(Q_CLOSED, "this node is stopping"));
     blob_api_go_on(u);
 }
 
@@ -680,33 +669,18 @@ static struct blob_upload *new_upload(struct api *api, const struct http_request
     return u;
 }
 
-/* Begins an upload for R, whose body has not arrived yet. Returns NULL on error: Q_TOO_BIG, or Q_BUSY if
- * there are too many uploads or no memory. */
-static struct http_sink *begin_upload(struct api *api, struct http_request *r, struct error *e)
-{
-    uint64_t announced = http_body_announced(r);
-
-    if (announced != UINT64_MAX && announced > BLOB_BYTES_MAX) {
-        error_set(e, Q_TOO_BIG, "%s", too_large);
-        return NULL;
-    }
-    struct blob_upload *u = api->upload_count < BLOB_UPLOADS_MAX ? new_upload(api, r) : NULL;
-    if (u == NULL) {
-        error_set(e, Q_BUSY, "too many blobs are being uploaded to this node: try again");
-        return NULL;
-    }
-    return &u->sink;
-}
-
 /* Finishes the upload after R's whole body has arrived in SINK, which the caller has taken from R. If the
  * blob is not created, its stored pieces are deleted later. */
 static void finish_upload(struct http_sink *sink, struct http_request *r)
 {
     struct blob_upload *u = upload_of(sink);
+    struct error e;
 
     u->x.http = r;
     u->whole = true;
-    finish_hash(u);
+    if (blob_calls_end_hash(u->hash, &u->content, &e) != 0) {
+        blob_api_fail(u, &e);
+    }
     blob_api_go_on(u);
 }
 
@@ -722,12 +696,22 @@ static int check_upload(struct http_request *r, struct error *e)
     if (type != NULL && (strlen(type) > BLOB_TYPE_MAX || !utf8_valid(type, strlen(type)))) {
         return error_set(e, Q_INVALID, "Content-Type has at most %d bytes", BLOB_TYPE_MAX);
     }
-    return 0;
+    uint64_t announced = http_body_announced(r);
+    return announced != UINT64_MAX && announced > BLOB_BYTES_MAX ? error_set(e, Q_TOO_BIG, "%s", too_large)
+                                                                 : 0;
 }
 
 struct http_sink *blob_api_sink(struct api *api, struct http_request *r, struct error *e)
 {
-    return check_upload(r, e) == 0 ? begin_upload(api, r, e) : NULL;
+    if (check_upload(r, e) != 0) {
+        return NULL;
+    }
+    struct blob_upload *u = api->upload_count < BLOB_UPLOADS_MAX ? new_upload(api, r) : NULL;
+    if (u == NULL) {
+        error_set(e, Q_BUSY, "too many blobs are being uploaded to this node: try again");
+        return NULL;
+    }
+    return &u->sink;
 }
 
 /* ---- deleting a blob, and dispatching blob requests by method ---- */

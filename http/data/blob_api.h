@@ -20,7 +20,8 @@ enum {
     BLOB_UPLOADS_MAX = 64, /* most concurrent uploads on a node; each needs up to 1 MiB of memory */
 };
 
-/* Returns the sink that writes R's body, a blob, to the database, or NULL if the upload is refused. */
+/* Returns the sink that writes R's body, a blob, to the database. Returns NULL on error: Q_INVALID,
+ * Q_TOO_BIG, or Q_BUSY if there are too many uploads or no memory. */
 struct http_sink *blob_api_sink(struct api *api, struct http_request *r, struct error *e);
 
 #endif

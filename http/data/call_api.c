@@ -114,7 +114,7 @@ static uint64_t put_changes(struct json *j, struct cursor *body, const struct re
 static void explain_new_parameters(struct call_exchange *c)
 {
     static const char confirm[] = "\"confirm\"", every[] = "\"every\"";
-    size_t n, len = strlen(c->failed.text);
+    size_t n;
     const void *body = http_body(c->x.http, &n);
 
     if (c->adds_rule && c->failed.reason == Q_INVALID && n > 0 &&
@@ -122,9 +122,10 @@ static void explain_new_parameters(struct call_exchange *c)
                              ABILITY_CORRECTED_STORES) &&
         (memmem(body, n, confirm, sizeof confirm - 1) != NULL ||
          memmem(body, n, every, sizeof every - 1) != NULL)) {
-        snprintf(c->failed.text + len, sizeof c->failed.text - len,
-                 " (confirm and every are refused until all members are upgraded: see rules_wait_for_member "
-                 "in /status)");
+        error_append(
+            &c->failed,
+            " (confirm and every are refused until all members are upgraded: see rules_wait_for_member "
+            "in /status)");
     }
 }
 
@@ -390,15 +391,15 @@ static int read_wait(struct call_exchange *c, struct error *e)
 
 enum { CHANGES_MAX = 10000, CHANGES_DEFAULT = 100 };
 
-/* Detects a request for server-sent events. If a browser reconnects with Last-Event-ID, sets *FROM to the
+/* Detects a request for server-sent events. If a browser reconnects with Last-Event-ID, sets c->from to the
  * position after that event. */
-static void read_events(struct call_exchange *c, uint64_t *from)
+static void read_events(struct call_exchange *c)
 {
     const char *last = http_header(c->x.http, "Last-Event-ID");
 
     c->events = http_wants_events(c->x.http);
     if (c->events && last != NULL && *last >= '0' && *last <= '9') {
-        *from = strtoull(last, NULL, 10) + 1;
+        c->from = strtoull(last, NULL, 10) + 1;
     }
 }
 
@@ -436,8 +437,7 @@ void call_api_call(void *ctx, struct http_request *r)
 }
 
 /* Reads the request, and writes the parameters of changes.read to BODY as JSON. */
-static int read_changes_request(struct call_exchange *c, struct buf *body, uint64_t *ret_from,
-                                struct error *e)
+static int read_changes_request(struct call_exchange *c, struct buf *body, struct error *e)
 {
     struct http_request *r = c->x.http;
     char table[PROCEDURES_NAME_MAX + 1];
@@ -447,14 +447,14 @@ static int read_changes_request(struct call_exchange *c, struct buf *body, uint6
     js_init(&j, body, false);
     TRY(procedure_api_read_name(r, table, e));
     TRY(exchange_read_level(&c->x, &c->level, e));
-    TRY(params_number(r, "from", 0, INT64_MAX, 0, ret_from, e));
+    TRY(params_number(r, "from", 0, INT64_MAX, 0, &c->from, e));
     TRY(params_number(r, "max", 1, CHANGES_MAX, CHANGES_DEFAULT, &max, e));
-    read_events(c, ret_from);
+    read_events(c);
     js_begin_object(&j);
     js_put_string(&j, "table", table);
     js_put_unsigned(&j, "max", max);
-    if (*ret_from != 0) {
-        js_put_unsigned(&j, "from", *ret_from);
+    if (c->from != 0) {
+        js_put_unsigned(&j, "from", c->from);
     }
     if (http_param(r, "group") != NULL) {
         js_put_string(&j, "group", http_param(r, "group"));
@@ -470,20 +470,18 @@ void call_api_changes(void *ctx, struct http_request *r)
     struct call_exchange *c = new_exchange(ctx, r);
     struct buf body;
     struct error e;
-    uint64_t from;
 
     if (c == NULL) {
         return;
     }
     buf_init(&body, API_BODY_MAX);
-    if (read_changes_request(c, &body, &from, &e) != 0) {
+    if (read_changes_request(c, &body, &e) != 0) {
         buf_close(&body);
         exchange_refuse(&c->x, &e);
         return;
     }
     snprintf(c->name, sizeof c->name, "changes.read");
     c->changes = true;
-    c->from = from;
     http_set_body(r, &body, NULL, NULL);
     call_api_submit(c, false);
 }

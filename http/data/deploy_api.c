@@ -12,7 +12,6 @@
 #include "http/api/version_wait.h"
 #include "http/data/procedure_api.h"
 #include "http/data/procedure_file.h"
-#include "http/sql/sql_json.h"
 #include "storage/command/abilities.h"
 #include "storage/stores/stores.h"
 #include "stores/call_sql.h"
@@ -62,12 +61,6 @@ static void put_step(struct deploy_exchange *d, enum step_role role, unsigned pr
     d->step[d->steps].role = (uint16_t)role;
     d->step[d->steps++].procedure = (uint16_t)procedure;
     call_sql_put_statement(&d->x.command, sql, values, count);
-}
-
-static void begin_steps(struct deploy_exchange *d)
-{
-    command_put_sql(&d->x.command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, 0);
-    put_step(d, ROLE_NONE, NO_PROCEDURE, PROCEDURES_TABLE_SQL, NULL, 0);
 }
 
 static int end_steps(struct deploy_exchange *d, struct error *e)
@@ -163,13 +156,6 @@ static void put_checks(struct deploy_exchange *d, unsigned i, const struct proce
     put_step(d, ROLE_AFTER, i, is_new ? after : old_after, values, 1);
 }
 
-static int refuse_for_old_member(const char *what, struct error *e)
-{
-    error_set(e, Q_BUSY, "a member does not know %s yet, or the cluster has just started: try again", what);
-    error_because(e, REASON_OLD_MEMBER, 0);
-    return Q_BUSY;
-}
-
 static int check_name(const struct deploy_exchange *d, unsigned i, struct error *e)
 {
     const char *name = d->procedure[i].name;
@@ -204,10 +190,10 @@ static int put_definition(struct deploy_exchange *d, unsigned i, const struct de
     }
     if (!command_version_has(d->command_version, ABILITY_DEPLOYMENTS) &&
         (f->setting[PROCEDURE_AT].p != NULL || f->setting[PROCEDURE_CRON].p != NULL)) {
-        return refuse_for_old_member("jobs with at or cron", e);
+        return call_sql_old_member("jobs with at or cron", e);
     }
-    if (!command_version_has(d->command_version, ABILITY_NESTED_CALLS) && procedure_file_calls(f)) {
-        return refuse_for_old_member("CALL in a procedure", e);
+    if (!command_version_has(d->command_version, ABILITY_NESTED_CALLS) && f->calls) {
+        return call_sql_old_member("CALL in a procedure", e);
     }
     put_condition(d, i, def);
     put_storing(d, i, f);
@@ -334,19 +320,6 @@ static void deploy_api_finish(struct exchange *x, const struct replica_answer *a
 
 /* ---- parsing deployment requests ---- */
 
-static struct deploy_exchange *deploy_api_new(struct api *api, struct http_request *r)
-{
-    struct deploy_exchange *d = exchange_new(sizeof *d, api, r, EXCHANGE_JSON);
-
-    if (d != NULL) {
-        d->command_version = replica_next_command_version(api->config.replica);
-        d->x.render = deploy_api_render;
-        d->x.finish = deploy_api_finish;
-        begin_steps(d);
-    }
-    return d;
-}
-
 static void deploy_api_submit(struct exchange *x, int rv, const struct error *e)
 {
     struct deploy_exchange *d = (struct deploy_exchange *)x;
@@ -388,36 +361,18 @@ static int put_one(struct exchange *x, struct error *e)
     return rv;
 }
 
-static void begin_put(void *ctx, struct http_request *r)
+static int put_delete(struct deploy_exchange *d, struct error *e)
 {
-    struct deploy_exchange *d = deploy_api_new(ctx, r);
-
-    if (d != NULL) {
-        exchange_parse_body(&d->x, put_one, deploy_api_submit);
-    }
-}
-
-static void begin_delete(void *ctx, struct http_request *r)
-{
-    struct deploy_exchange *d = deploy_api_new(ctx, r);
     struct definition def = {.condition = KV_ALWAYS};
-    struct error e;
 
-    if (d == NULL) {
-        return;
+    TRY(read_target(d, &def, e));
+    const struct value name = call_sql_text(d->procedure[0].name);
+    put_condition(d, 0, &def);
+    put_step(d, ROLE_DELETE, 0, "DELETE FROM " PROCEDURES_TABLE " WHERE name = ?", &name, 1);
+    if (command_version_has(d->command_version, ABILITY_DEPLOYMENTS)) {
+        put_step(d, ROLE_NONE, 0, "CALL job.prune", NULL, 0);
     }
-    int rv = read_target(d, &def, &e);
-    if (rv == 0) {
-        const struct value name = call_sql_text(d->procedure[0].name);
-
-        put_condition(d, 0, &def);
-        put_step(d, ROLE_DELETE, 0, "DELETE FROM " PROCEDURES_TABLE " WHERE name = ?", &name, 1);
-        if (command_version_has(d->command_version, ABILITY_DEPLOYMENTS)) {
-            put_step(d, ROLE_NONE, 0, "CALL job.prune", NULL, 0);
-        }
-        rv = end_steps(d, &e);
-    }
-    exchange_submit_if(&d->x, rv, &e);
+    return end_steps(d, e);
 }
 
 /* ---- several procedures in JSON ---- */
@@ -509,7 +464,7 @@ static int put_several(struct exchange *x, struct error *e)
     if (http_header(x->http, "If-Match") != NULL || http_header(x->http, "If-None-Match") != NULL) {
         return error_set(e, Q_INVALID, "conditions stand in each element here, as etag or exists");
     }
-    TRY(json_input_text(n > 0 ? body : "", n, &text, e));
+    TRY(json_input_text(body, n, &text, e));
     TRY(json_input_check_count(json_scan_count(text), e));
     json_t *root = json_tree_parse(text.p, cursor_left(&text), JSON_REJECT_DUPLICATES, &why);
     if (root == NULL) {
@@ -522,29 +477,30 @@ static int put_several(struct exchange *x, struct error *e)
     return rv;
 }
 
-static void begin_post(void *ctx, struct http_request *r)
-{
-    struct deploy_exchange *d = deploy_api_new(ctx, r);
+/* ---- the handler: it waits to learn which features all members support, as the SQL depends on that ---- */
 
-    if (d != NULL) {
-        d->several = true;
-        exchange_parse_body(&d->x, put_several, deploy_api_submit);
+static void deploy_api_begin(void *ctx, struct http_request *r)
+{
+    struct deploy_exchange *d = exchange_new(sizeof *d, ctx, r, EXCHANGE_JSON);
+    struct error e;
+
+    if (d == NULL) {
+        return;
+    }
+    d->command_version = replica_next_command_version(d->x.api->config.replica);
+    d->several = http_method(r) == HTTP_METHOD_POST;
+    d->x.render = deploy_api_render;
+    d->x.finish = deploy_api_finish;
+    command_put_sql(&d->x.command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, 0);
+    put_step(d, ROLE_NONE, NO_PROCEDURE, PROCEDURES_TABLE_SQL, NULL, 0);
+    if (http_method(r) == HTTP_METHOD_DELETE) {
+        exchange_submit_if(&d->x, put_delete(d, &e), &e);
+    } else {
+        exchange_parse_body(&d->x, d->several ? put_several : put_one, deploy_api_submit);
     }
 }
 
-/* ---- handlers: they wait to learn which features all members support, as the SQL depends on that ---- */
-
-void deploy_api_put(void *ctx, struct http_request *r)
+void deploy_api_handle(void *ctx, struct http_request *r)
 {
-    version_wait(ctx, r, ABILITY_DEPLOYMENTS, begin_put);
-}
-
-void deploy_api_delete(void *ctx, struct http_request *r)
-{
-    version_wait(ctx, r, ABILITY_DEPLOYMENTS, begin_delete);
-}
-
-void deploy_api_post(void *ctx, struct http_request *r)
-{
-    version_wait(ctx, r, ABILITY_DEPLOYMENTS, begin_post);
+    version_wait(ctx, r, ABILITY_DEPLOYMENTS, deploy_api_begin);
 }

@@ -2,7 +2,6 @@
  * retention rules to the subject's rows, keys, messages and records at once, whatever their age. */
 #include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "http/api/exchange.h"
@@ -70,11 +69,6 @@ struct forget_exchange {
 
 /* ---- building the commands that find and erase rows ---- */
 
-static void put_named(struct buf *command, const char *name, struct value v)
-{
-    command_put_parameter(command, name, strlen(name), &v);
-}
-
 /* Builds the command that finds or erases (STEP) a batch of rows, for the current retention rule or built-in
  * store. */
 static void put_step(struct forget_exchange *f, enum forget_step step)
@@ -85,27 +79,27 @@ static void put_step(struct forget_exchange *f, enum forget_step step)
     /* Search a retention rule's table for the person's id as text, as a blob and, if it is numeric, as a
      * number. Search built-in stores, such as queues, only for the text. */
     unsigned forms = is_rule ? f->forms : 1;
-    size_t n = (size_t)snprintf(sql, sizeof sql, "CALL \"%s%s%s\"", is_rule ? "rule:" : "",
-                                is_rule ? f->rule[f->at].name : places[f->at - f->count].procedure,
-                                step == FINDING ? ".ready" : "");
 
+    snprintf(sql, sizeof sql, "CALL \"%s%s%s\"", is_rule ? "rule:" : "",
+             is_rule ? f->rule[f->at].name : places[f->at - f->count].procedure,
+             step == FINDING ? ".ready" : "");
     f->step = step;
     buf_clear(command);
     if (step == CHANGING) {
+        const struct call_argument arguments[] = {
+            {"keys", {.type = VALUE_TEXT, .bytes = cursor_of(f->x.body.data, f->x.body.len)}},
+            {"forget", call_sql_number(1)}};
+
         command_put_sql(command, COMMAND_SQL_EXECUTE, 0, 1);
-        command_put_statement(command, sql, n, 2);
-        put_named(command, "keys",
-                  (struct value){.type = VALUE_TEXT, .bytes = cursor_of(f->x.body.data, f->x.body.len)});
-        put_named(command, "forget", call_sql_number(1));
+        call_sql_put_named(command, sql, arguments, 2);
         return;
     }
     command_put_sql(command, COMMAND_SQL_QUERY, COMMAND_TRANSACTION, forms);
     for (unsigned i = 0; i < forms; i++) {
-        command_put_statement(command, sql, n, f->more ? 2 : 1);
-        put_named(command, "subject", f->form[i]);
-        if (f->more) {
-            put_named(command, "position", (struct value){.type = VALUE_INTEGER, .integer = f->position});
-        }
+        const struct call_argument arguments[] = {
+            {"subject", f->form[i]}, {"position", {.type = VALUE_INTEGER, .integer = f->position}}};
+
+        call_sql_put_named(command, sql, arguments, f->more ? 2 : 1);
     }
 }
 
@@ -136,9 +130,7 @@ static void take_stores(struct forget_exchange *f, struct cursor *body, uint32_t
             struct value v = value_get(body);
 
             for (unsigned k = 0; i == 0 && v.type == VALUE_TEXT && places[k].store != NULL; k++) {
-                f->searches[k] =
-                    f->searches[k] || (cursor_left(&v.bytes) == strlen(places[k].store) &&
-                                       memcmp(v.bytes.p, places[k].store, strlen(places[k].store)) == 0);
+                f->searches[k] = f->searches[k] || cursor_is(&v.bytes, places[k].store);
             }
         }
     }

@@ -44,30 +44,24 @@ struct kv_path {
 
 /* ---- parsing key-value requests ---- */
 
-static int read_path(const char *ns, struct kv_path *ret_path, struct error *e)
+/* The caller frees PATH->bytes, also after an error. */
+static int read_path(const char *ns, struct kv_path *path, struct error *e)
 {
-    const char *slash = strchr(ns, '/');
-    size_t ns_len = slash != NULL ? (size_t)(slash - ns) : strlen(ns), key_len = 0;
-    char *bytes = malloc(strlen(ns) + 1);
+    size_t slash = (size_t)(strchrnul(ns, '/') - ns), ns_len, key_len = 0;
 
-    if (bytes == NULL) {
+    *path = (struct kv_path){.bytes = malloc(strlen(ns) + 1), .has_key = ns[slash] == '/'};
+    if (path->bytes == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a key");
     }
-    if (slash != NULL) {
-        size_t at = ns_len;
-        if (!http_decode_segment(slash + 1, strlen(slash + 1), bytes + at, &key_len)) {
-            free(bytes);
-            return error_set(e, Q_INVALID, "the key has a malformed percent escape");
-        }
+    if (path->has_key &&
+        !http_decode_segment(ns + slash + 1, strlen(ns + slash + 1), path->bytes + slash, &key_len)) {
+        return error_set(e, Q_INVALID, "the key has a malformed percent escape");
     }
-    if (!http_decode_segment(ns, ns_len, bytes, &ns_len)) {
-        free(bytes);
+    if (!http_decode_segment(ns, slash, path->bytes, &ns_len)) {
         return error_set(e, Q_INVALID, "the namespace has a malformed percent escape");
     }
-    *ret_path = (struct kv_path){.bytes = bytes,
-                                 .ns = cursor_of(bytes, ns_len),
-                                 .key = cursor_of(bytes + (slash != NULL ? slash - ns : 0), key_len),
-                                 .has_key = slash != NULL};
+    path->ns = cursor_of(path->bytes, ns_len);
+    path->key = cursor_of(path->bytes + slash, key_len);
     return 0;
 }
 
@@ -132,29 +126,6 @@ static int refused(struct kv_exchange *k, struct error *e)
     case Q_BUSY: return Q_BUSY;
     default: return (int)(e->code = Q_INVALID);
     }
-}
-
-/* Reads the one row that kv.put, kv.patch and kv.add return: the version, and from kv.add also the key. */
-static int render_call(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
-{
-    struct kv_exchange *k = (struct kv_exchange *)x;
-    struct result_sql item;
-    struct cursor body;
-    int rv = call_sql_open(result, n, &item, &body, e);
-
-    if (rv != 0) {
-        return item.item == RESULT_STATEMENT_ERROR ? refused(k, e) : rv;
-    }
-    if (item.item != RESULT_ROWS || !result_next_row(&body)) {
-        return error_set(e, Q_CORRUPT, "the result is not one of this command");
-    }
-    k->done = true;
-    k->version = (uint64_t)value_get(&body).integer;
-    if (item.columns > 1) {
-        struct value id = value_get(&body);
-        snprintf(k->id, sizeof k->id, "%.*s", (int)cursor_left(&id.bytes), (const char *)id.bytes.p);
-    }
-    return check_end(&body, e);
 }
 
 static void finish_write(struct exchange *x, const struct replica_answer *answer)
@@ -244,28 +215,35 @@ static int touch_refused(struct kv_exchange *k, struct error *e)
     return refused(k, e);
 }
 
-/* Reads the one row that kv.touch and kv.get_and_touch return: the time of expiry, the version, and from
- * kv.get_and_touch also the value. */
-static int render_touch(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+/* Reads the one row of a call. kv.touch and kv.get_and_touch begin it with the time of expiry. Then comes the
+ * version, and after it the value from kv.get_and_touch, or the key from kv.add. */
+static int render_call(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
 {
     struct kv_exchange *k = (struct kv_exchange *)x;
-    bool gets = http_method(x->http) == HTTP_METHOD_POST;
+    bool gets = k->touches && http_method(x->http) == HTTP_METHOD_POST;
     struct result_sql item;
     struct cursor body;
     int rv = call_sql_open(result, n, &item, &body, e);
 
-    if (rv != 0) {
-        return item.item == RESULT_STATEMENT_ERROR ? touch_refused(k, e) : rv;
+    if (item.item == RESULT_STATEMENT_ERROR) {
+        return k->touches ? touch_refused(k, e) : refused(k, e);
     }
-    if (item.item != RESULT_ROWS || item.columns != (gets ? 3 : 2) || !result_next_row(&body)) {
+    TRY(rv);
+    if (item.item != RESULT_ROWS || (k->touches && item.columns != (gets ? 3 : 2)) ||
+        !result_next_row(&body)) {
         return error_set(e, Q_CORRUPT, "the result is not one of this command");
     }
     k->done = k->found = true;
-    k->until_ms = (uint64_t)value_get(&body).integer;
+    k->until_ms = k->touches ? (uint64_t)value_get(&body).integer : 0;
     k->version = (uint64_t)value_get(&body).integer;
     if (gets) {
         struct value value = value_get(&body);
+
         buf_put_bytes(&x->body, value.bytes.p, cursor_left(&value.bytes));
+    } else if (!k->touches && item.columns > 1) {
+        struct value id = value_get(&body);
+
+        snprintf(k->id, sizeof k->id, "%.*s", (int)cursor_left(&id.bytes), (const char *)id.bytes.p);
     }
     return check_end(&body, e);
 }
@@ -490,42 +468,24 @@ static void put_call(struct exchange *x, const struct kv_path *path, enum kv_con
     enum http_method method = http_method(x->http);
     const char *call = touches ? touching_calls[method] : calls[method], *ttl = http_param(x->http, "ttl");
     char wanted[24] = "*";
-    uint32_t count = 0;
+    const char *body_name = method == HTTP_METHOD_PATCH ? "patch" : "value";
     size_t n;
-    const void *body = http_body(x->http, &n), *value = n > 0 ? body : "";
+    const void *body = http_body(x->http, &n);
 
-    /* Version 0 tells the procedure that the key must not exist. So If-Match: "0" is passed as -1, which
-     * never matches. */
+    /* Version 0 tells the procedure that the key must not exist. */
     if (condition != KV_IF_PRESENT) {
-        snprintf(wanted, sizeof wanted, "%" PRId64,
-                 condition == KV_IF_VERSION && version == 0 ? -1 : (int64_t)version);
+        snprintf(wanted, sizeof wanted, "%" PRId64, (int64_t)version);
     }
-    const struct {
-        const char *name;
-        enum value_type type;
-        const void *p; /* the value of this parameter of the procedure call; NULL to omit it */
-        size_t n;
-    } values[] = {
-        {"ns", VALUE_TEXT, path->ns.p, cursor_left(&path->ns)},
-        {"key", VALUE_BLOB, path->has_key ? path->key.p : NULL, cursor_left(&path->key)},
-        {method == HTTP_METHOD_PATCH ? "patch" : "value", VALUE_BLOB, touches ? NULL : value, n},
-        {"version", VALUE_TEXT, condition != KV_ALWAYS ? wanted : NULL, strlen(wanted)},
-        {"ttl", VALUE_TEXT, ttl, ttl != NULL ? strlen(ttl) : 0},
+    const struct call_argument arguments[] = {
+        {"ns", {.type = VALUE_TEXT, .bytes = path->ns}},
+        {path->has_key ? "key" : NULL, {.type = VALUE_BLOB, .bytes = path->key}},
+        {touches ? NULL : body_name, {.type = VALUE_BLOB, .bytes = cursor_of(body, n)}},
+        {condition != KV_ALWAYS ? "version" : NULL, call_sql_text(wanted)},
+        {ttl != NULL ? "ttl" : NULL, call_sql_text(ttl)},
     };
-
-    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
-        count += values[i].p != NULL;
-    }
     command_put_sql(&x->command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, 1);
-    command_put_statement(&x->command, call, strlen(call), count);
-    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
-        if (values[i].p != NULL) {
-            command_put_parameter(
-                &x->command, values[i].name, strlen(values[i].name),
-                &(struct value){.type = values[i].type, .bytes = cursor_of(values[i].p, values[i].n)});
-        }
-    }
-    x->render = touches ? render_touch : render_call;
+    call_sql_put_named(&x->command, call, arguments, sizeof arguments / sizeof arguments[0]);
+    x->render = render_call;
 }
 
 static int put_write(struct exchange *x, const struct kv_path *path, struct error *e)
@@ -569,15 +529,13 @@ static bool is_merge_patch(const struct http_request *r)
 
 static int put_command(struct exchange *x, struct error *e)
 {
-    enum http_method method = http_method(x->http);
-    bool reads = method == HTTP_METHOD_GET || method == HTTP_METHOD_HEAD;
-    struct kv_path path = {.bytes = NULL};
+    struct kv_path path;
     int rv = read_path(api_path_rest(x->http), &path, e);
 
     if (rv == 0) {
-        rv = reads ? put_read(x, &path, e) : put_write(x, &path, e);
-        free(path.bytes);
+        rv = http_is_get(x->http) ? put_read(x, &path, e) : put_write(x, &path, e);
     }
+    free(path.bytes);
     return rv;
 }
 

@@ -28,13 +28,11 @@ int procedure_api_read_name(struct http_request *r, char ret_name[PROCEDURES_NAM
 
 void procedure_api_put_row(struct json *j, const struct result_sql *item, struct cursor *row)
 {
-    struct cursor column = item->column;
+    struct cursor column = item->column, name;
 
     for (uint32_t i = 0; i < item->columns; i++) {
-        struct cursor name = cursor_blob(&column);
-        struct value v = value_get(row);
+        struct value v = call_sql_next_value(&column, row, &name);
 
-        cursor_blob(&column); /* skip the column's declared type */
         js_key_bytes(j, name.p, cursor_left(&name));
         value_json_put(j, &v);
     }

@@ -113,17 +113,20 @@ static int read_comments(struct procedure_file *f, struct error *e)
     return rv;
 }
 
-/* Rejects a procedure whose SQL would compile but fail in every call, such as VACUUM. */
-static int check_statements(const struct procedure_file *f, struct error *e)
+/* Rejects a procedure whose SQL would compile but fail in every call, such as VACUUM. Sets f->calls. */
+static int read_statements(struct procedure_file *f, struct error *e)
 {
     struct sql_text body = sql_text_frozen(begin_of(f), end_of(f)), statement;
     bool has = false;
 
     while (sql_text_next(&body, &statement)) {
-        if (sql_text_is(statement, VERB_VACUUM)) {
+        enum verb verb = sql_text_verb(statement);
+
+        if (verb == VERB_VACUUM) {
             return error_set(e, Q_INVALID, "line %zu: a procedure is a transaction, and cannot run VACUUM",
                              line_at(f, statement.at));
         }
+        f->calls = f->calls || (verb & VERBS_CALL) != 0;
         has = true;
     }
     return has ? 0 : error_set(e, Q_INVALID, "the SQL has no statement");
@@ -163,7 +166,7 @@ int procedure_file_read(struct procedure_file *f, const void *text, size_t n,
     *f = (struct procedure_file){.body = {.max = SIZE_MAX}};
     TRY(read_text(f, text, n, e));
     TRY(read_comments(f, e));
-    TRY(check_statements(f, e));
+    TRY(read_statements(f, e));
     take_given(f, given);
     return count_schedules(f) > 1 ? error_set(e, Q_INVALID, "only one of every, at and cron can be given")
                                   : 0;
@@ -177,17 +180,6 @@ void procedure_file_close(struct procedure_file *f)
 bool procedure_file_schedules(const struct procedure_file *f)
 {
     return count_schedules(f) > 0;
-}
-
-bool procedure_file_calls(const struct procedure_file *f)
-{
-    struct sql_text body = sql_text_frozen(begin_of(f), end_of(f)), statement;
-    bool found = false;
-
-    while (!found && sql_text_next(&body, &statement)) {
-        found = sql_text_is(statement, VERBS_CALL);
-    }
-    return found;
 }
 
 /* Returns the first parameter without a default in LIST, which has the format described in procedures.h. */

@@ -29,6 +29,7 @@ struct procedure_file {
     struct cursor setting[PROCEDURE_SETTINGS];
     /* True if a comment in the file, and not the request, sets the parameters or the schedule. */
     bool has_parameters, has_schedule;
+    bool calls; /* true if any statement is a CALL */
 };
 
 /* Parses the N bytes at TEXT into F. GIVEN has the settings of the request, which override those of the text.
@@ -40,8 +41,6 @@ void procedure_file_close(struct procedure_file *f);
 
 /* True if the request or the file sets the procedure's schedule, or cancels it with "every: 0". */
 bool procedure_file_schedules(const struct procedure_file *f);
-/* True if any statement of F is a CALL. */
-bool procedure_file_calls(const struct procedure_file *f);
 /* Returns the name (borrowed) of the procedure's first parameter without a default, or a cursor with a NULL
  * pointer if there is none. Searches the declared parameters, or the SQL if none are declared. */
 struct cursor procedure_file_required(const struct procedure_file *f);

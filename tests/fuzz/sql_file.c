@@ -30,7 +30,7 @@ static void check_procedure(const uint8_t *p, size_t n)
             FUZZ_CHECK(lies_in(f.setting[i], &f.body), "a setting is a part of the body");
         }
         FUZZ_CHECK(lies_in(procedure_file_required(&f), &f.body), "a parameter is a part of the body");
-        FUZZ_CHECK(!procedure_file_calls(&f) || strcasestr(body, "call") != NULL, "a call has its keyword");
+        FUZZ_CHECK(!f.calls || strcasestr(body, "call") != NULL, "a call has its keyword");
     }
     procedure_file_close(&f);
 }
