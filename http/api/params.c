@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
+#include "base/text.h"
 #include "base/word.h"
 #include "http/api/path_form.h"
 #include "http/api/routes.h"
@@ -153,12 +153,7 @@ int params_check(const struct http_request *r, struct error *e)
 
 static bool is_on(const char *text)
 {
-    static const char *const off[] = {"false", "0", "no", "off"};
-
-    for (unsigned i = 0; text != NULL && i < sizeof off / sizeof off[0]; i++) {
-        text = strcasecmp(text, off[i]) == 0 ? NULL : text;
-    }
-    return text != NULL;
+    return text != NULL && !text_is_one_of(cursor_of(text, strlen(text)), "false 0 no off");
 }
 
 bool params_flag(const struct http_request *r, const char *name)
