@@ -7,10 +7,9 @@
 #include "backup/time_text.h"
 #include "cli/common/memory.h"
 #include "cli/net/answer.h"
-#include "http/conditions/conditions.h"
 
-/* For each check: its name for scripts, why it matters, and the default advice. A check that finds only
- * conditions (conditions.h) has only its name. */
+/* For each check: its name for scripts, why it matters, and the default advice. The table of conditions
+ * (conditions.h) names further checks, which find only conditions. */
 static const struct {
     const char *name, *why, *fix;
 } rows[DOCTOR_CHECKS] = {
@@ -20,29 +19,20 @@ static const struct {
                         "correct http-advertise, or http, on that node and restart it"},
     [DOCTOR_PEERS] = {"peers", "the node gets no new data, and does not count for a majority",
                       "open the peer port between the two machines"},
-    [DOCTOR_LEADER] = {"leader"},
-    [DOCTOR_READY] = {"ready"},
-    [DOCTOR_STUCK_ENTRY] = {"stuck-entry"},
     [DOCTOR_CLOCK] = {"clock",
                       "SQL takes its time from the leader: when another node leads, locks, leases and ttl "
                       "end too early or too late",
                       "set the clock on that machine: timedatectl set-ntp true"},
     [DOCTOR_DISK_SPACE] = {"disk-space", "a node with a full disk refuses writes",
                            "delete other files, or shrink the database: quorate vacuum"},
-    [DOCTOR_DISK_WAIT] = {"disk-wait"},
     [DOCTOR_DISK_SYNC] = {"disk-sync", "each write waits until a majority of disks has synced it",
                           "move dir to a local SSD"},
-    [DOCTOR_OPEN_FILES] = {"open-files"},
-    [DOCTOR_VERSION] = {"version"},
-    [DOCTOR_SQLITE] = {"sqlite"},
-    [DOCTOR_SQLITE_KEPT] = {"sqlite-kept"},
     [DOCTOR_BEHIND_OTHERS] = {"behind", "the node answers old data at level none, and cannot take over",
                               "look at its disk and network: quorate events"},
     [DOCTOR_BACKUP] =
         {"backup", "deleted rows, and the loss of a majority of disks, need a backup",
          "set backup-dir and backup-every on all nodes; if quorate backup create or another program makes "
          "the backups, leave out this check: --ignore backup"},
-    [DOCTOR_CERTIFICATE] = {"certificate"},
     [DOCTOR_ACCOUNTS] = {"accounts", "each node decides with its own accounts what a client may do",
                          "copy the file of the option auth to all nodes"},
     [DOCTOR_SECRETS] = {"secrets", "nodes without a common secret refuse each other",
@@ -54,14 +44,11 @@ static const struct {
                             "chmod 400 the file"},
     [DOCTOR_CONFIG] = {"config", "a node that is restarted with this file fails or does something else",
                        "correct what the reason names"},
-    [DOCTOR_FILES] = {"files"},
     [DOCTOR_TRANSACTION] =
         {"transaction", "SQL writes wait until it ends, or until its turn is over",
          "commit sooner in the program or shell that has it; begin those that only read with BEGIN READONLY"},
-    [DOCTOR_RULE] = {"rule"},
     [DOCTOR_ENCRYPTION] = {"encryption", "one plain copy shows the data that the others encrypt",
                            "set key-file on that node and restart it, then: quorate key rotate"},
-    [DOCTOR_KEY_AGE] = {"key-age"},
     [DOCTOR_KEY_FILE] = {"key-file", "the master key opens each copy of the encrypted files",
                          "put the key there; without it, see docs/run/encryption.md"},
     [DOCTOR_KEY_DISK] = {"key-disk", "a stolen disk has both the encrypted files and their key",
@@ -74,32 +61,34 @@ static const struct {
     [DOCTOR_VOTERS] = {"voters",
                        "writes need a majority of all voters, and a restore makes each standby a voter",
                        "quorate member demote ID; if all are to vote, raise voters on all nodes"},
-    [DOCTOR_DATA] = {"data"},
-    [DOCTOR_HISTORY] = {"history"},
-    [DOCTOR_JOBS] = {"jobs"},
     [DOCTOR_CONDITION] = {"condition"},
 };
 
-/* Returns DOCTOR_CHECKS if no check has this NAME. */
-static enum doctor_check check_named(const char *name)
+static const char *name_of(unsigned check)
 {
-    enum doctor_check check = 0;
+    return check < DOCTOR_CHECKS ? rows[check].name : condition_table[check - DOCTOR_CHECKS].check;
+}
 
-    while (check < DOCTOR_CHECKS && strcmp(rows[check].name, name) != 0) {
+/* Returns the first check with this NAME, or DOCTOR_NAMES if there is none. */
+static unsigned check_named(const char *name)
+{
+    unsigned check = 0;
+
+    while (check < DOCTOR_NAMES && strcmp(name_of(check), name) != 0) {
         check++;
     }
     return check;
 }
 
 /* Returns NULL if CHECK is ignored, or the list is full. */
-static struct doctor_finding *new_finding(struct doctor_report *r, enum doctor_check check, uint64_t node,
+static struct doctor_finding *new_finding(struct doctor_report *r, unsigned check, uint64_t node,
                                           const char *why, const char *fix)
 {
     if (r->found == DOCTOR_FINDINGS_MAX || r->ignored[check]) {
         return NULL;
     }
     struct doctor_finding *to = &r->finding[r->found++];
-    *to = (struct doctor_finding){.check = check, .node = node};
+    *to = (struct doctor_finding){.check = name_of(check), .node = node};
     snprintf(to->why, sizeof to->why, "%s", why);
     snprintf(to->fix, sizeof to->fix, "%s", fix);
     return to;
@@ -126,9 +115,9 @@ void doctor_report_add_conditions(struct doctor_report *r, json_t *list)
 
     json_array_foreach(memory_or_end(list), i, found)
     {
-        enum doctor_check check = check_named(answer_text(found, "check"));
+        unsigned check = check_named(answer_text(found, "check"));
         struct doctor_finding *to =
-            new_finding(r, check < DOCTOR_CHECKS ? check : DOCTOR_CONDITION, answer_number(found, "node"),
+            new_finding(r, check < DOCTOR_NAMES ? check : DOCTOR_CONDITION, answer_number(found, "node"),
                         answer_text(found, "why"), answer_text(found, "cure"));
 
         if (to != NULL) {
@@ -142,7 +131,7 @@ void doctor_report_add_conditions(struct doctor_report *r, json_t *list)
 
 int doctor_report_ignore(struct doctor_report *r, const char *name, struct error *e)
 {
-    if (check_named(name) == DOCTOR_CHECKS) {
+    if (check_named(name) == DOCTOR_NAMES) {
         return error_set(e, Q_INVALID, "unknown check \"%s\": docs/run/monitoring.md lists them", name);
     }
     r->ignored[check_named(name)] = true;
@@ -159,7 +148,7 @@ void doctor_report_print(const struct doctor_report *r)
     for (unsigned i = 0; i < r->found; i++) {
         const struct doctor_finding *finding = &r->finding[i];
 
-        printf("%s: ", rows[finding->check].name);
+        printf("%s: ", finding->check);
         if (finding->database[0] != '\0') {
             printf("database %s: ", finding->database);
         }
@@ -179,7 +168,7 @@ json_t *doctor_report_json(const struct doctor_report *r)
 
     for (unsigned i = 0; i < r->found; i++) {
         const struct doctor_finding *finding = &r->finding[i];
-        json_t *one = json_pack("{s:s,s:s*,s:I,s:s,s:s,s:s}", "check", rows[finding->check].name, "database",
+        json_t *one = json_pack("{s:s,s:s*,s:I,s:s,s:s,s:s}", "check", finding->check, "database",
                                 finding->database[0] != '\0' ? finding->database : NULL, "node",
                                 (json_int_t)finding->node, "what", finding->what, "why", finding->why, "fix",
                                 finding->fix);

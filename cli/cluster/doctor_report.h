@@ -5,6 +5,7 @@
 #include <jansson.h>
 
 #include "cli/net/databases.h"
+#include "http/conditions/conditions.h"
 
 enum { DOCTOR_FINDINGS_MAX = 128, DOCTOR_WHAT_MAX = 2 * ERROR_TEXT_MAX + 100, DOCTOR_FIX_MAX = 400 };
 
@@ -12,44 +13,30 @@ enum doctor_check {
     DOCTOR_UNREACHABLE,
     DOCTOR_ADDRESS,
     DOCTOR_PEERS,
-    DOCTOR_LEADER,
-    DOCTOR_READY,
-    DOCTOR_STUCK_ENTRY,
     DOCTOR_CLOCK,
     DOCTOR_DISK_SPACE,
-    DOCTOR_DISK_WAIT,
     DOCTOR_DISK_SYNC,
-    DOCTOR_OPEN_FILES,
-    DOCTOR_VERSION,
-    DOCTOR_SQLITE,
-    DOCTOR_SQLITE_KEPT,
     DOCTOR_BEHIND_OTHERS,
     DOCTOR_BACKUP,
-    DOCTOR_CERTIFICATE,
     DOCTOR_ACCOUNTS,
     DOCTOR_SECRETS,
     DOCTOR_OPEN_PORT,
     DOCTOR_SECRET_FILE,
     DOCTOR_CONFIG,
-    DOCTOR_FILES,
     DOCTOR_TRANSACTION,
-    DOCTOR_RULE,
     DOCTOR_ENCRYPTION,
-    DOCTOR_KEY_AGE,
     DOCTOR_KEY_FILE,
     DOCTOR_KEY_DISK,
     DOCTOR_LEADERS,
     DOCTOR_MEMORY,
     DOCTOR_VOTERS,
-    DOCTOR_DATA,
-    DOCTOR_HISTORY,
-    DOCTOR_JOBS,
     DOCTOR_CONDITION, /* of a later release */
-    DOCTOR_CHECKS
+    DOCTOR_CHECKS,
+    DOCTOR_NAMES = DOCTOR_CHECKS + CONDITIONS /* with the check of each condition */
 };
 
 struct doctor_finding {
-    enum doctor_check check;
+    const char *check; /* its name; a static string */
     /* The database in which `quorate doctor` found a problem; "" means the one that the command connects
      * to. */
     char database[DATABASE_NAME_MAX + 1];
@@ -62,7 +49,7 @@ struct doctor_finding {
 
 /* Starts zeroed. */
 struct doctor_report {
-    bool ignored[DOCTOR_CHECKS]; /* the checks that --ignore names */
+    bool ignored[DOCTOR_NAMES]; /* the checks that --ignore names */
     unsigned found;
     struct doctor_finding finding[DOCTOR_FINDINGS_MAX];
 };

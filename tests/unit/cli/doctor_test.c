@@ -53,12 +53,12 @@ static json_int_t archived_ms(const struct scene *s)
     return ms;
 }
 
-static void expect_one(struct scene *s, enum doctor_check check, uint64_t node, const char *what)
+static void expect_one(struct scene *s, const char *check, uint64_t node, const char *what)
 {
     s->d.report.found = 0;
     doctor_cluster_look(&s->d);
     assert_int_equal(s->d.report.found, 1);
-    assert_int_equal(s->d.report.finding[0].check, check);
+    assert_string_equal(s->d.report.finding[0].check, check);
     assert_int_equal(s->d.report.finding[0].node, node);
     assert_says(s->d.report.finding[0].what, what);
 }
@@ -81,33 +81,30 @@ SCENE_TEST(what_one_node_says_is_found_and_names_it)
         const char *name;
         unsigned who; /* says this */
         const char *says;
-        enum doctor_check check;
+        const char *check;
         const char *what;
     } cases[] = {
-        {"the clock that differs from the others", 1, "{\"time_ms\":1999997000}", DOCTOR_CLOCK, "ms behind"},
-        {"a URL that leads to another node", 1, "{\"id\":3}", DOCTOR_ADDRESS, "node 3 answers"},
-        {"a URL that leads to another cluster", 2, "{\"cluster_id\":\"c2\"}", DOCTOR_ADDRESS,
-         "another cluster"},
+        {"the clock that differs from the others", 1, "{\"time_ms\":1999997000}", "clock", "ms behind"},
+        {"a URL that leads to another node", 1, "{\"id\":3}", "address", "node 3 answers"},
+        {"a URL that leads to another cluster", 2, "{\"cluster_id\":\"c2\"}", "address", "another cluster"},
         {"a connection that is missing between two nodes", 0,
-         "{\"members\":[{\"id\":3,\"address\":\"db3:7001\",\"reachable\":false}]}", DOCTOR_PEERS,
+         "{\"members\":[{\"id\":3,\"address\":\"db3:7001\",\"reachable\":false}]}", "peers",
          "no connection to node 3 at db3:7001"},
-        {"another version of SQLite", 2, "{\"sqlite\":\"3.46.0\"}", DOCTOR_SQLITE,
+        {"another version of SQLite", 2, "{\"sqlite\":\"3.46.0\"}", "sqlite",
          "runs SQLite 3.46.0, and node 1 runs 3.40.1"},
-        {"the first release, which names no version", 2, "{\"version\":null}", DOCTOR_VERSION,
+        {"the first release, which names no version", 2, "{\"version\":null}", "version",
          "runs 0.1, and node 1 runs 1.0"},
-        {"files that were deleted", 0, "{\"files_missing\":true}", DOCTOR_FILES, "deleted"},
+        {"files that were deleted", 0, "{\"files_missing\":true}", "files", "deleted"},
         {"a backup that fails, though an earlier one is fresh", 1,
-         "{\"backup\":{\"turn\":true,\"error\":\"Read-only\"}}", DOCTOR_BACKUP, "Read-only"},
-        {"a node that lacks many entries", 1, "{\"applied\":3000}", DOCTOR_BEHIND_OTHERS,
-         "lacks 2000 log entries"},
-        {"a disk with little space", 0, "{\"disk\":{\"full\":false,\"free_bytes\":1000000000}}",
-         DOCTOR_DISK_SPACE, "1000 MB free"},
+         "{\"backup\":{\"turn\":true,\"error\":\"Read-only\"}}", "backup", "Read-only"},
+        {"a node that lacks many entries", 1, "{\"applied\":3000}", "behind", "lacks 2000 log entries"},
+        {"a disk with little space", 0, "{\"disk\":{\"full\":false,\"free_bytes\":1000000000}}", "disk-space",
+         "1000 MB free"},
         {"a certificate that other nodes would refuse", 2,
-         "{\"node_certificate\":{\"error\":\"signed by an unknown CA\"}}", DOCTOR_CERTIFICATE,
+         "{\"node_certificate\":{\"error\":\"signed by an unknown CA\"}}", "certificate",
          "certificate for the other nodes: signed by an unknown CA"},
         {"accounts with which the next start fails", 1,
-         "{\"files_refused\":{\"accounts\":\"line 3: no user\"}}", DOCTOR_CONFIG,
-         "accounts: line 3: no user"},
+         "{\"files_refused\":{\"accounts\":\"line 3: no user\"}}", "config", "accounts: line 3: no user"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -143,7 +140,7 @@ SCENE_TEST(the_node_whose_accounts_differ_from_most_is_named)
             json_object_set_new(s->own[k], "accounts", json_string(cases[i].digests[k]));
         }
         if (cases[i].node != 0) {
-            expect_one(s, DOCTOR_ACCOUNTS, cases[i].node, cases[i].what);
+            expect_one(s, "accounts", cases[i].node, cases[i].what);
         } else {
             expect_none(s);
         }
@@ -170,7 +167,7 @@ SCENE_TEST(nodes_with_different_secrets_are_found)
             json_object_set_new(s->own[k], "secrets", json_loads(cases[i].secrets[k], 0, NULL));
         }
         if (cases[i].node != 0) {
-            expect_one(s, DOCTOR_SECRETS, cases[i].node, "other secrets than node 1");
+            expect_one(s, "secrets", cases[i].node, "other secrets than node 1");
         } else {
             expect_none(s);
         }
@@ -191,7 +188,7 @@ SCENE_TEST(a_node_that_does_not_answer_is_found)
     s->d.nodes[2].status = NULL;
     snprintf(s->d.nodes[2].error, sizeof s->d.nodes[2].error, "Connection refused");
 
-    expect_one(s, DOCTOR_UNREACHABLE, 3, "Connection refused");
+    expect_one(s, "unreachable", 3, "Connection refused");
 }
 
 SCENE_TEST(an_address_that_belongs_to_no_member_is_to_be_removed)
@@ -201,7 +198,7 @@ SCENE_TEST(an_address_that_belongs_to_no_member_is_to_be_removed)
     s->d.nodes[2].status = NULL;
     snprintf(s->d.nodes[2].error, sizeof s->d.nodes[2].error, "Connection refused");
     s->d.nodes[2].id = 0;
-    expect_one(s, DOCTOR_UNREACHABLE, 0, "Connection refused");
+    expect_one(s, "unreachable", 0, "Connection refused");
     assert_says(s->d.report.finding[0].fix, "belongs to no member");
 
     json_decref(s->d.nodes[1].status); /* the address may be that of this one */
@@ -216,7 +213,7 @@ SCENE_TEST(a_node_that_refuses_the_login_of_the_others_has_other_accounts)
     json_decref(s->d.nodes[1].status);
     s->d.nodes[1].status = NULL;
     s->d.nodes[1].denied = true;
-    expect_one(s, DOCTOR_ACCOUNTS, 2, "other accounts");
+    expect_one(s, "accounts", 2, "other accounts");
 }
 
 SCENE_TEST(the_cure_fits_the_reason)
@@ -238,13 +235,13 @@ SCENE_TEST(the_cure_fits_the_reason)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         snprintf(s->d.nodes[2].error, sizeof s->d.nodes[2].error, "%s", cases[i].text);
         s->d.nodes[2].reason = cases[i].reason;
-        expect_one(s, DOCTOR_UNREACHABLE, 3, cases[i].text);
+        expect_one(s, "unreachable", 3, cases[i].text);
         assert_says(s->d.report.finding[0].fix, cases[i].fix);
     }
     s->d.nodes[2].reason = REASON_NO_LISTENER;
     snprintf(s->d.nodes[2].error, sizeof s->d.nodes[2].error, "Connection refused");
     json_object_set_new(s->own[0], "members", json_pack("[{s:i,s:b}]", "id", 3, "reachable", 1));
-    expect_one(s, DOCTOR_UNREACHABLE, 3, "Connection refused");
+    expect_one(s, "unreachable", 3, "Connection refused");
     assert_says(s->d.report.finding[0].fix, "correct http-advertise");
 }
 
@@ -256,14 +253,14 @@ SCENE_TEST(a_node_that_others_refuse_is_not_to_be_started_or_recovered)
     s->d.nodes[2].status = NULL;
     snprintf(s->d.nodes[2].error, sizeof s->d.nodes[2].error, "no URL of it is known");
     json_object_set_new(s->own[0], "members", members);
-    expect_one(s, DOCTOR_UNREACHABLE, 3, "a wrong secret");
+    expect_one(s, "unreachable", 3, "a wrong secret");
     assert_says(s->d.report.finding[0].fix, "correct what the reason names");
 
     json_object_set_new(s->own[0], "leader", json_integer(0));
     json_object_set_new(s->own[1], "leader", json_integer(0));
     doctor_cluster_look(&s->d);
     const struct doctor_finding *last = &s->d.report.finding[s->d.report.found - 1];
-    assert_int_equal(last->check, DOCTOR_LEADER);
+    assert_string_equal(last->check, "leader");
     assert_null(strstr(last->fix, "recover"));
 }
 
@@ -272,11 +269,11 @@ SCENE_TEST(a_missing_connection_is_cured_by_what_fits)
     json_t *member = json_pack("{s:i,s:s,s:b}", "id", 3, "address", "db9:7001", "reachable", 0);
 
     json_object_set_new(s->own[0], "members", json_pack("[o]", member));
-    expect_one(s, DOCTOR_PEERS, 1, "db9:7001");
+    expect_one(s, "peers", 1, "db9:7001");
     assert_says(s->d.report.finding[0].fix, "quorate member move 3 HOST:PORT");
 
     json_object_set_new(member, "refusal", json_string("node id 1 is taken"));
-    expect_one(s, DOCTOR_PEERS, 1, "node id 1 is taken");
+    expect_one(s, "peers", 1, "node id 1 is taken");
     assert_says(s->d.report.finding[0].fix, "before you delete or replace a directory");
 }
 
@@ -284,14 +281,14 @@ SCENE_TEST(a_url_that_clients_are_told_and_that_leads_nowhere_is_found)
 {
     snprintf(s->d.nodes[2].told, sizeof s->d.nodes[2].told, "http://db9:4001: Connection refused");
 
-    expect_one(s, DOCTOR_ADDRESS, 3, "http://db9:4001");
+    expect_one(s, "address", 3, "http://db9:4001");
 }
 
 SCENE_TEST(few_free_file_descriptors_are_found)
 {
     json_object_set_new(s->own[0], "descriptors", json_pack("{s:i,s:i}", "open", 900, "limit", 1000));
 
-    expect_one(s, DOCTOR_OPEN_FILES, 1, "900 of 1000");
+    expect_one(s, "open-files", 1, "900 of 1000");
 }
 
 SCENE_TEST(the_newest_backup_of_all_nodes_counts)
@@ -300,7 +297,7 @@ SCENE_TEST(the_newest_backup_of_all_nodes_counts)
         json_object_set_new(json_object_get(s->own[i], "backup"), "last_success_ms",
                             json_integer(NOW_MS - 2 * (json_int_t)DAY_MS));
     }
-    expect_one(s, DOCTOR_BACKUP, 0, "older than a day");
+    expect_one(s, "backup", 0, "older than a day");
 
     json_object_set_new(json_object_get(s->own[2], "backup"), "last_success_ms", json_integer(NOW_MS - 1));
     expect_none(s);
@@ -319,13 +316,13 @@ SCENE_TEST(the_newest_restore_test_of_all_nodes_counts)
     const json_int_t long_ago = NOW_MS - 3 * (json_int_t)DAY_MS;
 
     set_restore_test(s, 0, 0, 0, "");
-    expect_one(s, DOCTOR_BACKUP, 0, "no restore test has succeeded");
+    expect_one(s, "backup", 0, "no restore test has succeeded");
 
     set_restore_test(s, 0, long_ago, long_ago, "");
-    expect_one(s, DOCTOR_BACKUP, 0, "overdue");
+    expect_one(s, "backup", 0, "overdue");
 
     set_restore_test(s, 2, NOW_MS - 2, long_ago, "a hole");
-    expect_one(s, DOCTOR_BACKUP, 2, "a hole");
+    expect_one(s, "backup", 2, "a hole");
 
     set_restore_test(s, 1, NOW_MS - 1, NOW_MS - 1, "");
     expect_none(s);
@@ -335,10 +332,10 @@ SCENE_TEST(different_settings_for_backups_are_found)
 {
     json_object_set_new(json_object_get(s->own[0], "backup"), "keep", json_integer(24));
     json_object_set_new(json_object_get(s->own[2], "backup"), "keep", json_integer(2));
-    expect_one(s, DOCTOR_BACKUP, 3, "backup-keep = 2");
+    expect_one(s, "backup", 3, "backup-keep = 2");
 
     json_object_del(s->own[2], "backup");
-    expect_one(s, DOCTOR_BACKUP, 3, "makes no backups");
+    expect_one(s, "backup", 3, "makes no backups");
 }
 
 /* Node I, from 0, has FIELDS in its OBJECT as well. */
@@ -352,17 +349,17 @@ static void add_fields(struct scene *s, unsigned i, const char *object, const ch
 SCENE_TEST(backups_that_have_lost_files_are_found)
 {
     add_fields(s, 1, "backup", "{\"damage\":\"lost chunks\"}");
-    expect_one(s, DOCTOR_BACKUP, 2, "cannot be restored: lost chunks");
+    expect_one(s, "backup", 2, "cannot be restored: lost chunks");
 }
 
 SCENE_TEST(an_archive_that_fails_or_has_other_options_is_found)
 {
     add_fields(s, 0, "backup", "{\"log_every_ms\":10000}");
     add_fields(s, 1, "backup", "{\"log\":{\"error\":\"Read-only\"}}");
-    expect_one(s, DOCTOR_BACKUP, 2, "archive the log: Read-only");
+    expect_one(s, "backup", 2, "archive the log: Read-only");
 
     add_fields(s, 1, "backup", "{\"log\":{\"error\":\"\"},\"log_every_ms\":0}");
-    expect_one(s, DOCTOR_BACKUP, 2, "backup-log-every = 0");
+    expect_one(s, "backup", 2, "backup-log-every = 0");
 }
 
 SCENE_TEST(the_node_with_the_turn_says_up_to_when_the_archive_is_complete)
@@ -381,19 +378,19 @@ SCENE_TEST(plain_files_beside_encrypted_ones_are_found)
 {
     add_fields(s, 0, "backup", "{\"encrypted\":true}");
     add_fields(s, 1, "backup", "{\"encrypted\":true}");
-    expect_one(s, DOCTOR_ENCRYPTION, 3, "plain backups");
+    expect_one(s, "encryption", 3, "plain backups");
 
     for (unsigned i = 0; i < NODES; i++) {
         add_fields(s, i, "disk_encryption", "{\"state\":\"encrypted\"}");
     }
-    expect_one(s, DOCTOR_ENCRYPTION, 3, "plain backups");
+    expect_one(s, "encryption", 3, "plain backups");
     add_fields(s, 2, "backup", "{\"encrypted\":true}");
     expect_none(s);
 
     json_object_del(s->own[0], "disk_encryption");
-    expect_one(s, DOCTOR_ENCRYPTION, 1, "plain files");
+    expect_one(s, "encryption", 1, "plain files");
     add_fields(s, 0, "disk_encryption", "{\"state\":\"partly\",\"stale_files\":4}");
-    expect_one(s, DOCTOR_ENCRYPTION, 1, "still encrypted (4)");
+    expect_one(s, "encryption", 1, "still encrypted (4)");
     add_fields(s, 0, "disk_encryption", "{\"rotating\":true}");
     expect_none(s);
 }
@@ -413,7 +410,7 @@ SCENE_TEST(a_data_key_older_than_a_year_is_found)
     json_object_set_new(s->own[0], "time_ms", json_integer(INT64_C(366) * DAY_MS));
     doctor_cluster_look(&s->d);
     assert_int_equal(s->d.report.found, 1);
-    assert_int_equal(s->d.report.finding[0].check, DOCTOR_KEY_AGE);
+    assert_string_equal(s->d.report.finding[0].check, "key-age");
 }
 
 SCENE_TEST(a_check_that_is_ignored_finds_nothing)
@@ -474,7 +471,7 @@ SCENE_TEST(a_secret_that_others_can_read_is_found)
 }
 
 static void expect_of_key(struct scene *s, const char *dir, const char *file, unsigned found,
-                          enum doctor_check check)
+                          const char *check)
 {
     json_t *machine = json_pack("{s:s,s:s,s:s}", "dir", dir, "key-file", file, "key-file-2", "nowhere");
 
@@ -483,7 +480,7 @@ static void expect_of_key(struct scene *s, const char *dir, const char *file, un
     doctor_machine_look(machine, s->d.count, &s->d.report);
     json_decref(machine);
     assert_int_equal(s->d.report.found, found);
-    assert_true(found == 0 || s->d.report.finding[0].check == check);
+    assert_true(found == 0 || strcmp(s->d.report.finding[0].check, check) == 0);
 }
 
 SCENE_TEST(a_key_file_that_is_open_short_missing_or_beside_the_data_is_found)
@@ -492,13 +489,13 @@ SCENE_TEST(a_key_file_that_is_open_short_missing_or_beside_the_data_is_found)
 
     scratch_open(&scratch);
     const char *key = scratch_text(&scratch, "key", "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n");
-    expect_of_key(s, "/proc", key, 0, DOCTOR_CHECKS);
-    expect_of_key(s, "/tmp", key, 1, DOCTOR_KEY_DISK);
+    expect_of_key(s, "/proc", key, 0, NULL);
+    expect_of_key(s, "/tmp", key, 1, "key-disk");
 
     assert_int_equal(chmod(key, 0604), 0);
-    expect_of_key(s, "/proc", key, 1, DOCTOR_KEY_FILE);
-    expect_of_key(s, "/proc", scratch_text(&scratch, "short", "AAEC"), 1, DOCTOR_KEY_FILE);
-    expect_of_key(s, "/proc", "nowhere", 1, DOCTOR_KEY_FILE);
+    expect_of_key(s, "/proc", key, 1, "key-file");
+    expect_of_key(s, "/proc", scratch_text(&scratch, "short", "AAEC"), 1, "key-file");
+    expect_of_key(s, "/proc", "nowhere", 1, "key-file");
     scratch_close(&scratch);
 }
 
@@ -539,7 +536,7 @@ SCENE_TEST(a_configuration_with_which_the_next_start_fails_is_found)
         doctor_machine_check_file(scratch_text(&scratch, "q.ini", text), &s->d.report);
         assert_int_equal(s->d.report.found, cases[i].what != NULL);
         if (cases[i].what != NULL) {
-            assert_int_equal(s->d.report.finding[0].check, DOCTOR_CONFIG);
+            assert_string_equal(s->d.report.finding[0].check, "config");
             assert_says(s->d.report.finding[0].what, cases[i].what);
         }
     }
