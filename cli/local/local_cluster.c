@@ -368,9 +368,7 @@ int local_cluster_load(const char *dir, struct local_cluster *ret_cluster, struc
     rv = root != NULL ? read_settings(c, root, e)
                       : error_set(e, Q_CORRUPT, "%s, line %d: %s", path, where.line, where.text);
     json_decref(root);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     return set_paths(c, e);
 }
 
@@ -694,17 +692,14 @@ int local_node_ready(const struct local_cluster *c, const struct local_node *nod
     struct error refused = {.code = Q_OK};
     char words[ERROR_TEXT_MAX];
     pid_t pid;
-    int rv;
+    int rv = 0;
 
     if (local_node_find(c, node, &pid, NULL, NULL) != 0) {
         last_words(node, words, sizeof words);
         return error_set(e, Q_CLOSED, "node %u has ended; the last line of its log: %s", node->id, words);
     }
     local_node_url(c, node, one.url[0]);
-    rv = client_new(&one, READY_PROBE_MS, &client, e);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(client_new(&one, READY_PROBE_MS, &client, e));
     *ret_ready = false;
     ret_why[0] = 0;
     if (client_call(client, &request, &response, &refused) == 0) {
@@ -736,16 +731,14 @@ int local_access_take(const struct local_cluster *c, struct error *e)
     }
     snprintf(ca, sizeof ca, "%s/ca.pem", c->dir);
     /* Load the CA first, so that no server gets the password if the CA cannot be read. */
-    int rv = trust_use(ca, e);
+    TRY(trust_use(ca, e));
     /* Do not log in as the administrator if the process already has credentials. */
-    if (rv != 0 || credentials_header() != NULL) {
-        return rv;
+    if (credentials_header() != NULL) {
+        return 0;
     }
-    rv = setup_files_get(&files, "admin/password", &password, e);
-    if (rv == 0) {
-        password.data[strcspn((char *)password.data, "\r\n")] = '\0';
-        rv = credentials_use("admin", (char *)password.data, e);
-    }
+    TRY(setup_files_get(&files, "admin/password", &password, e));
+    password.data[strcspn((char *)password.data, "\r\n")] = '\0';
+    int rv = credentials_use("admin", (char *)password.data, e);
     buf_wipe(&password);
     return rv;
 }

@@ -231,28 +231,21 @@ static int write_nodes(struct setup *s, struct error *e)
     if (!has_last) {
         buf_printf(&text, "%u removed\n", s->last_id);
     }
-    int rv = setup_files_put(&s->files, "nodes", SETUP_OWNER, true, &text, e);
-    buf_close(&text);
-    return rv;
+    return setup_files_put(&s->files, "nodes", SETUP_OWNER, true, &text, e);
 }
 
 /* ---- shared files and configurations ---- */
 
-static int setup_copy(struct setup *s, const char *from, const char *to, mode_t mode, struct error *e)
+/* Replaces the copy of the shared FILE in NODE's folder. */
+static int copy_to_node(struct setup *s, const struct setup_node *node, const char *file, struct error *e)
 {
-    struct buf text;
-    int rv = setup_files_get(&s->files, from, &text, e);
+    char name[SETUP_NAME_BYTES + 32];
 
-    if (rv == 0) {
-        rv = setup_files_put(&s->files, to, mode, true, &text, e);
-    }
-    buf_wipe(&text);
-    return rv;
+    snprintf(name, sizeof name, "%s/%s", node->name, file);
+    return setup_files_copy(&s->files, name, SETUP_GROUP, &s->files, file, e);
 }
 
-/* Appends "join = " and the addresses of the nodes listed before NODE. For the first node, it uses those
- * listed after it. */
-static void put_join(const struct setup *s, const struct setup_node *node, struct buf *text)
+void setup_put_join(const struct setup *s, const struct setup_node *node, struct buf *text)
 {
     const struct setup_node *end = node == s->node ? s->node + s->count : node;
     const char *between = "";
@@ -273,7 +266,7 @@ static void put_identity(const struct setup *s, const struct setup_node *node, s
 
     buf_printf(text, "id = %u\n", node->id);
     if (node->joins) {
-        put_join(s, node, text);
+        setup_put_join(s, node, text);
     }
     for (const struct setup_node *other = s->node; !node->joins && other < s->node + s->count; other++) {
         if (!other->joins) {
@@ -585,12 +578,10 @@ static int add_backup_options(struct setup *s, struct setup_node *node, const st
     struct buf text;
 
     snprintf(name, sizeof name, "%s/quorated.ini", node->name);
-    int rv = setup_files_get(&s->files, name, &text, e);
-    if (rv == 0) {
-        buf_put_u8(&text, '\n');
-        put_line(&text, "backup-dir", dir);
-        rv = inherit(s, model, &text, e);
-    }
+    TRY(setup_files_get(&s->files, name, &text, e));
+    buf_put_u8(&text, '\n');
+    put_line(&text, "backup-dir", dir);
+    int rv = inherit(s, model, &text, e);
     if (rv == 0) {
         rv = setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e);
     }
@@ -625,10 +616,8 @@ static int put_configuration(struct setup *s, const struct setup_node *node, con
 
     buf_init(&text, SETUP_TEXT_MAX);
     if (replaces) {
-        rv = setup_files_get(&s->files, name, &old, e);
-        if (rv == 0) {
-            put_changed(s, node, (const char *)old.data, &text);
-        }
+        TRY(setup_files_get(&s->files, name, &old, e));
+        put_changed(s, node, (const char *)old.data, &text);
         buf_close(&old);
     } else if (!setup_files_has(&s->files, name)) {
         rv = put_new(s, node, &text, e);
@@ -716,13 +705,10 @@ bool setup_encrypts(const struct setup *s)
  * need it. */
 static int check_not_lost(const struct setup *s, const char *file, struct error *e)
 {
-    char copy[SETUP_NAME_BYTES + 32];
-
     for (unsigned i = 0; i < s->count && !setup_files_has(&s->files, file); i++) {
-        snprintf(copy, sizeof copy, "%s/%s", s->node[i].name, file);
-        if (setup_files_has(&s->files, copy)) {
-            return error_set(e, Q_NOT_FOUND, "%.150s/%s is missing: copy it from %.150s/%s", s->files.dir,
-                             file, s->files.dir, copy);
+        if (setup_node_has(s, &s->node[i], file)) {
+            return error_set(e, Q_NOT_FOUND, "%.150s/%s is missing: copy it from %.150s/%s/%s", s->files.dir,
+                             file, s->files.dir, s->node[i].name, file);
         }
     }
     return 0;
@@ -788,16 +774,12 @@ int setup_check_keys(const struct setup *s, struct error *e)
 /* Copies the master keys to NODE's folder. Never overwrites a key there: it may be the only copy. */
 static int copy_keys(struct setup *s, const struct setup_node *node, struct error *e)
 {
-    char copy[SETUP_NAME_BYTES + 32];
-    int rv = 0;
-
-    for (size_t i = 0; rv == 0 && !s->trial && i < SETUP_KEYS; i++) {
-        snprintf(copy, sizeof copy, "%s/%s", node->name, setup_key_files[i]);
-        if (setup_files_has(&s->files, setup_key_files[i]) && !setup_files_has(&s->files, copy)) {
-            rv = setup_copy(s, setup_key_files[i], copy, SETUP_GROUP, e);
+    for (size_t i = 0; !s->trial && i < SETUP_KEYS; i++) {
+        if (setup_files_has(&s->files, setup_key_files[i]) && !setup_node_has(s, node, setup_key_files[i])) {
+            TRY(copy_to_node(s, node, setup_key_files[i], e));
         }
     }
-    return rv;
+    return 0;
 }
 
 /* Appends the options for encryption key files, such as key-file, that NODE's configuration O lacks. They
@@ -830,15 +812,13 @@ static int configure_keys(struct setup *s, struct setup_node *node, bool encrypt
         return error_set(e, Q_IO, "cannot find %s", s->files.dir);
     }
     snprintf(name, sizeof name, "%s/quorated.ini", node->name);
-    int rv = setup_files_get(&s->files, name, &text, e);
+    TRY(setup_files_get(&s->files, name, &text, e));
     size_t before = text.len;
-    if (rv == 0) {
-        rv = setup_options(s, node, &o, e);
-        if (encrypts || options_number(&o, OPTION_encrypt) != 0) {
-            put_key_options(node, &o, keys, encrypts, &text);
-        }
-        options_close(&o);
+    int rv = setup_options(s, node, &o, e);
+    if (encrypts || options_number(&o, OPTION_encrypt) != 0) {
+        put_key_options(node, &o, keys, encrypts, &text);
     }
+    options_close(&o);
     if (rv == 0 && text.len > before) {
         rv = setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e);
     }
@@ -882,16 +862,11 @@ static int forbid_bootstrap(struct setup *s, struct setup_node *node, const char
     if (!node->got_join) {
         return 0;
     }
-    int rv = setup_files_get(&s->files, name, &text, e);
-    if (rv == 0) {
-        buf_put_text(&text,
-                     "\n# With join, this node begins no second cluster after it has lost its disk.\n");
-        put_join(s, node, &text);
-        buf_put_u8(&text, '\n');
-        rv = setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e);
-    }
-    buf_wipe(&text);
-    return rv;
+    TRY(setup_files_get(&s->files, name, &text, e));
+    buf_put_text(&text, "\n# With join, this node begins no second cluster after it has lost its disk.\n");
+    setup_put_join(s, node, &text);
+    buf_put_u8(&text, '\n');
+    return setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e);
 }
 
 static int put_node(struct setup *s, struct setup_node *node, struct error *e)
@@ -901,12 +876,10 @@ static int put_node(struct setup *s, struct setup_node *node, struct error *e)
     char name[SETUP_NAME_BYTES + 32];
 
     for (size_t i = 0; i < count; i++) {
-        snprintf(name, sizeof name, "%s/%s", node->name, shared[i]);
-        TRY(setup_copy(s, shared[i], name, SETUP_GROUP, e));
+        TRY(copy_to_node(s, node, shared[i], e));
     }
     if (setup_files_has(&s->files, "backup-credentials")) {
-        snprintf(name, sizeof name, "%s/backup-credentials", node->name);
-        TRY(setup_copy(s, "backup-credentials", name, SETUP_GROUP, e));
+        TRY(copy_to_node(s, node, "backup-credentials", e));
     }
     /* The other nodes get a certificate of their own, so that the one for HTTPS can be replaced by that of a
      * public CA. Configurations of 0.4.0 and earlier use http.pem for both. */
@@ -940,16 +913,14 @@ static int delete_node(struct setup *s, const struct setup_node *node, struct er
 int setup_write_admin(struct setup *s, struct error *e)
 {
     struct buf urls;
-    int rv = setup_copy(s, "ca.pem", "admin/ca.pem", SETUP_OWNER, e);
 
+    TRY(setup_files_copy(&s->files, "admin/ca.pem", SETUP_OWNER, &s->files, "ca.pem", e));
     buf_init(&urls, SETUP_TEXT_MAX);
     for (unsigned i = 0; i < s->count; i++) {
         buf_printf(&urls, "%shttps://%s:%u", i > 0 ? "," : "", s->node[i].host, s->node[i].http_port);
     }
     buf_put_u8(&urls, 0);
-    if (rv == 0) {
-        rv = buf_check(&urls, "the list of endpoints", e);
-    }
+    int rv = buf_check(&urls, "the list of endpoints", e);
     if (rv == 0) {
         rv = setup_put_env(&s->files, "admin/env", (const char *)urls.data, "admin/ca.pem", e);
     }
@@ -968,12 +939,8 @@ int setup_write_admin(struct setup *s, struct error *e)
  * not copy ca.pem there. */
 static bool know_ca(const struct setup *s)
 {
-    char configuration[SETUP_NAME_BYTES + 32], ca[SETUP_NAME_BYTES + 32];
-
-    for (unsigned i = 0; i < s->count; i++) {
-        snprintf(configuration, sizeof configuration, "%s/quorated.ini", s->node[i].name);
-        snprintf(ca, sizeof ca, "%s/ca.pem", s->node[i].name);
-        if (setup_files_has(&s->files, configuration) && !setup_files_has(&s->files, ca)) {
+    for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
+        if (setup_node_has(s, node, "quorated.ini") && !setup_node_has(s, node, "ca.pem")) {
             return false;
         }
     }
@@ -1029,22 +996,6 @@ int setup_read(struct setup *s, const struct args *a, const char *folder, struct
     return 0;
 }
 
-static int change_account(struct setup *s, const char *name, struct error *e)
-{
-    const struct args *a = s->args;
-
-    if (args_flag(a, "renew")) {
-        return setup_accounts_renew(&s->files, name, e);
-    }
-    if (args_flag(a, "revoke")) {
-        return setup_accounts_revoke(&s->files, name, e);
-    }
-    if (args_flag(a, "remove")) {
-        return setup_accounts_remove(&s->files, name, e);
-    }
-    return setup_add_account(&s->files, name, args_text(a, "perms"), args_flag(a, "token"), e);
-}
-
 /* Writes the files that all nodes share, such as the secret and the CA. They must exist before each machine's
  * own files are written. */
 static int put_common(struct setup *s, struct error *e)
@@ -1053,7 +1004,7 @@ static int put_common(struct setup *s, struct error *e)
     TRY(setup_put_ca(&s->files, e));
     TRY(setup_put_accounts(&s->files, e));
     if (args_given(s->args, "account")) {
-        return change_account(s, args_text(s->args, "account"), e);
+        return setup_accounts_change(&s->files, s->args, e);
     }
     setup_warn_of_accounts(&s->files);
     return 0;

@@ -123,6 +123,9 @@ int setup_options(const struct setup *s, const struct setup_node *node, struct o
 void setup_mark(const struct setup *s, const struct setup_node *node, char ret_line[SETUP_MARK_BYTES]);
 /* Copies NODE's backup-dir into DIR, without final slashes; "" if unset or unreadable. Returns DIR. */
 const char *setup_backup_dir(const struct setup *s, const struct setup_node *node, char dir[PATH_MAX]);
+/* Appends "join = " and the addresses of the nodes listed before NODE. For the first node, it uses those
+ * listed after it. */
+void setup_put_join(const struct setup *s, const struct setup_node *node, struct buf *text);
 bool setup_node_has(const struct setup *s, const struct setup_node *node, const char *file);
 /* True if the directory of S, or NODE's folder in it, has a master key for the node's files. */
 bool setup_has_node_key(const struct setup *s, const struct setup_node *node);

@@ -47,9 +47,7 @@ static int save(const struct edit *d, struct error *e)
         free(line);
     }
     buf_put_text(&text, "\n]\n");
-    int rv = setup_files_put(d->files, "accounts.json", SETUP_GROUP, true, &text, e);
-    buf_wipe(&text);
-    return rv;
+    return setup_files_put(d->files, "accounts.json", SETUP_GROUP, true, &text, e);
 }
 
 static int edit(struct setup_files *f, const char *name, int (*change)(struct edit *d, struct error *e),
@@ -64,10 +62,8 @@ static int edit(struct setup_files *f, const char *name, int (*change)(struct ed
     snprintf(d.token_file, sizeof d.token_file, "admin/%s.token", name);
     snprintf(d.new_token_file, sizeof d.new_token_file, "admin/%s.token.new", name);
     snprintf(d.password_file, sizeof d.password_file, "admin/%s.password", name);
-    int rv = setup_files_get(f, "accounts.json", &text, e);
-    if (rv == 0) {
-        rv = find_account(&d, &text, e);
-    }
+    TRY(setup_files_get(f, "accounts.json", &text, e));
+    int rv = find_account(&d, &text, e);
     if (rv == 0) {
         rv = change(&d, e);
     }
@@ -76,6 +72,7 @@ static int edit(struct setup_files *f, const char *name, int (*change)(struct ed
     return rv;
 }
 
+/* Gives the account a second token, in admin/NAME.token.new. A second token that it has already stays. */
 static int renew(struct edit *d, struct error *e)
 {
     char token[ACCOUNT_TOKEN_MAX], hash[ACCOUNT_HASH_MAX];
@@ -94,10 +91,10 @@ static int renew(struct edit *d, struct error *e)
     return save(d, e);
 }
 
+/* Revokes the first of the account's two tokens. The second moves to admin/NAME.token. */
 static int revoke_first(struct edit *d, struct error *e)
 {
     json_t *second = json_object_get(d->account, ACCOUNTS_NEW_TOKEN);
-    struct buf token;
 
     if (second == NULL) {
         return error_set(e, Q_CONFLICT,
@@ -105,11 +102,7 @@ static int revoke_first(struct edit *d, struct error *e)
                          "with --remove",
                          d->name);
     }
-    int rv = setup_files_get(d->files, d->new_token_file, &token, e);
-    if (rv == 0) {
-        rv = setup_files_put(d->files, d->token_file, SETUP_OWNER, true, &token, e);
-    }
-    buf_wipe(&token);
+    int rv = setup_files_copy(d->files, d->token_file, SETUP_OWNER, d->files, d->new_token_file, e);
     /* The operator may have moved the file. */
     TRY(rv == Q_NOT_FOUND ? setup_files_delete(d->files, d->token_file, e) : rv);
     TRY(setup_files_delete(d->files, d->new_token_file, e));
@@ -118,6 +111,7 @@ static int revoke_first(struct edit *d, struct error *e)
     return save(d, e);
 }
 
+/* Deletes the account, and the files with its password and tokens. */
 static int remove_account(struct edit *d, struct error *e)
 {
     if (strcmp(d->name, "admin") == 0) {
@@ -130,17 +124,18 @@ static int remove_account(struct edit *d, struct error *e)
     return save(d, e);
 }
 
-int setup_accounts_renew(struct setup_files *f, const char *name, struct error *e)
+int setup_accounts_change(struct setup_files *f, const struct args *a, struct error *e)
 {
-    return edit(f, name, renew, e);
-}
+    const char *name = args_text(a, "account");
 
-int setup_accounts_revoke(struct setup_files *f, const char *name, struct error *e)
-{
-    return edit(f, name, revoke_first, e);
-}
-
-int setup_accounts_remove(struct setup_files *f, const char *name, struct error *e)
-{
-    return edit(f, name, remove_account, e);
+    if (args_flag(a, "renew")) {
+        return edit(f, name, renew, e);
+    }
+    if (args_flag(a, "revoke")) {
+        return edit(f, name, revoke_first, e);
+    }
+    if (args_flag(a, "remove")) {
+        return edit(f, name, remove_account, e);
+    }
+    return setup_add_account(f, name, args_text(a, "perms"), args_flag(a, "token"), e);
 }

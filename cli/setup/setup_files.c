@@ -8,12 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/base64.h"
 #include "cli/common/files.h"
 #include "cli/setup/shell.h"
+#include "env/clock.h"
 #include "env/text_file.h"
 #include "http/access/accounts.h"
 
@@ -48,7 +48,7 @@ static bool is_same(const struct setup_files *f, const char *name, const struct 
     return same;
 }
 
-int setup_files_put(struct setup_files *f, const char *name, mode_t mode, bool replaces,
+static int put_text(struct setup_files *f, const char *name, mode_t mode, bool replaces,
                     const struct buf *text, struct error *e)
 {
     char path[PATH_MAX];
@@ -63,6 +63,15 @@ int setup_files_put(struct setup_files *f, const char *name, mode_t mode, bool r
     TRY(files_put(path, FILES_OWN, mode, text->data, text->len, e));
     f->written++;
     return 0;
+}
+
+int setup_files_put(struct setup_files *f, const char *name, mode_t mode, bool replaces, struct buf *text,
+                    struct error *e)
+{
+    int rv = put_text(f, name, mode, replaces, text, e);
+
+    buf_wipe(text);
+    return rv;
 }
 
 int setup_files_get(const struct setup_files *f, const char *name, struct buf *ret_text, struct error *e)
@@ -80,12 +89,22 @@ int setup_files_get(const struct setup_files *f, const char *name, struct buf *r
         fclose(file);
     }
     buf_put_u8(ret_text, 0);
-    if (failed != 0) {
-        return error_errno(e, failed, "cannot read %s", path);
+    int rv = failed != 0 ? error_errno(e, failed, "cannot read %s", path) : buf_check(ret_text, path, e);
+    if (rv != 0) {
+        buf_wipe(ret_text);
+        return rv;
     }
-    TRY(buf_check(ret_text, path, e));
     ret_text->len--;
     return 0;
+}
+
+int setup_files_copy(struct setup_files *f, const char *name, mode_t mode, const struct setup_files *from,
+                     const char *from_name, struct error *e)
+{
+    struct buf text;
+
+    TRY(setup_files_get(from, from_name, &text, e));
+    return setup_files_put(f, name, mode, true, &text, e);
 }
 
 bool setup_files_has(const struct setup_files *f, const char *name)
@@ -118,9 +137,7 @@ int setup_put_random(struct setup_files *f, const char *name, size_t n, struct e
     buf_init(&text, 2 * sizeof bytes);
     base64_put(&text, bytes, n);
     buf_put_u8(&text, '\n');
-    int rv = setup_files_put(f, name, SETUP_OWNER, false, &text, e);
-    buf_close(&text);
-    return rv;
+    return setup_files_put(f, name, SETUP_OWNER, false, &text, e);
 }
 
 int setup_put_line(struct setup_files *f, const char *name, const char *line, struct error *e)
@@ -129,9 +146,7 @@ int setup_put_line(struct setup_files *f, const char *name, const char *line, st
 
     buf_init(&text, SETUP_TEXT_MAX);
     buf_printf(&text, "%s\n", line);
-    int rv = setup_files_put(f, name, SETUP_OWNER, true, &text, e);
-    buf_close(&text);
-    return rv;
+    return setup_files_put(f, name, SETUP_OWNER, true, &text, e);
 }
 
 static struct setup_files top_of(const struct setup_files *f)
@@ -143,13 +158,12 @@ static int put_pair(struct setup_files *f, const char *name, const char *key_nam
                     bool replaces, struct tls_subject *subject, unsigned days, struct error *e)
 {
     struct buf certificate, key;
-    struct timespec now;
+    int64_t now = (int64_t)(clock_wall_ms() / 1000);
     int rv;
 
-    clock_gettime(CLOCK_REALTIME, &now);
     /* Backdate the certificate by a day, for machines whose clocks are behind. */
-    subject->begins = now.tv_sec - DAY_S;
-    subject->expires = now.tv_sec + (int64_t)days * DAY_S;
+    subject->begins = now - DAY_S;
+    subject->expires = now + (int64_t)days * DAY_S;
     buf_init(&certificate, SETUP_TEXT_MAX);
     buf_init(&key, SETUP_TEXT_MAX);
     rv = tls_make_certificate(subject, &certificate, &key, e);
@@ -172,14 +186,7 @@ int setup_put_ca(struct setup_files *f, struct error *e)
     const struct setup_files top = top_of(f);
 
     if (strcmp(top.dir, f->dir) != 0) {
-        struct buf ca;
-        int rv = setup_files_get(&top, "ca.pem", &ca, e);
-
-        if (rv == 0) {
-            rv = setup_files_put(f, "ca.pem", SETUP_GROUP, true, &ca, e);
-        }
-        buf_close(&ca);
-        return rv;
+        return setup_files_copy(f, "ca.pem", SETUP_GROUP, &top, "ca.pem", e);
     }
     if (setup_files_has(f, "ca.pem")) {
         f->kept += 2;
@@ -213,39 +220,32 @@ static int hash_password_file(struct setup_files *f, const char *name, char ret_
                               struct error *e)
 {
     struct buf password;
-    int rv = setup_files_get(f, name, &password, e);
 
-    if (rv == 0) {
-        password.data[strcspn((char *)password.data, "\r\n")] = '\0';
-        rv = account_hash((char *)password.data, ret_hash, e);
-    }
+    TRY(setup_files_get(f, name, &password, e));
+    password.data[strcspn((char *)password.data, "\r\n")] = '\0';
+    int rv = account_hash((char *)password.data, ret_hash, e);
     buf_wipe(&password);
     return rv;
 }
 
 int setup_put_accounts(struct setup_files *f, struct error *e)
 {
-    struct buf text;
+    struct buf text = {.max = SETUP_TEXT_MAX};
     char hash[ACCOUNT_HASH_MAX];
-    int rv = setup_put_random(f, "admin/password", PASSWORD_BYTES, e);
 
-    if (rv != 0 || setup_files_has(f, "accounts.json")) {
-        f->kept += rv == 0;
-        return rv;
+    TRY(setup_put_random(f, "admin/password", PASSWORD_BYTES, e));
+    if (setup_files_has(f, "accounts.json")) {
+        f->kept++;
+        return 0;
     }
-    buf_init(&text, SETUP_TEXT_MAX);
-    rv = hash_password_file(f, "admin/password", hash, e);
-    if (rv == 0) {
-        buf_printf(&text,
-                   "[\n"
-                   "  {\"username\": \"admin\", \"password\": \"%s\", \"perms\": [\"all\"]},\n"
-                   "  {\"username\": \"*\", \"perms\": [\"ready\"]}\n"
-                   "]\n",
-                   hash);
-        rv = setup_files_put(f, "accounts.json", SETUP_GROUP, false, &text, e);
-    }
-    buf_close(&text);
-    return rv;
+    TRY(hash_password_file(f, "admin/password", hash, e));
+    buf_printf(&text,
+               "[\n"
+               "  {\"username\": \"admin\", \"password\": \"%s\", \"perms\": [\"all\"]},\n"
+               "  {\"username\": \"*\", \"perms\": [\"ready\"]}\n"
+               "]\n",
+               hash);
+    return setup_files_put(f, "accounts.json", SETUP_GROUP, false, &text, e);
 }
 
 /* Sets TEXT to the accounts file OLD with a new account at the top. The other lines stay as they are. */
@@ -340,10 +340,8 @@ int setup_add_account(struct setup_files *f, const char *name, const char *perms
             "invalid account \"%.100s\" or permissions: use letters, digits, \".\", \"-\", \"_\"", name);
     }
     buf_init(&text, SETUP_TEXT_MAX);
-    int rv = setup_files_get(f, "accounts.json", &old, e);
-    if (rv == 0) {
-        rv = write_account(f, name, perms, has_token, file, &old, &text, e);
-    }
+    TRY(setup_files_get(f, "accounts.json", &old, e));
+    int rv = write_account(f, name, perms, has_token, file, &old, &text, e);
     buf_close(&old);
     buf_close(&text);
     return rv;
@@ -386,9 +384,7 @@ int setup_put_env(struct setup_files *f, const char *name, const char *endpoints
         buf_put_u8(&text, '\n');
     }
     /* Always replace the generated shell script: users do not edit it, and it must list new nodes. */
-    int rv = setup_files_put(f, name, SETUP_OWNER, true, &text, e);
-    buf_close(&text);
-    return rv;
+    return setup_files_put(f, name, SETUP_OWNER, true, &text, e);
 }
 
 enum {

@@ -25,13 +25,17 @@ struct setup_files {
     unsigned written, kept;
 };
 
-/* Writes TEXT to the file NAME. If NAME is like "admin/env", creates that one folder with mode 0700. An
- * existing file stays unless REPLACES is true. Errors: Q_IO and other system errors, which name the path. */
-int setup_files_put(struct setup_files *f, const char *name, mode_t mode, bool replaces,
-                    const struct buf *text, struct error *e);
-/* Reads the file NAME into RET_TEXT, with a NUL after its len bytes. The caller closes RET_TEXT, also after
- * an error. Errors: Q_NOT_FOUND if there is no such file. */
+/* Writes TEXT to the file NAME, and wipes TEXT, also after an error. If NAME is like "admin/env", creates
+ * that one folder with mode 0700. An existing file stays unless REPLACES is true. Errors: Q_IO and other
+ * system errors, which name the path. */
+int setup_files_put(struct setup_files *f, const char *name, mode_t mode, bool replaces, struct buf *text,
+                    struct error *e);
+/* Reads the file NAME into RET_TEXT, with a NUL after its len bytes. The caller closes RET_TEXT; after an
+ * error, it is empty. Errors: Q_NOT_FOUND if there is no such file. */
 int setup_files_get(const struct setup_files *f, const char *name, struct buf *ret_text, struct error *e);
+/* Replaces the file NAME with a copy of the file FROM_NAME in FROM. Errors: those of both functions above. */
+int setup_files_copy(struct setup_files *f, const char *name, mode_t mode, const struct setup_files *from,
+                     const char *from_name, struct error *e);
 /* A link to a missing file counts, too: its key or secret may be on a disk that is not mounted, and must not
  * be made anew. */
 bool setup_files_has(const struct setup_files *f, const char *name);

@@ -485,15 +485,9 @@ static void print_stop(struct steps *t, const struct setup *s, const struct setu
  * option members it would begin a cluster, and with replace it would remove a member. */
 static void put_joining(const struct setup *s, const struct setup_node *node, struct buf *command)
 {
-    const char *between = "";
-
     buf_put_text(command, " && sed -i --follow-symlinks -E -e \"/^ *(members|join|replace) *=/d\" "
-                          "-e \"/^ *id *=/a join = ");
-    for (const struct setup_node *other = s->node; other < node && other < s->node + SETUP_JOIN_MAX;
-         other++) {
-        buf_printf(command, "%s%s:%u", between, other->host, other->peer_port);
-        between = ", ";
-    }
+                          "-e \"/^ *id *=/a ");
+    setup_put_join(s, node, command);
     if (s->trial) {
         buf_printf(command, "\" %s/%s/quorated.ini", word(s->dir).text, node->name);
     } else {
