@@ -36,21 +36,18 @@ int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, str
 {
     const char *set = args_variable("QUORATE_ENDPOINT");
     struct endpoints list = {0};
-    int rv = 0;
 
-    for (unsigned i = 0; rv == 0 && i < a->endpoint_count; i++) {
-        rv = endpoints_add(&list, a->endpoints[i], e);
+    for (unsigned i = 0; i < a->endpoint_count; i++) {
+        TRY(endpoints_add(&list, a->endpoints[i], e));
     }
-    if (rv == 0 && list.count == 0 && set == NULL) {
+    if (list.count == 0 && set == NULL) {
         local_access_find(a, &list);
     }
-    if (rv == 0 && list.count == 0) {
-        rv = endpoints_add(&list, set != NULL ? set : default_endpoint, e);
+    if (list.count == 0) {
+        TRY(endpoints_add(&list, set != NULL ? set : default_endpoint, e));
     }
-    if (rv == 0) {
-        *ret_endpoints = list;
-    }
-    return rv;
+    *ret_endpoints = list;
+    return 0;
 }
 
 int command_client(const struct args *a, struct client **ret_client, struct error *e)

@@ -489,15 +489,10 @@ static int use_dir(const char *dir, struct bench_plan *plan, struct endpoints *e
 /* Makes the leader the first endpoint. The others stay in the list in case the leader fails. */
 static int lead(struct endpoints *endpoints, struct error *e)
 {
-    struct cluster_view view = {0};
+    struct cluster_view view;
     struct endpoints sorted = {0};
-    struct client *client = NULL;
-    int rv = client_new(endpoints, CLUSTER_VIEW_PROBE_MS, &client, e);
+    int rv = cluster_view_of(endpoints, &view, e);
 
-    if (rv == 0) {
-        rv = cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, e);
-    }
-    client_free(client);
     if (rv == 0 && cluster_view_leader_url(&view)[0] == 0) {
         rv = error_set(e, Q_NO_LEADER, "the cluster has no leader (quorate status shows which nodes answer)");
     }

@@ -95,14 +95,7 @@ const char *doctor_cluster_cure_silence(int reason)
 /* Returns member ID from the list of members in STATUS, or NULL. */
 static const json_t *member_in(const json_t *status, uint64_t id)
 {
-    const json_t *members = json_object_get(json_object_get(status, "quorate"), "members");
-
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        if (answer_number(json_array_get(members, i), "id") == id) {
-            return json_array_get(members, i);
-        }
-    }
-    return NULL;
+    return answer_find_member(json_object_get(status, "quorate"), id);
 }
 
 bool doctor_cluster_is_connected(const json_t *status, uint64_t id)

@@ -12,7 +12,6 @@
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
 #include "http/conditions/conditions.h"
@@ -191,7 +190,6 @@ struct survey {
     json_t *voters;
     json_t *places; /* This object maps each backup directory to the first database that uses it. */
     json_t *leads;  /* This object maps each host to the number of databases whose leader runs there. */
-    struct progress progress;
 };
 
 static json_int_t led_by(const struct survey *s, const char *host)
@@ -307,7 +305,6 @@ static int ask_named(void *ctx, const char *name, struct client *client, UNUSED 
     all->other_nodes += d->cluster.count;
     json_object_set_new(all->named, name, doctor_cluster_backup_times(&d->cluster));
     doctor_free(d);
-    progress_step(&s->progress, s->progress.facts.rows + 1, 0, 0);
     return 0;
 }
 
@@ -318,9 +315,7 @@ static int ask_databases(struct doctor *d, struct error *e)
     d->named = json_object();
     note_leader(&s, DATABASE_DEFAULT, &d->cluster);
     note_backup_dir(&s, DATABASE_DEFAULT, &d->cluster);
-    progress_begin(&s.progress, "databases", "asked");
     int rv = databases_visit(d->args, d->client, ask_named, &s, e);
-    progress_end(&s.progress);
     look_at_leaders(&s);
     json_decref(s.voters);
     json_decref(s.places);
@@ -372,16 +367,6 @@ static void print_json(const struct doctor *d)
     answer_print(root);
 }
 
-static int read_ignored(struct doctor *d, struct error *e)
-{
-    const char *name;
-
-    for (unsigned i = 0; (name = args_value(d->args, "ignore", i)) != NULL; i++) {
-        TRY(doctor_report_ignore(&d->cluster.report, name, e));
-    }
-    return 0;
-}
-
 /* Opens a client for --endpoint or, without that option, for the node that MACHINE, the parsed configuration
  * file, describes. */
 static int open_client(struct doctor *d, const json_t *machine, struct error *e)
@@ -400,7 +385,11 @@ static int open_client(struct doctor *d, const json_t *machine, struct error *e)
 
 static int ask_cluster(struct doctor *d, const char *config, json_t *machine, struct error *e)
 {
-    TRY(read_ignored(d, e));
+    const char *name;
+
+    for (unsigned i = 0; (name = args_value(d->args, "ignore", i)) != NULL; i++) {
+        TRY(doctor_report_ignore(&d->cluster.report, name, e));
+    }
     if (config != NULL) {
         TRY(doctor_machine_read(config, machine, e));
     }

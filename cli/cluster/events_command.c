@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "backup/time_text.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
@@ -83,11 +84,9 @@ static void print_evidence(const json_t *event)
  * elected this node". */
 static void print_event(const json_t *event)
 {
-    uint64_t times = answer_number(event, "times"), time_ms = answer_number(event, "time_ms");
-    char date[CLOCK_DATE_MAX];
+    uint64_t times = answer_number(event, "times");
 
-    clock_date(time_ms, date);
-    printf("%.*s.%03uZ node %" PRIu64 " ", (int)strcspn(date, "Z"), date, (unsigned)(time_ms % 1000),
+    printf("%s node %" PRIu64 " ", time_text(answer_number(event, "time_ms")).text,
            answer_number(event, "node"));
     print_text(answer_text(event, "event"));
     print_evidence(event);

@@ -21,6 +21,7 @@ struct rotation {
     struct client *client;
     /* The results of the key rotation: a JSON object {node, disk, state, reason} for each node so far. */
     json_t *nodes;
+    struct table table; /* the same for a person */
     unsigned done, failed;
 };
 
@@ -52,8 +53,17 @@ static int wait_for_node(struct client *client, const char *url, json_t **ret_st
 static void add_result(struct rotation *r, const struct node_view *node, const json_t *own, const char *state,
                        const char *reason)
 {
-    json_array_append_new(r->nodes, json_pack("{s:I,s:s,s:s,s:s}", "node", (json_int_t)node->id, "disk",
-                                              cluster_view_disk(own), "state", state, "reason", reason));
+    const char *disk = cluster_view_disk(own);
+
+    json_array_append_new(r->nodes, json_pack("{s:I,s:s,s:s,s:s}", "node", (json_int_t)node->id, "disk", disk,
+                                              "state", state, "reason", reason));
+    table_addf(&r->table, "%" PRIu64, node->id);
+    table_add(&r->table, disk[0] != '\0' ? disk : "-");
+    if (strcmp(state, "done") == 0) {
+        table_add(&r->table, "ok");
+    } else {
+        table_addf(&r->table, "%s: %s", state, reason);
+    }
 }
 
 /* Rotates NODE's data key, and records success or failure in R. Only Q_DENIED is also returned as an error,
@@ -111,39 +121,20 @@ static int rotate_nodes(struct rotation *r, const struct cluster_view *view, uin
     return rv;
 }
 
-static int print_results(const json_t *nodes, struct error *e)
-{
-    struct table t;
-    json_t *node;
-    size_t i;
-
-    table_begin(&t, ">node|disk|result");
-    json_array_foreach(nodes, i, node)
-    {
-        table_addf(&t, "%" PRIu64, answer_number(node, "node"));
-        table_add(&t, answer_text(node, "disk")[0] != '\0' ? answer_text(node, "disk") : "-");
-        if (strcmp(answer_text(node, "state"), "done") == 0) {
-            table_add(&t, "ok");
-        } else {
-            table_addf(&t, "%s: %s", answer_text(node, "state"), answer_text(node, "reason"));
-        }
-    }
-    return table_end(&t, e);
-}
-
 static int key_rotate_run(const struct args *a, struct client *client, struct error *e)
 {
     struct rotation r = {.client = client, .nodes = json_array()};
     struct cluster_view view;
     int rv = cluster_view_fetch(client, (uint64_t)args_number(a, "timeout"), &view, e);
 
+    table_begin(&r.table, ">node|disk|result");
     if (rv == 0) {
         rv = rotate_nodes(&r, &view, (uint64_t)args_number(a, "node"), e);
     }
     if (rv == 0) {
-        rv = args_flag(a, "json") ? answer_print(json_pack("{s:O}", "nodes", r.nodes))
-                                  : print_results(r.nodes, e);
+        rv = answer_tell_table(a, json_pack("{s:O}", "nodes", r.nodes), &r.table, e);
     }
+    table_close(&r.table);
     json_decref(r.nodes);
     cluster_view_close(&view);
     if (rv == 0 && r.failed > 0) {

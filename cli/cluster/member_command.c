@@ -92,16 +92,9 @@ static int member_command_list(const struct args *a, struct client *client, stru
 /* Returns member ID of ROSTER, or NULL if it is unknown or removed. */
 static const json_t *member_find(const json_t *roster, uint64_t id)
 {
-    json_t *member;
-    size_t i;
+    const json_t *member = answer_find_member(roster, id);
 
-    json_array_foreach(json_object_get(roster, "members"), i, member)
-    {
-        if (answer_number(member, "id") == id && !is_removed(member)) {
-            return member;
-        }
-    }
-    return NULL;
+    return is_removed(member) ? NULL : member;
 }
 
 /* A request for a membership change, and the state of the members that shows its completion. */
@@ -214,7 +207,7 @@ static int wait_done(const struct args *a, struct client *client, const struct m
         if (*ret_outlook != UNDER_WAY) {
             return 0;
         }
-        if (work_limit_is_over(&limit, work_cluster_catches_up, client)) {
+        if (work_limit_is_over(&limit, work_cluster_catches_up, &client->endpoints)) {
             return error_set(e, Q_TIMEOUT,
                              "the change is accepted (index %" PRIu64
                              ") but not done after %.1f s: %.300s; it continues, and quorate member list "
@@ -243,21 +236,16 @@ static int change(const struct args *a, struct client *client, const struct memb
     };
     enum outlook outlook = UNDER_WAY;
     json_t *root;
-    int rv = answer_fetch(client, &request, &root, e);
 
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(answer_fetch(client, &request, &root, e));
     uint64_t index = answer_number(root, "index");
     json_decref(root);
     if (!args_flag(a, "no-wait") && (w->gone != 0 || w->settled != 0)) {
         struct work_transfer shown = {.look_ms = 0};
 
-        rv = wait_done(a, client, w, index, &shown, &outlook, e);
+        int rv = wait_done(a, client, w, index, &shown, &outlook, e);
         progress_end(&shown.progress);
-    }
-    if (rv != 0) {
-        return rv;
+        TRY(rv);
     }
     if (args_flag(a, "json")) {
         printf("{\"index\":%" PRIu64 ",\"done\":%s}\n", index, outlook == IS_DONE ? "true" : "false");

@@ -415,9 +415,7 @@ static int recover(struct recover_run *r, struct recovery *which, struct error *
     progress_begin(&r->progress, "MB", "copied");
     int rv = recovery_run(which, &how, e);
     progress_end(&r->progress);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     r->best = which;
     snprintf(done, sizeof done, "%s/" RECOVERY_DONE, which->dir);
     files_delete_empty_folder(done);
@@ -441,9 +439,7 @@ static int recover_look(struct recover_run *r, struct error *e)
         int rv = print_directories(r, e);
 
         print_notes(r);
-        if (rv != 0) {
-            return rv;
-        }
+        TRY(rv);
     }
     if (r->best == NULL) {
         return r->count == 1 ? error_set(e, Q_CONFLICT, "%.200s: %.250s", r->at[0].dir, r->at[0].problem)
@@ -466,15 +462,10 @@ static int work(struct recover_run *r, struct error *e)
         if (one->under_way && !dry) {
             return recover(r, one, e);
         }
-        if (one->under_way && json) {
-            answer_print(
-                json_pack("{s:b,s:b,s:s}", "recovered", false, "interrupted", true, "dir", one->dir));
-            return 0;
-        }
         if (one->under_way) {
-            printf("A recovery of %s was interrupted. Without --dry-run, this command completes it.\n",
-                   one->dir);
-            return 0;
+            return answer_tell(
+                r->args, json_pack("{s:b,s:b,s:s}", "recovered", false, "interrupted", true, "dir", one->dir),
+                "A recovery of %s was interrupted. Without --dry-run, this command completes it.", one->dir);
         }
     }
     rv = recover_look(r, e);

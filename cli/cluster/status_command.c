@@ -10,7 +10,6 @@
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
@@ -367,7 +366,6 @@ struct named {
     uint64_t probe_ms;
     json_t *rows;
     struct table table;
-    struct progress progress;
     /* The error for the last database that was found to be unreachable or without a leader. */
     struct error failure;
 };
@@ -395,7 +393,6 @@ static int look_at_named(void *ctx, const char *name, struct client *client, UNU
     json_object_set_new(row, "database", json_string(name));
     json_array_append_new(named->rows, row);
     cluster_view_close(&view);
-    progress_step(&named->progress, json_array_size(named->rows), 0, 0);
     return 0;
 }
 
@@ -432,9 +429,7 @@ static int status_look(const struct args *a, struct client *client, bool clear, 
     int asked = cluster_view_fetch(client, named.probe_ms, &view, e);
 
     table_begin(&named.table, "database|>leader|ready|http");
-    progress_begin(&named.progress, "databases", "asked");
     int rv = databases_visit(a, client, look_at_named, &named, e);
-    progress_end(&named.progress);
     if (clear) {
         /* Clear the screen only after the nodes have been asked, so that it is not blank meanwhile. */
         fputs("\033[H\033[J", stdout);

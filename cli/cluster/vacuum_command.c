@@ -15,12 +15,6 @@ enum { LOOK_MS = 200, NODES_MAX = 64 };
 
 static const struct args_option options[] = {COMMAND_QUIET};
 
-static int vacuum_command_ask(struct client *client, const char *url, const char *method, json_t **ret_state,
-                              struct error *e)
-{
-    return answer_probe(client, url, method, "/v1/vacuum", 0, ret_state, e);
-}
-
 /* Finds the node that runs a vacuum already, or starts one on any node that can. The leader is asked first,
  * because another node may be cut off. RET_URL gets the node's URL. */
 static int vacuum_begin(struct client *client, const struct cluster_view *view, const char **ret_url,
@@ -39,7 +33,7 @@ static int vacuum_begin(struct client *client, const struct cluster_view *view, 
             continue;
         }
         *ret_url = node->url;
-        rv = vacuum_command_ask(client, node->url, looks ? "GET" : "POST", ret_state, e);
+        rv = answer_probe(client, node->url, looks ? "GET" : "POST", "/v1/vacuum", 0, ret_state, e);
         if (looks ? rv == 0 && answer_flag(*ret_state, "running") : rv != Q_NOT_FOUND) {
             return rv;
         }
@@ -96,7 +90,7 @@ static int wait_for_end(struct client *client, const char *url, bool quiet, json
         clock_pause(LOOK_MS);
         json_decref(*state);
         *state = NULL;
-        rv = vacuum_command_ask(client, url, "GET", state, e);
+        rv = answer_probe(client, url, "GET", "/v1/vacuum", 0, state, e);
         if (rv != 0) {
             error_wrap(e,
                        "the node that runs the vacuum does not answer any more, so no further node begins: "
@@ -107,8 +101,10 @@ static int wait_for_end(struct client *client, const char *url, bool quiet, json
     return rv;
 }
 
-static int print_table(const json_t *state, struct error *e)
+/* Returns OUTCOME_SILENT unless all nodes are done. */
+static int print_results(const struct args *a, json_t *state, struct error *e)
 {
+    int rv = 0;
     struct table t;
     json_t *node;
     size_t i;
@@ -125,23 +121,11 @@ static int print_table(const json_t *state, struct error *e)
             table_add(&t, "-");
             table_add(&t, "-");
             table_addf(&t, "%s: %s", answer_text(node, "state"), answer_text(node, "reason"));
+            rv = OUTCOME_SILENT;
         }
     }
-    return table_end(&t, e);
-}
-
-static bool all_done(const json_t *state)
-{
-    json_t *node;
-    size_t i;
-
-    json_array_foreach(json_object_get(state, "nodes"), i, node)
-    {
-        if (strcmp(answer_text(node, "state"), "done") != 0) {
-            return false;
-        }
-    }
-    return true;
+    TRY(answer_tell_table(a, json_incref(state), &t, e));
+    return rv;
 }
 
 static int vacuum_run(const struct args *a, struct client *client, struct error *e)
@@ -159,13 +143,8 @@ static int vacuum_run(const struct args *a, struct client *client, struct error 
     }
     if (rv == 0 && answer_text(state, "error")[0] != '\0') {
         rv = error_set(e, Q_BUSY, "%s", answer_text(state, "error"));
-    } else if (rv == 0 && args_flag(a, "json")) {
-        answer_print(json_incref(state));
     } else if (rv == 0) {
-        rv = print_table(state, e);
-    }
-    if (rv == 0 && !all_done(state)) {
-        rv = OUTCOME_SILENT;
+        rv = print_results(a, state, e);
     }
     json_decref(state);
     cluster_view_close(&view);

@@ -102,35 +102,28 @@ static void add_row(struct table *t, const struct verdict *v)
     table_add(t, v->node->url);
 }
 
-static int print_table(const struct verdict *all, unsigned count, struct error *e)
-{
-    struct table t;
-
-    table_begin(&t, ">NODE|>INDEX|DIGEST|RESULT|HTTP");
-    for (unsigned i = 0; i < count; i++) {
-        add_row(&t, &all[i]);
-    }
-    return table_end(&t, e);
-}
-
-/* Prints the results as JSON. A node that did not answer has index 0 and digest "". */
-static int print_json(const struct verdict *all, unsigned count, struct error *e)
+/* Prints the results. In JSON, a node that did not answer has index 0 and digest "". */
+static int print_results(const struct args *a, const struct verdict *all, unsigned count, struct error *e)
 {
     json_t *nodes = json_array();
+    struct table t;
     int rv = 0;
 
+    table_begin(&t, ">NODE|>INDEX|DIGEST|RESULT|HTTP");
     for (unsigned i = 0; i < count; i++) {
         const struct verdict *v = &all[i];
         uint64_t id = v->body != NULL ? answer_number(v->body, "node") : v->node->id;
 
+        add_row(&t, v);
         rv |= json_array_append_new(nodes, json_pack("{s:I,s:I,s:s,s:b,s:s,s:s,s:b}", "node", (json_int_t)id,
                                                      "index", (json_int_t)answer_number(v->body, "index"),
                                                      "digest", answer_text(v->body, "digest"), "ok",
                                                      v->wrong[0] == '\0', "reason", v->wrong, "http",
                                                      v->node->url, "digest_corrected", was_corrected(v)));
     }
-    answer_print(json_pack("{s:o}", "nodes", nodes));
-    return rv == 0 ? 0 : error_set(e, Q_IO, "the answers could not be printed as JSON");
+    TRY(answer_tell_table(a, json_pack("{s:o}", "nodes", nodes), &t, e));
+    return rv == 0 || !args_flag(a, "json") ? 0
+                                            : error_set(e, Q_IO, "the answers could not be printed as JSON");
 }
 
 /* The state for polling /status of the node at URL, to notice if it hangs while it verifies its database. */
@@ -165,7 +158,7 @@ static bool verify_gives_up(void *ctx)
 
 /* Asks a node to verify its database, and stores the result in V. Waits however long that takes, unless the
  * node hangs for HANG_MS. */
-static void verify_await(struct client *client, uint64_t hang_ms, struct verdict *v)
+static void verify_ask(struct client *client, uint64_t hang_ms, struct verdict *v)
 {
     struct check_watch watch = {.url = v->node->url, .limit = {.ms = hang_ms, .is_default = true}};
     const struct client_request request = {.method = "POST",
@@ -176,6 +169,11 @@ static void verify_await(struct client *client, uint64_t hang_ms, struct verdict
                                            .gives_up = verify_gives_up,
                                            .ctx = &watch};
 
+    if (!v->node->answered) {
+        error_set(&v->failed, Q_NO_LEADER, "%s",
+                  v->node->error[0] != '\0' ? v->node->error : "it cannot be reached");
+        return;
+    }
     if (client_new(&client->endpoints, hang_ms, &watch.client, &v->failed) != 0) {
         return;
     }
@@ -187,19 +185,10 @@ static void verify_await(struct client *client, uint64_t hang_ms, struct verdict
     client_free(watch.client);
 }
 
-static void verify_ask(struct client *client, uint64_t hang_ms, struct verdict *v)
-{
-    if (v->node->answered) {
-        verify_await(client, hang_ms, v);
-    } else {
-        error_set(&v->failed, Q_NO_LEADER, "%s",
-                  v->node->error[0] != '\0' ? v->node->error : "it cannot be reached");
-    }
-}
-
-static int verify_all(struct client *client, const struct cluster_view *view, uint64_t hang_ms, bool json,
+static int verify_all(const struct args *a, struct client *client, const struct cluster_view *view,
                       struct error *e)
 {
+    uint64_t hang_ms = args_given(a, "timeout") ? client->timeout_ms : HANG_MS;
     struct verdict all[CLUSTER_VIEW_MAX];
     unsigned wrong = 0;
 
@@ -211,7 +200,7 @@ static int verify_all(struct client *client, const struct cluster_view *view, ui
         verify_judge(all, view->count, &all[i]);
         wrong += all[i].wrong[0] != '\0';
     }
-    int rv = json ? print_json(all, view->count, e) : print_table(all, view->count, e);
+    int rv = print_results(a, all, view->count, e);
     for (unsigned i = 0; i < view->count; i++) {
         json_decref(all[i].body);
     }
@@ -223,9 +212,10 @@ static int verify_all(struct client *client, const struct cluster_view *view, ui
 
 /* Tells node ID what to do when its data differs from other nodes' and no majority can settle it. CONTENT is
  * "keep" to serve its own data, or "discard" to fetch theirs. */
-static int decide(struct client *client, const struct cluster_view *view, const char *content, uint64_t id,
-                  bool json, struct error *e)
+static int decide(const struct args *a, struct client *client, const struct cluster_view *view,
+                  const char *content, struct error *e)
 {
+    uint64_t id = (uint64_t)args_number(a, content);
     const char *url = NULL;
     char target[64];
 
@@ -237,19 +227,14 @@ static int decide(struct client *client, const struct cluster_view *view, const 
     }
     snprintf(target, sizeof target, "/v1/verify?content=%s", content);
     TRY(answer_probe(client, url, "POST", target, JUDGE_MS, NULL, e));
-    if (json) {
-        answer_print(json_pack("{s:I,s:s}", "node", (json_int_t)id, "content", content));
-        return 0;
-    }
-    printf("node %" PRIu64 " %s\n", id,
-           strcmp(content, "keep") == 0 ? "answers out of its own content again"
-                                        : "gets the content of the others");
-    return 0;
+    return answer_tell(a, json_pack("{s:I,s:s}", "node", (json_int_t)id, "content", content),
+                       "node %" PRIu64 " %s", id,
+                       strcmp(content, "keep") == 0 ? "answers out of its own content again"
+                                                    : "gets the content of the others");
 }
 
 static int verify_run(const struct args *a, struct client *client, struct error *e)
 {
-    uint64_t hang_ms = args_given(a, "timeout") ? client->timeout_ms : HANG_MS;
     const char *content = NULL;
     struct cluster_view view;
 
@@ -265,9 +250,7 @@ static int verify_run(const struct args *a, struct client *client, struct error 
     /* Wait for each node's status for the whole timeout, so that a slow node does not count as failed. */
     int rv = cluster_view_fetch(client, client->timeout_ms, &view, e);
     if (rv == 0) {
-        rv = content != NULL
-                 ? decide(client, &view, content, (uint64_t)args_number(a, content), args_flag(a, "json"), e)
-                 : verify_all(client, &view, hang_ms, args_flag(a, "json"), e);
+        rv = content != NULL ? decide(a, client, &view, content, e) : verify_all(a, client, &view, e);
     }
     cluster_view_close(&view);
     return rv;

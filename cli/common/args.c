@@ -117,10 +117,7 @@ static int assign(struct args *a, unsigned i, const char *value, struct error *e
     const struct args_option *o = a->option[i];
 
     if (is_numeric(o)) {
-        int rv = parse_number(o, value, &a->number[i], e);
-        if (rv != 0) {
-            return rv;
-        }
+        TRY(parse_number(o, value, &a->number[i], e));
     }
     a->text[i] = value;
     if (strcmp(o->name, "endpoint") == 0) {

@@ -12,6 +12,7 @@
 
 #include "base/object.h"
 #include "base/word.h"
+#include "cli/common/args.h"
 #include "cli/common/cleanup.h"
 #include "cli/common/memory.h"
 #include "node/output_path.h"
@@ -143,17 +144,11 @@ static int make_scratch_in(const char *parent, char ret_dir[PATH_MAX], struct er
     return rv;
 }
 
-static const char *chosen_temporary_dir(void)
-{
-    const char *set = getenv("TMPDIR");
-
-    return set != NULL && set[0] != '\0' ? set : NULL;
-}
-
 int files_scratch_make(char ret_dir[PATH_MAX], struct error *e)
 {
     /* Prefer /var/tmp, because /tmp is often kept in memory. */
-    const char *usual = access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp", *chosen = chosen_temporary_dir();
+    const char *usual = access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp",
+               *chosen = args_variable("TMPDIR");
 
     return make_scratch_in(chosen != NULL ? chosen : usual, ret_dir, e);
 }
@@ -178,7 +173,7 @@ FILE *files_temporary_in(const char *dir)
 
 FILE *files_temporary(void)
 {
-    const char *const dirs[] = {chosen_temporary_dir(), "/var/tmp", "/tmp"};
+    const char *const dirs[] = {args_variable("TMPDIR"), "/var/tmp", "/tmp"};
     FILE *file = NULL;
 
     for (size_t i = 0; i < sizeof dirs / sizeof dirs[0] && file == NULL; i++) {

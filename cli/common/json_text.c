@@ -1,5 +1,4 @@
 #include "cli/common/json_text.h"
-#include "base/json_scan.h"
 
 #include <float.h>
 #include <math.h>

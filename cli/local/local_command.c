@@ -120,15 +120,11 @@ static int local_load(const struct args *a, const char *name, struct local_clust
         return error_set(e, Q_NOT_FOUND, "%.300s has no database \"%s\": quorate local list shows them",
                          args_text(a, "dir"), name);
     }
-    int rv = local_cluster_load(dir, ret_cluster, e);
-
+    TRY(local_cluster_load(dir, ret_cluster, e));
     /* Prefer the quorated beside this program, so that nodes run the new release after an upgrade. */
-    if (rv == 0 && !ret_cluster->chosen && find_program(program, NULL) == 0 &&
-        realpath(program, real) != NULL && access(real, X_OK) == 0) {
+    if (!ret_cluster->chosen && find_program(program, NULL) == 0 && realpath(program, real) != NULL &&
+        access(real, X_OK) == 0) {
         snprintf(ret_cluster->program, sizeof ret_cluster->program, "%s", real);
-    }
-    if (rv != 0) {
-        return rv;
     }
     return take_access(a, name, ret_cluster, e);
 }
@@ -235,20 +231,6 @@ static int stop_node(const struct local_cluster *c, const struct local_node *nod
     return rv;
 }
 
-/* True if a node of CLUSTER, a struct local_cluster, is catching up with the leader. */
-static bool catches_up(void *cluster)
-{
-    struct client *client = NULL;
-    struct endpoints all;
-    struct error ignored;
-
-    local_cluster_endpoints(cluster, NULL, &all);
-    bool works =
-        client_new(&all, CLUSTER_VIEW_PROBE_MS, &client, &ignored) == 0 && work_cluster_catches_up(client);
-    client_free(client);
-    return works;
-}
-
 /* Waits until the nodes that this command has started are ready. Prints the reason if that takes long.
  * Errors: Q_TIMEOUT; Q_CLOSED if a node has exited (the message quotes its last log line); Q_CONFLICT if a
  * node was removed from the cluster, and is now stopped and marked as removed in C. */
@@ -277,7 +259,7 @@ static int poll_ready(struct local_cluster *c, struct work_limit limit, struct w
             i++;
             continue;
         }
-        if (work_limit_is_over(&limit, catches_up, c)) {
+        if (work_limit_is_over(&limit, work_cluster_catches_up, &all)) {
             return error_set(e, Q_TIMEOUT, "node %u is not ready after %.1f s%s%s (see %s)", n->id,
                              (double)limit.ms / 1000, why[0] != 0 ? ": " : "", why, n->log);
         }
@@ -508,7 +490,6 @@ static int announce(const struct args *a, const struct local_cluster *c, struct 
     const char *name = databases_chosen(a);
     struct setup_files files = {.dir = c->dir, .top = args_text(a, "dir")};
     char urls[LOCAL_URLS_MAX], url[ENDPOINT_MAX];
-    json_t *all = json_array();
     struct endpoints list;
 
     if (name != NULL) {
@@ -518,17 +499,14 @@ static int announce(const struct args *a, const struct local_cluster *c, struct 
     }
     local_cluster_urls(c, urls);
     local_cluster_endpoints(c, NULL, &list);
-    for (unsigned i = 0; i < list.count; i++) {
-        json_array_append_new(all, json_string(list.url[i]));
-    }
-    json_t *root = json_pack("{s:s,s:o}", "dir", c->dir, "endpoints", all);
-    int rv = c->tls ? setup_put_env(&files, "env", urls, "ca.pem", e) : 0;
-    if (rv == 0 && args_flag(a, "json")) {
-        return answer_print(root);
-    }
-    json_decref(root);
-    if (rv != 0) {
-        return rv;
+    TRY(c->tls ? setup_put_env(&files, "env", urls, "ca.pem", e) : 0);
+    if (args_flag(a, "json")) {
+        json_t *all = json_array();
+
+        for (unsigned i = 0; i < list.count; i++) {
+            json_array_append_new(all, json_string(list.url[i]));
+        }
+        return answer_print(json_pack("{s:s,s:o}", "dir", c->dir, "endpoints", all));
     }
     printf("%u node%s running in %s\n", list.count, list.count == 1 ? "" : "s", c->dir);
     for (const struct local_node *node = c->nodes; node < c->nodes + c->count; node++) {
@@ -730,22 +708,19 @@ static int list(const struct args *a, struct error *e)
     struct table t;
     size_t i;
 
-    if (rv == 0 && args_flag(a, "json")) {
-        return answer_print(rows);
+    if (rv != 0) {
+        json_decref(rows);
+        return rv;
     }
-    if (rv == 0) {
-        table_begin(&t, "database|>nodes|>running|endpoints");
-        json_array_foreach(rows, i, row)
-        {
-            table_add(&t, answer_text(row, "database"));
-            table_addf(&t, "%" PRIu64, answer_number(row, "nodes"));
-            table_addf(&t, "%" PRIu64, answer_number(row, "running"));
-            table_add(&t, answer_text(row, "endpoints"));
-        }
-        rv = table_end(&t, e);
+    table_begin(&t, "database|>nodes|>running|endpoints");
+    json_array_foreach(rows, i, row)
+    {
+        table_add(&t, answer_text(row, "database"));
+        table_addf(&t, "%" PRIu64, answer_number(row, "nodes"));
+        table_addf(&t, "%" PRIu64, answer_number(row, "running"));
+        table_add(&t, answer_text(row, "endpoints"));
     }
-    json_decref(rows);
-    return rv;
+    return answer_tell_table(a, rows, &t, e);
 }
 
 static int drop(const struct args *a, struct local_cluster *c, const struct local_node *node UNUSED,
@@ -796,12 +771,7 @@ static int status(const struct args *a, struct local_cluster *c, const struct lo
         json_array_append_new(list, json_pack("{s:i,s:i,s:s,s:i,s:i}", "node", n->id, "pid", (int)pid,
                                               "state", state, "http", n->http_port, "peers", n->peer_port));
     }
-    if (args_flag(a, "json")) {
-        table_close(&t);
-        return answer_print(list);
-    }
-    json_decref(list);
-    return table_end(&t, e);
+    return answer_tell_table(a, list, &t, e);
 }
 
 static int signal_node(const struct args *a, struct local_cluster *c, const struct local_node *node,
@@ -817,16 +787,12 @@ static int signal_node(const struct args *a, struct local_cluster *c, const stru
         signal_number = SIGCONT;
     }
     pid_t pid;
-    int fd, rv = local_node_find(c, node, &pid, &fd, e);
+    int fd;
 
-    if (rv != 0) {
-        return rv;
-    }
-    rv = signal_number == SIGKILL ? kill_node(node, fd, e) : process_signal(fd, signal_number, e);
+    TRY(local_node_find(c, node, &pid, &fd, e));
+    int rv = signal_number == SIGKILL ? kill_node(node, fd, e) : process_signal(fd, signal_number, e);
     close(fd);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     return answer_tell(a, json_pack("{s:i,s:i,s:s}", "node", node->id, "pid", (int)pid, "done", a->how),
                        "node %u (process %d) %s", node->id, (int)pid, a->how);
 }
@@ -922,18 +888,8 @@ static void clean_up(struct local_cluster *c, const struct local_node *node, str
  * intended role, such as voter. */
 static bool shows_replacement(const json_t *roster, unsigned old, unsigned next)
 {
-    bool settled = false;
-    json_t *member;
-    size_t i;
-
-    json_array_foreach(json_object_get(roster, "members"), i, member)
-    {
-        if (answer_number(member, "id") == old) {
-            return false;
-        }
-        settled = settled || (answer_number(member, "id") == next && answer_flag(member, "settled"));
-    }
-    return settled;
+    return answer_find_member(roster, old) == NULL &&
+           answer_flag(answer_find_member(roster, next), "settled");
 }
 
 /* Waits until NODE, which is ready as a standby, has replaced the old member. Asks NODE itself, since the
@@ -958,7 +914,7 @@ static int wait_replaced(const struct local_cluster *c, const struct local_node 
                             &roster, &ignored) == 0 &&
                shows_replacement(roster, node->replaces, node->id);
         json_decref(roster);
-        if (!done && work_limit_is_over(&limit, work_cluster_catches_up, client)) {
+        if (!done && work_limit_is_over(&limit, work_cluster_catches_up, &all)) {
             rv = error_set(
                 e, Q_TIMEOUT,
                 "node %u has joined, but has not replaced node %u after %.1f s: quorate member list says why",
@@ -1029,7 +985,7 @@ static int ask_to_remove(const struct args *a, const struct local_cluster *c, co
     }
     /* A voter is removed only when the node that replaces it has caught up, so keep asking while a node
      * catches up. */
-    while (rv == 0 && response.status != 200 && !args_given(a, "wait") && work_cluster_catches_up(client)) {
+    while (rv == 0 && response.status != 200 && !args_given(a, "wait") && work_cluster_catches_up(&all)) {
         client_response_close(&response);
         rv = client_ask(client, &request, &response, e);
     }

@@ -59,6 +59,18 @@ void answer_copy(const json_t *object, const char *key, char *to, size_t max)
     snprintf(to, max, "%s", answer_text(object, key));
 }
 
+const json_t *answer_find_member(const json_t *object, uint64_t id)
+{
+    const json_t *members = json_object_get(object, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        if (answer_number(json_array_get(members, i), "id") == id) {
+            return json_array_get(members, i);
+        }
+    }
+    return NULL;
+}
+
 int answer_print(json_t *root)
 {
     char *text = json_text(root);
@@ -82,6 +94,16 @@ int answer_tell(const struct args *a, json_t *root, const char *format, ...)
     va_end(args);
     putchar('\n');
     return 0;
+}
+
+int answer_tell_table(const struct args *a, json_t *root, struct table *t, struct error *e)
+{
+    if (args_flag(a, "json")) {
+        table_close(t);
+        return answer_print(root);
+    }
+    json_decref(root);
+    return table_end(t, e);
 }
 
 /* ---- rows ---- */

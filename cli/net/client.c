@@ -16,6 +16,7 @@
 #include "cli/net/trust.h"
 #include "storage/command/abilities.h"
 #include "storage/command/command.h"
+#include "stores/json_tree.h"
 
 enum {
     CONNECT_MS = 2000,
@@ -468,17 +469,13 @@ void client_words(const struct buf *body, char *to, size_t max)
 static bool says_unknown(const struct client_response *response)
 {
     const struct buf *body = &response->body;
-    const char *outcome;
-    json_t *root;
-    bool unknown;
 
     if (body->len > OUTCOME_BODY_MAX || body->len == 0 ||
         memmem(body->data, body->len, "\"outcome\"", 9) == NULL) {
         return false;
     }
-    root = json_loadb((const char *)body->data, body->len, 0, NULL);
-    outcome = json_string_value(json_object_get(root, "outcome"));
-    unknown = outcome != NULL && strcmp(outcome, "unknown") == 0;
+    json_t *root = json_loadb((const char *)body->data, body->len, 0, NULL);
+    bool unknown = strcmp(json_tree_text(root, "outcome"), "unknown") == 0;
     json_decref(root);
     return unknown;
 }
@@ -534,7 +531,7 @@ static void read_head(CURL *curl, struct client_response *response, uint64_t *re
 
 static bool begins_at(const char *url, const char *endpoint)
 {
-    size_t n = endpoint != NULL ? strlen(endpoint) : 0;
+    size_t n = strlen(endpoint);
 
     return n > 0 && strncmp(url, endpoint, n) == 0 && (url[n] == '/' || url[n] == '?' || url[n] == '\0');
 }
@@ -555,7 +552,7 @@ static bool is_member(struct client *c, const char *endpoint, const char *url)
     root = inquire(c, endpoint, "/v1/cluster/members", PROBE_MS);
     json_array_foreach(json_object_get(root, "members"), i, one)
     {
-        found = found || begins_at(url, json_string_value(json_object_get(one, "api_address")));
+        found = found || begins_at(url, json_tree_text(one, "api_address"));
     }
     json_decref(root);
     return found;
@@ -748,9 +745,9 @@ static bool lacks_majority(const json_t *root, struct error *ret_why)
 
     json_array_foreach(json_object_get(q, "members"), i, m)
     {
-        bool voter = json_is_true(json_object_get(m, "voter"));
+        bool voter = json_tree_flag(m, "voter");
         voters += voter;
-        answering += voter && json_is_true(json_object_get(m, "reachable"));
+        answering += voter && json_tree_flag(m, "reachable");
     }
     if (!json_is_integer(leader) || json_integer_value(leader) != 0 || answering > voters / 2 ||
         voters == 0) {
@@ -897,12 +894,8 @@ static int client_settle(struct client *c, const struct client_request *request,
         return rv;
     }
     ret_request->policy = c->knows_keys || request->repeats ? CLIENT_REPEATABLE : CLIENT_ONCE;
-    if (request->key != NULL) {
-        ret_request->key = request->key;
-    } else if (c->knows_keys) {
+    if (request->key == NULL && c->knows_keys) {
         ret_request->key = key;
-    } else {
-        ret_request->key = NULL;
     }
     if (rv == 0 && !c->knows_keys && request->key != NULL) {
         return error_set(e, Q_NO_LEADER,

@@ -242,6 +242,17 @@ int cluster_view_await(struct client *c, struct cluster_view *ret_view, struct e
     return rv;
 }
 
+int cluster_view_of(const struct endpoints *endpoints, struct cluster_view *ret_view, struct error *e)
+{
+    struct client *c;
+
+    *ret_view = (struct cluster_view){.count = 0};
+    TRY(client_new(endpoints, CLUSTER_VIEW_PROBE_MS, &c, e));
+    int rv = cluster_view_fetch(c, CLUSTER_VIEW_PROBE_MS, ret_view, e);
+    client_free(c);
+    return rv;
+}
+
 int cluster_view_ask(struct client *c, const char *url, uint64_t probe_ms, struct cluster_view *ret_view,
                      struct error *e)
 {
@@ -272,8 +283,6 @@ const char *cluster_view_leader_url(const struct cluster_view *view)
     return leader != NULL ? leader->url : "";
 }
 
-/* ---- accounts ---- */
-
 /* ---- fetching the list of members ---- */
 
 /* Asks ENDPOINT once for the members. If it is NULL, asks any node, with retries. */
@@ -289,11 +298,9 @@ static int fetch(struct client *c, const char *target, const char *endpoint, uin
                                            .own_time = true,
                                            .timeout_ms = timeout_ms};
     struct client_response response;
-    int rv = client_ask(c, &request, &response, e);
+    int rv = 0;
 
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(client_ask(c, &request, &response, e));
     json_t *root = answer_read(&response);
     if (json_is_array(json_object_get(root, "members"))) {
         *ret_roster = root;

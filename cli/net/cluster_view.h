@@ -44,6 +44,8 @@ int cluster_view_fetch(struct client *c, uint64_t probe_ms, struct cluster_view 
 /* Calls cluster_view_fetch() with CLUSTER_VIEW_PROBE_MS. If no node answers, calls it again with the client's
  * timeout, because the nodes may only be slow. */
 int cluster_view_await(struct client *c, struct cluster_view *ret_view, struct error *e);
+/* Calls cluster_view_fetch() with CLUSTER_VIEW_PROBE_MS, and a client of its own for ENDPOINTS. */
+int cluster_view_of(const struct endpoints *endpoints, struct cluster_view *ret_view, struct error *e);
 /* Asks only the node at URL, for its own state and the addresses of the others. Errors: as client_call() for
  * a probe, Q_CORRUPT. */
 int cluster_view_ask(struct client *c, const char *url, uint64_t probe_ms, struct cluster_view *ret_view,

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/common/memory.h"
+#include "cli/common/progress.h"
 #include "cli/net/credentials.h"
 #include "cli/net/trust.h"
 #include "env/text_file.h"
@@ -118,6 +119,21 @@ static bool has_one_of(const char *dir, const char *name, const struct endpoints
     return found;
 }
 
+/* True if one of the endpoints OTHERS belongs to a named database in DIR. RET_NAME then gets its name. */
+static bool find_named(const char *dir, const struct endpoints *others, char ret_name[DATABASE_NAME_MAX + 1])
+{
+    struct database_folders folders;
+    bool found = false;
+
+    databases_scan(dir, false, &folders);
+    for (unsigned i = 0; !found && i < folders.count; i++) {
+        snprintf(ret_name, DATABASE_NAME_MAX + 1, "%.*s", DATABASE_NAME_MAX, folders.entry[i]->d_name + 1);
+        found = has_one_of(dir, ret_name, others);
+    }
+    databases_close(&folders);
+    return found;
+}
+
 static bool find_directory(char dir[PATH_MAX])
 {
     const char *set = args_variable("QUORATE_DIRECTORY"), *home = args_variable("HOME");
@@ -133,19 +149,14 @@ static bool find_directory(char dir[PATH_MAX])
 static int check_directory(const char *dir, struct error *e)
 {
     const char *set = args_variable("QUORATE_ENDPOINT");
-    struct database_folders folders;
     struct endpoints given = {0};
+    char name[DATABASE_NAME_MAX + 1];
 
     if (set == NULL) {
         return 0;
     }
     TRY(endpoints_add(&given, set, e));
-    bool belongs = has_one_of(dir, NULL, &given);
-    databases_scan(dir, false, &folders);
-    for (unsigned i = 0; i < folders.count; i++) {
-        belongs = belongs || has_one_of(dir, folders.entry[i]->d_name + 1, &given);
-    }
-    databases_close(&folders);
+    bool belongs = has_one_of(dir, NULL, &given) || find_named(dir, &given, name);
     return belongs ? 0
                    : error_set(e, Q_INVALID,
                                "QUORATE_ENDPOINT names no node of %.300s: for --database, unset it, or read "
@@ -164,22 +175,11 @@ bool databases_read(const char *name, const char *file, char ret_line[DATABASE_C
 bool databases_of_shell(const struct args *a, char ret_name[DATABASE_NAME_MAX + 1])
 {
     const char *set = args_variable("QUORATE_ENDPOINT");
-    struct database_folders folders;
     struct endpoints given = {0};
     char dir[PATH_MAX];
-    bool found = false;
 
-    if (a->endpoint_count > 0 || set == NULL || !find_directory(dir) ||
-        endpoints_add(&given, set, NULL) != 0) {
-        return false;
-    }
-    databases_scan(dir, false, &folders);
-    for (unsigned i = 0; !found && i < folders.count; i++) {
-        snprintf(ret_name, DATABASE_NAME_MAX + 1, "%.*s", DATABASE_NAME_MAX, folders.entry[i]->d_name + 1);
-        found = has_one_of(dir, ret_name, &given);
-    }
-    databases_close(&folders);
-    return found;
+    return a->endpoint_count == 0 && set != NULL && find_directory(dir) &&
+           endpoints_add(&given, set, NULL) == 0 && find_named(dir, &given, ret_name);
 }
 
 /* ---- connecting to a database ---- */
@@ -298,6 +298,7 @@ int databases_visit(const struct args *a, const struct client *client,
                     void *ctx, struct error *e)
 {
     struct database_folders folders;
+    struct progress progress;
     char dir[PATH_MAX];
     int rv = 0;
 
@@ -307,6 +308,7 @@ int databases_visit(const struct args *a, const struct client *client,
     }
     char *login = credentials_replace(NULL);
     databases_scan(dir, false, &folders);
+    progress_begin(&progress, "databases", "asked");
     for (unsigned i = 0; rv == 0 && i < folders.count; i++) {
         const char *name = folders.entry[i]->d_name + 1;
         struct client *own = NULL;
@@ -314,9 +316,11 @@ int databases_visit(const struct args *a, const struct client *client,
         rv = connect_to(a, dir, name, &own, e);
         if (own != NULL) {
             rv = visit(ctx, name, own, e);
+            progress_step(&progress, progress.facts.rows + 1, 0, 0);
         }
         client_free(own);
     }
+    progress_end(&progress);
     if (rv == 0 && folders.count > 0) {
         rv = log_in(dir, NULL, e); /* Switch back to the CA certificate of the default database. */
     }

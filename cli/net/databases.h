@@ -70,8 +70,9 @@ bool databases_of_shell(const struct args *a, char ret_name[DATABASE_NAME_MAX + 
 int databases_take(const struct args *a, struct error *e);
 
 /* Calls VISIT for each non-default database that was set up beside CLIENT's database, with a client that is
- * logged in to it. Does nothing if the command line A names a database, endpoint or login, or if CLIENT is
- * not for the default database. Errors: those of VISIT, and those from reading a database's folder. */
+ * logged in to it, and shows the progress. Does nothing if the command line A names a database, endpoint or
+ * login, or if CLIENT is not for the default database. Errors: those of VISIT, and those from reading a
+ * database's folder. */
 int databases_visit(const struct args *a, const struct client *client,
                     int (*visit)(void *ctx, const char *name, struct client *client, struct error *e),
                     void *ctx, struct error *e);

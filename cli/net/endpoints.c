@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/word.h"
 #include "cli/common/memory.h"
 #include "cli/net/credentials.h"
 
@@ -14,9 +15,8 @@ enum { PORT_DIGITS_MAX = 5 };
 
 static bool is_port(const char *p)
 {
-    char *end;
-    long port = strtol(p, &end, 10);
-    return p[0] >= '0' && p[0] <= '9' && *end == 0 && port > 0 && port < 65536 && end - p <= PORT_DIGITS_MAX;
+    uint64_t port;
+    return strlen(p) <= PORT_DIGITS_MAX && word_number(p, 1, UINT16_MAX, &port);
 }
 
 /* Returns the start of the port in ADDRESS, a URL without its scheme, or NULL if it has no port. */

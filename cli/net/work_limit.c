@@ -74,13 +74,13 @@ bool work_node_catches_up(const json_t *own)
            answer_number(own, "applied") < answer_number(own, "commit");
 }
 
-bool work_cluster_catches_up(void *client)
+bool work_cluster_catches_up(void *endpoints)
 {
     bool catches_up = false, waits = false, takes = false;
     struct cluster_view view;
     struct error ignored;
 
-    cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, &ignored);
+    cluster_view_of(endpoints, &view, &ignored);
     for (const struct node_view *n = view.nodes; n < view.nodes + view.count; n++) {
         if (!n->removed && can_write(n->own)) {
             catches_up = catches_up || work_node_catches_up(n->own);
@@ -111,18 +111,16 @@ static bool show_receiver(struct progress *p, const struct node_view *n)
 void work_show_transfer(struct work_transfer *t, const struct endpoints *endpoints)
 {
     struct cluster_view view;
-    struct client *client;
     struct error ignored;
 
     if (clock_ms() < t->look_ms) {
         return;
     }
-    if (t->look_ms != 0 && client_new(endpoints, CLUSTER_VIEW_PROBE_MS, &client, &ignored) == 0) {
-        cluster_view_fetch(client, CLUSTER_VIEW_PROBE_MS, &view, &ignored);
+    if (t->look_ms != 0) {
+        cluster_view_of(endpoints, &view, &ignored);
         for (unsigned i = 0; i < view.count && !show_receiver(&t->progress, &view.nodes[i]); i++) {
         }
         cluster_view_close(&view);
-        client_free(client);
     }
     t->look_ms = clock_ms() + PROGRESS_WAIT_MS;
 }

@@ -32,8 +32,8 @@ bool work_disk_is_full(const json_t *own);
  * the object "quorate" of its /status. */
 bool work_node_catches_up(const json_t *own);
 /* A callback for work_limit_is_over() during a membership change. True if some node is catching up, or is
- * taking a snapshot that another node waits for. CLIENT is a struct client. */
-bool work_cluster_catches_up(void *client);
+ * taking a snapshot that another node waits for. ENDPOINTS is a struct endpoints. */
+bool work_cluster_catches_up(void *endpoints);
 
 /* The state of the progress display for a node that receives a snapshot. Initialize it with zeros, and end
  * the display with progress_end(). */

@@ -447,12 +447,7 @@ static int list(const struct run *r, struct error *e)
                                               (int)s->peer_port, "machines", machines, "backup_dir",
                                               json_string(dir)));
     }
-    if (args_flag(r->args, "json")) {
-        table_close(&t);
-        return answer_print(rows);
-    }
-    json_decref(rows);
-    return table_end(&t, e);
+    return answer_tell_table(r->args, rows, &t, e);
 }
 
 static int confirm_drop(struct setup *s, struct error *e)
