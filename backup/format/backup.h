@@ -6,7 +6,7 @@
  *     DIR/manifests   catalog.h
  *     DIR/log         archive.h
  *     DIR/claims      claims.h: in an object store (env_ops.lockless), in place of the lock
- *     DIR/whole       in an object store: an empty file, which marks that rebase_all_old() has run
+ *     DIR/whole       in an object store: an empty file, which marks that there are no old_differences.h
  *
  * A backup exists while its manifest exists. The manifest is written after all chunks are durable, and is
  * deleted before them. An interrupted run leaves only chunks that no manifest names: the next backup uses

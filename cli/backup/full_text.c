@@ -1,7 +1,8 @@
 #include "cli/backup/full_text.h"
 
-#include <sqlite3.h>
 #include <stdlib.h>
+#include <string.h>
+#include <strings.h>
 
 #include "cli/common/memory.h"
 #include "storage/statement/definition.h"
@@ -26,8 +27,7 @@ static bool reads(const json_t *objects, const char *name, const char *table, bo
     for (size_t i = 0; sql == NULL && i < json_array_size(objects); i++) {
         const json_t *view = json_array_get(objects, i);
 
-        if (!seen[i] && is_of_type(view, "view") &&
-            sqlite3_stricmp(object_text(view, OBJECT_NAME), name) == 0) {
+        if (!seen[i] && is_of_type(view, "view") && strcasecmp(object_text(view, OBJECT_NAME), name) == 0) {
             seen[i] = true;
             sql = object_text(view, OBJECT_SQL);
         }
@@ -49,7 +49,7 @@ bool full_text_indexes(const json_t *objects, const json_t *object, const char *
     char *content = memory_or_end(strdup(sql));
     bool *seen = memory_or_end(calloc(json_array_size(objects), sizeof *seen));
     bool found = definition_content(sql, content) == CONTENT_EXTERNAL &&
-                 (sqlite3_stricmp(content, table) == 0 || reads(objects, content, table, seen));
+                 (strcasecmp(content, table) == 0 || reads(objects, content, table, seen));
 
     free(seen);
     free(content);
@@ -63,8 +63,7 @@ bool full_text_is_fed_by(const json_t *objects, const json_t *object, const char
     for (size_t i = 0; is_full_text && i < json_array_size(objects); i++) {
         const json_t *trigger = json_array_get(objects, i);
 
-        if (is_of_type(trigger, "trigger") &&
-            sqlite3_stricmp(object_text(trigger, OBJECT_TABLE), table) == 0 &&
+        if (is_of_type(trigger, "trigger") && strcasecmp(object_text(trigger, OBJECT_TABLE), table) == 0 &&
             sql_text_has_name(sql_text_whole(object_text(trigger, OBJECT_SQL)),
                               object_text(object, OBJECT_NAME))) {
             return true;

@@ -74,7 +74,8 @@ static uint64_t apply_all(struct kit *k, uint8_t command_version)
     }
     k->command_version = command_version;
     RUN(k, "CREATE TABLE t (a, b)", "CALL audit.configure('1h')", "CALL job.set('x')",
-        "INSERT INTO stored_procedures VALUES ('p', NULL, 'SELECT :x'), ('wrong', NULL, 'SELECT 1;\n SELECT y'),"
+        "INSERT INTO stored_procedures VALUES ('p', NULL, 'SELECT :x'),"
+        " ('wrong', NULL, 'SELECT 1;\n SELECT y'),"
         " ('outer', NULL, 'CALL p(:x) INTO :y; SELECT :y, :call > 0')");
     rng_init(&r, command_version);
     for (size_t i = 0; i < SPELLINGS * sizeof statements / sizeof statements[0]; i++) {
