@@ -293,12 +293,13 @@ TABLE_TEST(one_message_is_asked_for_by_one_of_many_consumers)
     uint64_t before = applied(w);
 
     post(w, "/v1/call/queue.put", "{\"queue\":\"q\",\"body\":1}");
-    until_applied(w, 3, before + 2); /* put, take */
+    expect_end(w, fd[0], "200", "\"body\":1"); /* its end wakes two others, which must find nothing */
+    until_applied(w, 3, before + 2);           /* put, take */
     post(w, "/v1/call/queue.put", "{\"queue\":\"q\",\"body\":2,\"delay\":100}");
     until_applied(w, 2, before + 4);
     post(w, "/v1/call/queue.put", "[{\"queue\":\"q\",\"body\":3},{\"queue\":\"q\",\"body\":4}]");
 
-    for (unsigned i = 0; i < 4; i++) {
+    for (unsigned i = 1; i < 4; i++) {
         expect_end(w, fd[i], "200", "\"body\":");
     }
 }

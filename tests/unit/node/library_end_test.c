@@ -1,10 +1,13 @@
 /* What stops a node does not stop the program that it is in. */
 #include <fcntl.h>
+#include <glob.h>
+#include <limits.h>
 #include <semaphore.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 
 #include "env/tls_certificate.h"
+#include "raft_glue/log/segment_pool.h"
 #include "tests/unit/node/embedded.h"
 
 enum { WAIT_MS = 30000, ROW_BYTES = 200 * 1000 };
@@ -70,10 +73,36 @@ END_TEST(a_limit_on_the_size_of_files_ends_the_node_and_not_the_program)
     assert_in_range(embedded_number(n, "SELECT count(*) FROM t"), written, written + 1);
 }
 
+/* Counts the segments of the log that this process has open. */
+static unsigned open_segments(void)
+{
+    unsigned count = 0;
+    glob_t links;
+
+    assert_int_equal(glob("/proc/self/fd/*", 0, NULL, &links), 0);
+    for (size_t i = 0; i < links.gl_pathc; i++) {
+        char path[PATH_MAX] = "";
+
+        count += readlink(links.gl_pathv[i], path, sizeof path - 1) > 0 && strstr(path, "/segment-") != NULL;
+    }
+    globfree(&links);
+    return count;
+}
+
+/* A new node prepares segments in the background, and a failure of that stops it. */
+static void until_segments_are_prepared(void)
+{
+    for (unsigned ms = 0; open_segments() < 1 + POOL_READY; ms++) {
+        assert_true(ms < WAIT_MS);
+        usleep(1000);
+    }
+}
+
 END_TEST(a_node_whose_directory_is_removed_refuses_writes_and_still_reads)
 {
     embedded_start(n);
     embedded_execute(n, "CREATE TABLE t AS SELECT 17 AS x");
+    until_segments_are_prepared();
     nftw(n->scratch.dir, scratch_remove, 16, FTW_DEPTH | FTW_PHYS);
 
     expect_error(n, quorate_execute(n->node, "DELETE FROM t", NULL, 0, NULL, &n->e), QUORATE_NO_SPACE,
