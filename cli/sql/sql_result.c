@@ -375,14 +375,13 @@ static int print_rows(FILE *body, const json_t *result, const struct sql_format 
 
 /* ---- answers ---- */
 
-/* Prints how many rows a write changed. A count of 0 is printed only if CHANGES is true, which means that the
- * statement is an INSERT, UPDATE or DELETE. */
-static void print_write(const json_t *result, bool changes, FILE *to)
+/* Prints how many rows a write changed. */
+static void print_write(const json_t *result, enum sql_count shown, FILE *to)
 {
     json_int_t rows = json_integer_value(json_object_get(result, "rows_affected"));
     json_int_t last = json_integer_value(json_object_get(result, "last_insert_id"));
 
-    if (rows != 0 || changes) {
+    if (shown == SQL_COUNT_ALWAYS || (shown == SQL_COUNT_IF_ANY && rows != 0)) {
         fprintf(to, "%" JSON_INTEGER_FORMAT " row%s changed", rows, rows == 1 ? "" : "s");
         if (last != 0 && rows != 0) {
             fprintf(to, ", last id %" JSON_INTEGER_FORMAT, last);
@@ -409,7 +408,8 @@ static int visit(FILE *body, const json_t *result, size_t number, size_t count,
         rv = print_rows(body, result, format, to, e);
     } else if (format->mode == SQL_MODE_TABLE) {
         const struct buf *changes = format->changes;
-        print_write(result, changes != NULL && changes->len == count && changes->data[number - 1] != 0, to);
+        bool is_known = changes != NULL && changes->len == count;
+        print_write(result, is_known ? (enum sql_count)changes->data[number - 1] : SQL_COUNT_IF_ANY, to);
     }
     /* Print the statement's duration. Except with table output it goes to stderr, since programs parse the
      * other formats. */

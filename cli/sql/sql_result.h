@@ -23,6 +23,9 @@ enum sql_mode {
 };
 /* Whether column names are printed; AUTO prints them except in list mode. */
 enum sql_header { SQL_HEADER_AUTO, SQL_HEADER_ON, SQL_HEADER_OFF };
+/* When a statement's count of changed rows is printed. SQLite repeats the last count after a statement that
+ * has none, such as DROP TABLE. */
+enum sql_count { SQL_COUNT_NEVER, SQL_COUNT_IF_ANY, SQL_COUNT_ALWAYS };
 
 enum { SQL_FORMAT_TEXT_MAX = 32, SQL_FORMAT_WIDTHS = 32 };
 
@@ -41,8 +44,7 @@ struct sql_format {
     /* True if the statements ran as one transaction, so that none has a result to print if one failed. */
     bool all_or_none;
     bool terminal; /* the output goes to a terminal, so control characters are escaped */
-    /* One byte per statement of the request: 1 if it is an INSERT, UPDATE or DELETE. NULL if the kinds of the
-     * statements are unknown. */
+    /* An enum sql_count for each statement of the request; NULL if their kinds are unknown. */
     const struct buf *changes;
     /* If not NULL, printing of the result stops when this flag becomes nonzero, as after Ctrl-C. */
     const volatile sig_atomic_t *cancel;

@@ -226,8 +226,16 @@ struct nature {
      * idempotency key. */
     bool explains;
     bool alters;        /* true if a statement of the request alters or drops a table */
-    struct buf changes; /* One byte per statement of the request: 1 if it is an INSERT, UPDATE or DELETE. */
+    struct buf changes; /* an enum sql_count for each statement of the request */
 };
+
+static enum sql_count count_of(enum verb verb)
+{
+    if ((verb & VERBS_CHANGE) != 0) {
+        return SQL_COUNT_ALWAYS;
+    }
+    return verb == VERB_CALL ? SQL_COUNT_IF_ANY : SQL_COUNT_NEVER;
+}
 
 static bool only_reads(struct sql_text statement)
 {
@@ -281,7 +289,7 @@ static void learn(struct nature *nature, const char *p, size_t n)
     nature->explains = nature->explains || verb == VERB_EXPLAIN;
     nature->alters =
         nature->alters || verb == VERB_ALTER || (verb == VERB_DROP && sql_text_has(text, "table"));
-    buf_put_u8(&nature->changes, (verb & VERBS_CHANGE) != 0);
+    buf_put_u8(&nature->changes, (uint8_t)count_of(verb));
 }
 
 /* Splits TEXT into SQL statements, and appends them to the JSON ARRAY for /db/request. Records their
