@@ -646,7 +646,7 @@ static void print_heading(const struct setup *s)
                s->trial ? "" : "Copy the new files to the machines. ", s->trial ? "." : ":");
     } else if (s->trial) {
         printf("\n%s the nodes:\n",
-               replaces ? "Stop the old nodes, and move their directories data away. Then start" : "Start");
+               replaces ? "Stop the old nodes, and move the folder data of each away. Then start" : "Start");
     } else {
         printf("\nInstall the package quorate-server on each machine, or the archive with quorate setup "
                "--install. ");
