@@ -22,6 +22,8 @@ set_tests_properties(install_amalgamation install_pinned_raft install_pinned_sql
 add_test(NAME install_manual_pages
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual_pages ${PROJECT_BINARY_DIR}/packaging/generate $<TARGET_FILE_DIR:quorate>)
 set_tests_properties(install_manual_pages PROPERTIES LABELS api)
+add_test(NAME install_npm_from_git COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/npm_from_git ${PROJECT_SOURCE_DIR} ${PROJECT_VERSION})
+set_tests_properties(install_npm_from_git PROPERTIES LABELS api)
 add_test(NAME install_pages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pages ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
 set_tests_properties(install_pages PROPERTIES LABELS api)
 add_test(NAME install_packages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages ${PROJECT_BINARY_DIR})
