@@ -274,6 +274,11 @@ static void on_change(void *context, UNUSED sqlite3 *db, int operation, const ch
 
     if (d->watcher != NULL && strcmp(schema, "main") == 0) {
         d->watcher(d->watcher_ctx, name, operation, before, after);
+        /* If a query of the watcher fails for lack of memory or by the disk, SQLite rolls the transaction
+         * back, and frees the page of the old row. The statement then fails. */
+        if (sqlite3_txn_state(d->db, NULL) != SQLITE_TXN_WRITE) {
+            return;
+        }
     }
     if (t == NULL || strcmp(t->name, name) != 0) {
         t = digest_find(d, name);
