@@ -24,6 +24,7 @@ LAST_COMMENTS = ("-- the end", "/* the end */", "/* open", "-- ;")
 TYPES = ("", "", "INTEGER", "INT", "TEXT", "TEXT", "REAL", "BLOB", "NUMERIC", "VARCHAR(10)", "DECIMAL(10, 2)", "DOUBLE PRECISION", "DATETIME", '"odd type"')
 INTEGERS = ("0", "1", "-1", "2", "7", "255", "2147483648", "9007199254740993", "-9223372036854775808", "9223372036854775807")
 REALS = (0.0, -0.0, 1.0, 0.1, -2.5, 1 / 3, 1e15, 1e22, 1e23, 2.0**63, -2.0**63, 5e-324, 2.2250738585072014e-308, 1.7976931348623157e308, float("inf"), -float("inf"))
+REAL_READ_MIN = 1e-289  # SQLite 3.40 reads some smaller literals as a neighbour of their value, however many digits they have
 TEXTS = ("''", "'a'", "'A'", "'a '", "'red fox'", "'Größe 表 😀'", "'it''s \"x\"'", "'007'", "'1.0'", "'1e5'", "'NULL'", "'x''00ff'''", "'a;' || char(10) || 'COMMIT;'",
          "'a' || char(13, 10) || 'b'", "'a' || char(0) || 'b'", "char(0)", "char(65279) || 'a'", "char(65535)", "char(1, 27, 127)", "'\\n -- /*'")
 NOT_UTF8 = ("CAST(x'ff' AS TEXT)", "CAST(x'61c3' AS TEXT)", "CAST(x'eda080' AS TEXT)", "CAST(x'c080' AS TEXT)")
@@ -101,6 +102,7 @@ class Database:
             return self.pick((*INTEGERS, str(self.random.randrange(-1000, 1000))))
         if kind == "REAL":
             (any_bits,) = struct.unpack("d", self.random.randbytes(8))
+            any_bits *= 2.0**128 if abs(any_bits) < REAL_READ_MIN else 1
             return f"exact('{(any_bits if self.chance(0.4) else self.pick(REALS)).hex()}')"
         return self.pick(BLOBS if kind == "BLOB" else TEXTS + NOT_UTF8 * (self.encoding == "UTF-8"))
 
