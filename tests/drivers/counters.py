@@ -35,5 +35,8 @@ class Counters:
     def allow(self, call: Call) -> bool:
         return not any(function in sql for function in self.unknown for sql in texts(call))
 
+    def may_refuse(self, call: Call) -> bool:
+        return self.may_be_refused and any(ROWID in sql for sql in texts(call))
+
     def unknown_fields(self) -> set[str]:
         return {"rowid"} if ROWID in self.unknown or self.may_be_refused else set()

@@ -93,8 +93,9 @@ class Judge:
         seconds = time.monotonic() - began
         self.figures.update(calls=1, faults=has_struck)
         self.transaction.has_fault |= bool(fault) and fault not in LOSSES or seconds >= float(self.subject.first.option("timeout", "inf"))
-        # A cancelled call has run: only after a second may the driver end it. In a transaction that has failed, its dropped result may be an error.
-        if answer.get("outcome") == "dropped" and seconds < 1 and not self.transaction.has_failed:
+        # A cancelled call has run: only after a second may the driver end it. But its dropped result may be an error, if its
+        # transaction has failed, or if it uses a lost rowid.
+        if answer.get("outcome") == "dropped" and seconds < 1 and not (self.transaction.has_failed or self.counters.may_refuse(call)):
             require_equal(SAME_ANSWER, "whether a transaction is open", answer["in_transaction"], self.on_file(call)["in_transaction"])
         elif answer.get("outcome") == "refused":
             require(self.counters.may_be_refused, HAS_CAUSE, answer)
