@@ -36,7 +36,7 @@ CHECKS = ("{0} IS NOT 7", "typeof({0}) <> 'none'", "{0} NOT IN ('x)', 255)", '{0
 COLLATIONS = ("NOCASE", "RTRIM", "BINARY")
 ACTIONS = ("", "", "ON DELETE CASCADE", "ON DELETE SET NULL ON UPDATE CASCADE", "ON DELETE RESTRICT", "DEFERRABLE INITIALLY DEFERRED", "MATCH SIMPLE NOT DEFERRABLE")
 PHRASES = ("'red fox'", "'The quick brown fox jumps'", "'running runs'", "'Größe 表'", "''", "NULL", "42", "'it''s'")
-TOKENIZERS = ("porter", "'unicode61 remove_diacritics 0'", "trigram")
+TOKENIZERS = ("'porter ascii'", "'unicode61 remove_diacritics 0'", "trigram")
 FULL_TEXT_OPTIONS = ("prefix = '2 3'", "detail = column", "columnsize = 0")
 
 
