@@ -29,8 +29,8 @@ TEXTS = ("''", "'a'", "'A'", "'a '", "'red fox'", "'Größe 表 😀'", "'it''s 
          "'a' || char(13, 10) || 'b'", "'a' || char(0) || 'b'", "char(0)", "char(65279) || 'a'", "char(65535)", "char(1, 27, 127)", "'\\n -- /*'")
 NOT_UTF8 = ("CAST(x'ff' AS TEXT)", "CAST(x'61c3' AS TEXT)", "CAST(x'eda080' AS TEXT)", "CAST(x'c080' AS TEXT)")
 BLOBS = ("x''", "x'00'", "x'00ff'", "x'616263'", "x'31'", "zeroblob(5000)")
-DEFAULTS = ("0", "-1", "1.5", "'x'", "'it''s; --'", "x'00'", "NULL", "TRUE", "(1 + 2)", "word", '"word"', "9223372036854775807", "1e999", "'007'")
-WHOLE_REALS = ("1.0", "-0.0")  # not for ADD COLUMN: in the older rows, SQLite 3.40 reads an INTEGER, and the node's SQLite a REAL
+DEFAULTS = ("0", "-1", "1.5", "'x'", "'it''s; --'", "x'00'", "NULL", "1", "(1 + 2)", "word", '"word"', "9223372036854775807", "1e999", "'007'")
+FIRST_DEFAULTS = ("1.0", "-0.0", "TRUE")  # not for ADD COLUMN: in the older rows, SQLite 3.40 reads an INTEGER, and the node's SQLite a REAL or a TEXT
 EXPRESSIONS = ("typeof({0})", "{0} IS NULL", "coalesce({0}, 'none')", "{0}", "CASE WHEN {0} > 1 THEN 'x;' ELSE 2.5 END", "nullif({0}, 1)")
 CHECKS = ("{0} IS NOT 7", "typeof({0}) <> 'none'", "{0} NOT IN ('x)', 255)", '{0} IS NOT "no column"')
 COLLATIONS = ("NOCASE", "RTRIM", "BINARY")
@@ -150,7 +150,7 @@ class Database:
                     constraints.append(self.join(self.maybe(0.3, "CONSTRAINT fk"), f"FOREIGN KEY ({self.spell(name)})", reference))
                     reference = ""
                 parts += [self.maybe(0.1, "NOT NULL " + self.conflict()), self.maybe(0.1, "UNIQUE " + self.conflict()), reference,
-                          self.maybe(0.25, "DEFAULT " + self.pick(DEFAULTS + WHOLE_REALS))]
+                          self.maybe(0.25, "DEFAULT " + self.pick(DEFAULTS + FIRST_DEFAULTS))]
             elif table.is_alias:
                 parts += ["PRIMARY KEY", self.maybe(0.1, "DESC"), self.conflict(), self.maybe(0.5, "AUTOINCREMENT")]
             elif self.chance(0.5):
