@@ -110,6 +110,13 @@ class Trip:
             return db.execute("SELECT s.name, c.name, s.sql FROM pragma_table_list AS l JOIN sqlite_schema AS s USING (name, type), pragma_table_info(s.name) AS c "
                               "WHERE l.type = 'table' AND c.pk").fetchall()
 
+    def has_missing_parent(self) -> bool:
+        """With foreign keys, plain SQLite refuses each row of a table whose parent the merge has not created."""
+        created = {folded(table) for table, _, _ in self.keys() if listable([table])}
+        with closing(sqlite3.connect(self.path)) as db:
+            parents = db.execute("SELECT k.[table] FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k WHERE s.type = 'table'").fetchall()
+        return bool(self.options) and any(folded(parent) not in created for parent, in parents)
+
     def refusals(self, way: str) -> Causes:
         """The words of each refusal that WAY may give, and whether the source has its cause."""
         ways_in: Causes = {"foreign key": lambda: self.options and self.finds("PRAGMA foreign_key_check"), f"would hold the rowid {2**63 - 1}": self.has_last_rowid}
@@ -123,7 +130,8 @@ class Trip:
             "merge": imports,
             "restore": ways_in | {"its text is UTF-16": lambda: self.finds("SELECT 1 FROM pragma_encoding WHERE encoding <> 'UTF-8'")},
             "restore_tables": by_rows | {"the name of the table is empty": lambda: "" in self.tables},
-            "merge_rows": ways_in | {"has no value for the key": self.has_null_key, "foreign key": lambda: self.options},
+            "merge_rows": ways_in | {"has no value for the key": self.has_null_key, "foreign key": lambda: self.options,
+                                     "no such table": self.has_missing_parent},
         }
         return causes.get(way, {})
 
