@@ -249,6 +249,7 @@ CLUSTER_TEST(a_transaction_fails_if_the_commit_before_it_is_refused, set_up)
 
 CLUSTER_TEST(all_later_transactions_fail_with_a_refused_commit_and_the_next_one_succeeds, set_up)
 {
+    cluster_needs_head();
     begin_doomed("BEGIN; INSERT INTO u VALUES (5); COMMIT");
     queue_up(c, "BEGIN; " X);
 

@@ -7,6 +7,7 @@
 #include "cluster/replica/replica_status.h"
 #include "env/crypt/crypt_dir.h"
 #include "storage/command/result.h"
+#include "storage/sql/build.h"
 
 enum { SAID_MAX = 4 * 1024 * 1024 };
 
@@ -370,6 +371,13 @@ static bool settled(void)
         }
     }
     return true;
+}
+
+void cluster_needs_head(void)
+{
+    if (build_pinned() == 0) {
+        skip();
+    }
 }
 
 struct group_node *cluster_settled(void)

@@ -289,7 +289,7 @@ CLUSTER_TEST(a_node_that_restarts_at_once_gets_in_at_once, set_up)
         (i % 3 == 0 ? group_kill : group_crash)(original);
 
         assert_in_range(time_to_get_in(original), 0, 500);
-        cluster_run_ms(i * UINT64_C(130));
+        cluster_run_ms(20 + i * UINT64_C(130)); /* the last handshake ends first */
     }
     assert_int_equal(cluster.fatals, 0);
 }
