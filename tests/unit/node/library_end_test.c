@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <limits.h>
+#include <poll.h>
 #include <semaphore.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -94,7 +95,7 @@ static void until_segments_are_prepared(void)
 {
     for (unsigned ms = 0; open_segments() < 1 + POOL_READY; ms++) {
         assert_true(ms < WAIT_MS);
-        usleep(1000);
+        poll(NULL, 0, 1);
     }
 }
 
