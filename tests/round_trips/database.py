@@ -235,7 +235,7 @@ class Database:
 
     def full_text(self, _: Table) -> list[str]:
         name, kind = self.new_name(self.taken), self.pick(("own", "own", "own", "external", "external", "external", "contentless"))
-        table, content = quoted(name), self.new_name(self.taken)
+        table, content = quoted(name), self.new_name(self.taken) or "unnamed"  # for FTS5, an empty name means no content
         options = ["title", "words" + self.maybe(0.2, " UNINDEXED"), self.maybe(0.4, "tokenize = " + self.pick(TOKENIZERS))]
         options += self.random.sample(FULL_TEXT_OPTIONS, self.pick((0, 1, 2)))
         options += {"external": [f"content = {self.declare(content)}", "content_rowid = n"], "contentless": ["content = ''"]}.get(kind, [])
