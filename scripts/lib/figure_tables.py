@@ -1,6 +1,7 @@
 """Turns the results of scripts/figures into the tables of the README and of docs/performance.md.
 
-Each figure is the median of the rounds. Each ratio is one of two such medians, so that a reader can check it.
+Each figure is the median of the rounds. Each ratio is one of two such medians, so that a reader can check it. Its spread is the least and the
+greatest ratio within one round, so both systems of a ratio come from one file of results.
 """
 
 from __future__ import annotations
@@ -11,55 +12,56 @@ from pathlib import Path
 from statistics import geometric_mean, median
 
 RATE, P50, P99, CPU, CLIENT_CPU, ERRORS = range(6)  # the figures in a line of results (measurements.sh)
-CLIENTS = (1, 16, 64)
+DEFAULT, CONCURRENT = "quorate-plain", "quorate"  # Quorate's names in the results
+OTHERS = {"postgresql": "PostgreSQL", "etcd": "etcd", "dqlite": "dqlite"}
+CLIENTS = (16, 64)
 WORKS = [work + pause for work in ("tpcb", "update", "reading", "compute") for pause in ("", "_paused")]
-PAIR = ("quorate", "postgresql")
-SUMMARY = [("put of a key", "put_unshared", 64), ("put of a key", "put", 1), ("get of a key", "get_unshared", 64), ("get of a key", "get", 1),
-           ("message through a queue", "queue", 64), ("single `INSERT`", "single", 16),
-           *(("concurrent TPC-B", "tpcb", clients) for clients in CLIENTS), ("concurrent, mostly reading", "reading", 16)]
-OTHERS = ("postgresql", "etcd", "dqlite")
 DELAY_MS = 1
-DELAYED = [("put of a key", "put_unshared", 64, "quorate"), ("put of a key", "put", 1, "quorate"), ("get of a key", "get", 1, "quorate"),
-           ("concurrent TPC-B", "tpcb", 1, "quorate"), ("concurrent TPC-B", "tpcb", 16, "quorate"), ("TPC-B with a plain `BEGIN`", "tpcb", 16, "quorate-plain")]
+TITLES = {"put": "put of a key", "get": "get of a key", "queue": "message through a queue", "single": "single `INSERT`", "tpcb": "TPC-B",
+          "reading": "mostly reading"}
 README_CLIENTS = 64
-README_ROWS = [("keys written", "put_unshared", "quorate"), ("keys read", "get_unshared", "quorate"), ("SQL transactions (TPC-B)", "tpcb", "quorate-plain")]
 
 
 class Results:
-    """The rounds of each work, number of clients and system."""
+    """The rounds of each work, number of clients and system in one file, and the name of Quorate there."""
 
-    def __init__(self, folder: Path, *files: str) -> None:
+    def __init__(self, file: Path, ours: str) -> None:
+        self.ours = ours
         self.rounds: dict[tuple[str, int, str], list[list[float]]] = {}
-        for name in files:
-            for line in (folder / name).read_text().splitlines():
-                work, clients, _, system, *figures = line.split()
-                if len(figures) != ERRORS + 1:
-                    raise ValueError(f"{folder / name} has an incomplete line: {line}")
-                self.rounds.setdefault((work, int(clients), system), []).append([float(figure) for figure in figures])
+        for line in file.read_text().splitlines():
+            work, clients, _, system, *figures = line.split()
+            if len(figures) != ERRORS + 1:
+                raise ValueError(f"{file} has an incomplete line: {line}")
+            self.rounds.setdefault((work, int(clients), system), []).append([float(figure) for figure in figures])
 
-    def figure(self, work: str, clients: int, system: str, which: int = RATE) -> float:
-        return median(one[which] for one in self.rounds[work, clients, system])
+    def works(self) -> list[tuple[str, int]]:
+        return [(work, clients) for work, clients, system in self.rounds if system == self.ours]
 
-    def cell(self, work: str, clients: int, system: str = "quorate", which: int = RATE) -> str:
-        return f"{self.figure(work, clients, system, which):,.{1 if which == P99 else 0}f}" if (work, clients, system) in self.rounds else ""
+    def cell(self, work: str, clients: int, system: str, which: int = RATE) -> str:
+        rounds = self.rounds.get((work, clients, system))
+        return f"{median(one[which] for one in rounds):,.{1 if which == P99 else 0}f}" if rounds else ""
 
-    def mean_ratio(self, clients: int) -> str:
-        ours, theirs = (geometric_mean(self.figure(work, clients, system) for work in WORKS) for system in PAIR)
-        return f"{ours / theirs:.2f}"
+    def ratio(self, works: list[str], clients: int, other: str) -> str:
+        """Quorate's rate divided by the other system's, with its spread. For several works, it is the geometric mean."""
+        if any((work, clients, other) not in self.rounds for work in works):
+            return ""
+        ours, theirs = ([[one[RATE] for one in self.rounds[work, clients, system]] for work in works] for system in (self.ours, other))
 
-    def updates(self) -> list[tuple[str, str]]:
-        """The number of rows in words, and the work, from the smallest table to the largest."""
-        return [(work.split("_")[-2].replace("K", ",000").replace("M", " million"), work) for work, _, _ in self.rounds if work.startswith("UPDATE")]
+        def divided(these: list[float], those: list[float]) -> float:
+            return geometric_mean(these) / geometric_mean(those)
 
-    def errors(self) -> str:
-        counts: dict[str, float] = {}
-        for (_, _, system), rounds in self.rounds.items():
-            counts[system] = counts.get(system, 0) + sum(one[ERRORS] for one in rounds)
-        return ", ".join(f"{system} {count:,.0f}" for system, count in counts.items())
+        each = [divided([rates[i] for rates in ours], [rates[i] for rates in theirs]) for i in range(len(ours[0]))]
+        middle = divided([median(rates) for rates in ours], [median(rates) for rates in theirs])
+        return f"{middle:.2f} ({min(each):.2f}–{max(each):.2f})"
 
-    def spread(self) -> float:
-        """The median over all figures of the fastest round's rate, divided by the slowest's."""
-        return median(max(rounds)[RATE] / max(min(rounds)[RATE], 1) for rounds in self.rounds.values())
+
+def errors(results: list[Results]) -> str:
+    counts: dict[str, float] = {}
+    for r in results:
+        for (_, _, system), rounds in r.rounds.items():
+            name = OTHERS.get(system, "Quorate")
+            counts[name] = counts.get(name, 0) + sum(one[ERRORS] for one in rounds)
+    return ", ".join(f"{name} {count:,.0f}" for name, count in sorted(counts.items()))
 
 
 def table(head: list[str], rows: list[list[str]]) -> str:
@@ -67,31 +69,36 @@ def table(head: list[str], rows: list[list[str]]) -> str:
     return "\n".join([first, "|" + "---|" * len(head), *others])
 
 
-def readme_summary(r: Results, machine: str, commit: str) -> str:
-    """Only figures with the options of a new cluster. docs/performance.md names the processor."""
-    rows = [[title, r.cell(work, README_CLIENTS, system), r.cell(work, README_CLIENTS, "postgresql")] for title, work, system in README_ROWS]
-    return (f"Three nodes and {README_CLIENTS} clients share one {machine.partition(' of ')[0]} (commit {commit}):\n\n"
-            + table(["each second", "Quorate", "PostgreSQL"], rows))
+def readme_summary(keys: Results, sql: Results, machine: str, commit: str) -> str:
+    """docs/performance.md names the processor."""
+    rows = [[title, r.cell(work, README_CLIENTS, r.ours), r.cell(work, README_CLIENTS, "postgresql"), r.ratio([work], README_CLIENTS, "postgresql")]
+            for title, r, work in [("keys written", keys, "put_unshared"), ("keys read", keys, "get_unshared"), ("SQL transactions (TPC-B)", sql, "tpcb")]]
+    return (f"With default options, three nodes and {README_CLIENTS} clients share one {machine.partition(' of ')[0]} (commit {commit}):\n\n"
+            + table(["each second", "Quorate", "PostgreSQL", "ratio (least–most)"], rows))
 
 
-def all_systems(r: Results, rows: list[tuple[str, str, int, str]]) -> str:
-    """A row has its title, the work, the clients, and the name of Quorate in the results."""
-    return table(["operations a second", "clients", "Quorate", "PostgreSQL", "etcd", "dqlite", "Quorate's p99, ms"], [
-        [title, str(clients), *(r.cell(work, clients, system) for system in (ours, *OTHERS)), r.cell(work, clients, ours, P99)] for title, work, clients, ours in rows])
+def comparison(third: str, *parts: tuple[str, Results]) -> str:
+    """Quorate, PostgreSQL and a third system. Each part has the beginning of its titles, and the results."""
+    others = ("postgresql", third)
+    rows = [[beginning + TITLES[work.removesuffix("_unshared")], str(clients), r.cell(work, clients, r.ours), r.cell(work, clients, r.ours, P99),
+             *(cell for other in others for cell in (r.cell(work, clients, other), r.ratio([work], clients, other)))]
+            for beginning, r in parts for work, clients in sorted(r.works(), key=lambda item: (list(TITLES).index(item[0].removesuffix("_unshared")), item[1]))]
+    return table(["each second", "clients", "Quorate", "its p99, ms", *(name for other in others for name in (OTHERS[other], "ratio"))], rows)
 
 
-def page_tables(r: Results) -> dict[str, str]:
-    columns = ["1 client", *(f"{clients} clients" for clients in CLIENTS[1:])]
-    return {
-        "summary": all_systems(r, [(*row, "quorate") for row in SUMMARY]),
-        "transactions": table(["commits a second", *(name for column in columns for name in (f"{column}: Quorate", "PostgreSQL"))], [
-            [work.replace("_", " "), *(r.cell(work, clients, system) for clients in CLIENTS for system in PAIR)]
-            for work in (*WORKS, "tpcb_mixed", "single_mixed")]),
-        "means": table(["Quorate ÷ PostgreSQL", *columns], [["rate", *(r.mean_ratio(clients) for clients in CLIENTS)]]),
-        "plain": table(["commits a second", *columns], [[work, *(r.cell(work, clients, "quorate-plain") for clients in CLIENTS)] for work in ("tpcb", "reading")]),
-        "rows": table(["rows", "updates a second", "p99, ms", "CPU time of each, µs"], [
-            [rows, *(r.cell(work, 64, which=which) for which in (RATE, P99, CPU))] for rows, work in r.updates()]),
-    }
+def concurrent_table(r: Results) -> str:
+    def row(work: str) -> list[str]:
+        return [work.replace("_", " "), *(cell for n in CLIENTS for cell in (r.cell(work, n, r.ours), r.ratio([work], n, "postgresql")))]
+
+    means = ["geometric mean", *(cell for n in CLIENTS for cell in ("", r.ratio(WORKS, n, "postgresql")))]
+    head = ["commits a second", *(name for n in CLIENTS for name in (f"{n} clients", "ratio"))]
+    return table(head, [*map(row, WORKS), means, row("tpcb_mixed"), row("single_mixed")])
+
+
+def rows_table(r: Results) -> str:
+    return table(["rows", "updates a second", "p99, ms", "CPU time of each, µs"], [
+        [work.split("_")[-2].replace("K", ",000").replace("M", " million"), *(r.cell(work, clients, r.ours, which) for which in (RATE, P99, CPU))]
+        for work, clients in r.works()])
 
 
 def filled(page: Path, sections: dict[str, str]) -> str:
@@ -107,16 +114,19 @@ def filled(page: Path, sections: dict[str, str]) -> str:
 
 def write_pages(folder: Path, root: Path) -> None:
     """Changes no page if results or marks are missing."""
-    r = Results(folder, "transactions", "plain", "dqlite", "keys", "rows")
-    delayed = Results(folder, "delayed-transactions", "delayed-plain", "delayed-keys")
+    keys, sql, delayed_keys, delayed_sql = (Results(folder / name, DEFAULT) for name in ("keys", "sql", "delayed-keys", "delayed-sql"))
+    concurrent, delayed_concurrent = (Results(folder / name, CONCURRENT) for name in ("concurrent", "delayed-concurrent"))
+    rows = Results(folder / "rows", "quorate")
     run = json.loads((folder / "settings.json").read_text())
     conditions = "\n".join([
         f"- Three nodes and their clients share one {run['machine']}: {run['system']}.",
         f"- Commit {run['commit']}: {(folder / 'versions').read_text()}.",
-        f"- `scripts/figures --rounds {run['rounds']} --seconds {run['seconds']}`; updates take {run['update_seconds']} seconds. "
-        f"The fastest round typically had {r.spread():.2f} times the rate of the slowest.",
-        f"- Conflicts and failed requests: {r.errors()}. With the delay: {delayed.errors()}."])
-    pages = {root / "README.md": {"summary": readme_summary(r, run["machine"], run["commit"])},
-             root / "docs/performance.md": {**page_tables(r), "delayed": all_systems(delayed, DELAYED), "run": conditions}}
+        f"- `scripts/figures --rounds {run['rounds']} --seconds {run['seconds']}`",
+        f"- Conflicts and failed requests: {errors([keys, sql, concurrent, rows, delayed_keys, delayed_sql, delayed_concurrent])}."])
+    pages = {root / "README.md": {"summary": readme_summary(keys, sql, run["machine"], run["commit"])},
+             root / "docs/performance.md": {
+                 "run": conditions, "keys": comparison("etcd", ("", keys)), "sql": comparison("dqlite", ("", sql)), "concurrent": concurrent_table(concurrent),
+                 "delayed-keys": comparison("etcd", ("", delayed_keys)),
+                 "delayed-sql": comparison("dqlite", ("", delayed_sql), ("concurrent ", delayed_concurrent)), "rows": rows_table(rows)}}
     for page, text in [(page, filled(page, sections)) for page, sections in pages.items()]:
         page.write_text(text)
