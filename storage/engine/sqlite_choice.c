@@ -78,7 +78,7 @@ int sqlite_choice_for_file(const struct connection_place *plain, const struct st
 {
     struct buf recorded = {.max = BUILD_TEXT_MAX};
 
-    if (build_pinned() == 0 || !is_there(plain->vfs, plain->name, "")) {
+    if (!is_there(plain->vfs, plain->name, "")) {
         *ret_choice = (struct sqlite_choice){.which = LINKED_SQLITE};
         return 0;
     }

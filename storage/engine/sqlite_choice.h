@@ -8,6 +8,8 @@
  *      cannot read the schema, cannot rebuild an index, or would read other values, the database stays as it
  * is, on every node alike.
  *
+ * In any build, a database whose SQLite is not there is taken over if the configuration adopts it.
+ *
  * Only the writer changes at once (writer_take_over()). The other connections follow before their next use,
  * so no read and no transaction is stopped.
  *

@@ -247,8 +247,7 @@ static int new_writer(const struct store_config *config, const struct connection
 int writer_new(const struct store_config *config, const struct connection_place *place,
                struct store_shared *shared, struct writer **ret_writer, struct error *e)
 {
-    return new_writer(config, place, shared, WRITER_APPLIES,
-                      config->adopt_sqlite ? STATE_ADOPTS : STATE_REFUSES, ret_writer, e);
+    return new_writer(config, place, shared, WRITER_APPLIES, STATE_REFUSES, ret_writer, e);
 }
 
 int writer_new_beside(const struct store_config *config, const struct connection_place *place,

@@ -185,14 +185,13 @@ static int record_build(sqlite3 *db, uint8_t command_version, struct error *e)
     return end_transaction(db, rv, e);
 }
 
-static int check_build(sqlite3 *db, bool adopt, const char *recorded, uint8_t command_version,
-                       struct error *e)
+static int check_build(sqlite3 *db, const char *recorded, uint8_t command_version, struct error *e)
 {
     char mine[BUILD_TEXT_MAX];
     bool known = false;
 
     TRY(build_text(mine, command_version, e));
-    if (recorded[0] != '\0' && !adopt) {
+    if (recorded[0] != '\0') {
         TRY(build_compare(recorded, mine, e));
         known = strstr(recorded, build_architecture) != NULL || strstr(mine, build_architecture) == NULL;
     }
@@ -209,8 +208,8 @@ static int read_and_check(sqlite3 *db, enum state_other_sqlite other, struct sto
     if (other == STATE_IGNORES) {
         return 0;
     }
-    bool adopt = other == STATE_ADOPTS || ret_state->index == 0; /* no SQL has run */
-    return check_build(db, adopt, (const char *)recorded->data, ret_state->command_version, e);
+    bool is_new = ret_state->index == 0; /* no SQL has run, so each SQLite fits */
+    return check_build(db, is_new ? "" : (const char *)recorded->data, ret_state->command_version, e);
 }
 
 int state_open(sqlite3 *db, enum state_other_sqlite other, struct store_position *ret_state,

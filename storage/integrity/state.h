@@ -39,7 +39,6 @@ enum { STATE_FORMAT = 1 + COMMAND_VERSION_MAX };
 /* What to do with a database that records another SQLite build than the selected one. */
 enum state_other_sqlite {
     STATE_REFUSES,
-    STATE_ADOPTS,  /* record this build */
     STATE_IGNORES, /* the caller calls state_save_sqlite() */
 };
 
