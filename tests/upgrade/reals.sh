@@ -7,7 +7,7 @@ declare -A computed_by=([pinned]='[0.30000000000000004] 0.30000000000000004 2.67
 # two_sqlites: skips the session unless this build has the pinned SQLite, and the system's gives other rows.
 two_sqlites() {
     needs sqlite3 && computed_by[system]=$(sqlite3 :memory: "SELECT $COMPUTED") || return
-    if [[ $(ldd "$PROGRAMS/quorated") == *libsqlite3* || ${computed_by[system]} == "${computed_by[pinned]}"* ]]; then
+    if ! has_pinned_sqlite || [[ ${computed_by[system]} == "${computed_by[pinned]}"* ]]; then
         echo "needs the pinned SQLite, and an older one in the system"
         return 77
     fi
