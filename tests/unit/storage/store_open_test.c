@@ -67,9 +67,9 @@ KIT_TEST(an_adoption_rebuilds_the_indexes, kit_open_file)
     RUN(k, "CREATE TABLE t (x)", "CREATE INDEX computed ON t (x + 1)", "INSERT INTO t VALUES (10)");
     kit_stop(k);
     behind_run_unseen(NULL, k->path,
-                      "UPDATE quorate_state SET value = '3.39' WHERE key = 'sqlite';"
                       "PRAGMA writable_schema = ON;"
                       "UPDATE sqlite_schema SET sql = replace(sql, '+ 1', '+ 2') WHERE name = 'computed'");
+    behind_run(NULL, k->path, "UPDATE quorate_state SET value = '3.39' WHERE key = 'sqlite'");
 
     adopt_sqlite(k);
 
