@@ -61,19 +61,21 @@ KIT_TEST(a_database_of_another_sqlite_is_refused_until_it_is_adopted, kit_open_f
     adopt_sqlite(k);
 }
 
-/* The changed definition stands for an SQLite that computes other entries. */
+#define REDEFINE(from, to)                                                                                   \
+    "PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = replace(sql, '" from "', '" to "');"        \
+    "PRAGMA writable_schema = RESET;"
+
+/* Another definition stands for an SQLite that has computed other entries. */
 KIT_TEST(an_adoption_rebuilds_the_indexes, kit_open_file)
 {
     RUN(k, "CREATE TABLE t (x)", "CREATE INDEX computed ON t (x + 1)", "INSERT INTO t VALUES (10)");
     kit_stop(k);
-    behind_run_unseen(NULL, k->path,
-                      "PRAGMA writable_schema = ON;"
-                      "UPDATE sqlite_schema SET sql = replace(sql, '+ 1', '+ 2') WHERE name = 'computed'");
+    behind_run(NULL, k->path, REDEFINE("x + 1", "x + 2") "REINDEX computed;" REDEFINE("x + 2", "x + 1"));
     behind_run(NULL, k->path, "UPDATE quorate_state SET value = '3.39' WHERE key = 'sqlite'");
 
     adopt_sqlite(k);
 
-    expect_read(k, "SELECT x FROM t INDEXED BY computed WHERE x + 2 = 12", "rows x | 10");
+    expect_read(k, "SELECT x FROM t INDEXED BY computed WHERE x + 1 = 11", "rows x | 10");
 }
 
 KIT_TEST(a_database_of_another_architecture_is_refused_until_it_is_adopted, kit_open_file)
