@@ -184,11 +184,30 @@ static bool is_copy_scan_due(const struct content_check *c, uint64_t now)
     return d->copy == COPY_UNSCANNED && now >= d->copy_scan_ms && c->wrong == NULL;
 }
 
+/* Only this node knows that a recount has replaced its digest, so it does not wait to be asked. */
+static void compare_if_miscounted(struct content_check *c, uint64_t now)
+{
+    struct divergence *d = c->context->divergence;
+    uint64_t index = c->last_recount.index;
+    uint8_t digest[DIGEST_BYTES];
+
+    if (!d->miscounted || now < c->compare_at_ms || divergence_is_comparing(d) || c->context->stopping ||
+        applier_position(c->context->applier)->index < index) {
+        return;
+    }
+    if (!applier_digest(c->context->applier, index, digest)) {
+        d->miscounted = d->disputed; /* it is too late to compare */
+    } else if (divergence_compare(d, index)) {
+        c->compare_at_ms = now + DIVERGENCE_RENEW_MS;
+    }
+}
+
 void content_check_tick(struct content_check *c)
 {
     uint64_t now = env_now_ms(c->context->env);
     struct error ignored;
 
+    compare_if_miscounted(c, now);
     if (c->context->stopping && c->step != CORRECTION_IDLE && c->step != CORRECTION_RAISING &&
         c->step != CORRECTION_COUNTING) {
         end_correction(c, REPLICA_CONTENT_OPEN, "this node is stopping");
@@ -301,15 +320,23 @@ int content_check_begin(struct content_check *c, struct replica_check *check, st
 
 void content_check_disputed(struct content_check *c, uint64_t index)
 {
-    c->miscounted = c->last_recount.asked && c->last_recount.wrong && c->last_recount.index == index;
-    c->scan = c->miscounted ? SCAN_WRONG : SCAN_PENDING;
+    c->scan = SCAN_PENDING;
     c->scan_from = index;
-    c->wanted = !c->miscounted;
+    c->wanted = !c->context->divergence->miscounted || c->last_recount.index != index;
+}
+
+/* A member that differs may be right, and may have applied a later recount, for which alone it vouches. */
+void content_check_compared(struct content_check *c, const struct divergence_verdict *verdict)
+{
+    c->agreed = verdict->majority;
+    if (verdict->index == c->last_recount.index && verdict->differ == 0) {
+        c->context->divergence->miscounted = false;
+    }
 }
 
 void content_check_settled(struct content_check *c)
 {
-    c->miscounted = false;
+    c->context->divergence->miscounted = false;
     c->scan = SCAN_PENDING;
     c->scan_from = 0;
 }
@@ -324,9 +351,12 @@ void content_check_applied(struct content_check *c)
     if (last.index == c->last_recount.index) {
         return;
     }
+    /* One run of entries can have several recounts. */
+    bool has_miscounted = last.miscounted_index > c->last_recount.index;
     c->last_recount = last;
-    c->miscounted |= last.asked && last.wrong && c->context->divergence->disputed;
-    if (last.asked && last.wrong && c->context->divergence->copy != COPY_PROVEN) {
+    c->compare_at_ms = 0;
+    c->context->divergence->miscounted |= has_miscounted;
+    if (has_miscounted && c->context->divergence->copy != COPY_PROVEN) {
         c->context->divergence->copy = COPY_MISCOUNTED; /* no later scan could show that */
     }
     if (last.index != 0 && last.wrong) {
@@ -344,13 +374,13 @@ enum divergence_count content_check_counted(void *ctx, uint64_t index)
     if (index != c->last_recount.index || !c->last_recount.asked) {
         return DIVERGENCE_NOT_COUNTED;
     }
-    if (c->last_recount.wrong) {
+    if (c->last_recount.wrong || c->context->divergence->miscounted) {
         return DIVERGENCE_WRONG;
     }
     if (!c->context->divergence->disputed) {
         return DIVERGENCE_RIGHT;
     }
-    if (c->miscounted || c->scan == SCAN_WRONG) {
+    if (c->scan == SCAN_WRONG) {
         return DIVERGENCE_WRONG;
     }
     return c->scan == SCAN_PENDING ? DIVERGENCE_COUNTING : DIVERGENCE_RIGHT;

@@ -55,12 +55,12 @@ struct content_check {
     const char *wrong; /* set by the fence: why the content is wrong; NULL: not known to be wrong */
     void (*page_bad)(void *ctx, const struct error *why);
 
-    /* Other modules also set these fields. */
+    /* Other modules also set this field. */
     bool wanted; /* true if this node starts a check itself as soon as a leader is known */
-    bool agreed; /* true if the last inquiry found a majority with one digest */
 
     bool busy; /* read-only for other modules: true while a replica_check runs */
     /* Private. */
+    bool agreed;                       /* true if the last inquiry found a majority with one digest */
     struct store_recount last_recount; /* the last recount that was applied and logged */
     enum correction_step {
         CORRECTION_IDLE,
@@ -82,11 +82,10 @@ struct content_check {
     enum replica_verdict logged;
     struct replica_check own; /* the check that WANTED starts */
     uint64_t delay_ms;        /* current delay between retries */
-    /* During a dispute: the result of a full scan at index SCAN_FROM or later. MISCOUNTED is true if this
-     * node's digest did not match its rows before a recount corrected it. */
+    /* During a dispute: the result of a full scan at index SCAN_FROM or later. */
     enum { SCAN_PENDING, SCAN_RIGHT, SCAN_WRONG } scan;
     uint64_t scan_from;
-    bool miscounted;
+    uint64_t compare_at_ms; /* when a miscounted node may ask about LAST_RECOUNT again */
 };
 
 /* Implements replica_check(). */
@@ -104,6 +103,8 @@ void content_check_installed(struct content_check *c, bool is_proven);
 /* Call it when a dispute begins at INDEX. It schedules a full scan, without which this node cannot vouch for
  * its content. */
 void content_check_disputed(struct content_check *c, uint64_t index);
+/* Call it when an inquiry ends, and this node is not the wrong one. */
+void content_check_compared(struct content_check *c, const struct divergence_verdict *verdict);
 /* Call it when the dispute ends, or the database was replaced. */
 void content_check_settled(struct content_check *c);
 /* The callback counted() of struct divergence. */

@@ -82,11 +82,16 @@ static void send_digest(struct divergence *d, uint64_t to, enum kind kind, uint6
     context_send(d->context, to, PEERS_BULK, FRAME_DIGEST, body, sizeof body);
 }
 
+static bool is_proven(const struct divergence *d)
+{
+    return d->copy == COPY_PROVEN && !d->miscounted;
+}
+
 static void send_ask(struct divergence *d, uint64_t to, uint64_t index, const struct member_digest *own)
 {
     static const struct member_digest withheld = {.known = NOT_YET};
 
-    send_digest(d, to, KIND_ASK, index, d->copy == COPY_PROVEN ? own : &withheld);
+    send_digest(d, to, KIND_ASK, index, is_proven(d) ? own : &withheld);
 }
 
 static void ask_members(struct divergence *d)
@@ -355,27 +360,28 @@ static void record_answer(struct divergence *d, const struct member_digest *repo
     }
 }
 
+static bool is_outvoted(const struct divergence *d)
+{
+    return d->fenced && consensus_meta(d->context->consensus)->fence == META_FENCE_MAJORITY;
+}
+
 static void on_ask(struct divergence *d, uint64_t index, const struct member_digest *reported)
 {
     struct member_digest own;
 
     get_own_digest(d, index, &own);
-    if (d->fenced && has_digest(&own) && has_digest(reported) && !is_same_digest(&own, reported)) {
+    if (is_outvoted(d) ||
+        (d->fenced && has_digest(&own) && has_digest(reported) && !is_same_digest(&own, reported))) {
         own = (struct member_digest){.id = own.id, .has_answered = true, .known = NOT_KNOWN};
     }
     if (d->counted(d->context, index) == DIVERGENCE_COUNTING) {
         own = (struct member_digest){.id = own.id, .has_answered = true, .known = NOT_YET};
     }
-    if (d->copy != COPY_PROVEN && has_digest(&own) && has_digest(reported) &&
-        !is_same_digest(&own, reported)) {
+    if (!is_proven(d) && has_digest(&own) && has_digest(reported) && !is_same_digest(&own, reported)) {
         d->copy_scan_ms = 0;
         send_digest(d, reported->id, KIND_SAY, index, &(struct member_digest){.known = NOT_YET});
     } else {
         send_digest(d, reported->id, KIND_SAY, index, &own);
-    }
-    if (reported->known == NOT_YET && !d->is_open && index != d->settled_index &&
-        d->counted(d->context, index) == DIVERGENCE_WRONG) {
-        divergence_compare(d, index); /* the asker may have its wrong rows from this node */
     }
     if (d->fenced || !has_digest(&own) || !has_digest(reported) || is_same_digest(&own, reported)) {
         return;

@@ -25,8 +25,11 @@
  *
  * An installed snapshot has the wrong rows of its sender, so the two could outvote the only right node. Until
  * a scan has proven its copy, a node asks without its digest, and answers "not yet" to a member that differs.
+ * So does a node whose digest a recount has replaced, for its wrong rows now match their digest. It asks all
+ * members about the last recount, and does not vouch until no voter differs there.
  *
- * A fenced node does not report a digest that differs from the asker's, so that it starts no dispute.
+ * A fenced node does not report a digest that differs from the asker's, so that it starts no dispute. If it
+ * was outvoted, it reports none at all, or it would give a majority to a node with the same wrong rows.
  *
  * A node keeps digests for some time, and not over a restart; it answers "not known" for an older index. That
  * loses nothing: different contents stay different, and the next header raises the question again. Until the
@@ -98,6 +101,7 @@ struct divergence {
     /* Shared with content_check.h: whether the rows of an installed snapshot matched its digest. */
     enum { COPY_PROVEN, COPY_UNSCANNED, COPY_SCANNING, COPY_MISCOUNTED } copy;
     uint64_t copy_scan_ms; /* when the scan is due; 0: at once, because members differ */
+    bool miscounted;       /* true from a recount that replaced this node's digest until nobody differs */
     /* Read-only for other modules. */
     bool suspect;  /* true while this node differs from the leader, until a majority decides */
     bool disputed; /* true from the call of UNDECIDED until the dispute ends */

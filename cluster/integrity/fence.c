@@ -186,7 +186,7 @@ void fence_settled(void *ctx, const struct divergence_verdict *verdict)
     struct fence *f = fence_of(ctx);
     char others[200];
 
-    f->context->check->agreed = verdict->majority;
+    content_check_compared(f->context->check, verdict);
     format_ids(others, sizeof others, verdict->others, verdict->differ);
     context_log(f->context, "digests_differ index=%" PRIu64 " majority=%s others=%s", verdict->index,
                 verdict->majority ? "here" : "none", others);

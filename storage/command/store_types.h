@@ -142,6 +142,7 @@ struct store_recount {
     bool asked;                         /* by COMMAND_RECOUNT */
     bool wrong;                         /* the kept digest was not that of the content */
     char tables[STORE_CHECK_NAMES_MAX]; /* the tables that were wrong; as in struct store_check */
+    uint64_t miscounted_index; /* of the last recount, this or an earlier one, that was ASKED and WRONG */
 };
 
 /* The limits within which the leader runs a write that is not in the log yet. */

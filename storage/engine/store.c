@@ -95,7 +95,11 @@ static void publish_position(struct store *s, const struct commit_news *news)
     pthread_mutex_lock(&s->position_lock);
     s->position = news->position;
     if (news->recount.index >= s->recount.index) {
+        uint64_t miscounted = s->recount.miscounted_index;
+
         s->recount = news->recount;
+        s->recount.miscounted_index =
+            news->recount.miscounted_index > miscounted ? news->recount.miscounted_index : miscounted;
     }
     pthread_mutex_unlock(&s->position_lock);
     atomic_store(&s->shared.shown, s->position.index);

@@ -177,6 +177,7 @@ static void note_recount(struct writer *w)
     last->index = w->state.index;
     last->asked = w->asked;
     last->wrong = w->recounted.len > 0;
+    last->miscounted_index = last->asked && last->wrong ? last->index : last->miscounted_index;
     snprintf(last->tables, sizeof last->tables, "%.*s", (int)w->recounted.len,
              last->wrong ? (const char *)w->recounted.data : "");
 }

@@ -119,6 +119,7 @@ CLUSTER_TEST(of_two_the_follower_whose_digest_is_not_its_contents_is_rebuilt, se
     expect_nobody_fenced();
     expect_read(leader, READ_LINEARIZABLE);
     expect_read(outvoted, READ_NONE);
+    cluster_run_ms(DIVERGENCE_RENEW_MS); /* the leader asks again */
     assert_false(status_of(outvoted).dispute.open || status_of(leader).dispute.open);
 }
 

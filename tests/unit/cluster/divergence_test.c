@@ -14,11 +14,16 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->compact_bytes = 1024 * 1024; /* the log keeps all entries */
 }
 
-static int set_up(void **state)
+static void begin(uint64_t seed)
 {
-    cluster_new(14);
+    cluster_new(seed);
     cluster.undisturbed = true;
     cluster.tune = tune;
+}
+
+static int set_up(void **state)
+{
+    begin(14);
     return 0;
 }
 
@@ -339,6 +344,43 @@ CLUSTER_TEST(a_node_whose_digest_is_right_outweighs_two_with_the_same_wrong_row,
     assert_int_equal(c.verdict, REPLICA_CONTENT_WRONG);
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(status_of(&cluster.nodes[i]).fenced, &cluster.nodes[i] != right);
+    }
+}
+
+/* Two nodes have the same wrong row. At the second recount, their digests match it. */
+static void recount_twice(uint64_t pause_ms)
+{
+    struct buf recount = {.max = SIZE_MAX};
+
+    start(3);
+    struct group_node *right = cluster_follower(0);
+    for (unsigned i = 0; i < 3; i++) {
+        if (&cluster.nodes[i] != right) {
+            change_behind_its_back(&cluster.nodes[i], wrong_sql);
+        }
+    }
+    struct group_node *leader = cluster_settled();
+    command_put_recount(&recount, &(struct recount_command){.count = 0});
+
+    ask_bytes(&client.a, leader, recount.data, recount.len);
+    cluster_run_ms(pause_ms);
+    ask_bytes(&client.b, leader, recount.data, recount.len);
+    cluster_run_ms(5000);
+    buf_close(&recount);
+
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(cluster_said(&cluster.nodes[i], "diverged", NULL), &cluster.nodes[i] != right);
+    }
+}
+
+TEST_CASE(two_recounts_in_a_row_do_not_make_a_wrong_row_right)
+{
+    struct test_seeds seeds = test_seeds(24);
+
+    for (uint64_t seed = seeds.first; seed < seeds.end; seed++) {
+        begin(seed);
+        recount_twice(seed % 60);
+        cluster_tear_down(NULL);
     }
 }
 

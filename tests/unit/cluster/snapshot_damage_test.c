@@ -471,13 +471,20 @@ CLUSTER_TEST(a_wrong_leader_and_its_copy_do_not_outvote_the_right_node, snapshot
     update_rows(nodes, nodes.source);
 }
 
-CLUSTER_TEST(a_wrong_node_and_its_copy_do_not_outvote_the_right_leader_while_clients_write, snapshot_set_up)
+/* The seed decides which inquiries are open when the recount is applied. */
+TEST_CASE(a_wrong_node_and_its_copy_do_not_outvote_the_right_leader_while_clients_write)
 {
-    struct copied_row nodes = copy_wrong_row();
-    lead(nodes.right);
-    scene.write_always = true;
-    expect_done(ask_sql(&client.a, nodes.right, COMMAND_SQL_EXECUTE, "UPDATE t SET n = n + 1"));
-    expect_right_row_everywhere(nodes);
+    struct test_seeds seeds = test_seeds(12);
+
+    for (uint64_t seed = seeds.first; seed < seeds.end; seed++) {
+        snapshot_new(seed);
+        struct copied_row nodes = copy_wrong_row();
+        lead(nodes.right);
+        scene.write_always = true;
+        expect_done(ask_sql(&client.a, nodes.right, COMMAND_SQL_EXECUTE, "UPDATE t SET n = n + 1"));
+        expect_right_row_everywhere(nodes);
+        cluster_tear_down(NULL);
+    }
 }
 
 CLUSTER_TEST(a_copy_that_leads_does_not_outvote_the_right_node, snapshot_set_up)

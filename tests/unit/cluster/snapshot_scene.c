@@ -39,15 +39,20 @@ static void keep_writing(void)
     ask_put(&client.d, cluster_leader(), key, value);
 }
 
-int snapshot_set_up(void **state)
+void snapshot_new(uint64_t seed)
 {
     scene = (struct snapshot_scene){.keep_bytes = 256 * 1024, .rows = SNAPSHOT_ROWS};
     write_at_us = 0;
-    cluster_new(21);
+    cluster_new(seed);
     cluster.undisturbed = true;
     cluster.tune = tune;
     cluster_before_step = keep_writing;
     client.a.request.timeout_ms = 20000;
+}
+
+int snapshot_set_up(void **state)
+{
+    snapshot_new(21);
     return 0;
 }
 

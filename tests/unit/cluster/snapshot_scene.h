@@ -18,7 +18,9 @@ struct snapshot_scene {
 };
 extern struct snapshot_scene scene;
 
-/* For CLUSTER_TEST(). */
+/* A new cluster without nodes. */
+void snapshot_new(uint64_t seed);
+/* The same, for CLUSTER_TEST(). */
 int snapshot_set_up(void **state);
 
 /* COUNT nodes with a table of ROWS rows, of about 500 bytes each; settled. */
