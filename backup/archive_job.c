@@ -45,6 +45,9 @@ static int look_at_archive(struct job_memory *m)
 {
     struct archive_writer *w = &m->job.writer;
 
+    if (m->job.must_leave && m->place != NULL) {
+        TRY(backup_target_leave(&m->target, &w->owner, m->place->dir, &m->failed));
+    }
     close_archive_place(m);
     TRY(backup_target_open(&m->target, &w->owner, BACKUP_CREATE, &m->place, &m->failed));
     assert(m->place != NULL);

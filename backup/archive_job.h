@@ -20,8 +20,9 @@ struct archive_job {
     enum archive_step step;
     struct archive_writer writer; /* the owner sets node and position */
     struct archive_object object;
-    uint64_t bytes; /* written by the last step */
-    uint64_t ahead; /* after ARCHIVE_OPEN: backup_place_ahead() */
+    bool must_leave; /* the archive has other entries than the log: the next ARCHIVE_OPEN moves the history */
+    uint64_t bytes;  /* written by the last step */
+    uint64_t ahead;  /* after ARCHIVE_OPEN: backup_place_ahead() */
 };
 
 /* TARGET is copied. DONE is called after each step; FAILED is NULL on success. Returns NULL if out of

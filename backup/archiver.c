@@ -69,6 +69,7 @@ struct archiver {
     /* An entry at or after the one that draws the history id; 0: none is known. */
     uint64_t drawing_index;
     bool other_history; /* true if ERROR reports another history */
+    bool is_continued;  /* true from an entry that differs in the archive until the next LOOK */
     uint64_t due_ms;    /* monotonic: earliest time for a LOOK, or to write an object that is not full */
     uint64_t step_ms;   /* monotonic: when the job's last step began */
     /* While ARCHIVING. */
@@ -306,6 +307,7 @@ static int check_history(struct archiver *a, const struct replica_committed *log
         TRY(read_entry(a, expected->index, &entry, e));
         struct archive_mark own = archive_mark_of(&entry);
         if (own.term != expected->term || own.sum != expected->sum) {
+            a->is_continued = true;
             return refuse_other_history(a, expected->index, e);
         }
     }
@@ -418,6 +420,8 @@ static void start_look(struct archiver *a, const struct replica_status *status)
 {
     a->job->writer.node = status->id;
     a->job->writer.owner = a->position;
+    a->job->must_leave = a->is_continued;
+    a->is_continued = false;
     a->state = ARCHIVER_LOOKING;
     run_step(a, ARCHIVE_OPEN);
 }

@@ -358,6 +358,19 @@ static int try_folders(const struct backup_place_config *config, const char *top
                   : try_folder(config, top, of_cluster, place, e);
 }
 
+static int leave_if_continued(const struct backup_place_config *config, const char *top,
+                              const struct buf *names, struct backup_place *place, struct error *e)
+{
+    char name[FOLDER_BYTES];
+
+    if (config->continued == NULL || strcmp(config->continued, place->dir) != 0 ||
+        !history_id_is_drawn(&config->owner->id) || count_moves(config->owner, names) == MOVES_MAX) {
+        return 0;
+    }
+    name_folder(config->owner, count_moves(config->owner, names), name);
+    return try_folder(config, top, name, place, e);
+}
+
 static bool has_others(const struct backup_place *place, const char *top, const struct buf *names)
 {
     char folder[WHOLE_FILE_PATH_MAX];
@@ -381,6 +394,9 @@ static int choose_folder(const struct backup_place_config *config, struct backup
     memcpy(top, place->dir, sizeof top);
     if (rv == 0) {
         rv = try_folders(config, top, &names, place, e);
+    }
+    if (rv == 0) {
+        rv = leave_if_continued(config, top, &names, place, e);
     }
     place->has_others = rv == 0 && has_others(place, top, &names);
     buf_close(&names);

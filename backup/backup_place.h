@@ -25,6 +25,9 @@ struct backup_place_config {
     const char *key_file;         /* NULL or "": none */
     /* The position of the cluster whose place to open. NULL: open DIR itself, whichever history it has. */
     const struct history_mark *owner;
+    /* The dir of a place whose archive has other entries than the owner's log; NULL: none. If the owner still
+     * gets that place, its history moves. With BACKUP_CREATE that is recorded, and so holds for all nodes. */
+    const char *continued;
     bool as_stored; /* for work on the keyrings: no key is checked, and nothing is encrypted or decrypted */
 };
 

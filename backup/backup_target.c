@@ -18,14 +18,31 @@ int backup_target_init(struct backup_target *t, const struct backup_place_config
     return copy_option(t->key_file, config->key_file, "backup-key-file", e);
 }
 
+static struct backup_place_config config_of(const struct backup_target *t, const struct history_mark *owner)
+{
+    return (struct backup_place_config){.env = t->files_env,
+                                        .dir = t->dir,
+                                        .credentials_file = t->credentials_file,
+                                        .key_file = t->key_file,
+                                        .owner = owner};
+}
+
 int backup_target_open(const struct backup_target *t, const struct history_mark *owner, enum backup_use use,
                        struct backup_place **ret_place, struct error *e)
 {
-    const struct backup_place_config config = {.env = t->files_env,
-                                               .dir = t->dir,
-                                               .credentials_file = t->credentials_file,
-                                               .key_file = t->key_file,
-                                               .owner = owner};
+    const struct backup_place_config config = config_of(t, owner);
 
     return backup_place_open(&config, use, ret_place, e);
+}
+
+int backup_target_leave(const struct backup_target *t, const struct history_mark *owner,
+                        const char *continued, struct error *e)
+{
+    struct backup_place_config config = config_of(t, owner);
+    struct backup_place *place = NULL;
+
+    config.continued = continued;
+    TRY(backup_place_open(&config, BACKUP_CREATE, &place, e));
+    backup_place_close(place);
+    return 0;
 }

@@ -17,5 +17,8 @@ int backup_target_init(struct backup_target *t, const struct backup_place_config
 /* As backup_place_open(). */
 int backup_target_open(const struct backup_target *t, const struct history_mark *owner, enum backup_use use,
                        struct backup_place **ret_place, struct error *e);
+/* Moves the history of OWNER away from the place CONTINUED. Errors: as backup_place_open(). */
+int backup_target_leave(const struct backup_target *t, const struct history_mark *owner,
+                        const char *continued, struct error *e);
 
 #endif
