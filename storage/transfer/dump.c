@@ -1,5 +1,6 @@
 #include "storage/transfer/dump.h"
 
+#include <float.h>
 #include <math.h>
 #include <string.h>
 
@@ -130,6 +131,8 @@ static void put_real(struct dump *d, double v)
 
     if (isinf(v)) {
         put_sql(d, v > 0 ? "1e999" : "-1e999");
+    } else if (fabs(v) == DBL_MAX) { /* with more digits, SQLite 3.46 reads infinity */
+        put_sql(d, v > 0 ? "1.7976931348623157e+308" : "-1.7976931348623157e+308");
     } else {
         sqlite3_snprintf(sizeof text, text, "%!.20g", v);
         put_sql(d, v == 0 && signbit(v) && text[0] != '-' ? "-" : "");
