@@ -360,18 +360,13 @@ static void record_answer(struct divergence *d, const struct member_digest *repo
     }
 }
 
-static bool is_outvoted(const struct divergence *d)
-{
-    return d->fenced && consensus_meta(d->context->consensus)->fence == META_FENCE_MAJORITY;
-}
-
 static void on_ask(struct divergence *d, uint64_t index, const struct member_digest *reported)
 {
     struct member_digest own;
 
     get_own_digest(d, index, &own);
-    if (is_outvoted(d) ||
-        (d->fenced && has_digest(&own) && has_digest(reported) && !is_same_digest(&own, reported))) {
+    if (d->fenced &&
+        (d->is_outvoted || (has_digest(&own) && has_digest(reported) && !is_same_digest(&own, reported)))) {
         own = (struct member_digest){.id = own.id, .has_answered = true, .known = NOT_KNOWN};
     }
     if (d->counted(d->context, index) == DIVERGENCE_COUNTING) {

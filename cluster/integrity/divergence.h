@@ -98,6 +98,7 @@ struct divergence {
     /* Set by the owner. True if this node has applied entries that the other members have lost. Then no
      * majority proves that its content is wrong. */
     bool has_last_copy;
+    bool is_outvoted; /* set by the owner with a fence: its cause is the content, not damage */
     /* Shared with content_check.h: whether the rows of an installed snapshot matched its digest. */
     enum { COPY_PROVEN, COPY_UNSCANNED, COPY_SCANNING, COPY_MISCOUNTED } copy;
     uint64_t copy_scan_ms; /* when the scan is due; 0: at once, because members differ */

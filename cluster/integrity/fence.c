@@ -132,6 +132,7 @@ static void set_raised(struct fence *f, enum meta_fence why)
     remember_applied(f);
     f->raised = true;
     f->context->divergence->has_last_copy = false;
+    f->context->divergence->is_outvoted = why == META_FENCE_MAJORITY;
     f->context->check->wrong = reasons[why];
     divergence_set_fenced(f->context->divergence, true);
 }

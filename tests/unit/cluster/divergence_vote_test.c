@@ -20,6 +20,7 @@ static struct rig {
     uint8_t own; /* the first byte of this node's digest */
     unsigned odd, settled, undecided;
     uint64_t asked; /* a bit for each id */
+    uint8_t state;  /* of the last frame */
     struct divergence_verdict verdict;
 } rig;
 
@@ -72,6 +73,7 @@ bool peers_send(struct peers *p, uint64_t to, enum peers_queue queue, uint8_t ty
 
     assert_int_equal(n, DIVERGENCE_FRAME_BYTES);
     rig.asked |= said[1] == KIND_ASK ? UINT64_C(1) << to : 0;
+    rig.state = said[2];
     return true;
 }
 
@@ -192,4 +194,17 @@ TEST_CASE_WITH(a_member_that_came_in_the_middle_is_heard_the_next_time, set_up, 
 
     assert_int_equal(rig.settled, 1);
     assert_int_equal(rig.verdict.differ, 0);
+}
+
+TEST_CASE_WITH(a_fenced_node_confirms_an_equal_digest_unless_it_was_outvoted, set_up, tear_down)
+{
+    begin(1, WRONG);
+    divergence_set_fenced(&rig.divergence, true);
+
+    say(2, WRONG, KIND_ASK);
+    assert_int_equal(rig.state, KNOWN);
+
+    rig.divergence.is_outvoted = true;
+    say(2, WRONG, KIND_ASK);
+    assert_int_equal(rig.state, NOT_KNOWN);
 }
