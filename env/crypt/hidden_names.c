@@ -51,7 +51,7 @@ static int translate_name(const struct hidden_names *h, bool hides, const char *
     int n;
 
     for (size_t i = 0; i < NAME_BYTES; i++) {
-        from[i] = (uint8_t)(hex_digit(name[2 * i]) << 4 | hex_digit(name[2 * i + 1]));
+        from[i] = (uint8_t)(hex_digit(name[2 * i]) * 16 + hex_digit(name[2 * i + 1]));
     }
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
     bool done = ctx != NULL && EVP_CipherInit_ex(ctx, EVP_aes_256_xts(), NULL, h->key, tweak, hides) == 1 &&

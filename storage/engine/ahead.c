@@ -49,8 +49,10 @@ static void free_pending(struct pending *p)
 /* The writer has noted the row ids of pending entries, but no snapshot has their rows yet. */
 static void hold_ids_clock(const struct ahead *a)
 {
-    row_ids_hold_clock(a->shared->row_ids,
-                       list_empty(&a->pending) ? NULL : &pending_of(a->pending.next)->ids);
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): an entry leaves the list before it is freed */
+    struct pending *first = list_empty(&a->pending) ? NULL : pending_of(a->pending.next);
+
+    row_ids_hold_clock(a->shared->row_ids, first != NULL ? &first->ids : NULL);
 }
 
 /* Its caches and its digest are those of a state that is gone. */
@@ -62,6 +64,7 @@ static void close_writer(struct ahead *a)
 
 void ahead_drop(struct ahead *a, uint64_t index)
 {
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): an entry leaves the list before it is freed */
     while (!list_empty(&a->pending) && pending_of(a->pending.prev)->news.position.index >= index) {
         close_writer(a);
         free_pending(pending_of(a->pending.prev));

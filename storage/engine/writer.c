@@ -268,6 +268,7 @@ int writer_take_over(const struct store_config *config, const struct connection_
         return writer_new(config, place, shared, ret_writer, e);
     }
     TRY(writer_new_beside(config, place, shared, WRITER_APPLIES, &w, e));
+    assert(w != NULL);
     if (take_database(w, takeover, e)) {
         return give_up(w, e);
     }

@@ -374,6 +374,7 @@ static int find_in_stores(struct procedures *p, struct stores_text name, struct 
         TRY(load_of_store(p, name, false, place, e));
     }
     struct procedure *found = *place;
+    assert(found != NULL);
     bool made = has_tables(p->db, found->tables);
     bool lacks_additions = found->added[0] != '\0' && !has_table(p->db, found->added);
     if ((lacks_additions && !found->reads) ||
