@@ -184,20 +184,18 @@ static bool is_copy_scan_due(const struct content_check *c, uint64_t now)
     return d->copy == COPY_UNSCANNED && now >= d->copy_scan_ms && c->wrong == NULL;
 }
 
-/* Only this node knows that a recount has replaced its digest, so it does not wait to be asked. */
+/* Only this node knows that a recount has replaced its digest, so it does not wait to be asked. It asks about
+ * the recount for as long as it has that digest, because only there can another member vouch. */
 static void compare_if_miscounted(struct content_check *c, uint64_t now)
 {
     struct divergence *d = c->context->divergence;
-    uint64_t index = c->last_recount.index;
-    uint8_t digest[DIGEST_BYTES];
+    uint64_t index = c->last_recount.index, applied = applier_position(c->context->applier)->index;
 
     if (!d->miscounted || now < c->compare_at_ms || divergence_is_comparing(d) || c->context->stopping ||
-        applier_position(c->context->applier)->index < index) {
+        applied < index) {
         return;
     }
-    if (!applier_digest(c->context->applier, index, digest)) {
-        d->miscounted = d->disputed; /* it is too late to compare */
-    } else if (divergence_compare(d, index)) {
+    if (divergence_compare(d, index) || divergence_compare(d, applied)) {
         c->compare_at_ms = now + DIVERGENCE_RENEW_MS;
     }
 }
@@ -205,22 +203,22 @@ static void compare_if_miscounted(struct content_check *c, uint64_t now)
 void content_check_tick(struct content_check *c)
 {
     uint64_t now = env_now_ms(c->context->env);
+    bool is_free = !c->context->stopping && !c->busy;
     struct error ignored;
 
-    compare_if_miscounted(c, now);
     if (c->context->stopping && c->step != CORRECTION_IDLE && c->step != CORRECTION_RAISING &&
         c->step != CORRECTION_COUNTING) {
         end_correction(c, REPLICA_CONTENT_OPEN, "this node is stopping");
     } else if (c->step != CORRECTION_IDLE) {
         continue_correction(c);
-    } else if (c->context->stopping || c->busy) {
-        return;
-    } else if (c->retry_at_ms != 0 && now >= c->retry_at_ms) {
+    } else if (is_free && c->retry_at_ms != 0 && now >= c->retry_at_ms) {
         begin_correction(c);
-    } else if ((c->wanted || is_copy_scan_due(c, now)) && consensus_leader(c->context->consensus) != 0) {
+    } else if (is_free && (c->wanted || is_copy_scan_due(c, now)) &&
+               consensus_leader(c->context->consensus) != 0) {
         c->own.done = on_own_check_done;
         c->wanted = content_check_begin(c, &c->own, &ignored) != 0;
     }
+    compare_if_miscounted(c, now); /* last, so that a correction sees the end of its own comparison */
 }
 
 /* ---- the scan ---- */
@@ -325,18 +323,32 @@ void content_check_disputed(struct content_check *c, uint64_t index)
     c->wanted = !c->context->divergence->miscounted || c->last_recount.index != index;
 }
 
-/* A member that differs may be right, and may have applied a later recount, for which alone it vouches. */
+/* Equal digests say nothing about the rows before a recount. */
 void content_check_compared(struct content_check *c, const struct divergence_verdict *verdict)
 {
+    bool is_counted = c->context->divergence->miscounted
+                          ? verdict->index >= c->last_recount.index
+                          : content_check_counted(c->context, verdict->index) != DIVERGENCE_NOT_COUNTED;
+
     c->agreed = verdict->majority;
-    if (verdict->index == c->last_recount.index && verdict->differ == 0) {
-        c->context->divergence->miscounted = false;
+    if (verdict->is_comparison) {
+        c->compare_at_ms = env_now_ms(c->context->env) + DIVERGENCE_RENEW_MS;
     }
+    if (verdict->is_certain && is_counted) {
+        content_check_trust(c);
+    }
+}
+
+void content_check_trust(struct content_check *c)
+{
+    struct divergence *d = c->context->divergence;
+
+    d->miscounted = false;
+    d->copy = d->copy == COPY_MISCOUNTED ? COPY_PROVEN : d->copy;
 }
 
 void content_check_settled(struct content_check *c)
 {
-    c->context->divergence->miscounted = false;
     c->scan = SCAN_PENDING;
     c->scan_from = 0;
 }

@@ -85,7 +85,7 @@ struct content_check {
     /* During a dispute: the result of a full scan at index SCAN_FROM or later. */
     enum { SCAN_PENDING, SCAN_RIGHT, SCAN_WRONG } scan;
     uint64_t scan_from;
-    uint64_t compare_at_ms; /* when a miscounted node may ask about LAST_RECOUNT again */
+    uint64_t compare_at_ms; /* when a miscounted node may ask again */
 };
 
 /* Implements replica_check(). */
@@ -105,6 +105,8 @@ void content_check_installed(struct content_check *c, bool is_proven);
 void content_check_disputed(struct content_check *c, uint64_t index);
 /* Call it when an inquiry ends, and this node is not the wrong one. */
 void content_check_compared(struct content_check *c, const struct divergence_verdict *verdict);
+/* Call it when this node's rows count as right, although a recount may have replaced their digest. */
+void content_check_trust(struct content_check *c);
 /* Call it when the dispute ends, or the database was replaced. */
 void content_check_settled(struct content_check *c);
 /* The callback counted() of struct divergence. */

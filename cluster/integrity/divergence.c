@@ -52,11 +52,16 @@ static unsigned count_voters(const struct divergence *d)
     return consensus_recovering(d->context->consensus) ? members_count(d->context->members) : voters;
 }
 
+static enum digest_standing own_standing(const struct divergence *d, uint64_t index)
+{
+    return d->counted(d->context, index) == DIVERGENCE_RIGHT ? VOUCHED : KNOWN;
+}
+
 static void get_own_digest(struct divergence *d, uint64_t index, struct member_digest *ret_own)
 {
     *ret_own = (struct member_digest){.id = d->context->id, .has_answered = true, .known = NOT_KNOWN};
     if (applier_digest(d->context->applier, index, ret_own->digest)) {
-        ret_own->known = d->counted(d->context, index) == DIVERGENCE_RIGHT ? VOUCHED : KNOWN;
+        ret_own->known = own_standing(d, index);
     } else if (index > applier_position(d->context->applier)->index && !d->fenced) {
         ret_own->known = NOT_YET;
     }
@@ -98,7 +103,7 @@ static void ask_members(struct divergence *d)
 {
     assert(d->is_open);
     d->asked_ms = env_now_ms(d->context->env);
-    get_own_digest(d, d->index, &d->digests[0]); /* this node may vouch by now */
+    d->digests[0].known = own_standing(d, d->index); /* this node may vouch by now */
     for (unsigned i = 1; i < d->count; i++) {
         if (!d->digests[i].has_answered) {
             send_ask(d, d->digests[i].id, d->index, &d->digests[0]);
@@ -222,27 +227,32 @@ void divergence_settle(struct divergence *d)
     set_disputed(d, false);
 }
 
+static bool is_about_recount(const struct divergence *d)
+{
+    return d->counted(d->context, d->index) != DIVERGENCE_NOT_COUNTED;
+}
+
 static bool is_late(const struct divergence *d)
 {
-    bool counted = d->counted(d->context, d->index) != DIVERGENCE_NOT_COUNTED;
-
     return env_now_ms(d->context->env) - d->since_ms >=
-           (d->disputed && !counted ? DIVERGENCE_RENEW_MS : DIVERGENCE_PATIENCE_MS);
+           (d->disputed && !is_about_recount(d) ? DIVERGENCE_RENEW_MS : DIVERGENCE_PATIENCE_MS);
 }
 
 static void decide(struct divergence *d)
 {
-    struct divergence_verdict v = {.index = d->index};
+    struct divergence_verdict v = {.index = d->index, .is_comparison = d->comparing};
     const struct member_digest *self = &d->digests[0], *winner = find_vouched(d, &v);
     bool late = is_late(d), was_disputed = d->disputed;
 
     assert(d->is_open);
-    if (winner == NULL && d->counted(d->context, d->index) != DIVERGENCE_NOT_COUNTED &&
-        !have_all_voters_answered(d) && !late) {
+    if (winner == NULL && (is_about_recount(d) || d->miscounted) && !have_all_voters_answered(d) && !late) {
         return; /* a member that has not answered yet may be the one whose digest was right */
     }
     if (winner == NULL) {
         winner = find_majority(d, &v);
+        if (winner != NULL && d->miscounted && is_same_digest(winner, self) && is_contradicted(d)) {
+            winner = NULL; /* this majority may consist of copies of one wrong row */
+        }
     }
     /* No majority outvotes a node that has applied entries which the others have lost. Otherwise:
      * 1. This node applies acknowledged writes, and the other members lose them.
@@ -264,10 +274,7 @@ static void decide(struct divergence *d)
     if (!v.majority) {
         tally(d, self, &v);
     }
-    if (d->copy == COPY_MISCOUNTED && v.agree == count_voters(d) &&
-        d->counted(d->context, d->index) != DIVERGENCE_NOT_COUNTED) {
-        d->copy = COPY_PROVEN; /* all voters have these rows, so only the digest was wrong */
-    }
+    v.is_certain = v.agree == count_voters(d) || (v.majority && winner->known == VOUCHED);
     if (v.majority || !is_contradicted(d)) {
         divergence_settle(d);
         d->settled(d->context, &v);
@@ -303,7 +310,7 @@ static bool open_inquiry(struct divergence *d, uint64_t index)
     d->comparing = false;
     d->index = index;
     d->since_ms = env_now_ms(d->context->env);
-    metric_add(&d->counters[C_INQUIRIES], !d->disputed);
+    metric_add(&d->counters[C_INQUIRIES], !d->disputed && !d->miscounted);
     return true;
 }
 

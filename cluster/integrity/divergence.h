@@ -25,8 +25,10 @@
  *
  * An installed snapshot has the wrong rows of its sender, so the two could outvote the only right node. Until
  * a scan has proven its copy, a node asks without its digest, and answers "not yet" to a member that differs.
- * So does a node whose digest a recount has replaced, for its wrong rows now match their digest. It asks all
- * members about the last recount, and does not vouch until no voter differs there.
+ * So does a node whose digest a recount has replaced, for its wrong rows now match their digest. It does not
+ * vouch, and continues to ask all members: about that recount, or later about its newest entry. That ends
+ * when all voters, or one that vouches, have its digest. Until then a voter that differs from it is not
+ * outvoted: the content is disputed.
  *
  * A fenced node does not report a digest that differs from the asker's, so that it starts no dispute. If it
  * was outvoted, it reports none at all, or it would give a majority to a node with the same wrong rows.
@@ -59,6 +61,8 @@ enum {
 
 struct divergence_verdict {
     uint64_t index;
+    bool is_comparison;          /* true if divergence_compare() has asked, and not a difference */
+    bool is_certain;             /* true if all voters have this node's digest, or one that vouches for it */
     bool majority;               /* true if a majority of the voters has reported the same digest */
     unsigned agree;              /* voters that have the majority's digest or, without one, this node's */
     uint64_t members[PEERS_MAX]; /* their ids */
@@ -74,11 +78,13 @@ enum divergence_count {
     DIVERGENCE_COUNTING, /* the digest matched, but the scan of the other tables has not ended */
 };
 
+enum digest_standing { NOT_KNOWN, KNOWN, NOT_YET, VOUCHED };
+
 /* The digest of one member at the index of an inquiry. */
 struct member_digest {
     uint64_t id;
     bool has_answered;
-    enum { NOT_KNOWN, KNOWN, NOT_YET, VOUCHED } known;
+    enum digest_standing known;
     uint8_t digest[DIGEST_BYTES];
 };
 
@@ -102,7 +108,7 @@ struct divergence {
     /* Shared with content_check.h: whether the rows of an installed snapshot matched its digest. */
     enum { COPY_PROVEN, COPY_UNSCANNED, COPY_SCANNING, COPY_MISCOUNTED } copy;
     uint64_t copy_scan_ms; /* when the scan is due; 0: at once, because members differ */
-    bool miscounted;       /* true from a recount that replaced this node's digest until nobody differs */
+    bool miscounted;       /* true from a recount that replaced this node's digest until a certain verdict */
     /* Read-only for other modules. */
     bool suspect;  /* true while this node differs from the leader, until a majority decides */
     bool disputed; /* true from the call of UNDECIDED until the dispute ends */

@@ -188,9 +188,11 @@ void fence_settled(void *ctx, const struct divergence_verdict *verdict)
     char others[200];
 
     content_check_compared(f->context->check, verdict);
-    format_ids(others, sizeof others, verdict->others, verdict->differ);
-    context_log(f->context, "digests_differ index=%" PRIu64 " majority=%s others=%s", verdict->index,
-                verdict->majority ? "here" : "none", others);
+    if (!verdict->is_comparison || verdict->differ > 0) {
+        format_ids(others, sizeof others, verdict->others, verdict->differ);
+        context_log(f->context, "digests_differ index=%" PRIu64 " majority=%s others=%s", verdict->index,
+                    verdict->majority ? "here" : "none", others);
+    }
     end_dispute(f, verdict->majority ? "this node's content was found right"
                                      : "no member has other content any more");
 }
@@ -266,6 +268,7 @@ int fence_resolve_dispute(struct fence *f, bool right, bool has_source, struct e
     }
     if (right) {
         divergence_settle(f->context->divergence);
+        content_check_trust(f->context->check);
         end_dispute(f, "the operator says that this node's content is right");
     } else {
         raise_fence(f, META_FENCE_MAJORITY, f->dispute.index, NULL, 0);
@@ -312,19 +315,22 @@ void fence_apply_failed(void *ctx, const struct error *why)
     }
 }
 
-/* A doubted node does not campaign. But if there is no leader for a long time, it may have entries that the
- * other members lack. It then campaigns, and leads until they have its log. */
-static void tick_doubted(struct fence *f, uint64_t now)
+/* A doubted or outvoted node does not campaign. But if there is no leader for a long time, it may have
+ * entries that the other members lack. It then campaigns, and leads until they have its log. A doubted node
+ * begins first, because its content may be right. */
+static void campaign_if_leaderless(struct fence *f, uint64_t now)
 {
+    uint64_t elections = f->raised ? 2 * LEADERLESS_ELECTIONS : LEADERLESS_ELECTIONS;
+
     if (consensus_leader(f->context->consensus) != 0) {
-        if (f->dispute.leaderless_ms != 0 && consensus_role(f->context->consensus) != CONSENSUS_LEADER) {
+        if (f->dispute.leaderless_ms != 0 &&
+            (f->raised || consensus_role(f->context->consensus) != CONSENSUS_LEADER)) {
             f->dispute.leaderless_ms = 0;
             consensus_let_campaign(f->context->consensus, false);
         }
     } else if (f->dispute.leaderless_ms == 0) {
         f->dispute.leaderless_ms = now;
-    } else if (now - f->dispute.leaderless_ms >=
-               LEADERLESS_ELECTIONS * (uint64_t)f->context->config->election_ms) {
+    } else if (now - f->dispute.leaderless_ms >= elections * f->context->config->election_ms) {
         consensus_let_campaign(f->context->consensus, true);
     }
 }
@@ -337,8 +343,8 @@ void fence_tick(struct fence *f)
     if (f->dispute.index != 0 && now - f->dispute.logged_ms >= LOG_DISPUTE_MS) {
         log_dispute(f);
     }
-    if (is_doubted(f)) {
-        tick_doubted(f, now);
+    if (is_doubted(f) || (f->raised && f->context->divergence->is_outvoted)) {
+        campaign_if_leaderless(f, now);
     }
 
     if (store_bad_pages(f->context->store) > f->bad_pages && !f->installing) {
@@ -528,6 +534,7 @@ void fence_lift(struct fence *f)
     f->transfer_ms = 0;
     set_right_members(f, NULL, 0);
     f->dispute.index = f->dispute.leaderless_ms = 0;
+    f->context->divergence->miscounted = false;
     content_check_settled(f->context->check);
     divergence_set_fenced(f->context->divergence, false);
 }

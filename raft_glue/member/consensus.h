@@ -263,8 +263,8 @@ void consensus_fence(struct consensus *c, enum meta_fence why, uint64_t index);
 /* Records durably that reads need a database with the entry INDEX of TERM, or with one of a later term. This
  * module only stores the value in meta. Does nothing if a later entry is already set. */
 void consensus_set_min_read(struct consensus *c, uint64_t index, uint64_t term);
-/* Sets whether a node with META_FENCE_LEADER may still campaign, until the fence changes. It serves no writes
- * when it leads. */
+/* Sets whether a node with a fence may still campaign, until the fence changes. It serves no writes when it
+ * leads. */
 void consensus_let_campaign(struct consensus *c, bool may);
 /* The default is CONSENSUS_MAY_LEAD. A fence restricts the node further. */
 void consensus_set_claim(struct consensus *c, enum consensus_claim claim);

@@ -220,7 +220,7 @@ CLUSTER_TEST(the_fence_outlasts_a_restart, set_up)
 }
 
 /* Its log and its vote are good: with it, two of three are a majority. */
-CLUSTER_TEST(a_fenced_node_votes_for_others_and_never_leads, set_up)
+CLUSTER_TEST(a_fenced_node_votes_for_others_and_begins_no_term_alone, set_up)
 {
     start(3);
     struct group_node *outvoted = cluster_follower(0);
@@ -242,7 +242,7 @@ CLUSTER_TEST(a_fenced_node_votes_for_others_and_never_leads, set_up)
     uint64_t term = status_of(outvoted).term;
     group_kill(third);
     cluster_run_ms(10000);
-    assert_string_equal(status_of(outvoted).state, "follower");
+    assert_null(cluster_leader());
     assert_int_equal(status_of(outvoted).term, term);
 }
 
@@ -260,6 +260,26 @@ CLUSTER_TEST(a_fenced_node_does_not_take_over_when_it_is_told_to, set_up)
     cluster_run_ms(3000);
 
     assert_ptr_not_equal(settle(), outvoted);
+}
+
+CLUSTER_TEST(two_outvoted_nodes_give_their_entries_to_a_right_node_that_is_behind, set_up)
+{
+    start(3);
+    struct group_node *right = cluster_follower(0);
+    group_kill(right);
+    write_sql("UPDATE t SET x = x || '!' WHERE id = 1");
+    struct divergence_verdict verdict = {.index = 2, .majority = true, .agree = 1, .members = {right->id}};
+    for (unsigned i = 0; i < 3; i++) {
+        if (&cluster.nodes[i] != right) {
+            fence_outvoted(cluster.nodes[i].replica, &verdict);
+        }
+    }
+    CLUSTER_UNTIL(cluster_leader() == NULL);
+
+    group_boot(right);
+
+    CLUSTER_UNTIL(cluster_leader() == right);
+    expect_read(right, READ_LINEARIZABLE);
 }
 
 CLUSTER_TEST(a_database_made_anew_from_the_log_is_not_fenced, set_up)
@@ -326,8 +346,8 @@ CLUSTER_TEST(a_digest_that_is_wrong_everywhere_stops_nobody_and_is_corrected, se
     expect_fenced_only(NULL);
 }
 
-/* A copy of wrong content is no second witness. */
-CLUSTER_TEST(a_node_whose_digest_is_right_outweighs_two_with_the_same_wrong_row, set_up)
+/* Returns the third node, which is right. */
+static struct group_node *start_with_two_wrong_nodes(void)
 {
     start(3);
     struct group_node *right = cluster_follower(0);
@@ -336,6 +356,13 @@ CLUSTER_TEST(a_node_whose_digest_is_right_outweighs_two_with_the_same_wrong_row,
             change_behind_its_back(&cluster.nodes[i], wrong_sql);
         }
     }
+    return right;
+}
+
+/* A copy of wrong content is no second witness. */
+CLUSTER_TEST(a_node_whose_digest_is_right_outweighs_two_with_the_same_wrong_row, set_up)
+{
+    struct group_node *right = start_with_two_wrong_nodes();
 
     struct replica_check c =
         cluster_check(right == &cluster.nodes[0] ? &cluster.nodes[1] : &cluster.nodes[0]);
@@ -347,18 +374,18 @@ CLUSTER_TEST(a_node_whose_digest_is_right_outweighs_two_with_the_same_wrong_row,
     }
 }
 
-/* Two nodes have the same wrong row. At the second recount, their digests match it. */
+static void expect_outvoted_by(const struct group_node *right)
+{
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(cluster_said(&cluster.nodes[i], "diverged", NULL), &cluster.nodes[i] != right);
+    }
+}
+
+/* At the second recount, the digests of the wrong nodes match their rows. */
 static void recount_twice(uint64_t pause_ms)
 {
     struct buf recount = {.max = SIZE_MAX};
-
-    start(3);
-    struct group_node *right = cluster_follower(0);
-    for (unsigned i = 0; i < 3; i++) {
-        if (&cluster.nodes[i] != right) {
-            change_behind_its_back(&cluster.nodes[i], wrong_sql);
-        }
-    }
+    struct group_node *right = start_with_two_wrong_nodes();
     struct group_node *leader = cluster_settled();
     command_put_recount(&recount, &(struct recount_command){.count = 0});
 
@@ -368,9 +395,7 @@ static void recount_twice(uint64_t pause_ms)
     cluster_run_ms(5000);
     buf_close(&recount);
 
-    for (unsigned i = 0; i < 3; i++) {
-        assert_int_equal(cluster_said(&cluster.nodes[i], "diverged", NULL), &cluster.nodes[i] != right);
-    }
+    expect_outvoted_by(right);
 }
 
 TEST_CASE(two_recounts_in_a_row_do_not_make_a_wrong_row_right)
@@ -382,6 +407,85 @@ TEST_CASE(two_recounts_in_a_row_do_not_make_a_wrong_row_right)
         recount_twice(seed % 60);
         cluster_tear_down(NULL);
     }
+}
+
+/* Returns the leader. */
+static struct group_node *recount_without(struct group_node *away)
+{
+    group_kill(away);
+    struct group_node *leader = settle();
+    assert_int_equal(cluster_check(leader).verdict, REPLICA_CONTENT_RIGHT);
+    cluster_run_ms(10 * DIVERGENCE_PATIENCE_MS);
+    return leader;
+}
+
+TEST_CASE(a_node_that_was_away_during_a_recount_outweighs_two_with_the_same_wrong_row)
+{
+    struct test_seeds seeds = test_seeds(8);
+
+    for (uint64_t seed = seeds.first; seed < seeds.end; seed++) {
+        begin(seed);
+        struct group_node *right = start_with_two_wrong_nodes();
+        recount_without(right);
+        write_sql("INSERT INTO t (x) VALUES ('later')");
+
+        group_boot(right);
+        cluster_run_ms(4 * DIVERGENCE_PATIENCE_MS);
+
+        expect_outvoted_by(right);
+        client.a.request.level = READ_LINEARIZABLE;
+        expect_shown(ask_sql(&client.a, right, COMMAND_SQL_QUERY, "SELECT x FROM t WHERE id = 1"),
+                     "rows right");
+        cluster_tear_down(NULL);
+    }
+}
+
+/* Afterwards no node has the digest of an earlier entry. */
+static void write_many_entries(struct group_node *leader)
+{
+    for (unsigned i = 0; i < 1100; i++) {
+        expect_done(ask_put(&client.a, leader, "k", "v"));
+    }
+}
+
+CLUSTER_TEST(a_node_that_returns_too_late_to_vouch_keeps_its_rows_until_the_operator_decides, set_up)
+{
+    struct error e;
+    struct group_node *right = start_with_two_wrong_nodes(), *leader = recount_without(right);
+
+    write_many_entries(leader);
+    group_boot(right);
+    cluster_run_ms(4 * DIVERGENCE_PATIENCE_MS);
+
+    expect_fenced_only(NULL);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_true(status_of(&cluster.nodes[i]).dispute.open);
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        if (&cluster.nodes[i] != right) {
+            assert_int_equal(replica_resolve_dispute(cluster.nodes[i].replica, false, &e), 0);
+        }
+    }
+    CLUSTER_UNTIL(cluster_leader() == right && !status_of(right).dispute.open);
+    expect_shown(ask_sql(&client.a, right, COMMAND_SQL_QUERY, "SELECT x FROM t WHERE id = 1"), "rows right");
+}
+
+CLUSTER_TEST(a_digest_that_was_wrong_everywhere_counts_again_when_the_last_voter_agrees, set_up)
+{
+    start(3);
+    for (unsigned i = 0; i < 3; i++) {
+        change_behind_its_back(&cluster.nodes[i], wrong_sql);
+    }
+    struct group_node *away = cluster_follower(0);
+    write_many_entries(recount_without(away));
+    group_boot(away);
+    cluster_run_ms(2 * DIVERGENCE_PATIENCE_MS);
+    assert_int_equal(cluster_said(NULL, "digests_differ", NULL), 0);
+
+    change_behind_its_back(away, "UPDATE t SET x = 'other' WHERE id = 1");
+    touch_row();
+
+    expect_fenced_only(away);
 }
 
 CLUSTER_TEST(a_node_that_is_alone_corrects_its_digest_and_goes_on, set_up)

@@ -17,7 +17,8 @@ static struct rig {
     struct divergence divergence;
     uint64_t self;
     enum divergence_count counted;
-    uint8_t own; /* the first byte of this node's digest */
+    uint8_t own;        /* the first byte of this node's digest */
+    bool has_forgotten; /* true if the digest at INDEX is too old */
     unsigned odd, settled, undecided;
     uint64_t asked; /* a bit for each id */
     uint8_t state;  /* of the last frame */
@@ -44,9 +45,12 @@ unsigned consensus_members(const struct consensus *c, struct consensus_member *r
 
 bool applier_digest(const struct applier *a, uint64_t index, uint8_t ret_digest[DIGEST_BYTES])
 {
+    if (index != INDEX || rig.has_forgotten) {
+        return false;
+    }
     memset(ret_digest, 0, DIGEST_BYTES);
     ret_digest[0] = rig.own;
-    return index == INDEX;
+    return true;
 }
 
 const struct store_position *applier_position(const struct applier *a)
@@ -207,4 +211,19 @@ TEST_CASE_WITH(a_fenced_node_confirms_an_equal_digest_unless_it_was_outvoted, se
     rig.divergence.is_outvoted = true;
     say(2, WRONG, KIND_ASK);
     assert_int_equal(rig.state, NOT_KNOWN);
+}
+
+TEST_CASE_WITH(a_node_whose_digest_gets_too_old_during_an_inquiry_is_not_outvoted, set_up, tear_down)
+{
+    begin(1, RIGHT);
+    assert_true(divergence_compare(&rig.divergence, INDEX));
+
+    rig.has_forgotten = true;
+    sim_run_until(rig.sim, sim_now_us(rig.sim) + DIVERGENCE_REPEAT_MS * UINT64_C(1000));
+    divergence_tick(&rig.divergence);
+    say(2, RIGHT, KIND_SAY);
+    say(3, RIGHT, KIND_SAY);
+
+    assert_int_equal(rig.odd, 0);
+    assert_int_equal(rig.settled, 1);
 }
