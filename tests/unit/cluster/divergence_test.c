@@ -241,8 +241,9 @@ CLUSTER_TEST(a_fenced_node_votes_for_others_and_begins_no_term_alone, set_up)
 
     uint64_t term = status_of(outvoted).term;
     group_kill(third);
-    cluster_run_ms(10000);
-    assert_null(cluster_leader());
+    cluster_run_ms(15 * (uint64_t)GROUP_ELECTION_MS);
+    assert_string_equal(status_of(outvoted).state, "follower");
+    cluster_run_ms(10000); /* by now it asks for votes, in case the others lack entries */
     assert_int_equal(status_of(outvoted).term, term);
 }
 
