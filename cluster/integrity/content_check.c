@@ -191,13 +191,23 @@ static void compare_if_miscounted(struct content_check *c, uint64_t now)
     struct divergence *d = c->context->divergence;
     uint64_t index = c->last_recount.index, applied = applier_position(c->context->applier)->index;
 
-    if (!d->miscounted || now < c->compare_at_ms || divergence_is_comparing(d) || c->context->stopping ||
-        applied < index) {
+    if (!divergence_is_miscounted(d) || now < c->compare_at_ms || divergence_is_comparing(d) ||
+        c->context->stopping || applied < index) {
         return;
     }
     if (divergence_compare(d, index) || divergence_compare(d, applied)) {
         c->compare_at_ms = now + DIVERGENCE_RENEW_MS;
     }
+}
+
+/* True if a voter that differs could vouch for its content, but the last recount is too old for that. */
+static bool needs_new_recount(const struct content_check *c)
+{
+    const struct divergence *d = c->context->divergence;
+    uint8_t digest[DIGEST_BYTES];
+
+    return divergence_is_miscounted(d) && d->is_complete && c->retry_at_ms == 0 && !c->wanted &&
+           !applier_digest(c->context->applier, c->last_recount.index, digest);
 }
 
 void content_check_tick(struct content_check *c)
@@ -212,6 +222,9 @@ void content_check_tick(struct content_check *c)
     } else if (c->step != CORRECTION_IDLE) {
         continue_correction(c);
     } else if (is_free && c->retry_at_ms != 0 && now >= c->retry_at_ms) {
+        begin_correction(c);
+    } else if (is_free && needs_new_recount(c)) {
+        c->recount = (struct recount_command){.count = 0}; /* all tables */
         begin_correction(c);
     } else if (is_free && (c->wanted || is_copy_scan_due(c, now)) &&
                consensus_leader(c->context->consensus) != 0) {
@@ -320,13 +333,13 @@ void content_check_disputed(struct content_check *c, uint64_t index)
 {
     c->scan = SCAN_PENDING;
     c->scan_from = index;
-    c->wanted = !c->context->divergence->miscounted || c->last_recount.index != index;
+    c->wanted = !divergence_is_miscounted(c->context->divergence) || c->last_recount.index != index;
 }
 
 /* Equal digests say nothing about the rows before a recount. */
 void content_check_compared(struct content_check *c, const struct divergence_verdict *verdict)
 {
-    bool is_counted = c->context->divergence->miscounted
+    bool is_counted = divergence_is_miscounted(c->context->divergence)
                           ? verdict->index >= c->last_recount.index
                           : content_check_counted(c->context, verdict->index) != DIVERGENCE_NOT_COUNTED;
 
@@ -343,7 +356,7 @@ void content_check_trust(struct content_check *c)
 {
     struct divergence *d = c->context->divergence;
 
-    d->miscounted = false;
+    consensus_set_miscounted(c->context->consensus, false);
     d->copy = d->copy == COPY_MISCOUNTED ? COPY_PROVEN : d->copy;
 }
 
@@ -367,7 +380,9 @@ void content_check_applied(struct content_check *c)
     bool has_miscounted = last.miscounted_index > c->last_recount.index;
     c->last_recount = last;
     c->compare_at_ms = 0;
-    c->context->divergence->miscounted |= has_miscounted;
+    if (has_miscounted) {
+        consensus_set_miscounted(c->context->consensus, true);
+    }
     if (has_miscounted && c->context->divergence->copy != COPY_PROVEN) {
         c->context->divergence->copy = COPY_MISCOUNTED; /* no later scan could show that */
     }
@@ -386,7 +401,7 @@ enum divergence_count content_check_counted(void *ctx, uint64_t index)
     if (index != c->last_recount.index || !c->last_recount.asked) {
         return DIVERGENCE_NOT_COUNTED;
     }
-    if (c->last_recount.wrong || c->context->divergence->miscounted) {
+    if (c->last_recount.wrong || divergence_is_miscounted(c->context->divergence)) {
         return DIVERGENCE_WRONG;
     }
     if (!c->context->divergence->disputed) {

@@ -15,7 +15,8 @@
  *
  * While the content is disputed (divergence.h), each member in the dispute scans its whole database in this
  * way. If its digest does not match the rows of a table, all members recount that table. A node whose scan
- * found no mismatch can then vouch for its content.
+ * found no mismatch can then vouch for its content. If it was away at that recount, a node whose digest was
+ * replaced there submits another one.
  *
  * Threads: loop only; it scans on ENV_SCAN. */
 #ifndef QUORATE_CLUSTER_INTEGRITY_CONTENT_CHECK_H

@@ -87,9 +87,14 @@ static void send_digest(struct divergence *d, uint64_t to, enum kind kind, uint6
     context_send(d->context, to, PEERS_BULK, FRAME_DIGEST, body, sizeof body);
 }
 
+bool divergence_is_miscounted(const struct divergence *d)
+{
+    return consensus_meta(d->context->consensus)->miscounted;
+}
+
 static bool is_proven(const struct divergence *d)
 {
-    return d->copy == COPY_PROVEN && !d->miscounted;
+    return d->copy == COPY_PROVEN && !divergence_is_miscounted(d);
 }
 
 static void send_ask(struct divergence *d, uint64_t to, uint64_t index, const struct member_digest *own)
@@ -213,9 +218,17 @@ static bool is_contradicted(struct divergence *d)
     return d->against_count > 0 || (d->suspect && !has_any_answer);
 }
 
+static bool differs_from_leader(struct divergence *d)
+{
+    const struct member_digest *leader = find_member_digest(d, consensus_leader(d->context->consensus));
+
+    return leader != NULL && has_digest(leader) && !is_same_digest(leader, &d->digests[0]);
+}
+
 static void set_disputed(struct divergence *d, bool disputed)
 {
     d->disputed = disputed;
+    d->is_complete = d->is_complete && disputed;
     d->against_count = disputed ? d->against_count : 0;
     metric_set(&d->counters[G_DISPUTED], disputed);
 }
@@ -245,12 +258,14 @@ static void decide(struct divergence *d)
     bool late = is_late(d), was_disputed = d->disputed;
 
     assert(d->is_open);
-    if (winner == NULL && (is_about_recount(d) || d->miscounted) && !have_all_voters_answered(d) && !late) {
+    if (winner == NULL && (is_about_recount(d) || divergence_is_miscounted(d)) &&
+        !have_all_voters_answered(d) && !late) {
         return; /* a member that has not answered yet may be the one whose digest was right */
     }
     if (winner == NULL) {
         winner = find_majority(d, &v);
-        if (winner != NULL && d->miscounted && is_same_digest(winner, self) && is_contradicted(d)) {
+        if (winner != NULL && divergence_is_miscounted(d) && is_same_digest(winner, self) &&
+            is_contradicted(d)) {
             winner = NULL; /* this majority may consist of copies of one wrong row */
         }
     }
@@ -281,8 +296,10 @@ static void decide(struct divergence *d)
         return;
     }
     d->comparing = false;
+    d->is_complete = have_all_voters_answered(d);
     set_disputed(d, true);
     if (!was_disputed) {
+        d->suspect = d->suspect || differs_from_leader(d); /* no header shows that while nobody writes */
         d->undecided(d->context, &v);
     }
 }
@@ -310,7 +327,7 @@ static bool open_inquiry(struct divergence *d, uint64_t index)
     d->comparing = false;
     d->index = index;
     d->since_ms = env_now_ms(d->context->env);
-    metric_add(&d->counters[C_INQUIRIES], !d->disputed && !d->miscounted);
+    metric_add(&d->counters[C_INQUIRIES], !d->disputed && !divergence_is_miscounted(d));
     return true;
 }
 

@@ -28,7 +28,7 @@
  * So does a node whose digest a recount has replaced, for its wrong rows now match their digest. It does not
  * vouch, and continues to ask all members: about that recount, or later about its newest entry. That ends
  * when all voters, or one that vouches, have its digest. Until then a voter that differs from it is not
- * outvoted: the content is disputed.
+ * outvoted: the content is disputed, and content_check.h lets that voter vouch at a new recount.
  *
  * A fenced node does not report a digest that differs from the asker's, so that it starts no dispute. If it
  * was outvoted, it reports none at all, or it would give a majority to a node with the same wrong rows.
@@ -108,10 +108,10 @@ struct divergence {
     /* Shared with content_check.h: whether the rows of an installed snapshot matched its digest. */
     enum { COPY_PROVEN, COPY_UNSCANNED, COPY_SCANNING, COPY_MISCOUNTED } copy;
     uint64_t copy_scan_ms; /* when the scan is due; 0: at once, because members differ */
-    bool miscounted;       /* true from a recount that replaced this node's digest until a certain verdict */
     /* Read-only for other modules. */
-    bool suspect;  /* true while this node differs from the leader, until a majority decides */
-    bool disputed; /* true from the call of UNDECIDED until the dispute ends */
+    bool suspect;     /* true while this node differs from the leader, until a majority decides */
+    bool disputed;    /* true from the call of UNDECIDED until the dispute ends */
+    bool is_complete; /* during a dispute: true if all voters have answered the last inquiry */
 
     /* Private. */
     bool is_open; /* true while an inquiry collects digests */
@@ -132,6 +132,8 @@ struct divergence {
 };
 
 void divergence_init(struct divergence *d);
+/* True from a recount that replaced this node's digest until a certain verdict, also after a restart. */
+bool divergence_is_miscounted(const struct divergence *d);
 /* Counts a digest that was replaced. */
 void divergence_corrected(struct divergence *d);
 

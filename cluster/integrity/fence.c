@@ -534,7 +534,6 @@ void fence_lift(struct fence *f)
     f->transfer_ms = 0;
     set_right_members(f, NULL, 0);
     f->dispute.index = f->dispute.leaderless_ms = 0;
-    f->context->divergence->miscounted = false;
     content_check_settled(f->context->check);
     divergence_set_fenced(f->context->divergence, false);
 }

@@ -19,7 +19,7 @@ enum { FORMAT_NOW = 3, FLAG_FOUNDER = 1, FLAG_BEGUN = 2, FLAG_REMOVED = 4, FLAG_
 static const char magic[8] = "QRTMETA3"; /* the last byte is the format */
 
 static_assert(META_SLOT_BYTES % ENV_BLOCK == 0, "slots are written past the page cache");
-static_assert(120 + META_CONFIGURATION_MAX + META_MARKS * 4 + META_PEERS_MAX * 52 + 88 + 4 <= META_SLOT_BYTES,
+static_assert(120 + META_CONFIGURATION_MAX + META_MARKS * 4 + META_PEERS_MAX * 52 + 92 + 4 <= META_SLOT_BYTES,
               "a slot holds all");
 
 struct meta {
@@ -83,6 +83,7 @@ static int encode(const struct meta_state *s, uint64_t version, uint8_t *slot, s
     buf_put_u64(&b, s->installing_term);
     buf_put_u64(&b, s->min_read_index);
     buf_put_u64(&b, s->min_read_term);
+    buf_put_u32(&b, s->miscounted);
     int rv = buf_check(&b, "the node's metadata", e);
     if (rv == 0) {
         memset(slot, 0, META_SLOT_BYTES);
@@ -132,6 +133,7 @@ static bool decode_format_3_fields(struct cursor *c, struct meta_state *s)
     s->installing_term = cursor_u64(c);
     s->min_read_index = cursor_u64(c);
     s->min_read_term = cursor_u64(c);
+    s->miscounted = cursor_u32(c) != 0;
     return flags <= FLAGS && s->installing <= META_INSTALLING_DATABASE;
 }
 

@@ -29,6 +29,7 @@
  *    u64 u64  first index that the log keeps, term of the entry before it
  *    u32      installing (enum meta_installing), u64 u64 index and term of the snapshot
  *    u64 u64  minimum index and term for reads. Older releases ignore them, and write zeros
+ *    u32      miscounted: 1 or 0. Releases up to 0.4.0 ignore it, and write 0
  *             zeros up to META_SLOT_BYTES - 4
  *    u32      CRC32C of all before it
  * "QRTMETA2" ends after the marks and entries seen of the peers, "QRTMETA1" after the peers' ids. Both are
@@ -117,6 +118,7 @@ struct meta_state {
     enum meta_installing installing;
     uint64_t installing_index, installing_term;
     uint64_t min_read_index, min_read_term; /* see consensus_set_min_read() */
+    bool miscounted;                        /* see consensus_set_miscounted() */
 };
 
 struct meta;

@@ -1232,6 +1232,21 @@ void consensus_set_min_read(struct consensus *c, uint64_t index, uint64_t term)
     }
 }
 
+void consensus_set_miscounted(struct consensus *c, bool miscounted)
+{
+    struct meta_state state = *meta_state(c->files.meta);
+    struct error e;
+
+    if (state.miscounted == miscounted) {
+        return;
+    }
+    state.miscounted = miscounted;
+    if (meta_save(c->files.meta, &state, &e) != 0) {
+        error_wrap(&e, "the result of a recount");
+        die(c, &e);
+    }
+}
+
 void consensus_let_campaign(struct consensus *c, bool may)
 {
     c->may_campaign_fenced = may;

@@ -263,6 +263,9 @@ void consensus_fence(struct consensus *c, enum meta_fence why, uint64_t index);
 /* Records durably that reads need a database with the entry INDEX of TERM, or with one of a later term. This
  * module only stores the value in meta. Does nothing if a later entry is already set. */
 void consensus_set_min_read(struct consensus *c, uint64_t index, uint64_t term);
+/* Records durably whether a recount has replaced the digest of rows that may be wrong. This module only
+ * stores the value in meta, and clears it when a snapshot replaces the database. */
+void consensus_set_miscounted(struct consensus *c, bool miscounted);
 /* Sets whether a node with a fence may still campaign, until the fence changes. It serves no writes when it
  * leads. */
 void consensus_let_campaign(struct consensus *c, bool may);

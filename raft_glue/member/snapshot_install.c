@@ -102,6 +102,7 @@ int snapshot_install_end_beside(struct snapshot_install *i, struct error *e)
     state.installing_index = state.installing_term = 0;
     state.fence = META_NO_FENCE;
     state.fence_index = 0;
+    state.miscounted = false;
     return meta_save(i->files->meta, &state, e);
 }
 

@@ -416,8 +416,18 @@ static struct group_node *recount_without(struct group_node *away)
     group_kill(away);
     struct group_node *leader = settle();
     assert_int_equal(cluster_check(leader).verdict, REPLICA_CONTENT_RIGHT);
-    cluster_run_ms(10 * DIVERGENCE_PATIENCE_MS);
+    cluster_run_ms(10 * (uint64_t)DIVERGENCE_PATIENCE_MS);
     return leader;
+}
+
+static void expect_to_prevail(struct group_node *right)
+{
+    group_boot(right);
+    cluster_run_ms(4 * (uint64_t)DIVERGENCE_PATIENCE_MS);
+
+    expect_outvoted_by(right);
+    assert_ptr_equal(cluster_leader(), right);
+    expect_shown(ask_sql(&client.a, right, COMMAND_SQL_QUERY, "SELECT x FROM t WHERE id = 1"), "rows right");
 }
 
 TEST_CASE(a_node_that_was_away_during_a_recount_outweighs_two_with_the_same_wrong_row)
@@ -430,13 +440,7 @@ TEST_CASE(a_node_that_was_away_during_a_recount_outweighs_two_with_the_same_wron
         recount_without(right);
         write_sql("INSERT INTO t (x) VALUES ('later')");
 
-        group_boot(right);
-        cluster_run_ms(4 * DIVERGENCE_PATIENCE_MS);
-
-        expect_outvoted_by(right);
-        client.a.request.level = READ_LINEARIZABLE;
-        expect_shown(ask_sql(&client.a, right, COMMAND_SQL_QUERY, "SELECT x FROM t WHERE id = 1"),
-                     "rows right");
+        expect_to_prevail(right);
         cluster_tear_down(NULL);
     }
 }
@@ -449,26 +453,49 @@ static void write_many_entries(struct group_node *leader)
     }
 }
 
-CLUSTER_TEST(a_node_that_returns_too_late_to_vouch_keeps_its_rows_until_the_operator_decides, set_up)
+CLUSTER_TEST(a_node_that_returns_long_after_a_recount_vouches_at_a_new_one, set_up)
 {
-    struct error e;
-    struct group_node *right = start_with_two_wrong_nodes(), *leader = recount_without(right);
+    struct group_node *right = start_with_two_wrong_nodes();
 
-    write_many_entries(leader);
-    group_boot(right);
-    cluster_run_ms(4 * DIVERGENCE_PATIENCE_MS);
+    write_many_entries(recount_without(right));
 
-    expect_fenced_only(NULL);
-    for (unsigned i = 0; i < 3; i++) {
-        assert_true(status_of(&cluster.nodes[i]).dispute.open);
-    }
-    for (unsigned i = 0; i < 3; i++) {
-        if (&cluster.nodes[i] != right) {
-            assert_int_equal(replica_resolve_dispute(cluster.nodes[i].replica, false, &e), 0);
+    expect_to_prevail(right);
+}
+
+TEST_CASE(a_restart_does_not_make_a_replaced_digest_count)
+{
+    struct test_seeds seeds = test_seeds(6);
+
+    for (uint64_t seed = seeds.first; seed < seeds.end; seed++) {
+        begin(seed);
+        struct group_node *right = start_with_two_wrong_nodes();
+        recount_without(right);
+        for (unsigned i = 0; i < 3; i++) {
+            if (&cluster.nodes[i] != right) {
+                cluster_stop(&cluster.nodes[i]);
+                group_boot(&cluster.nodes[i]);
+            }
         }
+        write_sql("INSERT INTO t (x) VALUES ('later')");
+
+        expect_to_prevail(right);
+        cluster_tear_down(NULL);
     }
-    CLUSTER_UNTIL(cluster_leader() == right && !status_of(right).dispute.open);
-    expect_shown(ask_sql(&client.a, right, COMMAND_SQL_QUERY, "SELECT x FROM t WHERE id = 1"), "rows right");
+}
+
+CLUSTER_TEST(a_follower_that_a_recount_shows_to_differ_answers_with_the_rows_of_the_leader, set_up)
+{
+    start(3);
+    change_behind_its_back(&cluster.nodes[0], wrong_sql);
+    change_behind_its_back(&cluster.nodes[1], "UPDATE t SET x = 'other' WHERE id = 1");
+    lead(&cluster.nodes[0]);
+    group_kill(&cluster.nodes[2]);
+
+    assert_int_equal(cluster_check(&cluster.nodes[0]).verdict, REPLICA_CONTENT_OPEN);
+    CLUSTER_UNTIL(status_of(&cluster.nodes[1]).dispute.open);
+
+    expect_shown(ask_sql(&client.a, &cluster.nodes[1], COMMAND_SQL_QUERY, "SELECT x FROM t WHERE id = 1"),
+                 "rows wrong");
 }
 
 CLUSTER_TEST(a_digest_that_was_wrong_everywhere_counts_again_when_the_last_voter_agrees, set_up)
@@ -480,7 +507,7 @@ CLUSTER_TEST(a_digest_that_was_wrong_everywhere_counts_again_when_the_last_voter
     struct group_node *away = cluster_follower(0);
     write_many_entries(recount_without(away));
     group_boot(away);
-    cluster_run_ms(2 * DIVERGENCE_PATIENCE_MS);
+    cluster_run_ms(2 * (uint64_t)DIVERGENCE_PATIENCE_MS);
     assert_int_equal(cluster_said(NULL, "digests_differ", NULL), 0);
 
     change_behind_its_back(away, "UPDATE t SET x = 'other' WHERE id = 1");

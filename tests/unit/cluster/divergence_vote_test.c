@@ -60,6 +60,13 @@ const struct store_position *applier_position(const struct applier *a)
     return &at;
 }
 
+const struct meta_state *consensus_meta(const struct consensus *c)
+{
+    static const struct meta_state state;
+
+    return &state;
+}
+
 uint64_t consensus_leader(const struct consensus *c)
 {
     return 0;
