@@ -509,6 +509,9 @@ CLUSTER_TEST(a_digest_that_was_wrong_everywhere_counts_again_when_the_last_voter
     group_boot(away);
     cluster_run_ms(2 * (uint64_t)DIVERGENCE_PATIENCE_MS);
     assert_int_equal(cluster_said(NULL, "digests_differ", NULL), 0);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_false(divergence_is_miscounted(&cluster.nodes[i].replica->divergence));
+    }
 
     change_behind_its_back(away, "UPDATE t SET x = 'other' WHERE id = 1");
     touch_row();
