@@ -28,10 +28,28 @@ struct page_writer {
     struct vfs_layer *clock; /* it tells a full disk from other failures */
     sqlite3 *db;
     sqlite3_stmt *statement[STATEMENTS];
-    uint32_t pages; /* inside a transaction: the highest page so far */
-    bool has_put;   /* in this transaction */
+    uint32_t pages;  /* inside a transaction: the highest page so far */
+    bool has_put;    /* in this transaction */
+    bool may_commit; /* true while the last statement of a transaction runs */
     uint8_t schema_cookie[SCHEMA_COOKIE_BYTES];
 };
+
+/* Refuses each commit but that of commit_pages(). Otherwise:
+ * 1. The first page of a transaction makes SQLite read the schema, and the disk fails.
+ * 2. SQLite rolls the transaction back. With a writable schema it reports no error, and runs the statement.
+ * 3. Each page is committed alone, so a reader or a crash meets half an entry. */
+static int on_commit(void *ctx)
+{
+    return !((const struct page_writer *)ctx)->may_commit;
+}
+
+static int commit_pages(struct page_writer *p, struct error *e)
+{
+    p->may_commit = true;
+    int rv = statement_write(p->statement[COMMIT], sql[COMMIT], e, "");
+    p->may_commit = false;
+    return rv;
+}
 
 static int open_pages(struct page_writer *p, const struct connection_place *at, struct error *e)
 {
@@ -43,6 +61,7 @@ static int open_pages(struct page_writer *p, const struct connection_place *at, 
     TRY(vfs_layer_new_clock(p->blind->layer.name, &p->clock, e));
     place.vfs = p->clock->name;
     TRY(connection_open(&place, CONNECTION_PAGES, &p->db, e));
+    sqlite3_commit_hook(p->db, on_commit, p);
     for (unsigned i = 0; i < STATEMENTS; i++) {
         TRY(statement_new(p->db, sql[i], &p->statement[i], e));
     }
@@ -203,7 +222,7 @@ static int commit_with_first_page(struct page_writer *p, const struct page_layer
 
     TRY(read_layer(p, l, l->page, room, &page, e));
     TRY(put_page(p, shrinks ? PUT_AND_CUT : PUT, shrinks ? l->database_pages + 1 : 1, page, e));
-    TRY(statement_write(p->statement[COMMIT], sql[COMMIT], e, ""));
+    TRY(commit_pages(p, e));
     p->pages = l->database_pages;
     /* The connection has parsed the pages of the old schema, and nothing tells it that they were replaced. */
     if (memcmp(p->schema_cookie, page + SCHEMA_COOKIE_AT, SCHEMA_COOKIE_BYTES) != 0) {
@@ -225,6 +244,5 @@ int page_writer_store(struct page_writer *p, const struct list *layers, unsigned
         TRY(put_layer(p, l, e));
         has_first_page = l->page[0].number == 1 ? l : has_first_page;
     }
-    return has_first_page != NULL ? commit_with_first_page(p, has_first_page, e)
-                                  : statement_write(p->statement[COMMIT], sql[COMMIT], e, "");
+    return has_first_page != NULL ? commit_with_first_page(p, has_first_page, e) : commit_pages(p, e);
 }

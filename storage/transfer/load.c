@@ -252,10 +252,11 @@ static int swap_places(struct sql *w, sqlite3_stmt *pairs, struct error *e)
 static int swap_twins(struct sql *w, struct error *e)
 {
     sqlite3_stmt *pairs = NULL;
-    int rv = statement_once(w->db, "PRAGMA writable_schema = ON", e);
+    /* This reads the schema, if need be. Once that is writable, SQLite would hide a failure to read it. */
+    int rv = statement_new(w->db, pairs_sql, &pairs, e);
 
     if (rv == 0) {
-        rv = statement_new(w->db, pairs_sql, &pairs, e);
+        rv = statement_once(w->db, "PRAGMA writable_schema = ON", e);
     }
     if (rv == 0) {
         rv = swap_places(w, pairs, e);

@@ -220,6 +220,42 @@ KIT_TEST(a_full_disk_at_the_commit_keeps_the_entry_for_a_retry, kit_open_faulty)
     buf_close(&entry);
 }
 
+/* After a new schema, SQLite reads it inside the next transaction, and does not report a failure of that. */
+KIT_TEST(a_read_that_fails_while_pages_are_stored_commits_none_of_them, kit_open_faulty)
+{
+    const struct head_limits limits = kit_wide_limits();
+    struct buf schema = {.max = SIZE_MAX}, row = {.max = SIZE_MAX};
+    struct error e;
+    bool has_failed = true;
+    int nth = 0;
+    char *long_table = sqlite3_mprintf("CREATE TABLE t (a DEFAULT '%.*c')", 20000, 'x');
+    RUN(k, long_table); /* the schema has several pages */
+    sqlite3_free(long_table);
+
+    while (has_failed) {
+        uint64_t index = kit_position(k).index;
+        buf_clear(&schema);
+        buf_clear(&row);
+        kit_add(k, EXECUTE("DROP TABLE IF EXISTS u; CREATE TABLE u (a)"));
+        kit_run_ahead(k, 0, &limits, &schema);
+        kit_add(k, EXECUTE("INSERT INTO t VALUES (1)"));
+        kit_run_ahead(k, 1, &limits, &row);
+        must(store_apply(k->s, index + 1, k->term, schema.data, schema.len, &k->results, &e), &e);
+
+        faulty_vfs_fail_read(++nth);
+        int rv = store_apply(k->s, index + 2, k->term, row.data, row.len, &k->results, &e);
+        has_failed = faulty_vfs_fail_read(0);
+
+        kit_reopen(k);
+        assert_int_equal(kit_position(k).index, rv == 0 ? index + 2 : index + 1);
+        expect_read(k, "SELECT count(*) AS n FROM t", rv == 0 ? "rows n | 1" : "rows n | 0");
+        RUN(k, "DELETE FROM t");
+    }
+    assert_true(nth > 1);
+    buf_close(&schema);
+    buf_close(&row);
+}
+
 SCENE_TEST(no_client_finds_the_table_of_the_page_writer)
 {
     if (build_pinned() != 0) {
