@@ -59,6 +59,7 @@ struct peer {
     uint64_t foreign_until_ms; /* see peer_is_foreign() */
     struct transport_reports reports;
     struct peer_report report, told; /* the last that came from the member, and that went to it */
+    uint64_t told_us;                /* when TOLD was sent */
     struct peer_rival rival, copy;   /* the last one, and the last one that a probe has proved to be a copy */
     bool gone;
     struct session session;  /* the outgoing connection */

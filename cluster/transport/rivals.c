@@ -99,9 +99,11 @@ void rivals_report(struct peers *p, uint64_t to, uint8_t type)
             now.len += PEER_REPORT_ITEM_BYTES;
         }
     }
-    bool has_it = now.len == receiver->told.len && memcmp(now.bytes, receiver->told.bytes, now.len) == 0;
+    bool has_it = env_now_us(p->env) - receiver->told_us < PEER_PING_US && now.len == receiver->told.len &&
+                  memcmp(now.bytes, receiver->told.bytes, now.len) == 0;
     if (!has_it && peer_send(receiver, PEERS_URGENT, type, now.bytes, now.len)) {
         receiver->told = now;
+        receiver->told_us = env_now_us(p->env);
     }
 }
 

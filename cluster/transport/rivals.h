@@ -29,7 +29,8 @@ enum { RIVALS_SILENT_MS = 2500 }; /* a living member sends a PING and a PONG eac
 int rivals_refuse(const void *peers, const struct hello *other, struct error *e);
 bool rivals_is_copy(const void *peers, const struct hello *other);
 
-/* Sends the report to member TO, in a frame of TYPE, unless TO has it. Call it about every 100 ms. */
+/* Sends the report to member TO, in a frame of TYPE, if it has changed, and each second: a frame may be lost.
+ * Call it about every 100 ms. */
 void rivals_report(struct peers *p, uint64_t to, uint8_t type);
 /* Takes the report of member FROM. Errors: Q_CORRUPT. */
 int rivals_received(struct peers *p, uint64_t from, const uint8_t *body, size_t n, struct error *e);

@@ -306,6 +306,19 @@ CLUSTER_TEST(a_node_whose_old_connections_stay_open_gets_in_when_they_are_silent
     assert_int_equal(status_of(leader).second_process_of, 0);
 }
 
+CLUSTER_TEST(a_node_gets_in_although_the_reports_of_its_end_were_lost, set_up)
+{
+    struct sim_net_faults weather = {.drop = 1000000, .delay_min_us = 50, .delay_max_us = 500};
+
+    group_kill(original);
+    sim_net_set_faults(sim_network(cluster.sim), &weather);
+    cluster_run_ms(300);
+    weather.drop = 0;
+    sim_net_set_faults(sim_network(cluster.sim), &weather);
+
+    assert_in_range(time_to_get_in(original), 0, RIVALS_SILENT_MS);
+}
+
 /* Each seed draws which members are copied and when, which links are cut, and whether clients write. Each
  * original stays connected to one member at least. */
 TEST_CASE(no_copy_harms_a_member_in_any_order_of_events)
