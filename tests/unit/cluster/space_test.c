@@ -643,7 +643,11 @@ TEST_CASE_WITH(a_node_starts_and_stops_on_a_full_disk, set_up, tear_down)
     start(3);
     write_some(20);
     cluster_settled();
-    cluster_run_ms(10000); /* each database gets synced, so a read at level none finds all rows */
+    for (unsigned i = 0; i < 3; i++) { /* a stop syncs the database, so a read at level none finds all rows */
+        cluster_stop(&cluster.nodes[i]);
+    }
+    cluster_boot();
+    cluster_settled();
 
     limit_all(0);
     restart_without_a_free_byte();

@@ -651,13 +651,13 @@ ARCHIVER_TEST(a_node_whose_own_connections_are_silent_loses_the_turn)
 {
     begin_with_backup();
     const struct group_node *silent = writer();
+    const uint64_t end_us = sim_now_us(cluster.sim) + 15 * (uint64_t)SECOND;
 
-    for (unsigned ms = 0; ms < 15000; ms++) { /* no new connection gets through its handshake */
+    do { /* before each event, so that no new connection gets through its handshake */
         for (unsigned i = 0; i < NODES; i++) {
             sim_net_silence(sim_network(cluster.sim), silent->machine, cluster.nodes[i].machine, false);
         }
-        cluster_run_ms(1);
-    }
+    } while (cluster_step(end_us));
 
     unsigned others = 0;
     for (unsigned i = 0; i < NODES; i++) {
