@@ -226,7 +226,7 @@ KIT_TEST(a_read_that_fails_while_pages_are_stored_commits_none_of_them, kit_open
     const struct head_limits limits = kit_wide_limits();
     struct buf schema = {.max = SIZE_MAX}, row = {.max = SIZE_MAX};
     struct error e;
-    bool has_failed = true;
+    bool has_failed = true, has_pages = false; /* the system's SQLite keeps no pages */
     int nth = 0;
     char *long_table = sqlite3_mprintf("CREATE TABLE t (a DEFAULT '%.*c')", 20000, 'x');
     RUN(k, long_table); /* the schema has several pages */
@@ -239,7 +239,7 @@ KIT_TEST(a_read_that_fails_while_pages_are_stored_commits_none_of_them, kit_open
         kit_add(k, EXECUTE("DROP TABLE IF EXISTS u; CREATE TABLE u (a)"));
         kit_run_ahead(k, 0, &limits, &schema);
         kit_add(k, EXECUTE("INSERT INTO t VALUES (1)"));
-        kit_run_ahead(k, 1, &limits, &row);
+        has_pages = kit_run_ahead(k, 1, &limits, &row).end == HEAD_PENDING;
         must(store_apply(k->s, index + 1, k->term, schema.data, schema.len, &k->results, &e), &e);
 
         faulty_vfs_fail_read(++nth);
@@ -251,7 +251,7 @@ KIT_TEST(a_read_that_fails_while_pages_are_stored_commits_none_of_them, kit_open
         expect_read(k, "SELECT count(*) AS n FROM t", rv == 0 ? "rows n | 1" : "rows n | 0");
         RUN(k, "DELETE FROM t");
     }
-    assert_true(nth > 1);
+    assert_int_equal(nth > 1, has_pages);
     buf_close(&schema);
     buf_close(&row);
 }
