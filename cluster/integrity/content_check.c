@@ -195,7 +195,7 @@ static void compare_if_miscounted(struct content_check *c, uint64_t now)
         c->context->stopping || applied < index) {
         return;
     }
-    if (divergence_compare(d, index) || divergence_compare(d, applied)) {
+    if (divergence_poll(d, index) || divergence_poll(d, applied)) {
         c->compare_at_ms = now + DIVERGENCE_RENEW_MS;
     }
 }

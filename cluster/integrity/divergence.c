@@ -305,7 +305,7 @@ static void decide(struct divergence *d)
 }
 
 /* Returns false if this node is fenced, or does not know its digest at INDEX. */
-static bool open_inquiry(struct divergence *d, uint64_t index)
+static bool open_uncounted(struct divergence *d, uint64_t index)
 {
     struct member_digest own;
 
@@ -327,8 +327,15 @@ static bool open_inquiry(struct divergence *d, uint64_t index)
     d->comparing = false;
     d->index = index;
     d->since_ms = env_now_ms(d->context->env);
-    metric_add(&d->counters[C_INQUIRIES], !d->disputed && !divergence_is_miscounted(d));
     return true;
+}
+
+static bool open_inquiry(struct divergence *d, uint64_t index)
+{
+    bool is_open = open_uncounted(d, index);
+
+    metric_add(&d->counters[C_INQUIRIES], is_open && !d->disputed);
+    return is_open;
 }
 
 void divergence_differs(struct divergence *d, uint64_t index)
@@ -350,15 +357,25 @@ void divergence_differs(struct divergence *d, uint64_t index)
     decide(d);
 }
 
-bool divergence_compare(struct divergence *d, uint64_t index)
+static bool compare(struct divergence *d, uint64_t index, bool (*open)(struct divergence *, uint64_t))
 {
-    if ((d->is_open && !d->disputed) || !open_inquiry(d, index)) {
+    if ((d->is_open && !d->disputed) || !open(d, index)) {
         return false;
     }
     d->comparing = true;
     ask_members(d);
     decide(d);
     return true;
+}
+
+bool divergence_compare(struct divergence *d, uint64_t index)
+{
+    return compare(d, index, open_inquiry);
+}
+
+bool divergence_poll(struct divergence *d, uint64_t index)
+{
+    return compare(d, index, open_uncounted);
 }
 
 void divergence_ask(struct divergence *d, uint64_t to, uint64_t index)

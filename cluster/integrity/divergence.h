@@ -143,6 +143,8 @@ void divergence_differs(struct divergence *d, uint64_t index);
  * call. Returns false if another inquiry is open, if this node is fenced, or if it does not know its own
  * digest at INDEX. */
 bool divergence_compare(struct divergence *d, uint64_t index);
+/* The same for a comparison that is repeated, which the metric of inquiries does not count. */
+bool divergence_poll(struct divergence *d, uint64_t index);
 /* Asks member TO once for its digest at INDEX, without opening an inquiry. HEARD gets the answer. */
 void divergence_ask(struct divergence *d, uint64_t to, uint64_t index);
 /* True if an inquiry is open that ends soon, unlike the repeated inquiries of a dispute. */

@@ -420,6 +420,17 @@ static struct group_node *recount_without(struct group_node *away)
     return leader;
 }
 
+CLUSTER_TEST(the_inquiry_of_a_scan_is_counted_once_while_a_voter_is_away, set_up)
+{
+    const struct divergence *d = &recount_without(start_with_two_wrong_nodes())->replica->divergence;
+    const struct metric *inquiries = d->counters;
+
+    while (strcmp(inquiries->name, "quorate_digest_inquiries_total") != 0) {
+        inquiries++;
+    }
+    assert_int_equal(metric_get(inquiries), 1);
+}
+
 static void expect_to_prevail(struct group_node *right)
 {
     group_boot(right);
