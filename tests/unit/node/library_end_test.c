@@ -74,26 +74,30 @@ END_TEST(a_limit_on_the_size_of_files_ends_the_node_and_not_the_program)
     assert_in_range(embedded_number(n, "SELECT count(*) FROM t"), written, written + 1);
 }
 
-/* Counts the segments of the log that this process has open. */
-static unsigned open_segments(void)
+/* The highest number of a segment of the log that this process has open. One may be open twice. */
+static uint64_t last_open_segment(void)
 {
-    unsigned count = 0;
+    static const char prefix[] = "/segment-";
+    uint64_t last = 0;
     glob_t links;
 
     assert_int_equal(glob("/proc/self/fd/*", 0, NULL, &links), 0);
     for (size_t i = 0; i < links.gl_pathc; i++) {
         char path[PATH_MAX] = "";
+        const char *name =
+            readlink(links.gl_pathv[i], path, sizeof path - 1) > 0 ? strstr(path, prefix) : NULL;
+        uint64_t number = name != NULL ? strtoull(name + strlen(prefix), NULL, 16) : 0;
 
-        count += readlink(links.gl_pathv[i], path, sizeof path - 1) > 0 && strstr(path, "/segment-") != NULL;
+        last = number > last ? number : last;
     }
     globfree(&links);
-    return count;
+    return last;
 }
 
 /* A new node prepares segments in the background, and a failure of that stops it. */
 static void until_segments_are_prepared(void)
 {
-    for (unsigned ms = 0; open_segments() < 1 + POOL_READY; ms++) {
+    for (unsigned ms = 0; last_open_segment() < 1 + POOL_READY; ms++) {
         assert_true(ms < WAIT_MS);
         poll(NULL, 0, 1);
     }
