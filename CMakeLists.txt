@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(quorate VERSION 0.5.0 LANGUAGES C)
+project(quorate VERSION 0.6.0 LANGUAGES C)
 
 # As a part of another project (FetchContent, add_subdirectory) only the library is built, unless more is asked for.
 option(QUORATE_PROGRAMS "Build quorated and quorate" ${PROJECT_IS_TOP_LEVEL})

@@ -55,9 +55,9 @@ extern "C" {
 
 /* The version of this header. Minor versions add functions, codes and options, and change none. */
 #define QUORATE_VERSION_MAJOR 0
-#define QUORATE_VERSION_MINOR 5
+#define QUORATE_VERSION_MINOR 6
 #define QUORATE_VERSION_PATCH 0
-/* Returns the version of the library that is running, such as "0.5.0". */
+/* Returns the version of the library that is running, such as "0.6.0". */
 const char *quorate_version(void);
 
 enum quorate_code {

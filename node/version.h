@@ -2,6 +2,6 @@
 #ifndef QUORATE_NODE_VERSION_H
 #define QUORATE_NODE_VERSION_H
 
-#define QUORATE_VERSION "0.5.0"
+#define QUORATE_VERSION "0.6.0"
 
 #endif

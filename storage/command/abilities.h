@@ -16,8 +16,9 @@ enum command_version {
     COMMAND_VERSION_2, /* the third */
     COMMAND_VERSION_3, /* the fourth */
     COMMAND_VERSION_4, /* the fifth */
-    COMMAND_VERSION_5,
-    COMMAND_VERSION_MAX = COMMAND_VERSION_5,
+    COMMAND_VERSION_5, /* the sixth */
+    COMMAND_VERSION_6,
+    COMMAND_VERSION_MAX = COMMAND_VERSION_6,
 };
 
 /* The value of each ability is the first command version that has it. It never changes after a release. */

@@ -3,7 +3,7 @@ from pathlib import Path
 
 from kit import Load, Rows, scene
 
-NEWEST_RULES = 5
+NEWEST_RULES = 6
 LIMITED = "--sql-instructions=4000000"  # some of the statements never end, and a leader of the first release applies them
 STATEMENTS = (Path(__file__).resolve().parents[1] / "upgrade/statements.sql").read_text().splitlines()
 COMMANDS = [  # and a word of their output

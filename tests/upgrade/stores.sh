@@ -2,7 +2,7 @@
 # For sessions: content in all stores, and clients that write to them. All of it works with the release fc6d3a2, whose command line is in $OLD.
 
 # shellcheck disable=SC2034 # the sessions use it
-NEWEST_RULES=5
+NEWEST_RULES=6
 
 old() { "$OLD/quorate" "$@"; }
 

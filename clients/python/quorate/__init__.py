@@ -18,7 +18,7 @@ from .connection import LEGACY_TRANSACTION_CONTROL, Connection, connect
 from .cursor import Cursor, Row
 from .errors import ClientError, OutcomeUnknown, is_conflict
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 apilevel = "2.0"
 paramstyle = "qmark"
