@@ -1,4 +1,4 @@
-"""The command line of a generator of histories: it plays seeds or files, and shrinks the first history that fails. tests/drivers and tests/round_trips use it."""
+"""The command line of a generator of histories: it plays seeds or files, and shrinks the first history that fails. Other generators use it, too."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import shutil
 import tempfile
 import time
 from collections import Counter
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterator, Mapping
 from concurrent.futures import Future, ProcessPoolExecutor, as_completed
 from dataclasses import dataclass
 from pathlib import Path
@@ -30,6 +30,12 @@ class Failure:
 
 Verdict = Failure | Counter[str]  # A history that passes gives figures for the summary.
 Player = Callable[[list[Step], Path, Path], Verdict]  # gets the steps, the folder of the programs, and an empty directory
+
+
+def add_figures(total: Counter[str], more: Mapping[str, int]) -> None:
+    """Figures are summed, except for maxima, whose names end with "at most"."""
+    for name, count in more.items():
+        total[name] = max(total.get(name, count), count) if name.endswith("at most") else total[name] + count
 
 
 def attempt(play: Player, steps: list[Step], programs: Path, keep: bool) -> Verdict:
@@ -103,7 +109,7 @@ def search(arguments: argparse.Namespace, draw: Callable[[int], list[Step]], pla
             if isinstance(verdict, Failure):
                 print(f"VIOLATION {name}, step {verdict.steps} ({steps[verdict.steps - 1].head}): {verdict.text}", flush=True)
                 break
-            figures.update(verdict, histories=1, steps=len(steps))
+            add_figures(figures, dict(verdict, histories=1, steps=len(steps)))
             print(f"passed {time.monotonic() - began:6.1f} s  {name}", flush=True)
         else:
             print("".join(f"{count} {name}, " for name, count in figures.items()) + "no violation")

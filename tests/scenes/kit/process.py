@@ -5,6 +5,7 @@ from __future__ import annotations
 import ctypes
 import os
 import re
+import resource
 import signal
 import subprocess
 import time
@@ -43,12 +44,13 @@ def clean_environment() -> dict[str, str]:
 
 
 class Process:
-    """Changes of program, arguments and environment count from the next start on. The log has the output of all starts."""
+    """Changes of program, arguments, environment and memory_max count from the next start on. The log has the output of all starts."""
 
     def __init__(self, program: Path, log: Path) -> None:
         self.program, self.log = program, log
         self.arguments: list[str] = []
         self.environment = clean_environment()
+        self.memory_max: int | None = None  # RLIMIT_DATA in bytes. A program with AddressSanitizer cannot start under it.
         self.child: subprocess.Popen[bytes] | None = None
         self.paused = False
 
@@ -71,9 +73,15 @@ class Process:
         assert not self.runs, f"{self} runs already"
         self.arguments += arguments
         parent = os.getpid()
+
+        def prepare() -> None:
+            end_with_parent(parent)
+            if self.memory_max:
+                resource.setrlimit(resource.RLIMIT_DATA, (self.memory_max, self.memory_max))
+
         with self.log.open("ab") as log:
             self.child = subprocess.Popen([self.program, *self.arguments], env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                          process_group=0, preexec_fn=lambda: end_with_parent(parent))
+                                          process_group=0, preexec_fn=prepare)
         self.paused = False
 
     def check_alive(self) -> None:
@@ -128,3 +136,12 @@ class Process:
     def memory(self) -> int:
         """Resident bytes."""
         return int(Path(f"/proc/{self.pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+
+    def peak_memory(self) -> int:
+        """The maximum of resident bytes since its start."""
+        return 1024 * int(Path(f"/proc/{self.pid}/status").read_text().partition("VmHWM:")[2].split()[0])
+
+    def cpu_seconds(self) -> float:
+        """User and system time of all threads since its start."""
+        user, system = Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+        return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")

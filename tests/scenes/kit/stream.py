@@ -31,6 +31,11 @@ class Stream:
         self.send(*statements, timeout=timeout)
         return self.receive()
 
+    def close(self) -> None:
+        """Rolls back an open transaction."""
+        self.connection.ask("POST", "/v3/pipeline", {"baton": self.baton, "requests": [{"type": "close"}]})
+        self.connection.close()
+
 
 def outcome(part: dict[str, Any]) -> Any:
     """The code of an error, the first value, or "done"."""
