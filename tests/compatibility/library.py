@@ -3,6 +3,7 @@ import ctypes as c
 import os
 import re
 import subprocess
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -25,6 +26,17 @@ class MemberChange(c.Structure):
 class Status(c.Structure):
     _fields_ = [*((name, c.c_uint64) for name in ("id", "leader", "term", "applied", "committed")), ("state", c.c_char_p), ("cluster", c.c_char_p),
                 ("ready", c.c_int), ("fenced", c.c_int), ("disk_full", c.c_int), ("disk_free", c.c_uint64), ("disk_needed", c.c_uint64), ("count", c.c_size_t)]
+
+
+class Condition(c.Structure):
+    _fields_ = [*((name, c.c_char_p) for name in ("name", "severity", "cause", "cure")), ("since_ms", c.c_uint64)]
+
+
+class StatusWithConditions(c.Structure):
+    """The struct of 0.5.0."""
+    _fields_ = [("start", Status), ("members", c.c_void_p), ("disputed", c.c_int), ("start_ready_ms", c.c_uint64), ("start_replayed_entries", c.c_uint64),
+                *((name, c.c_int) for name in ("start_after_crash", "disk_hangs", "disk_slow")), ("long_write_count", c.c_size_t), ("long_writes", c.c_void_p),
+                ("condition_count", c.c_size_t), ("conditions", c.POINTER(c.POINTER(Condition)))]
 
 
 class Change(c.Structure):
@@ -126,6 +138,18 @@ def status() -> dict[str, Any]:
     found = c.POINTER(Status)()
     answer = checked("get_status", node, c.byref(found))
     return answer | {name: getattr(found.contents, name) for name in ("id", "leader", "state", "cluster", "ready", "fenced", "disk_full", "count")}
+
+
+def condition(name: str) -> dict[str, Any] | None:
+    """Waits until the node has this condition."""
+    for _ in range(1200):
+        found = c.POINTER(StatusWithConditions)()
+        checked("get_status", node, c.byref(found))
+        for each in (found.contents.conditions[i].contents for i in range(found.contents.condition_count)):
+            if each.name.decode() == name:
+                return {"severity": each.severity.decode(), "has_cause": bool(each.cause), "has_cure": bool(each.cure), "since_ms": each.since_ms}
+        time.sleep(0.1)
+    return None
 
 
 def next_change() -> dict[str, Any]:

@@ -7,12 +7,13 @@ from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).parent
-RELEASES = ["0ca60b5", "fc6d3a2", "5aa4fa1", "4be7cd9", "3b0024c"]  # the oldest first
+RELEASES = ["0ca60b5", "fc6d3a2", "5aa4fa1", "4be7cd9", "3b0024c", "d6dd540"]  # the oldest first
 ANY_NUMBER = "<number>"
 # Numbers that depend on the moment, on chance, or on how many log entries the node has written for itself.
 VARYING = {"index", "raft_index", "log_index", "sequence_number", "term", "time", "query_duration_ms", "lease", "token", "duration_ms", "ms"}
 BY_THE_CLOCK = r"[1-9]\d{12,15}"  # Unix times in ms, and ids of messages
 VARYING_TEXT = re.compile(rf"(?<=index )\d+|(?<=entry )\d+|\d+(?= ms\b)|\b{BY_THE_CLOCK}\b|\b[0-9a-f]{{32}}\b")
+OF_THE_MACHINE = {"conditions"}  # lists whose length depends on the machine, such as on its free space
 MESSAGES = {"error", "message", "text"}
 
 Answers = dict[str, Any]
@@ -81,7 +82,7 @@ def steady(answer: Any, folder: str, port: int, name: str = "") -> Any:
 def shape(answer: Any) -> Any:
     """The names and types of ANSWER, without its values. Of a list, only the first element counts, and of a metric no version in its labels."""
     if isinstance(answer, dict):
-        return {re.sub(r"(?<=build_info){.*", "", key): shape(value) for key, value in answer.items()}
+        return {re.sub(r"(?<=build_info){.*", "", key): shape(value if key not in OF_THE_MACHINE else value[:0]) for key, value in answer.items()}
     if isinstance(answer, list):
         return [shape(value) for value in answer[:1]]
     return {str: "<text>", bool: "<boolean>", int: ANY_NUMBER, float: ANY_NUMBER}.get(type(answer))
