@@ -135,3 +135,21 @@ encrypted_data() {
     killed_directory --key-file key
     if grep -rlF -e 'the last write' -e 'after the upgrade' killed backups archived; then return 1; fi
 }
+
+# succession: a restore takes the history of the restored node, unless it is given that of the original.
+succession() {
+    cd succession || return
+    quorate restore --from backups --file present.db "${ignore_digests[@]}"
+    quorate restore --from backups --file original.db --history . "${ignore_digests[@]}"
+    [ "$(sqlite3 present.db 'SELECT group_concat(x) FROM t')" = original,restored ]
+    [ "$(sqlite3 original.db 'SELECT group_concat(x) FROM t')" = original ]
+}
+
+# two_tokens: a node accepts the old and the new token of an account, and no other.
+two_tokens() {
+    local token
+    open with-accounts --id 1 --members "$(members 1)" --auth tokens/accounts.json
+    for token in tokens/cron.token tokens/cron.token.new; do answers 1 200 /status -H "Authorization: Bearer $(<"$token")" || return; done
+    answers 1 401 /status -H "Authorization: Bearer x$(<tokens/cron.token)"
+    stop_nodes
+}

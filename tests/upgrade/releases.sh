@@ -99,9 +99,10 @@ fill_fifth() {
         add_to_ledger old
 } >fill_fifth.log
 
-# add_to_ledger RELEASE [OPTION...]: a deferred transaction reads the ledger, and adds a row with the next balance. Prints its id.
+# add_to_ledger RELEASE [OPTION...]: a transaction reads the ledger, and adds a row with the next balance. Prints its id. Its mode is $LEDGER_MODE, by
+# default deferred.
 add_to_ledger() {
-    printf '%s;\n' 'PRAGMA transactions = deferred' BEGIN 'SELECT id FROM ledger WHERE balance < 0' \
+    printf '%s;\n' "PRAGMA transactions = ${LEDGER_MODE:-deferred}" BEGIN 'SELECT id FROM ledger WHERE balance < 0' \
         'INSERT INTO ledger (balance) SELECT max(balance) + 1 FROM ledger RETURNING id' COMMIT | "$1" sql --interactive --list --no-header "${@:2}" | tail -n 1
 }
 
@@ -112,7 +113,7 @@ goes_on_fifth() {
             FROM ledger INDEXED BY by_rate WHERE quote(rate) = quote(0.1 + 0.2)")" = 1 ] && quorate verify
 }
 
-# write_ledger RELEASE NODE: deferred transactions, until there is a file ./stop. ./ledger gets the id of each that has committed.
+# write_ledger RELEASE NODE: transactions of add_to_ledger, until there is a file ./stop. ./ledger gets the id of each that has committed.
 write_ledger() {
     local id
     while [ ! -e stop ]; do
@@ -125,3 +126,63 @@ write_ledger() {
 
 # differences DIR: how many chunks of these backups are differences.
 differences() { find "$1/chunks" -name '*d1ffd1ff' | wc -l; }
+
+# ---- what d6dd540 has added
+
+# rebuild_authors DEFINITION: a client of libSQL, which has foreign keys on, rebuilds the parent table with this second column, as Knex does.
+rebuild_authors() {
+    rm -f baton
+    "$SOURCE/tests/sessions/hrana_client" "$(url 1)" 'PRAGMA foreign_keys = OFF' 'PRAGMA foreign_keys = ON' BEGIN \
+        "CREATE TABLE new_authors (id INTEGER PRIMARY KEY, $1)" 'INSERT INTO new_authors SELECT * FROM authors' 'DROP TABLE authors' \
+        'ALTER TABLE new_authors RENAME TO authors' COMMIT close >rebuild.log && ! grep ^SQLITE_ rebuild.log
+}
+
+# mixed_values COUNT: an UPDATE whose VALUES has COUNT times three rows. SQLite 3.46 and later recurse for each of them, and 0.5.0 then refuses more than
+# about 13,000. The row keeps its values, so a replay with an older SQLite gives the same content.
+mixed_values() {
+    printf 'UPDATE loose SET a = a WHERE rowid = last_insert_rowid() AND 3 IN (VALUES (0)'
+    awk -v count="$1" 'BEGIN { while (count--) printf ", (1), (2), ((SELECT 3))"; printf ")" }'
+}
+
+BYTE_ORDER_MARK='\ufeff' # in JSON
+
+# execute_each NODE KEY SQL...: sends a request for each text, and prints a line for each response. A write precedes the text, so that the request enters the
+# log also if the text fails. Its idempotency key begins with KEY, and makes the response a part of the digest.
+execute_each() {
+    local sql number=0
+    for sql in "${@:3}"; do
+        number=$((number + 1))
+        printf '["INSERT INTO loose (a) VALUES (%s)", "%s"]' $number "$sql" >request.json &&
+            answers "$1" 200 /db/execute -d @request.json -H "Idempotency-Key: $2-$number" || return
+    done
+    rm request.json
+}
+
+# frozen_results NODE KEY: statements that command version 6 reads or limits differently. Prints the start of each result, which older versions must keep.
+frozen_results() {
+    execute_each "$1" "$2" "${BYTE_ORDER_MARK}PRAGMA user_version = 6" "${BYTE_ORDER_MARK}ANALYZE" "$(mixed_values 1000)" "$(mixed_values 20000)" |
+        grep -oP '"rows_affected":1},{(\K"error":".*?(?= quorate_|[:"])|.*\K"rows_affected":\d+|\K})'
+}
+
+# marked_control NODE KEY: a byte order mark before BEGIN and CREATE TRIGGER. The release of that node decides which of these enter the log, so the results
+# vary. All nodes must apply those entries alike.
+marked_control() {
+    local mark=$BYTE_ORDER_MARK trigger="CREATE TRIGGER IF NOT EXISTS marked AFTER DELETE ON books BEGIN SELECT 1;"
+    local insert="INSERT INTO loose (a) VALUES ('marked')"
+    execute_each "$1" "$2-control" "${mark}BEGIN; $insert" "${mark}BEGIN; $insert; COMMIT" "${mark}BEGIN; $insert; ${mark}COMMIT" \
+        "$mark$trigger END" "$mark$trigger ${mark}END" "DROP TRIGGER IF EXISTS marked"
+}
+
+# fill_sixth: behind fill; also fill_fifth. It allows table rebuilds, and rebuilds a parent table. ./frozen gets the output of frozen_results.
+fill_sixth() {
+    fill_fifth && old sql "PRAGMA cluster_table_rebuilds = on" "CREATE TABLE authors (id INTEGER PRIMARY KEY, name)" \
+        "CREATE TABLE books (author REFERENCES authors ON DELETE CASCADE)" "INSERT INTO authors VALUES (1, 'ada'), (2, 'bob')" \
+        "INSERT INTO books VALUES (1), (2), (2)" && rebuild_authors 'name TEXT' && marked_control 1 fill && frozen_results 1 fill >frozen
+} >fill_sixth.log
+
+# goes_on_sixth [RELEASE]: also goes_on_fifth. Another rebuild keeps the child rows, and a retry gets the response that the release has stored.
+goes_on_sixth() {
+    goes_on_fifth "$@" && [ "$(value "PRAGMA cluster_table_rebuilds")" = on ] && rebuild_authors 'name TEXT NOT NULL' &&
+        [ "$(value "SELECT name FROM books JOIN authors ON id = author ORDER BY name" | xargs)" = "ada bob bob" ] &&
+        frozen_results 1 fill | diff frozen - && quorate verify
+}

@@ -20,7 +20,7 @@ SLOW = {"one_clock", "pauses", "bad_disks", "links", "members"}  # Their steps c
 FREQUENT = {"concurrent", "names"}  # Their faults need several coincidences.
 # The features that a history uses while it upgrades the nodes of the last release.
 OF_RELEASE = {"case", "long_values", "savepoints", "kills"}
-RELEASE = "3b0024c"
+RELEASE = "d6dd540"
 STEPS = 70
 HOUR = 3600
 

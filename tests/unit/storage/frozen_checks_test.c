@@ -96,7 +96,7 @@ static uint64_t apply_all(struct kit *k, uint8_t command_version)
     return hash;
 }
 
-/* The hashes come from this test with the code of release 0.4.0. */
+/* The hashes come from this test with the code of release 0.4.0; that of the sixth with 0.5.0. */
 
 KIT_TEST(entries_of_the_second_release_give_the_same_results, kit_open_file)
 {
@@ -114,4 +114,9 @@ KIT_TEST(entries_of_the_fourth_release_give_the_same_results, kit_open_file)
 KIT_TEST(entries_of_the_fifth_release_give_the_same_results, kit_open_file)
 {
     assert_int_equal(apply_all(k, COMMAND_VERSION_4), 0x3ec5ad24c17f9b1d);
+}
+
+KIT_TEST(entries_of_the_sixth_release_give_the_same_results, kit_open_file)
+{
+    assert_int_equal(apply_all(k, COMMAND_VERSION_5), 0x5f594730b5968fd6);
 }

@@ -1,0 +1,12 @@
+PRAGMA foreign_keys = ON;
+BEGIN;
+PRAGMA foreign_keys = OFF;
+CREATE TABLE new_shelves (id INTEGER PRIMARY KEY, name UNIQUE);
+INSERT INTO new_shelves SELECT * FROM shelves;
+DROP TABLE shelves;
+ALTER TABLE new_shelves RENAME TO shelves;
+INSERT INTO loose (a, b) SELECT count(*), 'boxes' FROM boxes;
+COMMIT;
+BEGIN;
+DROP TABLE shelves;
+COMMIT;
