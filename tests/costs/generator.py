@@ -59,8 +59,9 @@ class Generator(random.Random):
 
     def memory(self) -> str:
         """From a small part of the smallest node's memory to more than all of it."""
-        total, mib = self.size(min(self.limits) // 8, min(self.limits) * 2), self.size(6, 60)
-        return f"memory values={1 + total // mib} mib={mib} requests={self.randint(1, 2)} {self.clients()}"
+        total = self.size(min(self.limits) // 16, min(self.limits) * 2)
+        mib = self.size(2 + total // 100, min(total // 2, 60))  # a function has at most 127 arguments, and a value 64 MiB
+        return f"memory values={total // mib} mib={mib} requests={self.randint(1, 2)} {self.clients()}"
 
     # ---- the script
 
