@@ -520,6 +520,9 @@ static bool end_commit(struct led_transaction *t, const struct batcher_answer *a
     stream_run_end_transaction(run);
     if (why->code != Q_OK || result_open(answer->result, answer->len, RESULT_SQL, &body, why) != 0 ||
         !stream_result_next(&body, &result)) {
+        if (why->code == Q_CONFLICT && t->chain.is_orphan) {
+            error_set(why, Q_CONFLICT, "%s", stream_failure_text(STREAM_ORPHANED));
+        }
         stream_run_refuse(run, why);
         return false;
     }
@@ -998,8 +1001,11 @@ static void finish_run(struct led_transaction *t)
         return;
     }
     if (t->chain.is_orphan) {
+        bool is_known =
+            command_version_has(command_version_next(t->owner->context), ABILITY_FAILED_PREDECESSOR);
+
         stream_run_rewind(run, &t->first_step);
-        stream_fail(&run->stream, STREAM_CHANGED);
+        stream_fail(&run->stream, is_known ? STREAM_ORPHANED : STREAM_CHANGED);
     } else if (t->chain.has_inherited) {
         attempt_note_index(&part->attempt, applied_index(t->owner)); /* it has seen more than its snapshot */
     }

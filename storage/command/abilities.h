@@ -107,6 +107,9 @@ enum ability {
     ABILITY_EXTENSION_ADVICE = COMMAND_VERSION_5, /* the refusal of an extension names quorate run */
     ABILITY_LIVING_REPORTS = COMMAND_VERSION_5,   /* members report which processes live (rivals.h) */
     ABILITY_TABLE_REBUILDS = COMMAND_VERSION_5,   /* table_rebuilds.h; STREAM_FOREIGN_KEYS_UNASKED */
+
+    ABILITY_COMPLETE_BASE = COMMAND_VERSION_6, /* the side effects of the node's own writes move the base */
+    ABILITY_FAILED_PREDECESSOR = COMMAND_VERSION_6, /* a stream can have STREAM_ORPHANED */
 };
 
 static inline bool command_version_has(unsigned command_version, enum ability ability)

@@ -93,6 +93,8 @@ const char *stream_failure_text(enum stream_failure failure)
         [STREAM_NO_TURN] =
             "database is locked: " ROLLED_BACK "other writes had the turn for too long: run it again",
         [STREAM_ENDED] = ROLLED_BACK "an operator has ended it",
+        [STREAM_ORPHANED] =
+            ROLLED_BACK "it ran behind another transaction whose COMMIT has failed: run it again",
     };
 #undef ROLLED_BACK
 

@@ -41,6 +41,7 @@ enum stream_failure {
     STREAM_CONFLICT, /* a statement has another answer now */
     STREAM_NO_TURN,  /* it needed the turn, and has waited for too long */
     STREAM_ENDED,    /* by an operator. Nodes without ABILITY_LONG_WRITES refuse it */
+    STREAM_ORPHANED, /* its predecessor has failed. Nodes without ABILITY_FAILED_PREDECESSOR refuse it */
     STREAM_FAILURES
 };
 

@@ -50,15 +50,24 @@ void head_leave(struct head *h)
     private_lease_leave(&h->lease);
 }
 
+/* True if H has room, and has all that its COMMITs will write to the clients' tables. */
+static bool can_add_commit(const struct head *h)
+{
+    struct private_connection *c = h->lease.connection;
+    struct error ignored;
+
+    return h->commits < COMMITS_MAX &&
+           private_connection_memory(c) <= BYTES_FACTOR * h->lease.pool->config->concurrent_bytes &&
+           private_connection_update_names(c, &ignored) == 0 && !c->names.has_commit_effects;
+}
+
 enum open_transaction_check head_check(struct head *h, struct open_transaction *t,
                                        const struct rights *rights)
 {
     struct private_connection *c = h->lease.connection;
-    uint64_t bytes_max = BYTES_FACTOR * h->lease.pool->config->concurrent_bytes;
     struct error ignored;
 
-    if (c == NULL ||
-        (h->commits > 0 && (h->commits == COMMITS_MAX || private_connection_memory(c) > bytes_max))) {
+    if (c == NULL || (h->commits > 0 && !can_add_commit(h))) {
         return CHECK_LATER;
     }
     enum open_transaction_check check = transaction_save(&c->transaction, &ignored) == 0

@@ -21,8 +21,8 @@ void head_free(struct head *h);
 bool head_enter(struct head *h, bool reset);
 void head_leave(struct head *h);
 
-/* As open_transaction_check(). Returns CHECK_LATER if the head is full or has lost its snapshot, and must be
- * reset. */
+/* As open_transaction_check(). Returns CHECK_LATER if the head must be reset: it is full, has lost its
+ * snapshot, or may lack side effects of its COMMITs (table_use.h). */
 enum open_transaction_check head_check(struct head *h, struct open_transaction *t,
                                        const struct rights *rights);
 

@@ -87,9 +87,10 @@ struct open_transaction {
 
     struct table_use use; /* by all its statements, including failed and rolled-back ones */
     bool writes_use_stores;
-    bool base_covers;   /* the base covers everything that its checked answers depend on */
-    bool use_is_old;    /* a table in USE has changed between USE_INDEX and its snapshot */
-    uint64_t use_index; /* last snapshot that matches what its statements have seen */
+    bool has_commit_effects; /* as in struct store_names, at its last statement */
+    bool base_covers;        /* the base covers everything that its checked answers depend on */
+    bool use_is_old;         /* a table in USE has changed between USE_INDEX and its snapshot */
+    uint64_t use_index;      /* last snapshot that matches what its statements have seen */
 
     /* Valid during one open_transaction_run(). */
     struct stream_run *run;
@@ -669,17 +670,24 @@ static bool needs_only_rows(const struct step *step, const struct table_use *use
            (step->kind == STEP_READ || step_counts_changes(step->kind, step->statement.sql));
 }
 
-/* Makes T take a snapshot of its own for its next step. Without the turn, that snapshot may give other
- * answers, and T then keeps the inherited one. Returns false once that has happened. */
-static bool leave_inherited(struct open_transaction *t)
+/* Makes T take a snapshot of its own for its next step, which has USE. Without the turn, that snapshot may
+ * give other answers. T then keeps the inherited one, and fails if its predecessors may have written the
+ * tables of the stores that the step uses. Returns false if the step can run on the inherited snapshot. */
+static bool leave_inherited(struct open_transaction *t, const struct table_use *use)
 {
     if (t->limits.has_turn) {
         stop_following(t->lease.connection);
         private_lease_give_up(&t->lease, true);
     } else if (can_move(t)) {
         open_transaction_need_newest(t);
+    } else if (use->stores && t->has_predecessor) {
+        t->awaits_predecessor = true;
+    } else if (use->stores && touched_since(&t->limits.shared->touched, &use->tables, t->index)) {
+        open_transaction_stop(t, STREAM_CHANGED);
+    } else {
+        return false;
     }
-    return t->limits.has_turn || can_move(t);
+    return true;
 }
 
 static int run_statement(struct open_transaction *t, const struct step *step,
@@ -693,11 +701,12 @@ static int run_statement(struct open_transaction *t, const struct step *step,
     struct table_use use;
 
     TRY(private_connection_find_use(c, step->statement.sql, may_write && step->kind != STEP_READ, &use, e));
+    t->has_commit_effects = c->names.has_commit_effects;
     if (t->use_is_old && (use.stores || use.schema || use.header)) {
         open_transaction_stop(t, STREAM_CHANGED);
         return 0;
     }
-    if (t->is_inherited && !needs_only_rows(step, &use) && leave_inherited(t)) {
+    if (t->is_inherited && !needs_only_rows(step, &use) && leave_inherited(t, &use)) {
         return 0; /* the step runs again */
     }
     struct trail_item item = new_item(t, step, TRAIL_READ);
@@ -1176,7 +1185,7 @@ bool open_transaction_can_pass_on(const struct open_transaction *t)
 
     return command_version_has(t->config.command_version, ABILITY_CHAIN) && !t->config.concurrent &&
            is_small && t->base_covers && !t->is_interrupted && t->trail.savepoints == 0 && !t->defers_keys &&
-           !open_transaction_migrates(t) && !has_calls(t);
+           !open_transaction_migrates(t) && !has_calls(t) && !t->has_commit_effects;
 }
 
 /* True if a replay would show whether the connection of a predecessor gives T the same answers. */

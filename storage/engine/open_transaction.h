@@ -19,7 +19,8 @@
  * A transaction that gets the turn while the COMMIT of its *predecessor* is pending continues on that
  * transaction's connection, and its own COMMIT names that one as its base. For a statement that needs more
  * than the clients' rows, and after a checkpoint, it waits for its predecessor, and replays its trail on a
- * snapshot of its own.
+ * snapshot of its own. A transaction has no successor if its entry may change clients' rows that its
+ * connection lacks: through a call, or through a trigger on a feed (table_use.h).
  *
  * If it has used a table of the stores (table_use.h) that has changed since, it is FAILED when it uses the
  * stores on a newer snapshot.

@@ -256,13 +256,18 @@ int private_connection_effect(struct private_connection *c, unsigned flags,
     return sql_effect(&c->writes, flags, status, ret_effect, e);
 }
 
-int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
-                                struct table_use *ret_use, struct error *e)
+int private_connection_update_names(struct private_connection *c, struct error *e)
 {
     /* The entries after the snapshot may be older than the transaction's version, but not than the pin's. */
     bool base_covers_namesakes = command_version_has(c->pin->command_version, ABILITY_STORE_IDENTITY);
 
-    TRY(table_use_update_names(&c->names, c->db, c->digest, base_covers_namesakes, e));
+    return table_use_update_names(&c->names, c->db, c->digest, base_covers_namesakes, e);
+}
+
+int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
+                                struct table_use *ret_use, struct error *e)
+{
+    TRY(private_connection_update_names(c, e));
     *ret_use = table_use_bound(&c->names, sql, writes);
     return 0;
 }

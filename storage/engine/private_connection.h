@@ -73,6 +73,8 @@ int private_connection_run(struct private_connection *c, const struct command *c
 /* As sql_effect(), for the last write. */
 int private_connection_effect(struct private_connection *c, unsigned flags,
                               const struct result_status *status, uint64_t *ret_effect, struct error *e);
+/* Brings NAMES up to date with the connection's current schema. */
+int private_connection_update_names(struct private_connection *c, struct error *e);
 /* As table_use_bound(), with the connection's current schema. */
 int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
                                 struct table_use *ret_use, struct error *e);

@@ -79,6 +79,7 @@ struct writer {
     struct commit_news news;
     int64_t schema_of_news; /* digest_schema_version() when the news were collected */
     struct clients_mark clients_of_news;
+    uint64_t covered_rows; /* the digest_clients_rows() that the base accounts for */
 };
 
 enum {
@@ -562,6 +563,7 @@ static int run_or_recall(struct writer *w, const struct command *command, struct
     w->sql.undoes_by_restart = w->is_long;
     int rv = writer_ids_run(&w->noted_ids, &w->sql, command, &w->result, e);
     w->sql.undoes_by_restart = false;
+    w->covered_rows = digest_clients_rows(w->digest); /* see run_keeping_base() */
     TRY(rv);
     w->sql.needs_restart = w->sql.needs_restart && w->result.failed == Q_OK && w->role != WRITER_OF_TRIAL;
     if (w->sql.needs_restart) {
@@ -850,6 +852,22 @@ static int run_keeping_base(struct writer *w, struct entry *entry, const struct 
     return statement_write(w->save_base, "writing quorate_state", e, "i", (int64_t)w->state_sum.base);
 }
 
+/* Makes ENTRY the base if the node's own writes have changed clients' rows, through a trigger or a foreign
+ * key action: the feed of a key, for example, or a moved due time. */
+static int cover_side_effects(struct writer *w, struct entry *entry, struct error *e)
+{
+    uint64_t covered = w->covered_rows;
+
+    w->covered_rows = digest_clients_rows(w->digest);
+    if (w->covered_rows == covered || entry->is_base || transaction_lost(&w->transaction) ||
+        !command_version_has(w->sql.command_version, ABILITY_COMPLETE_BASE)) {
+        return 0;
+    }
+    entry->is_base = true;
+    w->state_sum.base = entry->state.index;
+    return statement_write(w->save_base, "writing quorate_state", e, "i", (int64_t)w->state_sum.base);
+}
+
 static int apply_command(struct writer *w, struct entry *entry, uint32_t position, const struct cursor *bytes,
                          struct error *e)
 {
@@ -973,11 +991,12 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
     w->sql.index = entry->state.index;
     w->sql.time_ms = entry->state.time_ms;
     use_keys_of(w, &entry->state);
+    TRY(cover_side_effects(w, entry, e));
     for (uint32_t i = 0; i < entry->batch.commands && !transaction_lost(&w->transaction); i++) {
         struct cursor bytes = cursor_blob(&commands);
 
         TRY(watch_next(w, entry, i, e));
-        if (apply_command(w, entry, i, &bytes, e)) {
+        if (apply_command(w, entry, i, &bytes, e) || cover_side_effects(w, entry, e)) {
             return entry->early != NULL ? (int)e->code : error_wrap(e, "command %u", i);
         }
     }
@@ -998,6 +1017,7 @@ static int begin_entries(struct writer *w, uint8_t command_version, bool saves, 
     buf_clear(&w->recounted);
     TRY(prepare_transaction(w, command_version, saves, e));
     TRY(transaction_begin(&w->transaction, e));
+    w->covered_rows = digest_clients_rows(w->digest);
     if (command_version > w->state.command_version) {
         w->has_recounted = !command_version_has(w->state.command_version, ABILITY_EXACT_DIGEST);
         w->state_sum.known = false;

@@ -373,7 +373,9 @@ static int run_command(struct sql *s, const struct command *command, const struc
     if (!keep) {
         return undo_command(&run, e);
     }
-    bool refused = false;
+    bool refused = false, checks_feeds = command->recorded.checked && sql_can(s, ABILITY_COMPLETE_BASE);
+    const struct clients_mark predicted =
+        checks_feeds && !run.has_called ? digest_mark_clients(s->digest) : run.before_calls;
     rv = record_changes(&run, &refused, e);
     if (rv != 0 || transaction_lost(t)) { /* a trial was stopped */
         return rv;
@@ -386,9 +388,10 @@ static int run_command(struct sql *s, const struct command *command, const struc
         TRY(statement_once(s->db, STATISTICS_PUBLISH_SQL, e));
     }
     TRY(digest_settle(s->digest, e));
-    /* The leader has checked the next COMMIT without the rows that a call has written through a trigger. */
+    /* The leader has checked the next COMMIT without the rows that a call or a feed has written through a
+     * trigger. */
     if (command->recorded.checked &&
-        !(run.has_called && digest_clients_changed(s->digest, &run.before_calls))) {
+        !((run.has_called || checks_feeds) && digest_clients_changed(s->digest, &predicted))) {
         s->link = command_link(command->recorded.seed, command->recorded.follows);
     }
     return transaction_release(t, e);

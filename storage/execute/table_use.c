@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "storage/sql/authorizer.h"
 #include "storage/sqlite/statement.h"
 #include "storage/statement/program.h"
 #include "storage/statement/sql_text.h"
@@ -198,6 +199,20 @@ static int add_name(struct store_names *names, const struct token *name, bool by
     return 0;
 }
 
+/* True if applying a COMMIT may write TABLE, although none of its statements or calls does. */
+static bool is_written_at_commit(const struct token *table)
+{
+    return token_begins(table, AUTHORIZER_OWN_PREFIX) || token_names(table, "log_records") ||
+           token_names(table, "log_ends");
+}
+
+/* True if the feeds write to a table that a client has redefined, and that counts as the client's. */
+static bool has_redefined_feeds(const struct digest *digest)
+{
+    return digest_table_made(digest, "log_changes") != 0 &&
+           !(digest_is_of_store(digest, "log_records") && digest_is_of_store(digest, "log_ends"));
+}
+
 /* A write of the table CHILD reads its parents, and a write of a parent may write CHILD. */
 static int add_parents(struct store_names *names, const struct token *child, struct cursor sql,
                        bool *ret_grew, struct error *e)
@@ -208,6 +223,7 @@ static int add_parents(struct store_names *names, const struct token *child, str
         const struct table_use of_parent = table_use_bound(names, token_bytes(w.next), false);
         struct table_use of_child;
 
+        names->has_commit_effects = names->has_commit_effects || is_written_at_commit(&w.next);
         TRY(add_name(names, child, true, &of_parent, ret_grew, e));
         table_use_init(&of_child);
         add_reached(names, child, true, &of_child);
@@ -229,7 +245,10 @@ static int add_objects(struct store_names *names, sqlite3_stmt *objects, bool *r
             return error_set(e, Q_NOMEM, "out of memory for the names of the schema");
         }
         const struct token name = {TOKEN_WORD, table, strlen(table)};
-        if ((by_trigger || has_rows) && is_of_store(names, table)) {
+        /* No client can create a trigger on the node's own tables, and theirs stay among them. */
+        names->has_commit_effects =
+            names->has_commit_effects || (by_trigger && !stores_owns(table) && is_written_at_commit(&name));
+        if (by_trigger && is_of_store(names, table)) {
             continue;
         }
         if (has_rows) {
@@ -254,6 +273,7 @@ int table_use_update_names(struct store_names *names, sqlite3 *db, const struct 
     }
     table_use_close_names(names);
     names->digest = digest;
+    names->has_commit_effects = has_redefined_feeds(digest);
     names->base_covers_namesakes = base_covers_namesakes;
     int rv = statement_new(db,
                            "SELECT tbl_name, type = 'trigger', sql, rootpage FROM main.sqlite_schema"

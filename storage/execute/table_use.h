@@ -32,8 +32,13 @@ void table_use_add(struct table_use *use, const struct table_use *more);
  * selects nor changes rows, count as any table. The authorizer must trust the caller. Errors: SQLite's. */
 int table_use_ask(sqlite3 *db, struct cursor sql, struct table_use *ret_use, struct error *e);
 
-/* The names of one schema that lead to the stores. Memory of the caller, zeroed at first; private. */
+/* The names of one schema that lead to the stores. Memory of the caller, zeroed at first. */
 struct store_names {
+    /* Read-only. Besides its statements, a COMMIT writes the feeds and the node's own tables. True if that
+     * can change another table, through a trigger or a foreign key action. */
+    bool has_commit_effects;
+
+    /* Private. */
     struct store_name *name;
     size_t count, cap;
     bool known, base_covers_namesakes;

@@ -13,7 +13,8 @@
  *     sqlite        the SQLite build that wrote the database (build.h)
  *     base          From COMMAND_VERSION_2 on: identifies the last change of clients' tables or schema. It is
  *                   the index of that entry, or with ABILITY_CHAIN the link of a COMMIT (command.h). A COMMIT
- *                   succeeds only if it follows this change. A missing row means 0.
+ *                   succeeds only if it follows this change. A missing row means 0. Only with
+ *                   ABILITY_COMPLETE_BASE does it cover the triggers of feeds and of moved due times.
  *     history       From COMMAND_VERSION_3 on: the history id, as text (history_id.h). NULL, under any
  *                   version, means that a restore or a recovery has begun a history that has no id yet.
  *     foreign_keys  From COMMAND_VERSION_3 on: the foreign key default, as text (foreign_keys_default.h). If

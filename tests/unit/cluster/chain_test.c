@@ -244,6 +244,7 @@ CLUSTER_TEST(a_transaction_fails_if_the_commit_before_it_is_refused, set_up)
     assert_int_equal(code_of(b), 0);
     assert_int_equal(run(b, leader, "SELECT y FROM u"), SQLITE_ABORT);
     assert_int_equal(b->value, 0);
+    assert_says(b->text, "whose COMMIT has failed");
     expect_rows("rows 10,21");
 }
 
@@ -256,6 +257,7 @@ CLUSTER_TEST(all_later_transactions_fail_with_a_refused_commit_and_the_next_one_
     commit_doomed();
 
     assert_int_not_equal(code_of(b), 0);
+    assert_says(b->text, "whose COMMIT has failed");
     assert_int_equal(code_of(c), SQLITE_ABORT);
     assert_int_equal(c->value, 0);
     assert_int_equal(run(d, leader, "BEGIN; " ADD "; COMMIT"), 0);
@@ -317,6 +319,109 @@ CLUSTER_TEST(a_reader_that_has_inherited_and_lost_the_turn_keeps_its_snapshot, s
     assert_int_equal(run(b, leader, "SELECT count(*) FROM sqlite_schema; " X), 0);
 
     assert_int_equal(b->value, 11);
+}
+
+#define TALLY "SELECT x FROM t WHERE id = 2"
+
+/* Each new row of u now adds 1 to the TALLY, through its record in the feed. */
+static void count_feed_with(const char *schema)
+{
+    expect_done(ask_sql(&client.b, leader, COMMAND_SQL_EXECUTE, "CALL changes.enable('u')"));
+    expect_done(ask_sql(&client.b, leader, COMMAND_SQL_EXECUTE, schema));
+}
+
+static void count_feed(void)
+{
+    count_feed_with("CREATE TRIGGER counts AFTER INSERT ON log_records BEGIN"
+                    " UPDATE t SET x = x + 1 WHERE id = 2; END");
+}
+
+static void expect_tally_after_insert(void)
+{
+    begin_both("INSERT INTO u VALUES (5)", "BEGIN; " TALLY);
+
+    assert_int_equal(run(a, leader, "COMMIT"), 0);
+
+    assert_int_equal(code_of(b), 0);
+    assert_int_equal(b->value, 21);
+}
+
+CLUSTER_TEST(the_next_transaction_sees_what_the_trigger_of_a_feed_has_written, set_up)
+{
+    count_feed();
+
+    expect_tally_after_insert();
+}
+
+CLUSTER_TEST(the_next_deferred_transaction_sees_what_the_trigger_of_a_feed_has_written, set_up)
+{
+    count_feed();
+    run(b, leader, "PRAGMA transactions = deferred");
+    begin_both("INSERT INTO u VALUES (5)", "BEGIN; INSERT INTO t SELECT 3, x FROM t WHERE id = 2; COMMIT");
+
+    assert_int_equal(run(a, leader, "COMMIT"), 0);
+
+    assert_int_equal(code_of(b), 0);
+    expect_rows("rows 10,21,21,5");
+}
+
+CLUSTER_TEST(the_next_transaction_sees_what_a_feed_has_written_through_another_store, set_up)
+{
+    add_trigger_to_queue();
+    count_feed_with("CREATE TRIGGER posts AFTER UPDATE ON \"Log_Ends\" BEGIN INSERT INTO queue_messages"
+                    " (queue, due_at, attempts_max, bytes) VALUES ('q', 0, 1, 0); END");
+
+    expect_tally_after_insert();
+}
+
+CLUSTER_TEST(a_feed_without_triggers_lets_the_turn_pass_on, set_up)
+{
+    count_feed_with("SELECT 1");
+    begin_both("INSERT INTO u VALUES (5)", "BEGIN");
+
+    commit_without_majority();
+
+    assert_false(b->waits);
+}
+
+CLUSTER_TEST(a_concurrent_commit_is_checked_against_what_the_trigger_of_a_feed_has_written, set_up)
+{
+    count_feed();
+    assert_int_equal(run(a, leader, "BEGIN CONCURRENT; INSERT INTO u VALUES (5)"), 0);
+    assert_int_equal(run(b, leader, "BEGIN CONCURRENT; " TALLY "; " ADD), 0);
+    assert_int_equal(run(c, leader, "INSERT INTO t VALUES (3, 30)"), 0);
+
+    ask_stream(a, leader, "COMMIT");
+    ask_stream(b, leader, "COMMIT");
+
+    assert_int_equal(code_of(a), 0);
+    assert_int_equal(code_of(b), SQLITE_BUSY_SNAPSHOT);
+    expect_rows("rows 10,21,30,5");
+}
+
+CLUSTER_TEST(a_concurrent_commit_is_checked_against_what_the_feed_of_a_key_has_written, set_up)
+{
+    count_feed();
+    expect_done(ask_sql(&client.b, leader, COMMAND_SQL_EXECUTE, "CALL changes.enable_keys('ns')"));
+    assert_int_equal(run(a, leader, "BEGIN CONCURRENT; " TALLY "; " ADD), 0);
+
+    expect_done(ask_put(&client.a, leader, "key", "value"));
+
+    assert_int_equal(run(a, leader, "COMMIT"), SQLITE_BUSY_SNAPSHOT);
+}
+
+CLUSTER_TEST(a_reader_that_has_inherited_a_row_never_misses_its_record_in_the_feed, set_up)
+{
+    count_feed_with("SELECT 1");
+    run(b, leader, "PRAGMA transactions = deferred");
+    begin_both("INSERT INTO u VALUES (5)", "BEGIN; SELECT count(*) FROM u");
+    assert_int_equal(run(a, leader, "COMMIT"), 0);
+    assert_int_equal(code_of(b), 0);
+    assert_int_equal(b->value, 1);
+    assert_int_equal(run(c, leader, "INSERT INTO u VALUES (6)"), 0);
+
+    assert_int_equal(run(b, leader, "SELECT count(*) FROM log_records WHERE body LIKE '%put%'"),
+                     SQLITE_ABORT);
 }
 
 CLUSTER_TEST(a_successor_may_change_the_schema, set_up)

@@ -6,7 +6,11 @@ static void take_outcome(struct streamer *s, struct outcome *outcome)
 {
     struct result_sql item;
 
-    s->code = outcome->end == OUTCOME_FAILED ? outcome->code : s->code;
+    if (outcome->end == OUTCOME_FAILED) {
+        s->code = outcome->code;
+        snprintf(s->text, sizeof s->text, "%.*s", (int)cursor_left(&outcome->text),
+                 (const char *)outcome->text.p);
+    }
     if (result_next_item(&outcome->items, &item) && result_next_row(&outcome->items)) {
         s->value = value_get(&outcome->items).integer;
     }

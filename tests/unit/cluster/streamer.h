@@ -13,8 +13,9 @@ struct streamer {
     bool waits;
     enum error_code error;
     enum replay replay;
-    uint32_t code; /* of the step that failed; 0: none did */
-    int64_t value; /* the first of the last row */
+    uint32_t code;             /* of the step that failed; 0: none did */
+    char text[ERROR_TEXT_MAX]; /* of that failure */
+    int64_t value;             /* the first of the last row */
 };
 
 /* The callback of its requests. */
