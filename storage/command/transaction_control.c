@@ -181,6 +181,30 @@ static int settle_transaction_control(struct buf *command, const struct command 
     return 0;
 }
 
+/* A vertical tab stays: SQLite accepts it only after another space. */
+static void blank_marks_in(char *from, size_t n)
+{
+    if (memchr(from, '\v', n) == NULL) {
+        token_blank_rare_spaces(from, n);
+    }
+}
+
+/* Overwrites the byte order marks before each statement, and inside those that the node interprets itself.
+ * SQLite stores the text of the others, or names columns by it. */
+static void blank_marks(char *sql, size_t n)
+{
+    struct sql_text script = sql_text_of(sql, n), s;
+    char *from = sql;
+
+    while (sql_text_next(&script, &s)) {
+        const char *to = sql_text_is(s, VERBS_CONTROL | VERB_PRAGMA | VERB_ANALYZE) ? s.end : s.at;
+
+        blank_marks_in(from, (size_t)(to - from));
+        from = sql + (script.at - sql);
+    }
+    blank_marks_in(from, n - (size_t)(from - sql));
+}
+
 int transaction_control_settle(struct buf *command, struct error *e)
 {
     struct command c;
@@ -194,6 +218,9 @@ int transaction_control_settle(struct buf *command, struct error *e)
     for (uint32_t i = 0; i < c.statements; i++) {
         struct cursor text = command_statement(&next).sql;
 
+        if (cursor_left(&text) > 0 && token_has_rare_space((const char *)text.p, cursor_left(&text))) {
+            blank_marks((char *)command->data + (text.p - command->data), cursor_left(&text));
+        }
         if (may_hold_control(&text)) {
             leave_out_pairs(walk_one(command, &text));
             any = true;

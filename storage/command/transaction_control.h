@@ -8,7 +8,8 @@
  *     "...; BEGIN; ...; COMMIT"   within one string, which is all or nothing in any case: both are left out
  *     anything else               the request is refused as a whole, so that nothing of it is done
  *
- * What is left out is overwritten with blanks, so that each string still has its answer. */
+ * What is left out is overwritten with blanks, so that each string still has its answer. So is a byte order
+ * mark before a statement: SQLite skips it, but the frozen checks of an entry do not (token.h). */
 #ifndef QUORATE_STORAGE_COMMAND_TRANSACTION_CONTROL_H
 #define QUORATE_STORAGE_COMMAND_TRANSACTION_CONTROL_H
 

@@ -70,6 +70,14 @@ TEST_CASE(begin_and_commit_around_a_request_make_it_a_transaction)
         "transaction: PRAGMA foreign_keys=OFF||SELECT 1||PRAGMA foreign_keys=ON");
 }
 
+TEST_CASE(a_byte_order_mark_hides_no_statement_and_stays_in_what_sqlite_stores)
+{
+    assert_string_equal(EXECUTE("\ufeffBEGIN \ufeffIMMEDIATE", "\ufeffANALYZE", "\ufeffCOMMIT;\ufeff"),
+                        "transaction: |ANALYZE|");
+    assert_string_equal(EXECUTE("\ufeffCREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT \ufeff'\ufeff'; END"),
+                        "CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT \ufeff'\ufeff'; END");
+}
+
 TEST_CASE(a_rollback_at_the_end_stays_to_undo_the_transaction)
 {
     assert_string_equal(EXECUTE("BEGIN", "DELETE FROM t", "ROLLBACK"),
