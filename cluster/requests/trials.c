@@ -151,10 +151,8 @@ static uint64_t at_least(uint64_t n, uint64_t min)
 
 /* ---- As a long write ---- */
 
-static enum long_write_stage stage_of(struct long_write *listed)
+enum long_write_stage trials_stage(const struct trials_command *c)
 {
-    const struct trials_command *c = CONTAINER_OF(listed, const struct trials_command, listed);
-
     if (trials_has_begun(c)) {
         return LONG_WRITE_APPLYING;
     }
@@ -162,6 +160,11 @@ static enum long_write_stage stage_of(struct long_write *listed)
         return LONG_WRITE_TRANSACTION;
     }
     return c->stage == TRIALS_RUNNING ? LONG_WRITE_TRIAL : LONG_WRITE_WAITING;
+}
+
+static enum long_write_stage stage_of(struct long_write *listed)
+{
+    return trials_stage(CONTAINER_OF(listed, const struct trials_command, listed));
 }
 
 /* The answer of an ended write may get lost, and its client then repeats it. */
@@ -342,7 +345,7 @@ static void end_pauses(struct trials *t)
     }
 }
 
-/* C has passed a limit behind entry INDEX, which may be 0. A COMMIT has no pause, because its transaction
+/* C has passed a limit behind entry INDEX, which may be 0. A COMMIT has no pause while its transaction
  * keeps the turn. */
 static void refuse(struct trials *t, struct trials_command *c, const struct write_cost *cost, uint64_t index)
 {
@@ -356,7 +359,8 @@ static void refuse(struct trials *t, struct trials_command *c, const struct writ
     } else if (why.code == Q_NO_SPACE && capacity_hands_over(t->context->capacity)) {
         error_set(&why, Q_NOT_LEADER, "the disk of this node is full, and another node is about to lead");
     }
-    bool pauses = c->kind != TRIALS_COMMIT && c->wasted_us > 0 && (until_us > now || index != 0);
+    bool pauses = (c->kind != TRIALS_COMMIT || c->has_released_turn) && c->wasted_us > 0 &&
+                  (until_us > now || index != 0);
     if (!pauses || (c->refusal = malloc(sizeof *c->refusal)) == NULL) {
         trials_fail(t, c, &why);
         return;
@@ -464,6 +468,22 @@ static int write(struct trials *t, struct trials_command *c, struct error *e)
     return 0;
 }
 
+/* Queues the trial of C, which has needed more time at the head. */
+static void move_to_trial(struct trials *t, struct trials_command *c)
+{
+    bool releases = c->release_turn != NULL && !c->has_released_turn;
+
+    c->has_outgrown = c->run != NULL;
+    c->keeps_turn = c->kind == TRIALS_COMMIT && c->release_turn == NULL;
+    metric_add(&t->counters[C_AGAIN], c->has_outgrown);
+    wait_for_trial(t, c);
+    if (releases) {
+        c->has_released_turn = c->ticket.is_required = true;
+        c->writing.is_chained = false;
+        c->release_turn(c);
+    }
+}
+
 /* C has passed a limit at the head, in the entry INDEX. */
 static void settle_run(struct trials *t, struct trials_command *c, const struct write_cost *cost,
                        uint64_t index)
@@ -482,10 +502,7 @@ static void settle_run(struct trials *t, struct trials_command *c, const struct 
     } else if (!cost->too_long || spent_ms >= c->writing.allowed_ms) {
         refuse(t, c, cost, index - 1);
     } else if (!waits_as_repeat(t, c)) {
-        c->has_outgrown = c->run != NULL;
-        c->keeps_turn = c->kind == TRIALS_COMMIT;
-        metric_add(&t->counters[C_AGAIN], c->has_outgrown);
-        wait_for_trial(t, c);
+        move_to_trial(t, c);
     }
 }
 
@@ -538,7 +555,8 @@ static int admit_or_queue(struct trials *t, struct trials_command *c, const stru
     struct turn *turn = t->context->turn;
 
     c->stage = TRIALS_BEFORE_TURN;
-    if (c->runs_commit || turn_is_granted(&c->ticket) || turn_take_for(turn, &c->ticket, decoded)) {
+    if ((c->runs_commit && !c->has_released_turn) || turn_is_granted(&c->ticket) ||
+        turn_take_for(turn, &c->ticket, decoded)) {
         return admit(t, c, e);
     }
     if (turn_waiting(turn) > t->context->config->queue_commands) {
@@ -601,13 +619,17 @@ static void plan_first_run(const struct trials *t, struct trials_command *c, con
     c->writing.ignores_options = works_on_whole_tables(decoded) || (c->is_own_work && !c->can_be_smaller);
     c->time_max_ms = max_ms > 0 && !c->writing.ignores_options ? max_ms : UINT64_MAX;
     c->head_ms = TRIALS_SHORT_MS + data_ms;
-    c->writing.is_long = is_sql && decoded->statements >= LONG_STATEMENTS;
+    /* A write that may keep the turn beyond its limit must be in the list of long writes. */
+    c->writing.is_long =
+        is_sql && (decoded->statements >= LONG_STATEMENTS || data_ms >= turn_limit_ms(t->context->turn));
     c->kind = is_sql ? TRIALS_STATEMENTS : TRIALS_OTHER;
     if ((decoded->flags & COMMAND_DRY) != 0) {
         c->kind = TRIALS_DRY;
     } else if ((decoded->flags & COMMAND_RECORDED) != 0 || c->runs_commit) {
+        uint64_t least_ms = c->ran.only_calls && c->ran.elapsed_ns == 0 ? TRIALS_SHORT_MS : TRIALS_LEAST_MS;
+
         c->kind = TRIALS_COMMIT;
-        c->head_ms = at_least(TRIAL_TIMES * c->ran.elapsed_ns / MS, TRIALS_LEAST_MS) + data_ms +
+        c->head_ms = at_least(TRIAL_TIMES * c->ran.elapsed_ns / MS, least_ms) + data_ms +
                      c->ran.disk_bytes / DISK_BYTES_PER_MS;
         c->writing.is_long = c->ran.elapsed_ns / 1000 >= LONG_US || c->ran.disk_bytes / 4 >= LARGE_BYTES;
     } else if (works_on_whole_tables(decoded)) {
@@ -625,8 +647,8 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
 {
     c->owner = t;
     c->run = NULL;
-    c->is_large = c->has_outgrown = false;
-    c->wasted_us = c->wasted_until_us = 0;
+    c->is_large = c->has_outgrown = c->has_released_turn = false;
+    c->tried_ns = c->wasted_us = c->wasted_until_us = 0;
     c->ids = NULL;
     c->since_us = env_now_us(t->context->env);
     c->writing = (struct batcher_command){.bytes = c->bytes,
@@ -689,6 +711,7 @@ static void pass(struct trials *t, struct trials_command *c, const struct trial 
         c->head_ms = c->writing.allowed_ms;
     } else {
         metric_add(&t->counters[C_TRIED], 1);
+        c->tried_ns = at_least(trial->cost.elapsed_ns, 1);
         histogram_add(&t->time, trial->cost.elapsed_ns / 1000);
         c->head_ms = at_least(TRIAL_TIMES * trial->cost.elapsed_ns / MS, TRIALS_LEAST_MS);
     }
@@ -852,7 +875,7 @@ static void watch_wal(struct trials *t)
         return;
     }
     struct trials_command *c = take_from_run(run);
-    if (!c->keeps_turn && c->kind != TRIALS_DRY) {
+    if (!c->keeps_turn && c->kind != TRIALS_DRY && !c->ran.only_calls) {
         metric_add(&t->counters[C_AGAIN], 1);
         c->needs_trial = c->keeps_turn = c->is_large = true;
         ask_for_turn_again(t, c);

@@ -20,9 +20,9 @@
  * table can always be dropped.
  *
  * Long writes are tried one at a time. After each that passes, the next waits for the same length of time, up
- * to TRIALS_SIDE_MS. A COMMIT, and a write beside which the WAL has filled up, keep the turn. So they go
- * first, and a trial that is in their way begins again. A new leader starts no trial before it has applied
- * the entries that were in its log.
+ * to TRIALS_SIDE_MS. A COMMIT without RELEASE_TURN, and a write beside which the WAL has filled up, keep the
+ * turn. So they go first, and a trial that is in their way begins again. A new leader starts no trial before
+ * it has applied the entries that were in its log.
  *
  * A long trial may take minutes. After its first second, each further long write gets a side trial, with
  * small limits of time and bytes. Only a write that needs more waits for the long trial. A dry run gets a
@@ -68,14 +68,20 @@ struct trials_command {
     bool runs_commit;
     struct {
         uint64_t elapsed_ns;
-        uint64_t disk_bytes;    /* an estimate of the room that it needs */
-    } ran;                      /* for a COMMAND_RECORDED: the cost of its transaction */
+        uint64_t disk_bytes; /* an estimate of the room that it needs */
+        bool only_calls; /* true if its account may only call: it then delays others no more than a CALL */
+    } ran;               /* for a COMMAND_RECORDED: the cost of its transaction */
     struct requester requester; /* its account is kept until DONE */
     struct long_write listed;   /* the caller sets only FROM and CALL */
     /* Like the batcher's DONE, with the errors of the limits: Q_SQL the write exceeded a limit;
      * Q_NO_SPACE, Q_NOMEM and the like. Nothing was done then, and there is no point in asking another
      * node. */
     void (*done)(struct trials_command *, const struct batcher_answer *);
+    /* For a COMMIT; may be NULL. Called at most once, if it needs a trial: its transaction must then release
+     * the turn. After the trial, the COMMIT asks for the turn as a single write, and is refused with
+     * Q_CONFLICT if its base has changed. */
+    void (*release_turn)(struct trials_command *);
+    uint64_t tried_ns; /* read-only: the time of the last trial that it has passed, or 0 */
     /* Private. */
     struct trials *owner;
     struct list link;
@@ -92,6 +98,7 @@ struct trials_command {
     struct trials_run *run;      /* of its last trial */
     bool needs_trial;            /* true if it is tried when it has the turn */
     bool keeps_turn;             /* true if other writes wait during its trial */
+    bool has_released_turn;      /* true after RELEASE_TURN */
     bool is_large;               /* true if it needs more than a side trial */
     bool has_outgrown;           /* true if it has needed far more time at the head than in its trial */
     uint64_t head_ms;            /* the time that it needs at the head */
@@ -123,6 +130,8 @@ static inline bool trials_is_long(const struct trials_command *c)
 {
     return long_write_is_listed(&c->listed);
 }
+/* The stage of C, whose DONE is still to come, as a long write. */
+enum long_write_stage trials_stage(const struct trials_command *c);
 /* True if C, whose DONE is still to come, has its trial or waits for it. */
 bool trials_is_being_tried(const struct trials_command *c);
 /* True if C runs at the head, or may be in the log. */

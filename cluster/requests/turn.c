@@ -147,7 +147,7 @@ static bool admits_writes(const struct turn *t)
 
 bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct command *command)
 {
-    if (!may_need_turn(command)) {
+    if (!may_need_turn(command) && !ticket->is_required) {
         return true;
     }
     if (admits_writes(t) && list_empty(&t->writes) && next_transaction(t) == NULL) {
@@ -156,7 +156,7 @@ bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct comm
         t->passing -= t->passing > 0;
         return true;
     }
-    if (is_for_stores(command)) {
+    if (!ticket->is_required && is_for_stores(command)) {
         return true;
     }
     join_queue(t, ticket);
@@ -319,6 +319,13 @@ uint64_t turn_held_ms(const struct turn *t)
 {
     return t->holder != NULL && !t->holder->of_commits ? (now_us(t) - t->holder->since_us) / 1000
                                                        : UINT64_MAX;
+}
+
+bool turn_is_held_long(const struct turn *t)
+{
+    uint64_t held_ms = turn_held_ms(t);
+
+    return held_ms != UINT64_MAX && held_ms >= turn_limit_ms(t) / LONG_SHARE;
 }
 
 bool turn_is_wanted(const struct turn *t)

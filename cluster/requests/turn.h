@@ -42,6 +42,7 @@ struct turn_ticket {
     bool is_exclusive; /* true if the ticket needs the turn exclusively, as a transaction does */
     bool of_commits;   /* with IS_EXCLUSIVE: true if it stands for the COMMITs of concurrent transactions */
     bool patient;      /* true if no transaction is ended because this ticket waits; it earns no rest */
+    bool is_required;  /* without IS_EXCLUSIVE: true if the write needs the turn, whatever its command is */
     uint64_t party;    /* with IS_EXCLUSIVE: identifies the account or stream */
 
     /* Private. */
@@ -127,6 +128,8 @@ static inline const struct turn_ticket *turn_holder(const struct turn *t)
 }
 /* How long an exclusive transaction has had the turn; UINT64_MAX if none has it. */
 uint64_t turn_held_ms(const struct turn *t);
+/* True if that time counts as long: it is a fifth of the limit. */
+bool turn_is_held_long(const struct turn *t);
 /* The option transaction-turn. */
 uint64_t turn_limit_ms(const struct turn *t);
 /* True if a ticket waits that is not patient. */

@@ -2,19 +2,9 @@
 
 #include "cluster/requests/long_writes.h"
 
-/* An unknown read delays a write, or waits for one holder, for this part of a turn. */
-enum { UNKNOWN_SHARE = 5 };
-
 bool early_turn_is_delayed(const struct context *c, struct early_turn_holder holder)
 {
     return holder.runs_long || long_writes_delay_others(c->long_writes);
-}
-
-static bool is_held_long(const struct turn *turn)
-{
-    uint64_t held_ms = turn_held_ms(turn);
-
-    return held_ms != UINT64_MAX && held_ms >= turn_limit_ms(turn) / UNKNOWN_SHARE;
 }
 
 static enum forecast update_forecast(struct early_turn *e)
@@ -41,7 +31,7 @@ bool early_turn_is_wanted(struct early_turn *e, struct early_turn_holder holder)
     if (holder.early != NULL && forecast_follows(&e->trace, &holder.early->trace)) {
         return turn_held_ms(turn) < turn_limit_ms(turn);
     }
-    return !early_turn_is_delayed(e->context, holder) && !is_held_long(turn) &&
+    return !early_turn_is_delayed(e->context, holder) && !turn_is_held_long(turn) &&
            !turn_is_resting(turn, e->ticket);
 }
 
@@ -67,7 +57,7 @@ enum early_turn_next early_turn_before_read(struct early_turn *e, struct early_t
 bool early_turn_is_over(struct early_turn *e)
 {
     const struct turn *turn = e->context->turn;
-    bool is_long = is_held_long(turn);
+    bool is_long = turn_is_held_long(turn);
 
     e->is_report = e->is_report || is_long;
     return e->ticket->patient ? is_long && turn_is_wanted(turn) : turn_is_over(turn, 0);

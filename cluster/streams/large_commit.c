@@ -15,7 +15,8 @@ struct large_commit {
     uint64_t term;
     struct replica_request whole, *last_step;
     struct trials_command run; /* LAST_STEP on its way into the log */
-    bool has_run;              /* true after the DONE of RUN */
+    bool is_cancelled;
+    bool has_run; /* true after the DONE of RUN */
 };
 
 static const struct error not_leader = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
@@ -37,6 +38,13 @@ static void on_run(struct trials_command *run, const struct batcher_answer *answ
                                               .index = answer->index});
 }
 
+static void release_turn(struct trials_command *run)
+{
+    struct trials_command *commit = CONTAINER_OF(run, struct large_commit, run)->commit;
+
+    commit->release_turn(commit);
+}
+
 /* The step that runs the COMMIT goes into the log in the term of its transaction, or never:
  * 1. The leader sends the parts, and loses its term.
  * 2. The next leader finds no answer of the COMMIT, and tells the client that nothing was done.
@@ -55,9 +63,14 @@ static void submit_last_step(struct replica_request *whole, struct replica_reque
                                      .runs_commit = true,
                                      .ran = l->commit->ran,
                                      .requester = l->commit->requester,
+                                     .release_turn = l->commit->release_turn != NULL ? release_turn : NULL,
                                      .done = on_run};
+    if (l->is_cancelled) {
+        error_set(&refused.error, Q_SQL, "%s", stream_failure_text(STREAM_ENDED));
+    }
     l->run.ran.disk_bytes += COMMIT_COPIES * whole->len;
-    if (!is_in_its_term(l) || command_decode(step->command, step->len, &decoded, &refused.error) != 0 ||
+    if (l->is_cancelled || !is_in_its_term(l) ||
+        command_decode(step->command, step->len, &decoded, &refused.error) != 0 ||
         trials_push(l->context->trials, &l->run, &decoded, &refused.error) != 0) {
         on_run(&l->run, &refused);
     }
@@ -99,4 +112,10 @@ int large_commit_send(struct context *context, struct trials_command *commit, ui
 struct trials_command *large_commit_last_step(struct large_commit *l)
 {
     return l->last_step != NULL && !l->has_run ? &l->run : NULL;
+}
+
+bool large_commit_cancel(struct large_commit *l)
+{
+    l->is_cancelled = l->last_step == NULL;
+    return l->is_cancelled;
 }

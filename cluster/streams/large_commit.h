@@ -15,5 +15,7 @@ int large_commit_send(struct context *context, struct trials_command *commit, ui
                       struct large_commit **ret_large, struct error *e);
 /* The step that runs the COMMIT, while it is on its way into the log; else NULL. */
 struct trials_command *large_commit_last_step(struct large_commit *l);
+/* Makes the COMMIT fail when its parts are sent. Returns false if its last step has begun. */
+bool large_commit_cancel(struct large_commit *l);
 
 #endif

@@ -35,6 +35,7 @@ enum {
 
     /* Row ids are watched this long after the last concurrent transaction (row_ids.h). */
     WATCH_IDS_MS = 10000,
+    TRIALS_MAX = 3, /* after this many trials, a COMMIT that others overtake again has a conflict */
     ACTIVE_MS = 10, /* this long after its last request, a transaction is expected to commit soon */
     KEPT_ANSWER_MAX = IDEMPOTENCY_ANSWER_MAX - 256, /* leaves room for the rest of the result */
     /* The bytes of an entry besides the statements: headers, the answer, rights and sender. */
@@ -92,7 +93,7 @@ enum state {
     CONFIRMING,
     /* It has left the drain. If it is concurrent, commits.h has its COMMIT. The leader is confirmed as in
      * IDLE. If it is exclusive, a thread may read OPEN to encode the COMMIT, and it may have passed the turn
-     * on afterwards. */
+     * on afterwards. If it has released the turn, it has neither the turn nor a place in commits.h. */
     COMMITTING,
     /* It has ended, and has no request, turn, lock or place. A thread uses OPEN. */
     DISCARDING,
@@ -132,15 +133,20 @@ struct led_transaction {
     bool is_in_drain;         /* true between drain_enter() and drain_leave() */
     bool is_confirmed, stopped;
     bool is_sent;                /* true if its COMMIT is on its way into the log, as one command */
+    bool only_calls;             /* true if the account of its last request may not write tables */
+    bool has_released_turn;      /* COMMITTING: for the trial of its COMMIT, or because it is cancelled */
+    bool is_cancelled;           /* COMMITTING: an operator has ended it before trials.h had its COMMIT */
     bool is_on_thread;           /* RUNNING: true unless the request needs no thread */
     bool waits_for_ids;          /* true if it is BLOCKED by lower ids */
-    enum stream_failure failure; /* valid if STOPPED */
+    enum stream_failure failure; /* valid if STOPPED or IS_CANCELLED */
     struct leader_moment began;
     uint64_t needs;              /* the commit index at BEGAN */
     uint64_t entry;              /* the log index of its COMMIT, once that is done */
     uint64_t run_ms;             /* when its last run on a thread began */
     uint64_t excused_ms;         /* of the runs that have ended: see excused_ms() */
     uint64_t renewed_excused_ms; /* excused_ms() at RENEWED_MS */
+    uint64_t tried_ns;           /* the time of the trial of its COMMIT, if that was refused afterwards */
+    unsigned trials;             /* the number of such trials */
     uint64_t abandoned_ms;       /* when the client of its request left; 0 if it waits */
 
     struct open_transaction *open;
@@ -413,11 +419,6 @@ static void stop_transaction(struct led_transaction *t, enum stream_failure fail
     }
 }
 
-static void stop_for_operator(struct listing *listing, enum stream_failure failure)
-{
-    stop_transaction(CONTAINER_OF(listing, struct led_transaction, listing), failure);
-}
-
 /* ---- making a transaction exclusive ---- */
 
 static void make_exclusive(struct led_transaction *t)
@@ -579,6 +580,53 @@ static bool complete_check(struct led_transaction *t, const struct batcher_answe
     return again;
 }
 
+/* Lets other writes continue, although the COMMIT of T has not ended. */
+static void release_turn(struct led_transaction *t)
+{
+    t->has_released_turn = true;
+    t->is_sent = false;
+    if (t->kind == CONCURRENT) {
+        commits_ended(&t->owner->commits, &t->check, false, false);
+    } else {
+        turn_leave(t->owner->context->turn, &t->ticket);
+    }
+}
+
+static void release_turn_for_trial(struct trials_command *command)
+{
+    release_turn(CONTAINER_OF(command, struct led_transaction, commit));
+}
+
+static void refuse_commit(struct led_transaction *t, enum stream_failure failure);
+
+/* Returns false unless the COMMIT of T was refused because others have written during its trial. It is then
+ * validated again, with the time that it needs. */
+static bool retry_after_trial(struct led_transaction *t, const struct batcher_answer *answer)
+{
+    struct cursor body;
+    struct error why;
+
+    if (!t->has_released_turn || answer->error.code != Q_OK ||
+        result_open(answer->result, answer->len, RESULT_SQL, &body, &why) != Q_CONFLICT) {
+        return false;
+    }
+    if (t->trials++ == TRIALS_MAX || t->listing.large != NULL || !is_in_its_term(t) ||
+        (t->kind != CONCURRENT && !open_transaction_return_turn(t->open))) {
+        refuse_commit(t, STREAM_CONFLICT);
+        return true;
+    }
+    t->tried_ns = t->commit.tried_ns;
+    t->has_released_turn = false;
+    t->asked_ms = now_ms(t);
+    if (t->kind == CONCURRENT) {
+        commits_check(&t->owner->commits, &t->check);
+    } else {
+        t->kind = CONCURRENT;
+        ask_for_turn(t);
+    }
+    return true;
+}
+
 static void on_committed(struct trials_command *command, const struct batcher_answer *answer)
 {
     struct led_transaction *t = CONTAINER_OF(command, struct led_transaction, commit);
@@ -587,11 +635,12 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     bool is_lost = why.code == Q_UNKNOWN || why.code == Q_NOT_LEADER || why.code == Q_CLOSED;
 
     assert(t->state == COMMITTING);
+    t->listing.commit = NULL;
     attempt_note_index(&part->attempt, answer->index);
     if (is_lost) {
         turn_wait_for_log(t->owner->context->turn);
     }
-    if (t->kind == CONCURRENT && complete_check(t, answer)) {
+    if (t->kind == CONCURRENT && !t->has_released_turn && complete_check(t, answer)) {
         return;
     }
     if (is_lost) {
@@ -600,7 +649,7 @@ static void on_committed(struct trials_command *command, const struct batcher_an
         finish_part(part, &why);
         return;
     }
-    if (end_as_replay(t, answer)) {
+    if (end_as_replay(t, answer) || retry_after_trial(t, answer)) {
         return;
     }
     bool done = end_commit(t, answer, &why);
@@ -646,6 +695,7 @@ static int push_commit(struct led_transaction *t, const struct command *decoded,
 {
     struct context *c = t->owner->context;
 
+    t->listing.commit = &t->commit;
     if (t->kind == EXCLUSIVE && command_version_has(command_version_next(c), ABILITY_BULK) &&
         requests_need_parts(c->requests, decoded, t->commit.len)) {
         return large_commit_send(c, &t->commit, transactions_timeout_ms(c), &t->listing.large, e);
@@ -709,15 +759,22 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
     const struct open_transaction_work work = open_transaction_work(t->open);
     struct batcher_answer refused = {.result = NULL};
 
+    if (t->is_cancelled) {
+        refuse_commit(t, t->failure);
+        return;
+    }
     t->commit = (struct trials_command){
         .bytes = a->command.data,
         .len = a->command.len,
         .deadline_ms = env_now_ms(a->context->env) + 2 * transactions_timeout_ms(a->context),
         .requester = a->body->requester,
-        .ran = {.elapsed_ns = work.elapsed_ns, .disk_bytes = work.disk_bytes},
+        .ran = {.elapsed_ns = work.elapsed_ns > t->tried_ns ? work.elapsed_ns : t->tried_ns,
+                .disk_bytes = work.disk_bytes,
+                .only_calls = t->only_calls},
         .wanted_commands = company_of(t),
         .is_chained = t->kind == EXCLUSIVE,
         .done = on_committed,
+        .release_turn = t->kind == CONCURRENT || t->only_calls ? release_turn_for_trial : NULL,
     };
     bool is_too_late = !is_in_its_term(t); /* the next leader may have told the client of a rollback */
     if (is_too_late) {
@@ -734,7 +791,7 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
     on_committed(&t->commit, &refused);
 }
 
-/* A COMMIT is never withdrawn, so this node knows its outcome for as long as it is the leader. A concurrent
+/* No timeout withdraws a COMMIT, so this node knows its outcome for as long as it is the leader. A concurrent
  * one fits into an entry, and is encoded at once: it must reach the log in the order of the checks. */
 static void send_commit(struct led_transaction *t)
 {
@@ -745,7 +802,7 @@ static void send_commit(struct led_transaction *t)
     attempt_encode(&t->part->attempt, bytes, encode_commit, on_commit_encoded);
 }
 
-/* Fails the COMMIT of a concurrent transaction, which ends the transaction. */
+/* Fails a COMMIT that has stored nothing, which ends the transaction. */
 static void refuse_commit(struct led_transaction *t, enum stream_failure failure)
 {
     struct transaction_part *part = t->part;
@@ -773,11 +830,13 @@ static void on_checked(struct commit *check, enum open_transaction_check how)
     struct led_transaction *t = CONTAINER_OF(check, struct led_transaction, check);
 
     assert(t->state == COMMITTING);
+    if (how == CHECK_PASSED && (t->is_cancelled || !is_in_its_term(t))) {
+        commits_ended(&t->owner->commits, check, false, false);
+    }
     if (how == CHECK_LATER || !is_in_its_term(t)) {
-        if (how == CHECK_PASSED) {
-            commits_ended(&t->owner->commits, check, false, false);
-        }
         fail_request(t, STREAM_OTHER_LEADER);
+    } else if (t->is_cancelled) {
+        refuse_commit(t, t->failure);
     } else if (how == CHECK_PASSED) {
         send_commit(t);
     } else if (how == CHECK_NEEDS_TURN) {
@@ -797,8 +856,27 @@ static void commit(struct led_transaction *t)
             (struct commit){.open = t->open, .rights = t->part->attempt.run.rights, .checked = on_checked};
         commits_check(&t->owner->commits, &t->check);
     } else {
-        t->listing.commit = &t->commit;
         send_commit(t);
+    }
+}
+
+/* A COMMIT that is being checked, encoded or sent in parts fails when that step has ended. */
+static void stop_for_operator(struct listing *listing, enum stream_failure failure)
+{
+    struct led_transaction *t = CONTAINER_OF(listing, struct led_transaction, listing);
+
+    if (t->state != COMMITTING) {
+        stop_transaction(t, failure);
+    } else if (commits_withdraw(&t->owner->commits, &t->check)) {
+        refuse_commit(t, failure);
+    } else {
+        t->is_cancelled = true;
+        t->failure = failure;
+        open_transaction_stop(t->open, failure);
+        long_writes_remove(&t->listing.write);
+        if (t->kind == EXCLUSIVE) {
+            release_turn(t);
+        }
     }
 }
 
@@ -1168,6 +1246,7 @@ static void run_statements(struct led_transaction *t, struct transaction_part *p
     t->part = part;
     t->active_ms = now_ms(t);
     t->abandoned_ms = 0;
+    t->only_calls = part->attempt.run.rights != NULL && !rights_have(part->attempt.run.rights, RIGHT_EXECUTE);
     t->end = OPEN_CONTINUES;
     t->first_step = stream_run_mark(&part->attempt.run);
     part->transaction = t;
@@ -1675,13 +1754,19 @@ static void refuse_write(struct led_transaction *t, uint64_t ms)
     finish_run(t);
 }
 
+/* True if the client of T's request has left, and has not repeated it in time. */
+static bool is_abandoned(const struct led_transaction *t)
+{
+    return t->abandoned_ms != 0 && now_ms(t) - t->abandoned_ms >= ABANDONED_MS;
+}
+
 /* For a deferred transaction in the queue of the turn. Returns true if it has left it. One whose client has
  * left would take the turn, and leave it unused for seconds. */
 static bool end_if_not_served(struct led_transaction *t)
 {
     uint64_t ms = now_ms(t) - t->active_ms;
 
-    if (t->abandoned_ms != 0 && now_ms(t) - t->abandoned_ms >= ABANDONED_MS) {
+    if (is_abandoned(t)) {
         fail_request(t, STREAM_LOST);
         return true;
     }
@@ -1693,10 +1778,34 @@ static bool end_if_not_served(struct led_transaction *t)
     return true;
 }
 
+/* Like a single write, a COMMIT that has released the turn is tried only while its client waits. Returns true
+ * if T has ended. */
+static bool end_abandoned_trial(struct led_transaction *t)
+{
+    struct error ignored;
+
+    if (!t->has_released_turn || t->listing.commit == NULL || t->listing.large != NULL || !is_abandoned(t) ||
+        !trials_is_being_tried(&t->commit)) {
+        return false;
+    }
+    trials_withdraw(&t->commit, &ignored);
+    refuse_commit(t, STREAM_LOST);
+    return true;
+}
+
+/* True if T is exclusive, and must give way to a waiting write. If its account may only call, it has the turn
+ * just to compare its reads. */
+static bool is_turn_over(const struct led_transaction *t)
+{
+    const struct turn *turn = t->owner->context->turn;
+
+    return t->kind == EXCLUSIVE && (t->only_calls ? turn_is_held_long(turn) && turn_is_wanted(turn)
+                                                  : turn_is_over(turn, excused_ms(t)));
+}
+
 /* Returns true if T may be freed, and other transactions with it. */
 static bool end_if_over(struct led_transaction *t)
 {
-    const struct context *c = t->owner->context;
     uint64_t ms = now_ms(t) - t->since_ms;
     bool is_late = t->part != NULL && now_ms(t) - t->asked_ms >= t->part->attempt.body->timeout_ms;
 
@@ -1713,7 +1822,7 @@ static bool end_if_over(struct led_transaction *t)
         return true;
     }
     if (t->state == COMMITTING || t->state == DISCARDING || t->stopped) {
-        return false;
+        return t->state == COMMITTING && end_abandoned_trial(t);
     }
     if (!is_in_its_term(t)) {
         stop_transaction(t, STREAM_OTHER_LEADER);
@@ -1723,10 +1832,9 @@ static bool end_if_over(struct led_transaction *t)
         return end_if_not_served(t);
     } else if (t->state != WAITING && is_timed_out(t)) {
         stop_transaction(t, STREAM_TIME_OVER);
-    } else if (t->state != WAITING && t->kind == EXCLUSIVE && turn_is_over(c->turn, excused_ms(t))) {
+    } else if (t->state != WAITING && is_turn_over(t)) {
         stop_transaction(t, STREAM_TURN_OVER);
-    } else if (t->is_on_thread && t->abandoned_ms != 0 && now_ms(t) - t->abandoned_ms >= ABANDONED_MS &&
-               open_transaction_migrates(t->open)) {
+    } else if (t->is_on_thread && is_abandoned(t) && open_transaction_migrates(t->open)) {
         stop_transaction(t, STREAM_LOST);
     } else if (t->kind == CONCURRENT && turn_is_requested(&t->ticket) && is_late) {
         stop_transaction(t, STREAM_NO_TURN);
@@ -1734,6 +1842,23 @@ static bool end_if_over(struct led_transaction *t)
         return false;
     }
     return true;
+}
+
+static bool has_had_turn(const struct led_transaction *t)
+{
+    return turn_is_granted(&t->ticket) || turn_is_passed_on(&t->ticket);
+}
+
+/* The COMMITs of concurrent transactions share the turn from their check on. */
+static void update_listing(struct led_transaction *t)
+{
+    listing_poll(&t->listing,
+                 (struct listing_state){.open = t->open,
+                                        .since_ms = t->since_ms,
+                                        .has_turn = has_had_turn(t) || t->check.state == COMMIT_CHECKING ||
+                                                    t->check.state == COMMIT_PENDING,
+                                        .commits = t->state == COMMITTING,
+                                        .steps = t->is_on_thread ? &t->part->attempt.body->steps : NULL});
 }
 
 void transactions_poll(struct transactions *ts)
@@ -1760,9 +1885,8 @@ void transactions_poll(struct transactions *ts)
     LIST_EACH (&ts->all, link) {
         struct led_transaction *t = CONTAINER_OF(link, struct led_transaction, link);
 
-        if (t->kind == EXCLUSIVE && is_open(t) && !t->stopped) {
-            listing_poll(&t->listing, t->open, t->since_ms,
-                         t->is_on_thread ? &t->part->attempt.body->steps : NULL);
+        if (is_open(t) && !t->stopped && !t->is_cancelled) {
+            update_listing(t);
         }
     }
     ts->concurrent_ms = ts->open[CONCURRENT] > 0 ? now : ts->concurrent_ms;
@@ -1812,11 +1936,6 @@ struct totals {
     const struct turn_ticket *holder; /* one of the HOLDERS */
 };
 
-static bool has_had_turn(const struct led_transaction *t)
-{
-    return turn_is_granted(&t->ticket) || turn_is_passed_on(&t->ticket);
-}
-
 /* A transaction that waits in no list would never continue. */
 static const char *check_waits(const struct led_transaction *t)
 {
@@ -1848,7 +1967,8 @@ static const char *check_deferred(const struct led_transaction *t)
 {
     bool has_turn = has_had_turn(t);
 
-    if (t->kind == EXCLUSIVE ? has_turn == t->stopped : has_turn && (t->stopped || t->early->reads_on)) {
+    if (t->kind == EXCLUSIVE ? has_turn == (t->stopped || t->has_released_turn)
+                             : has_turn && (t->stopped || t->early->reads_on)) {
         return "transactions: a deferred transaction that writes has the turn, and one that reads on has not";
     }
     if (t->kind == EXCLUSIVE) {
@@ -1864,7 +1984,7 @@ static const char *check_possessions(const struct led_transaction *t)
     bool is_concurrent = t->kind == CONCURRENT && is_open(t);
     bool may_lock = is_concurrent && !is_queued(&t->ticket);
 
-    if (has_had_turn(t) != (t->kind == EXCLUSIVE && is_open(t) && !t->stopped)) {
+    if (has_had_turn(t) != (t->kind == EXCLUSIVE && is_open(t) && !t->stopped && !t->has_released_turn)) {
         return "transactions: a transaction has the turn exactly while it is exclusive, open and not stopped";
     }
     if (t->kind != t->began_as && (t->kind != EXCLUSIVE || t->began_as == READING || t->state == WAITING)) {
@@ -1878,7 +1998,8 @@ static const char *check_possessions(const struct led_transaction *t)
         return "transactions: only a concurrent transaction is in the drain, until it waits for others or "
                "commits";
     }
-    if ((t->check.state != COMMIT_OUT) != (is_concurrent && t->state == COMMITTING)) {
+    if ((t->check.state != COMMIT_OUT) !=
+        (is_concurrent && t->state == COMMITTING && !t->has_released_turn)) {
         return "transactions: commits has the COMMIT of a concurrent transaction exactly while that is "
                "COMMITTING";
     }
@@ -1921,6 +2042,9 @@ static const char *check_transaction(const struct led_transaction *t)
     }
     if (t->stopped && t->state != RUNNING && t->state != CONFIRMING && t->state != DISCARDING) {
         return "transactions: a stopped transaction ends with its request";
+    }
+    if ((t->has_released_turn || t->is_cancelled) && t->state != COMMITTING && t->state != DISCARDING) {
+        return "transactions: only a COMMIT releases the turn, or is cancelled";
     }
     if (turn_is_passed_on(&t->ticket) ? t->state != COMMITTING : t->chain.successor != NULL) {
         return "transactions: only a pending COMMIT has passed the turn on, and has a successor";

@@ -72,6 +72,7 @@ struct open_transaction {
     bool is_behind;                         /* a newer snapshot gave another answer */
     bool defers_keys; /* a write had defer_foreign_keys, and end_deferral() has not followed */
     bool was_checked;
+    bool can_return_turn; /* it was concurrent with all answers, and has run no statement with the turn */
     bool has_footprint;   /* it began while ids were watched */
     bool sees_higher_ids; /* its snapshot may have a commit that has passed it (row_ids.h) */
     bool has_lost_its_ids;
@@ -265,8 +266,19 @@ void open_transaction_take_turn(struct open_transaction *t)
     } else {
         open_transaction_need_newest(t);
     }
+    t->can_return_turn = t->is_concurrent && t->trail.has_answers;
     t->is_concurrent = t->is_deferred = false;
     t->limits.has_turn = true;
+}
+
+bool open_transaction_return_turn(struct open_transaction *t)
+{
+    if (!t->can_return_turn || t->may_hold) {
+        return false;
+    }
+    t->is_concurrent = t->trail.has_answers = true;
+    t->limits.has_turn = false;
+    return true;
 }
 
 /* True if something that T has used, and that the base does not cover, may differ on C. The database header
@@ -455,6 +467,7 @@ static struct trail_item new_item(struct open_transaction *t, const struct step 
 {
     size_t room = stream_run_room(t->run);
 
+    t->can_return_turn = false;
     room = room > RESULT_LEAST ? room : RESULT_LEAST;
     return (struct trail_item){
         .kind = kind,

@@ -88,6 +88,9 @@ void open_transaction_need(struct open_transaction *t, uint64_t index);
 void open_transaction_need_newest(struct open_transaction *t);
 /* Makes a concurrent or deferred transaction, which has the turn, exclusive. */
 void open_transaction_take_turn(struct open_transaction *t);
+/* Makes a transaction concurrent again that has taken the turn only for its COMMIT, after that was refused.
+ * Returns false, and changes nothing, if its answers cannot be compared any more. */
+bool open_transaction_return_turn(struct open_transaction *t);
 
 /* Makes T, which has just got the turn, record its footprint from now on. */
 void open_transaction_record_footprint(struct open_transaction *t);

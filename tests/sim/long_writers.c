@@ -39,6 +39,9 @@ static const struct long_kind kinds[] = {
     {.is_on_stream = true, .sql = {INDEX}},
     {.is_on_stream = true, .sql = {"BEGIN IMMEDIATE", INDEX, "COMMIT"}},
     {.is_on_stream = true,
+     .sql = {"BEGIN CONCURRENT", NOTE, "UPDATE heavy SET times = times + 1",
+             "CALL queue.put('heavy', (SELECT ~ sum(times) FROM heavy))", "COMMIT"}},
+    {.is_on_stream = true,
      .sql = {"BEGIN IMMEDIATE", "CREATE TABLE heavy_new (id INTEGER PRIMARY KEY, name)",
              "INSERT ~ INTO heavy_new SELECT id, name FROM heavy", "DROP TABLE heavy_copy",
              "ALTER TABLE heavy_new RENAME TO heavy_copy", NOTE, "UPDATE heavy SET times = times + 1",
@@ -84,7 +87,8 @@ static bool may_commit(const struct long_writer *w)
 
 static bool is_migration(const struct long_writer *w)
 {
-    return w->kind->is_on_stream && count_statements(w->kind) > 1;
+    return w->kind->is_on_stream && count_statements(w->kind) > 1 &&
+           strcmp(w->kind->sql[0], "BEGIN IMMEDIATE") == 0;
 }
 
 /* ---- answers ---- */

@@ -451,6 +451,20 @@ TEST_CASE_WITH(a_write_goes_to_the_head_without_a_trial, set_up, tear_down)
     assert_int_equal(scene.store.tries, 0);
 }
 
+TEST_CASE_WITH(a_write_whose_data_may_keep_the_turn_beyond_its_limit_is_listed, set_up, tear_down)
+{
+    static char sql[256 * 1024];
+
+    snprintf(sql, sizeof sql, "%-*s", (int)sizeof sql - 1, "UPDATE t SET a = 1");
+    scene.config.transaction_turn_ms = 100;
+
+    assert_int_equal(push(0, "UPDATE t SET a = 1"), 0);
+    assert_int_equal(push(1, sql), 0);
+
+    assert_false(trials_is_long(&scene.write[0].command));
+    assert_true(trials_is_long(&scene.write[1].command));
+}
+
 TEST_CASE_WITH(a_key_and_a_commit_have_a_second_at_the_head_unless_the_operator_allows_less, set_up,
                tear_down)
 {
