@@ -29,8 +29,10 @@ static void *write_endlessly(void *arg)
     return NULL;
 }
 
-/* Waits until the status has COUNT long writes, of at least AGE_MS. Returns the id of the first. */
-static uint64_t await_long_writes(struct embedded *n, size_t count, uint64_t age_ms)
+/* Waits until the status has COUNT long writes, of at least AGE_MS. Returns the id of the first, which must
+ * have STAGE and SQL. */
+static uint64_t await_listed(struct embedded *n, size_t count, uint64_t age_ms, const char *stage,
+                             const char *sql)
 {
     for (unsigned looks = 0; looks < LOOKS_MAX; looks++) {
         struct quorate_status *status;
@@ -40,8 +42,8 @@ static uint64_t await_long_writes(struct embedded *n, size_t count, uint64_t age
             status->long_write_count == count && (count == 0 || status->long_writes[0]->age_ms >= age_ms);
         uint64_t id = fits && count > 0 ? status->long_writes[0]->id : 0;
         if (id != 0) {
-            assert_string_equal(status->long_writes[0]->stage, "trial");
-            assert_non_null(strstr(status->long_writes[0]->sql, "CREATE TABLE never"));
+            assert_string_equal(status->long_writes[0]->stage, stage);
+            assert_non_null(strstr(status->long_writes[0]->sql, sql));
         }
         quorate_status_free(status);
         if (fits) {
@@ -51,6 +53,28 @@ static uint64_t await_long_writes(struct embedded *n, size_t count, uint64_t age
     }
     fail_msg("the status never had %zu long writes", count);
     return 0;
+}
+
+static uint64_t await_long_writes(struct embedded *n, size_t count, uint64_t age_ms)
+{
+    return await_listed(n, count, age_ms, "trial", "CREATE TABLE never");
+}
+
+LIBRARY_TEST(a_transaction_that_keeps_the_write_lock_beyond_its_limit_is_listed_and_can_be_ended)
+{
+    struct quorate_transaction *t;
+
+    embedded_set(n, "transaction-turn", "100ms");
+    embedded_set(n, "transaction-timeout", "10m");
+    embedded_start(n);
+    expect_ok(n, quorate_begin(n->node, 0, &t, &n->e));
+    expect_ok(n, quorate_transaction_execute(t, "PRAGMA user_version = 1", NULL, 0, NULL, &n->e));
+
+    expect_ok(n, quorate_end_write(n->node, await_listed(n, 1, 0, "transaction", ""), &n->e));
+
+    expect_error(n, quorate_transaction_execute(t, "SELECT 1", NULL, 0, NULL, &n->e), QUORATE_SQL,
+                 "operator");
+    quorate_transaction_free(t);
 }
 
 /* At night, LONG_WRITE_AGE_MS is above the default timeout. */
