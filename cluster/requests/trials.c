@@ -626,7 +626,7 @@ static void plan_first_run(const struct trials *t, struct trials_command *c, con
     if ((decoded->flags & COMMAND_DRY) != 0) {
         c->kind = TRIALS_DRY;
     } else if ((decoded->flags & COMMAND_RECORDED) != 0 || c->runs_commit) {
-        uint64_t least_ms = c->ran.only_calls && c->ran.elapsed_ns == 0 ? TRIALS_SHORT_MS : TRIALS_LEAST_MS;
+        uint64_t least_ms = c->ran.lacks_calls ? TRIALS_SHORT_MS : TRIALS_LEAST_MS;
 
         c->kind = TRIALS_COMMIT;
         c->head_ms = at_least(TRIAL_TIMES * c->ran.elapsed_ns / MS, least_ms) + data_ms +

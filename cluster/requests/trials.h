@@ -11,7 +11,7 @@
  * more is a long write (long_writes.h). It gives up the turn (turn.h), and is tried on a private snapshot, so
  * that it delays nobody if it is refused. Then it returns to the head with four times the time of its trial.
  * If other writes have made it larger than that, it is tried again. The run of an open transaction counts as
- * the trial of its COMMIT, and a plain change of the schema needs none.
+ * the trial of its COMMIT, but for its calls. A plain change of the schema needs none.
  *
  * A refusal waits for three times the time that the write has wasted at the head. So clients that repeat such
  * writes take at most a quarter of that time from the others.
@@ -69,8 +69,9 @@ struct trials_command {
     struct {
         uint64_t elapsed_ns;
         uint64_t disk_bytes; /* an estimate of the room that it needs */
-        bool only_calls; /* true if its account may only call: it then delays others no more than a CALL */
-    } ran;               /* for a COMMAND_RECORDED: the cost of its transaction */
+        bool lacks_calls; /* true if it has calls that have not run yet: it gets the time of a single write */
+        bool only_calls;  /* true if its account may only call: its trial then never keeps the turn */
+    } ran;                /* for a COMMAND_RECORDED: the cost of its transaction */
     struct requester requester; /* its account is kept until DONE */
     struct long_write listed;   /* the caller sets only FROM and CALL */
     /* Like the batcher's DONE, with the errors of the limits: Q_SQL the write exceeded a limit;

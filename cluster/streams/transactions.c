@@ -770,6 +770,7 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
         .requester = a->body->requester,
         .ran = {.elapsed_ns = work.elapsed_ns > t->tried_ns ? work.elapsed_ns : t->tried_ns,
                 .disk_bytes = work.disk_bytes,
+                .lacks_calls = t->tried_ns == 0 && open_transaction_has_calls(t->open),
                 .only_calls = t->only_calls},
         .wanted_commands = company_of(t),
         .is_chained = t->kind == EXCLUSIVE,

@@ -1181,7 +1181,7 @@ void open_transaction_record_footprint(struct open_transaction *t)
 }
 
 /* A call of a store's procedure runs only in the entry, and may write the clients' tables by a trigger. */
-static bool has_calls(const struct open_transaction *t)
+bool open_transaction_has_calls(const struct open_transaction *t)
 {
     for (uint32_t i = 0; i < t->trail.count; i++) {
         if (t->trail.item[i].kept && t->trail.item[i].kind == TRAIL_CALL) {
@@ -1198,7 +1198,7 @@ bool open_transaction_can_pass_on(const struct open_transaction *t)
 
     return command_version_has(t->config.command_version, ABILITY_CHAIN) && !t->config.concurrent &&
            is_small && t->base_covers && !t->is_interrupted && t->trail.savepoints == 0 && !t->defers_keys &&
-           !open_transaction_migrates(t) && !has_calls(t) && !t->has_commit_effects;
+           !open_transaction_migrates(t) && !open_transaction_has_calls(t) && !t->has_commit_effects;
 }
 
 /* True if a replay would show whether the connection of a predecessor gives T the same answers. */

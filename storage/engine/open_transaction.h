@@ -94,6 +94,8 @@ bool open_transaction_return_turn(struct open_transaction *t);
 
 /* Makes T, which has just got the turn, record its footprint from now on. */
 void open_transaction_record_footprint(struct open_transaction *t);
+/* True if the COMMIT of T runs calls of procedures. */
+bool open_transaction_has_calls(const struct open_transaction *t);
 /* True if another transaction can continue on the connection of T, whose next step is its COMMIT. */
 bool open_transaction_can_pass_on(const struct open_transaction *t);
 /* Gives that connection to SUCCESSOR, which is not running, and gets the turn next. The COMMIT of T must be

@@ -45,7 +45,7 @@ struct write {
     unsigned answers;
     struct error said;
     size_t result_len;
-    bool dry, keyed, is_patient, runs_commit;
+    bool dry, keyed, is_patient, runs_commit, lacks_calls;
 };
 
 static struct scene {
@@ -380,6 +380,7 @@ static int push(unsigned i, const char *sql)
                                          .len = w->bytes.len,
                                          .deadline_ms = scene.now_us / 1000 + 10000,
                                          .runs_commit = w->runs_commit,
+                                         .ran.lacks_calls = w->lacks_calls,
                                          .requester.is_patient = w->is_patient,
                                          .done = done};
     return trials_push(scene.trials, &w->command, &w->decoded, &e);
@@ -463,6 +464,15 @@ TEST_CASE_WITH(a_write_whose_data_may_keep_the_turn_beyond_its_limit_is_listed, 
 
     assert_false(trials_is_long(&scene.write[0].command));
     assert_true(trials_is_long(&scene.write[1].command));
+}
+
+TEST_CASE_WITH(a_commit_whose_calls_have_not_run_has_only_the_time_of_a_single_write, set_up, tear_down)
+{
+    scene.write[0].runs_commit = scene.write[0].lacks_calls = true;
+
+    assert_int_equal(push(0, "CALL queue.put('q', 1)"), 0);
+
+    assert_int_equal(last_pushed()->time_ms, TRIALS_SHORT_MS);
 }
 
 TEST_CASE_WITH(a_key_and_a_commit_have_a_second_at_the_head_unless_the_operator_allows_less, set_up,
