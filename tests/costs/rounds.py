@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import time
+import traceback
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
@@ -178,8 +179,8 @@ def play(steps: list[Step], programs: Path, directory: Path) -> Verdict:
     except Violation as violation:
         return Failure(begun, violation.args[0], "expected that " + ": ".join(violation.args))
     except AssertionError as error:
-        exits = [f"{node} has exited: {node.output().splitlines()[-1]}" for node in nodes if node.up and not node.runs]
-        return Failure(begun, "no node exits", "\n".join(exits)) if exits else Failure(begun, "requests succeed", str(error))
+        exits = [f"{node} has exited with status {node.wait_exit()}: {node.output().splitlines()[-1]}" for node in nodes if node.up and not node.runs]
+        return Failure(begun, "no node exits", "\n".join(exits)) if exits else Failure(begun, "the round completes", str(error) or traceback.format_exc())
     finally:
         for node in nodes:
             node.kill(checked=False)

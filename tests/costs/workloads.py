@@ -132,9 +132,10 @@ class Client:
         """A transaction may lose a conflict or the write lock."""
         number, stream = next(self.ledger.numbers), Stream(self.node, f"BEGIN {self.workload.option('mode')}")
         outcomes = stream.run(f"INSERT INTO receipts VALUES ({number}, random())", *[self.new_orders()] * self.size("statements"))
-        if set(outcomes) == {"done"}:
+        if outcomes == ["done"] * (1 + self.size("statements")):
             outcomes = stream.run("COMMIT")
         stream.close()
+        assert isinstance(outcomes, list), f"status {outcomes} in: {self.workload}"
         errors = set(outcomes) - {"done"}
         assert all(error.startswith(("SQLITE_BUSY", "TRANSACTION_")) and not self.is_alone for error in errors), f"{errors} in: {self.workload}"
         self.outcomes["aborted transactions" if errors else "transactions"] += 1
