@@ -20,10 +20,15 @@ static void lower_checkpoint_bytes(UNUSED struct group_node *node, struct replic
     config->checkpoint_bytes = CHECKPOINT_BYTES;
 }
 
-static int set_up(UNUSED void **state)
+static void allow_one_entry_in_flight(UNUSED struct group_node *node, struct replica_config *config)
+{
+    config->batches_inflight = 1;
+}
+
+static int set_up_with(void (*tune)(struct group_node *node, struct replica_config *config))
 {
     cluster_new(11);
-    cluster.tune = lower_checkpoint_bytes;
+    cluster.tune = tune;
     group_init(&cluster, cluster.sim, 3);
     leader = cluster_settled();
     for (unsigned i = 0; i < CROWD; i++) {
@@ -35,6 +40,16 @@ static int set_up(UNUSED void **state)
                          "INSERT INTO t VALUES (1, 10), (2, 20)"),
                      0);
     return 0;
+}
+
+static int set_up(UNUSED void **state)
+{
+    return set_up_with(lower_checkpoint_bytes);
+}
+
+static int set_up_one_in_flight(UNUSED void **state)
+{
+    return set_up_with(allow_one_entry_in_flight);
 }
 
 static void expect_rows(const char *shown)
@@ -248,20 +263,38 @@ CLUSTER_TEST(a_transaction_fails_if_the_commit_before_it_is_refused, set_up)
     expect_rows("rows 10,21");
 }
 
-CLUSTER_TEST(all_later_transactions_fail_with_a_refused_commit_and_the_next_one_succeeds, set_up)
+static void stall_followers(bool stalls)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        sim_node_disk_faults(cluster_follower(i)->machine, &(struct sim_disk_faults){.stuck = stalls});
+    }
+}
+
+/* The put would end the chain once it runs. So it waits behind the COMMIT of A, until D has begun. */
+CLUSTER_TEST(all_later_transactions_fail_with_a_refused_commit_and_the_next_one_succeeds,
+             set_up_one_in_flight)
 {
     cluster_needs_head();
-    begin_doomed("BEGIN; INSERT INTO u VALUES (5); COMMIT");
-    queue_up(c, "BEGIN; " X);
+    add_trigger_to_queue();
+    begin_both("INSERT INTO u VALUES (4)", "BEGIN; " ADD);
+    queue_up(c, "BEGIN; INSERT INTO u VALUES (5); COMMIT");
+    queue_up(d, "BEGIN; " X);
+    stall_followers(true);
+    expect_wait(a, "COMMIT");
+    assert_int_equal(code_of(b), 0);
 
-    commit_doomed();
+    put_message();
+    expect_wait(b, "COMMIT");
+    stall_followers(false);
 
-    assert_int_not_equal(code_of(b), 0);
-    assert_says(b->text, "whose COMMIT has failed");
-    assert_int_equal(code_of(c), SQLITE_ABORT);
-    assert_int_equal(c->value, 0);
-    assert_int_equal(run(d, leader, "BEGIN; " ADD "; COMMIT"), 0);
-    expect_rows("rows 11,21");
+    assert_int_equal(code_of(a), 0);
+    assert_int_equal(code_of(b), SQLITE_ABORT);
+    assert_int_not_equal(code_of(c), 0);
+    assert_says(c->text, "whose COMMIT has failed");
+    assert_int_equal(code_of(d), SQLITE_ABORT);
+    assert_int_equal(d->value, 0);
+    assert_int_equal(run(a, leader, "BEGIN; " ADD "; COMMIT"), 0);
+    expect_rows("rows 11,21,4");
 }
 
 CLUSTER_TEST(the_next_transaction_sees_what_the_trigger_of_an_acknowledged_put_has_written, set_up)
