@@ -284,9 +284,9 @@ static int run_checked(struct run *run, const struct command_sql *text, uint64_t
     run->lists_schema = sql_can(s, ABILITY_HIDDEN_TABLES) && own_tables_may_show(sql, n) &&
                         (!sql_can(s, ABILITY_IDS_AS_SQLITE) || own_tables_names_list(sql, n));
     run->timeout_ns = timeout_ms * 1000000;
-    s->deadline_ns = timeout_ms > 0 ? run->started_ns + run->timeout_ns : 0;
+    sql_begin_statements(s, timeout_ms > 0 ? run->started_ns + run->timeout_ns : 0);
     int rv = run_string_statements(run, cursor_of(sql, n), &given, e);
-    s->deadline_ns = 0; /* the connection's next statement may be internal */
+    sql_end_statements(s); /* the connection's next statement may be internal */
     free(sql);
     return rv;
 }

@@ -1,5 +1,7 @@
 #include "storage/execute/sql_connection.h"
 
+#include "storage/sqlite/stop_handler.h"
+
 /* Instructions of SQLite's virtual machine between two checks of the clock. One instruction may take 0.1
  * s. */
 enum { PROGRESS_STEPS = 200 };
@@ -22,7 +24,7 @@ static int on_progress(void *context)
     return sql_must_stop(context);
 }
 
-static bool must_stop_compiling(void *context)
+static bool must_stop(void *context)
 {
     return sql_must_stop(context);
 }
@@ -30,7 +32,24 @@ static bool must_stop_compiling(void *context)
 void sql_allow_timeouts(struct sql *s)
 {
     sqlite3_progress_handler(s->db, PROGRESS_STEPS, on_progress, s);
-    authorizer_watch(s->authorizer, must_stop_compiling, s);
+    authorizer_watch(s->authorizer, must_stop, s);
+    s->has_timeouts = true;
+}
+
+void sql_begin_statements(struct sql *s, uint64_t deadline_ns)
+{
+    s->deadline_ns = deadline_ns;
+    if (s->has_timeouts) {
+        stop_handler_set(must_stop, s);
+    }
+}
+
+void sql_end_statements(struct sql *s)
+{
+    s->deadline_ns = 0;
+    if (s->has_timeouts) {
+        stop_handler_set(NULL, NULL);
+    }
 }
 
 void sql_trust(const struct sql *s, bool trusted)

@@ -57,6 +57,7 @@ struct sql {
     uint64_t rows_changed; /* by the statements of the last command, but for those of the stores */
 
     uint64_t deadline_ns; /* of the running string; 0: none. Private */
+    bool has_timeouts;    /* True after sql_allow_timeouts(). Private */
     /* On a reader: the deadline of the whole command; 0: none. A command that misses it ends at once with an
      * arbitrary result, and sets IS_LONG. So does a statement that cannot be interrupted (uninterruptible.h),
      * unless MAY_OVERRUN is true. */
@@ -78,6 +79,9 @@ bool sql_is_long(struct sql *s);
 bool sql_must_stop(struct sql *s);
 /* Installs the connection's progress handler. Call it before the first sql_run() with a timeout. */
 void sql_allow_timeouts(struct sql *s);
+/* Call these two around a client's statements, on one thread. DEADLINE_NS is 0 for no timeout. */
+void sql_begin_statements(struct sql *s, uint64_t deadline_ns);
+void sql_end_statements(struct sql *s);
 /* If TRUSTED, the next statements are internal, and the authorizer allows everything. No statement of a
  * reader is trusted. */
 void sql_trust(const struct sql *s, bool trusted);

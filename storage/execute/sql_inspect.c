@@ -110,9 +110,9 @@ bool sql_only_reads(struct sql *s, const struct command *command)
 {
     struct run run = {.s = s, .rights = run_rights_of(command)};
 
-    s->deadline_ns = store_now_ns(s->config) + COMPILE_NS;
+    sql_begin_statements(s, store_now_ns(s->config) + COMPILE_NS);
     bool reads = check_strings(&run, command, true);
-    s->deadline_ns = 0;
+    sql_end_statements(s);
     return reads;
 }
 
@@ -184,12 +184,12 @@ void sql_tables(struct sql *s, const struct command *command, struct touched_tab
 {
     struct cursor next = command->statement;
 
-    s->deadline_ns = store_now_ns(s->config) + COMPILE_NS;
+    sql_begin_statements(s, store_now_ns(s->config) + COMPILE_NS);
     for (uint32_t i = 0; i < command->statements && !tables->any; i++) {
         struct cursor text = command_statement(&next).sql;
         struct search search = {.s = s, .tables = tables};
 
         add_tables(&search, (const char *)text.p, cursor_left(&text));
     }
-    s->deadline_ns = 0;
+    sql_end_statements(s);
 }

@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "storage/sqlite/statement.h"
+#include "storage/sqlite/stop_handler.h"
 
 static_assert((BUDGET_STEPS & (BUDGET_STEPS - 1)) == 0, "divides 2^32");
 
@@ -138,6 +139,7 @@ void budget_watch(struct budget *b, sqlite3 *db, bool (*ends)(void *ctx), void *
     b->ctx = ctx;
     b->steps = ends != NULL ? BUDGET_WATCH_STEPS : BUDGET_STEPS;
     sqlite3_progress_handler(db, (int)b->steps, on_progress, b);
+    stop_handler_set(ends, ctx);
 }
 
 uint64_t budget_spent(const struct budget *b)

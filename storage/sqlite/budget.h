@@ -61,7 +61,8 @@ void budget_limit(struct budget *b, uint64_t max);
 /* Call after budget_limit() if that limit is only an estimate. */
 void budget_as_estimate(struct budget *b);
 /* ENDS is called every BUDGET_WATCH_STEPS instructions of any statement, nested ones too. If it
- * returns true, the statement stops with SQLITE_INTERRUPT. NULL removes the callback. */
+ * returns true, the statement stops with SQLITE_INTERRUPT. ENDS also becomes the thread's stop handler
+ * (stop_handler.h). NULL removes the callback. */
 void budget_watch(struct budget *b, sqlite3 *db, bool (*ends)(void *ctx), void *ctx);
 static inline bool budget_is_watched(const struct budget *b)
 {

@@ -482,6 +482,114 @@ SCENE_TEST(storing_a_large_value_stops_at_the_time_limit)
     assert_in_range(s->ran.cost.bytes, 1, 5 * MIB);
 }
 
+/* "WITH s(x) AS (VALUE) INSERT INTO log SELECT " BEFORE, TIMES copies of EACH, and AFTER. It is static. */
+static const char *long_expression(const char *value, const char *before, const char *each, unsigned times,
+                                   const char *after)
+{
+    static struct buf sql = {.max = SIZE_MAX};
+
+    buf_clear(&sql);
+    buf_printf(&sql, "WITH s(x) AS MATERIALIZED (SELECT %s) INSERT INTO log SELECT %s", value, before);
+    for (unsigned i = 0; i < times; i++) {
+        buf_put_text(&sql, each);
+        if (each[strlen(each) - 1] == ':') { /* a parameter, which gets a name of its own */
+            buf_printf(&sql, "p%u", i);
+        }
+    }
+    buf_printf(&sql, "%s FROM s%c", after, 0);
+    return (const char *)sql.data;
+}
+
+static void need_stop_handler(void)
+{
+#ifndef QUORATE_PINNED_SQLITE
+    skip();
+#endif
+}
+
+/* Its last term would pass the limit of memory. */
+SCENE_TEST(an_expression_without_a_jump_stops_before_its_last_term)
+{
+    need_stop_handler();
+    s->limits.write.elapsed_ns = 40 * MS;
+    s->limits.write.memory = (uint64_t)8 * MIB;
+
+    expect_refused(s, long_expression("1000", "", "x * x + ", 900, "length(hex(zeroblob(x * 10000)))"), Q_SQL,
+                   "takes more than 40 ms");
+}
+
+/* The clock advances whenever it is read. So a call is too slow only if SQLite asks inside of it. */
+SCENE_TEST(one_call_with_many_large_arguments_stops_between_them)
+{
+    static const char digits[] = "printf('%.*c', 100000, '0')",
+                      array[] = "'[' || replace(printf('%.*c', 50000, '1'), '1', '1,') || '1]'";
+    static const struct {
+        const char *value, *before, *each, *after;
+    } calls[] = {
+        {array, "json_extract(x", ", '$[#-1]'", ") IS NULL"},
+        {array, "json_remove(x", ", '$[#-1]'", ") IS NULL"},
+        {digits, "max(x", ", x", ") IS NULL"},
+        {digits, "char(x", ", x", ") IS NULL"},
+        {digits, "printf(replace(hex(zeroblob(60)), '0', '%d')", ", x", ") IS NULL"},
+        {"'+0.' || printf('%.*c', 100000, '0') || '1 days'", "date('2020-01-01'", ", x", ") IS NULL"},
+    };
+
+    need_stop_handler();
+    expect_next_write_to_work(s); /* it loads the schema */
+    for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
+        s->limits = kit_wide_limits();
+        assert_true(passes(s, long_expression("'[1]'", calls[i].before, calls[i].each, 120, calls[i].after)));
+        commit(s);
+        s->limits.write.elapsed_ns = s->ran.cost.elapsed_ns + 40 * MS;
+
+        expect_refused(s,
+                       long_expression(calls[i].value, calls[i].before, calls[i].each, 120, calls[i].after),
+                       Q_SQL, "takes more than");
+    }
+}
+
+/* Without a stop, each of these takes seconds or minutes, in one instruction or while it is compiled. */
+SCENE_TEST(work_that_grows_faster_than_its_input_stops_at_the_time_limit)
+{
+    static const char *const statements[] = {
+        "INSERT INTO log SELECT json_pretty(printf('%.*c', 900, '[') || replace(printf('%.*c', 100000, '1'), "
+        "'1', '1,') || 1 || printf('%.*c', 900, ']'), '') IS NULL",
+        "INSERT INTO log SELECT count(*) FROM f(replace(printf('%.*c', 6000, 'z'), 'z', 'z ') || '(')",
+        "INSERT INTO log SELECT count(*) FROM f('\"' || replace(printf('%.*c', 500, 'a'), 'a', 'a ') || "
+        "'b\"')",
+        "INSERT INTO log SELECT count(*) FROM f('NEAR(' || replace(printf('%.*c', 30, 'a'), 'a', 'a ') || "
+        "')')",
+    };
+
+    need_stop_handler();
+    RUN(&s->k, "INSERT INTO f VALUES (replace(printf('%.*c', 60000, 'a'), 'a', 'a ') || 'b')");
+    s->limits.write.elapsed_ns = 200 * MS;
+    for (size_t i = 0; i < sizeof statements / sizeof statements[0]; i++) {
+        expect_refused(s, statements[i], Q_SQL, "takes more than 200 ms");
+    }
+    expect_refused(s, long_expression("1", "x IN (0", ", :", 8000, ") syntax error"), Q_SQL,
+                   "takes more than 200 ms");
+}
+
+/* Its last term would fail with another error. */
+SCENE_TEST(a_read_times_out_inside_an_expression)
+{
+    struct buf sql = {.max = SIZE_MAX};
+
+    need_stop_handler();
+    buf_put_text(&sql, "SELECT ");
+    for (unsigned i = 0; i < 200; i++) {
+        buf_printf(&sql, "length(hex(zeroblob(%u))) + ", 100000 + i);
+    }
+    buf_printf(&sql, "json('{')%c", 0);
+    uint64_t began_ns = s->k.clock_ns, index;
+    assert_says(kit_read(&s->k, QUERY((const char *)sql.data), 100000, &index), "malformed JSON");
+    uint64_t whole_ms = (s->k.clock_ns - began_ns) / MS;
+
+    assert_says(kit_read(&s->k, QUERY((const char *)sql.data), whole_ms - 100, &index), "query timeout");
+    buf_close(&sql);
+}
+
 SCENE_TEST(who_asks_can_end_it)
 {
     static atomic_bool ends = true;
