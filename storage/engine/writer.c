@@ -756,15 +756,37 @@ static uint8_t op_of(struct cursor command)
     return cursor_u8(&command);
 }
 
+static enum stack_rule stack_rule_of(const struct writer *w)
+{
+    if (w->is_before_log) {
+        return STACK_BEFORE_LOG;
+    }
+    return command_version_has(w->sql.command_version, ABILITY_CHECKED_STACK) ? STACK_IN_LOG : STACK_DECIDES;
+}
+
+/* As run_command(), but a lack of stack is an error, not a result: Q_SQL before the log, else Q_NOMEM. */
+static int run_within_stack(struct writer *w, const struct cursor *bytes, struct error *e)
+{
+    authorizer_begin_stack_rule(w->authorizer, stack_rule_of(w));
+    int rv = run_command(w, bytes, e);
+    const char *refusal = authorizer_end_stack_rule(w->authorizer);
+
+    if (refusal == NULL) {
+        return rv;
+    }
+    return w->is_before_log ? error_set(e, Q_SQL, "%s", refusal)
+                            : error_set(e, Q_NOMEM, "the stack is too small for a statement (ulimit -s)");
+}
+
 /* As run_command(), with the checks that only keep a command out of the log. A load brings a schema as it was
- * stored. Errors: also Q_INVALID, before the log. */
+ * stored. Errors: also Q_INVALID and Q_SQL, before the log. */
 static int run_guarded(struct writer *w, const struct cursor *bytes, struct error *e)
 {
     if (!w->is_before_log) {
-        return run_command(w, bytes, e);
+        return run_within_stack(w, bytes, e);
     }
     TRY(shadow_guard_begin(&w->shadows, &w->sql, op_of(*bytes) != COMMAND_LOAD, e));
-    int rv = run_command(w, bytes, e);
+    int rv = run_within_stack(w, bytes, e);
     bool is_refused = shadow_guard_end(&w->shadows, &w->sql, rv == 0 ? e : NULL);
     TRY(rv);
     return is_refused ? (int)e->code : 0;

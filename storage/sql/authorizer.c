@@ -18,6 +18,13 @@
 
 enum { AUTHORIZER_MAGIC = 0x51415554 };
 
+enum {
+    /* Under older command versions a follower still refuses by its own stack, which begins a few frames
+     * deeper or higher than the leader's. */
+    STACK_MARGIN_BYTES = 64 * 1024,
+    STACK_LAST_BYTES = 256 * 1024, /* so a follower has 1.3 times the stack that its leader may use */
+};
+
 /* The connections that may use a PRAGMA. */
 enum audience { NOBODY, READERS, EVERYBODY };
 
@@ -408,15 +415,36 @@ static int authorize_reindex(struct authorizer *a, const char *index, const char
     return own && a->sets_flags && !a->owns ? SQLITE_IGNORE : authorize_definition(a, index, NULL, database);
 }
 
+/* Returns the bytes of stack that must be left, if RESERVE are needed for the rest of the statement. */
+static size_t stack_needed(const struct authorizer *a, size_t reserve)
+{
+    switch (a->stack_rule) {
+    case STACK_DECIDES: break;
+    case STACK_BEFORE_LOG: return reserve + STACK_MARGIN_BYTES;
+    case STACK_IN_LOG: return STACK_LAST_BYTES;
+    }
+    return reserve;
+}
+
+static int check_stack(struct authorizer *a, size_t reserve, const char *refusal)
+{
+    size_t left = stack_left();
+
+    if (left == 0 || left >= stack_needed(a, reserve)) {
+        return SQLITE_OK;
+    }
+    a->stack_refusal = refusal;
+    return authorizer_refuse(a, refusal, NULL, "");
+}
+
 /* SQLite compiles a trigger, or the action of a foreign key, within the statement that fires it, recursively
  * and without a limit. At run time it allows only 1,000 levels. A node's stack has room for twice as many,
  * plus the deepest statement. A reader may run on a caller's thread, where R-tree compiles its own
  * statements. */
-static bool is_too_deep(const struct authorizer *a, const char *inside)
+static int check_trigger_depth(struct authorizer *a, const char *inside)
 {
-    size_t left = stack_left();
-
-    return left > 0 && left < (size_t)EXPANSION_STACK_BYTES / (a->writer || inside != NULL ? 1 : 4);
+    return check_stack(a, (size_t)EXPANSION_STACK_BYTES / (a->writer || inside != NULL ? 1 : 4),
+                       "triggers and foreign keys are nested too deeply: the limit is 1000 levels");
 }
 
 /* SQLite 3.46 and later recurse for each row of a VALUES in which constant and other rows are mixed. The text
@@ -424,20 +452,27 @@ static bool is_too_deep(const struct authorizer *a, const char *inside)
  * expressions. */
 static int authorize_select(struct authorizer *a)
 {
-    size_t left = stack_left();
+    return a->is_wider ? check_stack(a, (size_t)EXPANSION_STACK_BYTES / 2,
+                                     "this statement is nested too deeply: use fewer rows in one VALUES, or "
+                                     "fewer SELECTs")
+                       : SQLITE_OK;
+}
 
-    if (a->is_wider && left > 0 && left < (size_t)EXPANSION_STACK_BYTES / 2) {
-        return authorizer_refuse(a, "this statement", NULL,
-                                 " is nested too deeply: use fewer rows in one VALUES, or fewer SELECTs");
+/* The store's own statements, such as those of a feed, can fire clients' triggers. */
+static int authorize_trusted(struct authorizer *a, int action, const char *inside)
+{
+    bool writes = action == SQLITE_INSERT || action == SQLITE_UPDATE || action == SQLITE_DELETE;
+
+    if (a->stack_rule == STACK_DECIDES || (!writes && action != SQLITE_SELECT)) {
+        return SQLITE_OK;
     }
-    return SQLITE_OK;
+    return writes ? check_trigger_depth(a, inside) : authorize_select(a);
 }
 
 static int authorize_write(struct authorizer *a, const char *table, const char *inside)
 {
-    if (is_too_deep(a, inside)) {
-        return authorizer_refuse(a, "triggers and foreign keys", NULL,
-                                 " are nested too deeply: the limit is 1000 levels");
+    if (check_trigger_depth(a, inside) != SQLITE_OK) {
+        return SQLITE_DENY;
     }
     if (table != NULL && is_refused(&tables, table, false)) {
         return authorizer_refuse(a, "table ", table, " is not allowed: nodes may answer differently");
@@ -536,7 +571,7 @@ static int on_authorize(void *context, int action, const char *third, const char
     struct authorizer *a = CAST(struct authorizer, context, AUTHORIZER_MAGIC);
 
     if (a->trusted) {
-        return SQLITE_OK;
+        return authorize_trusted(a, action, inside);
     }
     if (authorizer_must_stop(a)) {
         return authorizer_refuse(a, "compiling this statement", NULL, " takes too long");
@@ -680,6 +715,20 @@ void authorizer_bar(struct authorizer *a, const char *(*bars)(void *ctx, int act
 bool authorizer_must_stop(const struct authorizer *a)
 {
     return a->ends != NULL && a->ends(a->ctx);
+}
+
+void authorizer_begin_stack_rule(struct authorizer *a, enum stack_rule rule)
+{
+    a->stack_rule = rule;
+    a->stack_refusal = NULL;
+}
+
+const char *authorizer_end_stack_rule(struct authorizer *a)
+{
+    const char *refusal = a->stack_rule != STACK_DECIDES ? a->stack_refusal : NULL;
+
+    a->stack_rule = STACK_DECIDES;
+    return refusal;
 }
 
 bool authorizer_replicates(const struct authorizer *a)

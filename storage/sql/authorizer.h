@@ -47,6 +47,13 @@ struct authorizer_pragma {
 /* True if the answer of PRAGMA NAME may differ between nodes. */
 bool authorizer_pragma_is_local(const char *name);
 
+/* What a lack of stack means while SQLite compiles. The stack that is left differs between nodes. */
+enum stack_rule {
+    STACK_DECIDES,    /* the statement fails: in reads, open transactions and older entries */
+    STACK_BEFORE_LOG, /* the command must stay out of the log. This rule leaves a margin for other nodes */
+    STACK_IN_LOG,     /* this node cannot apply the command. This rule allows almost the whole stack */
+};
+
 /* The caller owns the memory. Zeroed until attached. */
 struct authorizer {
     /* Public. */
@@ -81,6 +88,8 @@ struct authorizer {
     void *ctx;
     const char *(*bars)(void *ctx, int action, const char *table); /* may be NULL */
     void *bars_ctx;
+    enum stack_rule stack_rule;
+    const char *stack_refusal;
     char reason[AUTHORIZER_REASON_MAX];
 };
 
@@ -102,6 +111,10 @@ void authorizer_bar(struct authorizer *a, const char *(*bars)(void *ctx, int act
                     void *ctx);
 /* Calls ENDS. For a slow SQL function, which SQLite cannot interrupt either. */
 bool authorizer_must_stop(const struct authorizer *a);
+/* Call these two around a command; STACK_DECIDES holds at other times. Under another rule, the second returns
+ * a static reason if a statement lacked stack, and the command's result must not be used. Else NULL. */
+void authorizer_begin_stack_rule(struct authorizer *a, enum stack_rule rule);
+const char *authorizer_end_stack_rule(struct authorizer *a);
 /* True if the running statement must give the same result on every node: on the writer, and in the store's
  * own statements. */
 bool authorizer_replicates(const struct authorizer *a);

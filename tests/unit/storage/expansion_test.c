@@ -190,29 +190,131 @@ KIT_TEST(entries_of_older_rules_count_no_operators, kit_open_file)
     expect_write(k, series("CREATE TABLE old (c0", ", c# AS (c@$)", 2, ")"), "write...");
 }
 
-/* With little more stack than the deepest statement needs. A schema that uses up a whole one takes a minute
- * to make. */
+/* Little more stack than the deepest statement needs. A schema that uses up a whole one takes a minute to
+ * make. */
+enum { LOW_STACK = EXPANSION_STACK_BYTES + 100 * 1024 };
+
+/* Leaves the rest of the calling function only BYTES of stack. */
+#define LEAVE_STACK(bytes) (*(volatile char *)__builtin_alloca(stack_left() - (size_t)(bytes)) = 0)
+
 static void expect_write_low(struct kit *k, const char *sql, const char *expected)
 {
-    volatile char *used = __builtin_alloca(stack_left() - EXPANSION_STACK_BYTES - (size_t)100 * 1024);
-
-    used[0] = 0;
+    LEAVE_STACK(LOW_STACK);
     expect_write(k, sql, expected);
 }
 
-KIT_TEST(triggers_that_are_too_deep_for_the_stack_are_refused, kit_open_file)
+/* Runs SQL as a leader with BYTES of stack, and drops the entry. Returns the refusal, or "". */
+static const char *refusal_with_stack(struct kit *k, size_t bytes, const char *sql)
 {
-    char sql[200];
+    static struct head_outcome ran;
+    const struct head_limits limits = kit_wide_limits();
 
+    LEAVE_STACK(bytes);
+    kit_add(k, EXECUTE(sql));
+    ran = kit_run_ahead(k, 0, &limits, NULL);
+    store_drop_ahead(k->s, 0);
+    return ran.end == HEAD_REFUSED ? ran.cost.why.text : "";
+}
+
+static int apply_with_stack(struct kit *k, size_t bytes, struct error *e)
+{
+    LEAVE_STACK(bytes);
+    return kit_try(k, e);
+}
+
+static void need_limited_stack(void)
+{
     if (stack_left() > (size_t)16 * EXPANSION_STACK_BYTES) { /* ulimit -s unlimited */
         skip();
     }
+}
+
+/* Each trigger may fire all others. */
+static void make_deep_triggers(struct kit *k)
+{
+    char sql[200];
+
+    need_limited_stack();
     kit_execute(k, "CREATE TABLE t (x); CREATE TABLE plain (x)");
-    for (unsigned i = 0; i < 200; i++) { /* each may fire all others */
+    for (unsigned i = 0; i < 200; i++) {
         snprintf(sql, sizeof sql,
                  "CREATE TRIGGER g%u AFTER INSERT ON t WHEN new.x BEGIN INSERT INTO t VALUES (0); END", i);
         kit_execute(k, sql);
     }
+}
+
+/* SQLite 3.46 and later recurse for each three of these rows. */
+static const char *mixed_rows(unsigned times)
+{
+    return series("INSERT INTO t VALUES (0)", ", (1), (2), ((SELECT 3))", times, "");
+}
+
+static void prepare_mixed_rows(struct kit *k)
+{
+    need_limited_stack();
+    if (sqlite3_libversion_number() < 3046000) {
+        skip();
+    }
+    kit_execute(k, "CREATE TABLE t (x)");
+}
+
+KIT_TEST(triggers_that_are_too_deep_for_the_stack_stay_out_of_the_log, kit_open_file)
+{
+    make_deep_triggers(k);
+    RUN(k, "CREATE TABLE followed (x)", "CALL changes.enable('followed')",
+        "CREATE TRIGGER of_feed AFTER INSERT ON log_records BEGIN INSERT INTO t VALUES (0); END");
+
+    assert_string_equal(refusal_with_stack(k, LOW_STACK, "INSERT INTO plain VALUES (0)"), "");
+    assert_says(refusal_with_stack(k, LOW_STACK, "INSERT INTO t VALUES (0)"), "nested too deep");
+    assert_says(refusal_with_stack(k, LOW_STACK, "INSERT INTO followed VALUES (0)"), "nested too deep");
+}
+
+/* Finds the most rows that a leader accepts, and gives the follower a little less stack than it had. */
+static void expect_follower_to_apply_the_deepest(struct kit *k, size_t less_bytes)
+{
+    enum { LEADER_STACK = LOW_STACK + 100 * 1024 };
+    unsigned accepted = 1, refused = 8192;
+    struct error e;
+
+    prepare_mixed_rows(k);
+    assert_says(refusal_with_stack(k, LEADER_STACK, mixed_rows(refused)), "nested too deeply");
+    while (refused - accepted > 1) {
+        unsigned middle = (accepted + refused) / 2;
+
+        *(*refusal_with_stack(k, LEADER_STACK, mixed_rows(middle)) == '\0' ? &accepted : &refused) = middle;
+    }
+    kit_add(k, EXECUTE(mixed_rows(accepted)));
+    must(apply_with_stack(k, LEADER_STACK - less_bytes, &e), &e);
+    assert_says(kit_result(k, 0), "write ");
+}
+
+KIT_TEST(a_follower_with_far_less_stack_applies_the_deepest_statement_of_its_leader, kit_open_file)
+{
+    expect_follower_to_apply_the_deepest(k, (size_t)1536 * 1024);
+}
+
+KIT_TEST(the_leader_leaves_a_margin_for_followers_under_command_version_5, kit_open_file)
+{
+    k->command_version = COMMAND_VERSION_5;
+    expect_follower_to_apply_the_deepest(k, (size_t)32 * 1024);
+}
+
+KIT_TEST(an_entry_that_the_stack_cannot_hold_is_an_error_of_the_node_and_no_result, kit_open_file)
+{
+    struct error e;
+
+    prepare_mixed_rows(k);
+    kit_add(k, EXECUTE(mixed_rows(1000)));
+
+    must_fail(apply_with_stack(k, (size_t)512 * 1024, &e), &e, Q_NOMEM, "stack");
+
+    expect_results(k, "write 3001/3001", NULL);
+}
+
+KIT_TEST(older_entries_fail_if_their_triggers_are_too_deep_for_the_stack, kit_open_file)
+{
+    k->command_version = COMMAND_VERSION_5;
+    make_deep_triggers(k);
     expect_write_low(k, "INSERT INTO plain VALUES (0)", "write 1/1");
     expect_write_low(k, "INSERT INTO t VALUES (0)", "...nested too deep...");
     if (sqlite3_libversion_number() < 3047000) { /* later versions may have a limit of their own */
@@ -220,17 +322,13 @@ KIT_TEST(triggers_that_are_too_deep_for_the_stack_are_refused, kit_open_file)
     }
 }
 
-KIT_TEST(mixed_rows_that_are_too_deep_for_the_stack_are_refused, kit_open_file)
+KIT_TEST(older_entries_fail_if_their_mixed_rows_are_too_deep_for_the_stack, kit_open_file)
 {
-    static const char insert[] = "INSERT INTO t VALUES (0)", rows[] = ", (1), (2), ((SELECT 3))";
+    k->command_version = COMMAND_VERSION_5;
+    prepare_mixed_rows(k);
 
-    if (stack_left() > (size_t)16 * EXPANSION_STACK_BYTES || sqlite3_libversion_number() < 3046000) {
-        skip();
-    }
-    kit_execute(k, "CREATE TABLE t (x)");
-
-    expect_write_low(k, series(insert, rows, 1000, ""), "write 3001/3001");
-    expect_write_low(k, series(insert, rows, 10000, ""), "...nested too deeply...");
+    expect_write_low(k, mixed_rows(1000), "write 3001/3001");
+    expect_write_low(k, mixed_rows(10000), "...nested too deeply...");
 }
 
 KIT_TEST(entries_of_older_rules_have_no_limit_of_depth, kit_open_file)
