@@ -127,7 +127,8 @@ static void print_trial_start(struct steps *t, const struct setup *s, const stru
 /* A regular expression for the names, as `ls -Ap` prints them, that belong in a node's data directory
  * (docs/internals/formats.md). */
 static const char own_names[] =
-    "(lock|meta|members|charter|sqlite-versions|joining|restoring|events|curves|restore-result|ballast|"
+    "(lock|meta|members|charter|sqlite-versions|member-memory|joining|restoring|events|curves|restore-result|"
+    "ballast|"
     "keys|keys.2|db.sqlite(-wal|-shm|-journal|-(temp-|vacuum|converted).*)?)(.new)*|"
     "(log(.new|.mended|.damaged)?|chunks|manifests|stage|spool|restore-test|recovery|recovered|"
     "before-recovery|" STAGE "|old[.].{6}|lost.found)/";

@@ -10,7 +10,7 @@ enum {
     FITNESS_FRAME_BYTES = 5, /* without the optional fields */
     LAGS_AT = 5,
     MEMORY_AT = 6,
-    WHOLE_FRAME_BYTES = 14,
+    TABLE_AT = 14,
     LAG_MS = 500,
     /* Disks that hang on the same entry are found within this time, so none of them is taken for fit. */
     HANG_SPREAD_MS = 500,
@@ -70,11 +70,21 @@ unsigned fitness_of(const struct fitness *f, uint64_t id)
 
 void fitness_up(struct fitness *f, uint64_t id)
 {
-    uint8_t body[WHOLE_FRAME_BYTES] = {(uint8_t)f->own.reasons, [LAGS_AT] = f->own.lags};
+    uint8_t body[TABLE_AT + MEMBER_MEMORY_TABLE_MAX] = {(uint8_t)f->own.reasons, [LAGS_AT] = f->own.lags};
 
     put_le32(body + 1, f->own.disk_wait_ms);
     put_le64(body + MEMORY_AT, f->context->config->memory_bytes);
-    context_send(f->context, id, PEERS_URGENT, FRAME_FITNESS, body, sizeof body);
+    size_t n = TABLE_AT + member_memory_encode(&f->memory, body + TABLE_AT);
+    context_send(f->context, id, PEERS_URGENT, FRAME_FITNESS, body, n);
+}
+
+static void announce_change(struct fitness *f)
+{
+    for (unsigned i = 0; i < PEERS_MAX; i++) {
+        if (f->slots.id[i] != 0) {
+            fitness_up(f, f->slots.id[i]);
+        }
+    }
 }
 
 int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size_t n, struct error *e)
@@ -88,19 +98,13 @@ int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size
     unsigned i = member_slots_take(&f->slots, f->context->members, from);
     if (i < PEERS_MAX) {
         f->members[i] =
-            (struct member_fitness){body[0], get_le32(body + 1), n > LAGS_AT && body[LAGS_AT] != 0,
-                                    n >= WHOLE_FRAME_BYTES ? get_le64(body + MEMORY_AT) : 0};
+            (struct member_fitness){body[0], get_le32(body + 1), n > LAGS_AT && body[LAGS_AT] != 0};
+    }
+    if (n >= TABLE_AT && member_memory_merge(&f->memory, from, get_le64(body + MEMORY_AT),
+                                             cursor_of(body + TABLE_AT, n - TABLE_AT))) {
+        announce_change(f);
     }
     return 0;
-}
-
-static void announce_change(struct fitness *f)
-{
-    for (unsigned i = 0; i < PEERS_MAX; i++) {
-        if (f->slots.id[i] != 0) {
-            fitness_up(f, f->slots.id[i]);
-        }
-    }
 }
 
 /* ---- This node ---- */

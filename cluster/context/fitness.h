@@ -11,15 +11,17 @@
  * Without a fitter voter it leads as usual. Leadership only moves to a lower sum of reasons, so it never
  * moves in a circle.
  *
- * FRAME_FITNESS, little-endian: u8 reasons, u32 disk_wait_ms, optional u8 lags, optional u64 memory_bytes;
- * further bytes are ignored. A node sends it on each new connection, and after each change to the members
- * that have sent one. A member of an older release sends none, and counts as fit.
+ * FRAME_FITNESS, little-endian: u8 reasons, u32 disk_wait_ms, optional u8 lags, optional u64 memory_bytes,
+ * optional table of member_memory.h; further bytes are ignored. A node sends it on each new connection, and
+ * after each change to the members that have sent one. A member of an older release sends none, and counts as
+ * fit.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_FITNESS_H
 #define QUORATE_CLUSTER_CONTEXT_FITNESS_H
 
 #include "cluster/context/context.h"
+#include "cluster/context/member_memory.h"
 #include "cluster/context/member_slots.h"
 
 /* Bits. Of two sums, the higher one is worse. */
@@ -40,7 +42,6 @@ struct member_fitness {
     unsigned reasons;
     uint32_t disk_wait_ms; /* see cluster/disk/disk_watch.h */
     bool lags;             /* true if it applies committed entries late */
-    uint64_t memory_bytes; /* as in struct replica_config; 0: unknown */
 };
 
 /* The owner provides the memory, which starts zeroed, and sets the first two fields. */
@@ -53,6 +54,7 @@ struct fitness {
     uint64_t successor; /* the voter to which this node leaves leadership; 0: none */
     struct member_slots slots;
     struct member_fitness members[PEERS_MAX]; /* by slot: what they have announced last */
+    struct member_memory memory;              /* the owner opens it */
     /* Private. */
     enum consensus_claim limit;
     uint64_t changed_ms;    /* when the reasons last changed */

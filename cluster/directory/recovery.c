@@ -465,11 +465,11 @@ static void collect_name(void *ctx, const char *name)
  * serve both states, and other files may be the operator's, such as backups. */
 static bool is_of_state(const char *name)
 {
-    return word_matches_any(name,
-                            WORD_LIST("db.sqlite", "db.sqlite[-.]*", "log", "log.new", "log.mended",
-                                      "log.damaged", "chunks", "manifests", "stage", "spool", "restore-test",
-                                      "restore-result*", "restoring", "members*", "charter*",
-                                      "sqlite-versions*", "joining*", "curves*", "meta.new"));
+    return word_matches_any(name, WORD_LIST("db.sqlite", "db.sqlite[-.]*", "log", "log.new", "log.mended",
+                                            "log.damaged", "chunks", "manifests", "stage", "spool",
+                                            "restore-test", "restore-result*", "restoring", "members*",
+                                            "charter*", "sqlite-versions*", "member-memory*", "joining*",
+                                            "curves*", "meta.new"));
 }
 
 static int move(struct env *env, const char *from, const char *to, const char *name, struct error *e)

@@ -423,6 +423,7 @@ static int open_store(struct replica *r, struct error *e)
     struct error absent = {.code = Q_OK};
     char notice[BUILD_NOTICE_MAX];
     TRY(sqlite_versions_open(&r->sqlite_versions, e));
+    TRY(member_memory_open(&r->fitness.memory, &r->context, e));
     int rv = store_open(&config, &r->context.store, e);
     if (rv == Q_CORRUPT && config.has_peers) {
         absent = *e; /* the other members have the database */

@@ -23,6 +23,7 @@ static const struct node_file files[] = {
     {"members", FILE_SEALED, RENEW_COPY},
     {"charter", FILE_SEALED, RENEW_COPY},
     {"sqlite-versions", FILE_SEALED, RENEW_COPY},
+    {"member-memory", FILE_SEALED, RENEW_COPY},
     {"joining", FILE_SEALED, RENEW_COPY},
     {"events", FILE_SEALED, RENEW_COPY},
     {"curves", FILE_SEALED, RENEW_COPY},

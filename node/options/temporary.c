@@ -54,6 +54,8 @@ static const char *const own_files[] = {"ballast",
                                         "restore-result.new",
                                         "sqlite-versions",
                                         "sqlite-versions.new",
+                                        "member-memory",
+                                        "member-memory.new",
                                         NULL};
 
 static int open_dir(int at, const char *name)

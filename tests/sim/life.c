@@ -287,6 +287,9 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->transactions = life->swarm.deferred ? STREAM_BEGINS_DEFERRED : STREAM_BEGINS_EXCLUSIVE;
     config->transaction_bytes = life->swarm.transaction_bytes;
     sizes_draw(life->swarm.seed, node, config);
+    if (life->swarm.seed % 4 == 1) { /* on both sides of MEMBER_MEMORY_AMPLE, and another after each start */
+        config->memory_bytes = (4 + (node->id + node->boots) % 3) << 28;
+    }
     bool is_old = node->founder && node->boots < 1 + node->id % 3;
     config->versions_held_back = 0;
     if (is_old && (life->swarm.upgrade || life->swarm.rules_2)) {

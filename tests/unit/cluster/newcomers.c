@@ -26,6 +26,7 @@ static bool acknowledged[KEYS_MAX];
 static void tune(struct group_node *node, struct replica_config *config)
 {
     config->voters = newcomers.voters;
+    config->memory_bytes = newcomers.memory_bytes[node - cluster.nodes];
     config->bootstrap_ms = newcomers.bootstrap_ms;
     config->elsewhere = newcomers.elsewhere;
     config->elsewhere_count = newcomers.elsewhere_count;

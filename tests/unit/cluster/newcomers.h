@@ -21,9 +21,10 @@ extern struct newcomers {
     char elsewhere[GROUP_MAX][PEERS_ADDRESS_MAX + 1]; /* who starts looks for the others there, too */
     unsigned elsewhere_count;
     uint64_t bootstrap_ms;
-    uint64_t space_min_bytes; /* 0: as in any simulated cluster */
-    bool quiet;               /* they do not say where they are */
-    bool may_break;           /* a node may stop by itself */
+    uint64_t space_min_bytes;         /* 0: as in any simulated cluster */
+    uint64_t memory_bytes[GROUP_MAX]; /* of each machine; 0: unknown */
+    bool quiet;                       /* they do not say where they are */
+    bool may_break;                   /* a node may stop by itself */
 } newcomers;
 
 /* Nodes 1 to FOUNDERS run as one cluster; all other machines are spare. NEWCOMERS stays as it is. */
