@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/thread_memory.h"
+
 enum { BUF_FIRST = 64 };
 
 void buf_init(struct buf *b, size_t max)
@@ -15,7 +17,10 @@ void buf_init(struct buf *b, size_t max)
 
 void buf_close(struct buf *b)
 {
-    free(b->data);
+    if (b->data != NULL) {
+        thread_memory_remove((int64_t)b->cap);
+        free(b->data);
+    }
     buf_init(b, b->max);
 }
 
@@ -33,10 +38,19 @@ void buf_clear(struct buf *b)
     b->failed = Q_OK;
 }
 
+void buf_clear_keeping(struct buf *b, size_t kept_bytes)
+{
+    if (b->cap > kept_bytes) {
+        buf_close(b);
+    }
+    buf_clear(b);
+}
+
 uint8_t *buf_detach(struct buf *b, size_t *ret_len)
 {
     uint8_t *data = b->data;
     *ret_len = b->len;
+    thread_memory_remove((int64_t)b->cap);
     buf_init(b, b->max);
     return data;
 }
@@ -78,6 +92,7 @@ __attribute__((noinline)) static uint8_t *grow(struct buf *b, size_t n)
             b->failed = Q_NOMEM;
             return NULL;
         }
+        thread_memory_add((int64_t)(cap - b->cap));
         b->data = data;
         b->cap = cap;
     }

@@ -83,7 +83,7 @@ int private_run_once(struct private_run *r, struct private_connection *c, const 
     private_connection_watch(c, must_stop, r);
     int rv = private_connection_run(c, &command, &item->record, r->seed, &r->result, e);
     private_connection_watch(c, NULL, NULL);
-    if (memory_watch_has_refused(&r->memory)) {
+    if (memory_watch_is_exceeded(&r->memory)) {
         private_run_stop(r, STREAM_TOO_MUCH_MEMORY);
     }
     memory_watch_end(&r->memory);

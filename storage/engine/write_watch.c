@@ -41,10 +41,10 @@ void write_watch_begin(struct write_watch *watch, struct sql *sql, const struct 
     sql->running = limits->running;
 }
 
-/* One allocation far beyond the limit fails between two looks. */
-static void note_refused_memory(struct write_watch *watch)
+/* A write can exceed its memory after the last call of must_stop(). */
+static void note_late_excess(struct write_watch *watch)
 {
-    if (memory_watch_has_refused(&watch->memory)) {
+    if (watch->end == WATCH_RUNNING && !watch->has_ended && memory_watch_is_exceeded(&watch->memory)) {
         watch->end = WATCH_TOO_MUCH_MEMORY;
     }
 }
@@ -63,7 +63,7 @@ void write_watch_next(struct write_watch *watch, uint64_t elapsed_ns, bool weigh
 
 bool write_watch_has_stopped(struct write_watch *watch)
 {
-    note_refused_memory(watch);
+    note_late_excess(watch);
     return watch->end != WATCH_RUNNING || budget_exceeded(watch->sql->budget);
 }
 
@@ -78,8 +78,9 @@ void write_watch_end(struct write_watch *watch)
     }
     authorizer_watch(sql->authorizer, NULL, NULL);
     budget_watch(sql->budget, sql->db, NULL, NULL);
-    note_refused_memory(watch);
+    note_late_excess(watch);
     memory_watch_end(&watch->memory);
+    watch->has_ended = true;
 }
 
 int write_watch_judge(const struct write_watch *watch, int rv, struct write_cost *ret_cost, struct error *e)

@@ -17,7 +17,7 @@ struct write_watch {
     struct sql *sql;
     const struct write_limits *limits;
     uint64_t began_ns, elapsed_ns; /* of the piece that runs */
-    bool weighs;
+    bool weighs, has_ended;
     struct memory_watch memory;
     enum { WATCH_RUNNING, WATCH_TOO_LONG, WATCH_TOO_MUCH_MEMORY, WATCH_CANCELLED, WATCH_TOO_MANY_BYTES } end;
     uint64_t bytes;

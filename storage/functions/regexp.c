@@ -9,6 +9,7 @@
 #include <pcre2.h>
 #include <stdlib.h>
 
+#include "base/object.h"
 #include "base/utf8.h"
 #include "storage/functions/regexp_dialect.h"
 #include "storage/functions/text_pattern.h"
@@ -144,11 +145,23 @@ static int on_item(pcre2_callout_block *b, void *work)
     return w->steps - w->reported < REPORT_STEPS || regexp_report(w) ? 0 : STOPPED;
 }
 
+/* A match can need more than 100 MB. It takes that from SQLite, where the limit of a write counts it. */
+static void *allocate_for_match(size_t bytes, UNUSED void *ctx)
+{
+    return sqlite3_malloc64(bytes);
+}
+
+static void free_for_match(void *p, UNUSED void *ctx)
+{
+    sqlite3_free(p);
+}
+
 /* Returns the code of PCRE2. */
 static int search(const struct regexp *r, const uint8_t *text, size_t n, struct work *w)
 {
-    pcre2_match_data *data = pcre2_match_data_create(1, NULL);
-    pcre2_match_context *settings = pcre2_match_context_create(NULL);
+    pcre2_general_context *memory = pcre2_general_context_create(allocate_for_match, free_for_match, NULL);
+    pcre2_match_data *data = memory != NULL ? pcre2_match_data_create(1, memory) : NULL;
+    pcre2_match_context *settings = memory != NULL ? pcre2_match_context_create(memory) : NULL;
     int rc = PCRE2_ERROR_NOMEMORY;
 
     w->traits = &r->traits;
@@ -161,6 +174,7 @@ static int search(const struct regexp *r, const uint8_t *text, size_t n, struct 
     }
     pcre2_match_context_free(settings);
     pcre2_match_data_free(data);
+    pcre2_general_context_free(memory);
     return regexp_report(w) ? rc : STOPPED;
 }
 

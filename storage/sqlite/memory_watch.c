@@ -8,6 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/thread_memory.h"
 #include "storage/sqlite/dispatch.h"
 #include "storage/sqlite/host_process.h"
 #include "storage/sqlite/page_cache.h"
@@ -22,15 +23,14 @@ static struct allocator {
     atomic_bool lacks_statistics; /* true if SQLITE_CONFIG_MEMSTATUS is off */
 } allocators[SQLITES];
 
-static _Thread_local int64_t allocated; /* by this thread, less what it has freed */
-static _Atomic int64_t allowed;         /* the sum of the limits of all watches */
+static _Atomic int64_t allowed; /* the sum of the limits of all watches */
 
-static _Thread_local int64_t ceiling = INT64_MAX; /* of ALLOCATED */
+static _Thread_local int64_t ceiling = INT64_MAX; /* of thread_memory */
 static _Thread_local uint64_t refusals;
 
 static bool may_allocate(int more)
 {
-    if (allocated + more <= ceiling) {
+    if (thread_memory.bytes + more <= ceiling) {
         return true;
     }
     refusals++;
@@ -41,13 +41,13 @@ static void *counted_malloc(const sqlite3_mem_methods *below, int n)
 {
     void *p = may_allocate(n) ? below->xMalloc(n) : NULL;
 
-    allocated += p != NULL ? below->xSize(p) : 0;
+    thread_memory_add(p != NULL ? below->xSize(p) : 0);
     return p;
 }
 
 static void counted_free(const sqlite3_mem_methods *below, void *p)
 {
-    allocated -= below->xSize(p);
+    thread_memory_remove(below->xSize(p));
     below->xFree(p);
 }
 
@@ -56,7 +56,7 @@ static void *counted_realloc(const sqlite3_mem_methods *below, void *old, int n)
     int before = below->xSize(old);
     void *p = may_allocate(n - before) ? below->xRealloc(old, n) : NULL;
 
-    allocated += p != NULL ? below->xSize(p) - before : 0;
+    thread_memory_add(p != NULL ? below->xSize(p) - before : 0);
     return p;
 }
 
@@ -169,30 +169,27 @@ static bool counts(void)
     return atomic_load(&allocators[dispatch_current()].counts);
 }
 
-static int64_t used(void)
+/* Only for an SQLite whose allocator is not counted. */
+static int64_t used_by_process(void)
 {
-    if (counts()) {
-        return allocated;
-    }
     return atomic_load(&allocators[dispatch_current()].lacks_statistics) ? resident() : sqlite3_memory_used();
 }
 
 void memory_watch_begin(struct memory_watch *w, uint64_t max)
 {
-    *w = (struct memory_watch){.before = used(), .max = max < LIMIT_MAX ? (int64_t)max : LIMIT_MAX};
-    w->refusals = refusals;
-    ceiling = allocated + w->max + CEILING_EXTRA;
+    *w = (struct memory_watch){.thread_before = thread_memory.bytes,
+                               .process_before = counts() ? 0 : used_by_process(),
+                               .max = max < LIMIT_MAX ? (int64_t)max : LIMIT_MAX,
+                               .refusals = refusals};
+    thread_memory.peak = thread_memory.bytes;
+    ceiling = thread_memory.bytes + w->max + CEILING_EXTRA;
     atomic_fetch_add(&allowed, w->max);
-}
-
-bool memory_watch_has_refused(const struct memory_watch *w)
-{
-    return refusals != w->refusals;
 }
 
 bool memory_watch_is_exceeded(const struct memory_watch *w)
 {
-    return memory_watch_has_refused(w) || used() - w->before > (counts() ? w->max : atomic_load(&allowed));
+    return refusals != w->refusals || thread_memory.peak - w->thread_before > w->max ||
+           (!counts() && used_by_process() - w->process_before > atomic_load(&allowed));
 }
 
 void memory_watch_end(const struct memory_watch *w)

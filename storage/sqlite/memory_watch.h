@@ -1,5 +1,6 @@
-/* memory_watch: whether one statement makes SQLite allocate more than its limit, whatever other nodes and
- * threads of the process allocate meanwhile.
+/* memory_watch: whether one statement has needed more memory than its limit at any moment, whatever other
+ * nodes and threads of the process allocate meanwhile. It counts SQLite's memory and the thread's buffers,
+ * such as the result (base/thread_memory.h).
  *
  * SQLite counts only the memory of the whole process. So this module puts a counter for each thread around
  * SQLite's allocator. That is possible only before SQLite is initialized. If the host program has done that,
@@ -18,7 +19,7 @@
 #include <stdint.h>
 
 struct memory_watch {
-    int64_t before, max;
+    int64_t thread_before, process_before, max;
     uint64_t refusals; /* of its thread, before it began */
 };
 
@@ -27,9 +28,8 @@ struct memory_watch {
 void memory_watch_install(void);
 
 void memory_watch_begin(struct memory_watch *w, uint64_t max);
+/* Also true if SQLite was refused memory. Ask once more after the statement. */
 bool memory_watch_is_exceeded(const struct memory_watch *w);
-/* True if SQLite was refused memory. The limit then counts as exceeded. */
-bool memory_watch_has_refused(const struct memory_watch *w);
 void memory_watch_end(const struct memory_watch *w);
 
 #endif

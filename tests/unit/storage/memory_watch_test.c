@@ -34,8 +34,6 @@ static int verdicts(bool other_watches)
     pthread_create(&thread, NULL, allocate_8_mib, other_watches ? &other : NULL);
     pthread_join(thread, NULL);
     bool by_other = memory_watch_is_exceeded(&own);
-    sqlite3_free(sqlite3_malloc(20 * MIB));
-    by_other = by_other || memory_watch_is_exceeded(&own);
     sqlite3_realloc(sqlite3_malloc(MIB), 7 * MIB);
     return by_other | memory_watch_is_exceeded(&own) << 1;
 }
@@ -72,6 +70,21 @@ TEST_CASE(only_the_memory_of_its_own_thread_ends_a_statement)
 TEST_CASE(where_the_host_has_initialized_sqlite_another_write_within_its_limit_ends_none)
 {
     assert_int_equal(exit_status_of(verdicts_after_host), 2);
+}
+
+static int exceed_for_a_moment(void)
+{
+    struct memory_watch own;
+
+    memory_watch_install();
+    memory_watch_begin(&own, 4 * MIB);
+    sqlite3_free(sqlite3_malloc(5 * MIB));
+    return memory_watch_is_exceeded(&own);
+}
+
+TEST_CASE(memory_that_is_freed_again_has_still_exceeded_the_limit)
+{
+    assert_int_equal(exit_status_of(exceed_for_a_moment), 1);
 }
 
 static int exceed_without_statistics(void)

@@ -1,0 +1,30 @@
+/* thread_memory: counts the memory that a thread allocates for buffers (buf.h), and for whatever else reports
+ * to it. One thread may free what another has allocated, so only the change of a count has a meaning.
+ *
+ * Threads: each has its own counts. */
+#ifndef QUORATE_BASE_THREAD_MEMORY_H
+#define QUORATE_BASE_THREAD_MEMORY_H
+
+#include <stdint.h>
+
+struct thread_memory {
+    int64_t bytes; /* allocated, less freed */
+    int64_t peak;  /* the highest BYTES since a caller has set this field */
+};
+
+extern _Thread_local struct thread_memory thread_memory __attribute__((visibility("hidden")));
+
+static inline void thread_memory_add(int64_t bytes)
+{
+    thread_memory.bytes += bytes;
+    if (thread_memory.bytes > thread_memory.peak) {
+        thread_memory.peak = thread_memory.bytes;
+    }
+}
+
+static inline void thread_memory_remove(int64_t bytes)
+{
+    thread_memory.bytes -= bytes;
+}
+
+#endif
