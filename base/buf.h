@@ -79,6 +79,8 @@ void buf_close(struct buf *b);
 void buf_wipe(struct buf *b);
 /* Empties the buffer and clears a failure; keeps the memory. */
 void buf_clear(struct buf *b);
+/* As buf_clear(), but frees the memory if it exceeds KEPT_BYTES. */
+void buf_clear_keeping(struct buf *b, size_t kept_bytes);
 /* The bytes are returned (caller frees with free()); the buffer is then empty. NULL when nothing was ever
  * put. */
 uint8_t *buf_detach(struct buf *b, size_t *ret_len);

@@ -11,8 +11,9 @@ enum {
     APPLIER_MAGIC = 0x51c0de03,
     RUNS = 2,
     RUN_ENTRIES_MAX = APPLIER_RUN_ENTRIES_MAX,
-    RUN_BYTES_MAX = 1024 * 1024, /* payload limit of a run; one larger entry may exceed it */
-    DIGESTS = 1024,              /* number of recent digests that are kept for comparison */
+    RUN_BYTES_MAX = 1024 * 1024,        /* payload limit of a run; one larger entry may exceed it */
+    RUN_KEPT_BYTES = 2 * RUN_BYTES_MAX, /* memory of each buffer that is kept for the next run */
+    DIGESTS = 1024,                     /* number of recent digests that are kept for comparison */
 };
 
 enum counter { C_ENTRIES, C_COMMANDS, C_RUNS, C_DIGESTS_CHECKED, G_APPLIED, H_APPLY, APPLIER_COUNTERS };
@@ -79,6 +80,23 @@ struct applier {
     struct metric counters[APPLIER_COUNTERS];
 };
 
+/* If the memory has only failed for results that clients wait for, the remaining entries of RUN are applied
+ * without them. Returns false if that cannot help. */
+static bool give_up_results(struct apply_run *run)
+{
+    bool helps = false;
+
+    if (run->results.failed != Q_NOMEM || run->applier->config.batcher == NULL) {
+        return false;
+    }
+    for (unsigned i = run->next; i < run->count; i++) {
+        helps = helps || !run->store_entries[i].is_unawaited;
+        run->store_entries[i].is_unawaited = true;
+    }
+    run->results.failed = Q_OK;
+    return helps;
+}
+
 static void run_on_thread(struct env_work *work)
 {
     struct apply_run *run = CONTAINER_OF(work, struct apply_run, work);
@@ -96,6 +114,10 @@ static void run_on_thread(struct env_work *work)
 
         a->store_rv = store_apply_some(a->config.store, &run->store_entries[run->next],
                                        run->count - run->next, &run->results, &applied, &run->error);
+        if (a->store_rv == Q_NOMEM && give_up_results(run)) {
+            a->store_rv = 0;
+            continue;
+        }
         if (a->store_rv != 0) {
             break;
         }
@@ -139,9 +161,12 @@ static void finish_entry(struct applier *a, struct apply_run *run, unsigned i)
     }
     a->position = store_entry->after;
     a->floor = entry->floor > a->floor ? entry->floor : a->floor;
+    if (a->config.batcher != NULL && store_entry->is_unawaited) { /* see give_up_results() */
+        batcher_fail_unknown(a->config.batcher, store_entry->index, "out of memory for the result");
+    }
     if (a->config.batcher != NULL && !a->diverted) {
         batcher_applied(a->config.batcher, store_entry->index, store_entry->term, results);
-    } else {
+    } else if (a->config.applied != NULL) {
         a->config.applied(a->config.ctx, store_entry->index, store_entry->term, results);
     }
 }
@@ -180,6 +205,10 @@ static void run_done(struct env_work *work)
     }
     finish_entries(a, run);
     run->busy = run->next < run->count;
+    if (!run->busy) {
+        buf_clear_keeping(&run->payload, RUN_KEPT_BYTES);
+        buf_clear_keeping(&run->results, RUN_KEPT_BYTES);
+    }
     applier_poll(a);
     a->config.advanced(a->config.ctx);
 }
@@ -214,7 +243,7 @@ int applier_new(const struct applier_config *config, struct applier **ret_applie
         run->applier = a;
         run->work = (struct env_work){.run = run_on_thread, .done = run_done, .thread = ENV_APPLY};
         buf_init(&run->payload, SIZE_MAX / 2); /* RUN_BYTES_MAX, or one entry of any leader's size */
-        buf_init(&run->results, SIZE_MAX / 2); /* each result has its own limit */
+        buf_init(&run->results, SIZE_MAX / 2); /* the batcher's entries limit their results */
     }
     if (config->batcher != NULL) {
         batcher_set_position(config->batcher, &a->position);
@@ -251,6 +280,13 @@ static bool holds_back(struct applier *a, uint64_t index, uint64_t term)
     return holds;
 }
 
+/* Only the leader that has written an entry can have clients that wait for it. */
+static bool is_awaited(const struct applier *a, uint64_t index)
+{
+    return a->config.batcher != NULL ? batcher_waits_for(a->config.batcher, index)
+                                     : a->config.applied != NULL;
+}
+
 /* Copies one entry into the run. Returns false if the run is full, if the entry is held back, or after a
  * fatal error. */
 static bool add_entry(struct applier *a, struct apply_run *run, uint64_t index)
@@ -274,7 +310,8 @@ static bool add_entry(struct applier *a, struct apply_run *run, uint64_t index)
         return false;
     }
     *to = (struct run_entry){.payload = run->payload.len};
-    run->store_entries[run->count] = (struct store_entry){.index = index, .term = entry.term};
+    run->store_entries[run->count] =
+        (struct store_entry){.index = index, .term = entry.term, .is_unawaited = !is_awaited(a, index)};
     if (entry.type == LOG_COMMANDS) {
         run->store_entries[run->count].n = entry.len;
         if (batch_decode(entry.data, entry.len, &batch, &e) == 0) { /* the store reports a bad batch */

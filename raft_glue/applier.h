@@ -6,6 +6,8 @@
  * applier_pace() makes the runs longer, and their entries share transactions. Every batch header carries the
  * leader's digest at an earlier index; the applier compares it with this node's digest at that index.
  *
+ * A run keeps whole results only for the entries that the batcher waits for, so a follower keeps none.
+ *
  * A long entry (BATCH_LONG) has a run of its own, so that the entries before it are reported without delay.
  * The owner decides when it may begin.
  *
@@ -34,7 +36,7 @@ struct applier_config {
     struct store *store;
     struct batcher *batcher; /* gets the position and the results; may be NULL */
     /* Called instead of batcher_applied() if there is no batcher, or after applier_divert(). Entry INDEX of
-     * TERM has been applied. RESULTS is borrowed, and holds one blob for each command. */
+     * TERM has been applied. RESULTS is borrowed, and holds one blob for each command. May be NULL. */
     void (*applied)(void *ctx, uint64_t index, uint64_t term, struct cursor results);
     /* Optional. Returns false if the long entry INDEX of TERM must wait. Each applier_poll() asks again. */
     bool (*may_apply_long)(void *ctx, uint64_t index, uint64_t term);

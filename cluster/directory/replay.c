@@ -245,6 +245,6 @@ int replay_add(struct replayer *r, uint64_t index, uint64_t term, const void *p,
         buf_put_bytes(&r->payloads, p, n);
     }
     TRY(buf_check(&r->payloads, "a log entry", e));
-    r->run[r->count++] = (struct store_entry){.index = index, .term = term, .n = n};
+    r->run[r->count++] = (struct store_entry){.index = index, .term = term, .n = n, .is_unawaited = true};
     return r->count == RUN_ENTRIES || r->payloads.len >= RUN_BYTES ? replay_finish(r, e) : 0;
 }

@@ -304,11 +304,6 @@ static void rewrite_finish(struct rewrite *w)
                 report->after, report->before, ms, w->pause_us);
 }
 
-static void ignore_entry(UNUSED void *ctx, UNUSED uint64_t index, UNUSED uint64_t term,
-                         UNUSED struct cursor results)
-{
-}
-
 static void follower_differs(void *ctx, uint64_t index)
 {
     struct error why;
@@ -324,7 +319,6 @@ static void start_following(struct rewrite *w)
         .env = w->context->env,
         .consensus = w->context->consensus,
         .store = w->fresh,
-        .applied = ignore_entry,
         .advanced = rewrite_advanced,
         .differs = follower_differs,
         .fatal = rewrite_fail,

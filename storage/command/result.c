@@ -104,6 +104,28 @@ void result_set_elapsed(struct buf *b, size_t at, uint64_t elapsed_ns)
     }
 }
 
+void result_put_summary(struct buf *b, struct cursor result)
+{
+    struct cursor body = result;
+    struct result_sql item;
+
+    cursor_u8(&body); /* the version */
+    enum result_kind kind = cursor_u8(&body);
+    if (kind != RESULT_SQL && kind != RESULT_KV_GET && kind != RESULT_KV_LIST && kind != RESULT_REPLAY) {
+        buf_put_bytes(b, result.p, cursor_left(&result)); /* the other kinds are short */
+        return;
+    }
+    result_put_header(b, RESULT_SQL);
+    while (kind == RESULT_SQL && result_next_item(&body, &item)) {
+        if (item.item == RESULT_STATEMENT_ERROR) {
+            result_put_statement_error(b, item.elapsed_ns, "");
+        } else {
+            result_put_empty(b, item.elapsed_ns);
+        }
+        result_skip_rows(&body, &item);
+    }
+}
+
 enum { KEY_HAS_VALUE = 1, KEY_EXPIRES = 2 };
 
 void result_put_key(struct buf *b, const struct result_key *key)

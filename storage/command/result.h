@@ -100,6 +100,10 @@ void result_put_status(struct buf *b, uint64_t elapsed_ns, const struct result_s
 size_t result_put_rows(struct buf *b, uint32_t columns);
 void result_set_elapsed(struct buf *b, size_t at, uint64_t elapsed_ns);
 
+/* Appends a result that says only whether RESULT has failed, and how long each of its statements took. It has
+ * no rows, values or messages of statements, so it needs a few bytes for each statement. */
+void result_put_summary(struct buf *b, struct cursor result);
+
 /* A key of a RESULT_KV_LIST. */
 struct result_key {
     struct cursor key, value;

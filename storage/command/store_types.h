@@ -27,6 +27,9 @@ enum { STORE_CALL_RESULT_MAX = 23 * 1024 * 1024 };
 
 /* Bytes. */
 enum {
+    /* Once the results of an entry exceed this, it gets no further command. Once those of the pending entries
+     * do, the next entry waits until they are applied. */
+    STORE_BUFFERED_RESULTS_MAX = 4 * 1024 * 1024,
     STORE_CHECKPOINT_DEFAULT =
         48 * 1024 * 1024, /* a checkpoint copies a page once, however often it was written */
     STORE_CONCURRENT_DEFAULT = 4 * 1024 * 1024,
@@ -120,7 +123,8 @@ struct store_entry {
     uint64_t index, term;
     const void *p;
     size_t n;
-    bool is_long;                /* as in struct batch */
+    bool is_long;      /* as in struct batch */
+    bool is_unawaited; /* true if no client waits: each result may then be its result_put_summary() */
     size_t results, results_len; /* in the buffer that all share */
     struct store_position after;
     uint64_t elapsed_ns; /* of running it */
@@ -181,8 +185,8 @@ enum head_end {
     HEAD_PASSED,  /* it has run, but its pages were not kept: the next entry waits until it is applied */
     /* After the other ends it must not go into the log. */
     HEAD_REFUSED,        /* it has passed a limit */
-    HEAD_NOT_ALONE,      /* a command rolls the whole transaction back, and needs an entry of its own */
-    HEAD_TOO_EARLY,      /* the entry before it is neither pending nor applied */
+    HEAD_NOT_ALONE,      /* a command needs an entry of its own: it rolls back, or has a large result */
+    HEAD_TOO_EARLY,      /* the entries before it must be applied first */
     HEAD_CHANGES_SQLITE, /* its header changes the SQLite, so an entry without a client must come first */
 };
 

@@ -154,12 +154,25 @@ static int run_pending(struct ahead *a, struct pending *p, const struct store_en
     return rv;
 }
 
+static size_t pending_result_bytes(const struct ahead *a)
+{
+    size_t bytes = 0;
+
+    LIST_EACH (&a->pending, link) {
+        bytes += pending_of(link)->results.len;
+    }
+    return bytes;
+}
+
 int ahead_run(struct ahead *a, const struct store_entry *entry, const struct head_limits *limits,
               struct head_outcome *ret_outcome, struct error *e)
 {
-    struct pending *p = malloc(sizeof *p);
-
     assert(entry->index == ahead_position(a)->index + 1);
+    if (pending_result_bytes(a) > STORE_BUFFERED_RESULTS_MAX) {
+        ret_outcome->end = HEAD_TOO_EARLY;
+        return 0;
+    }
+    struct pending *p = malloc(sizeof *p);
     if (p == NULL) {
         return error_set(e, Q_NOMEM, "out of memory");
     }

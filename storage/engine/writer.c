@@ -80,12 +80,17 @@ struct writer {
     int64_t schema_of_news; /* digest_schema_version() when the news were collected */
     struct clients_mark clients_of_news;
     uint64_t covered_rows; /* the digest_clients_rows() that the base accounts for */
+    /* After a shared transaction has failed, entries are applied alone: those up to this index, and then more
+     * until they have taken this time. */
+    uint64_t alone_until_index, alone_ns;
 };
 
 enum {
     STATEMENTS_KEPT_BYTES = 4 * 1024 * 1024,
     RESULT_KEPT_BYTES = 1024 * 1024, /* memory of one result that is kept for the next */
     SHARED_BUDGET_MAX = 20,          /* largest estimate that shares a transaction: about 10 ms a command */
+    SHARED_NS_MAX = 10000000,        /* a shared transaction takes no further entry after this time */
+    ALONE_FACTOR = 8,                /* of the time that a failed shared transaction has wasted */
 };
 
 /* The index of the WAL knows the size only after a commit. */
@@ -810,6 +815,7 @@ struct entry {
     struct cursor refused;       /* what is left of w->refused in this attempt */
     struct store_position state; /* after the entry, except for the digest */
     struct buf *results;
+    bool is_unawaited;     /* as in struct store_entry */
     uint64_t fell_from_ms; /* the time before the entry, if the entry moves due times; else 0 */
     bool keeps_feeds;      /* a client's trigger on a feed table rolled back an earlier attempt */
     bool is_base;          /* in this attempt, its index is the base (state.h) */
@@ -890,6 +896,22 @@ static int cover_side_effects(struct writer *w, struct entry *entry, struct erro
     return statement_write(w->save_base, "writing quorate_state", e, "i", (int64_t)w->state_sum.base);
 }
 
+static void append_result(const struct entry *entry, struct cursor result)
+{
+    struct buf *results = entry->results;
+    size_t at = results->len;
+
+    if (!entry->is_unawaited) {
+        buf_put_blob(results, result.p, cursor_left(&result));
+        return;
+    }
+    buf_put_u32(results, 0);
+    result_put_summary(results, result);
+    if (results->failed == Q_OK) {
+        put_le32(results->data + at, (uint32_t)(results->len - at - sizeof(uint32_t)));
+    }
+}
+
 static int apply_command(struct writer *w, struct entry *entry, uint32_t position, const struct cursor *bytes,
                          struct error *e)
 {
@@ -898,7 +920,7 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
     assert(w->transaction.depth > 0);
     assert(position < entry->batch.commands);
     if (was_refused(entry, position, &refused)) {
-        buf_put_blob(entry->results, refused.p, cursor_left(&refused));
+        append_result(entry, refused);
         return audit(w, bytes, &refused, e);
     }
     buf_clear(&w->result);
@@ -926,12 +948,10 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
         return buf_check(&w->refused, "the results", e);
     }
     assert(w->transaction.depth == 1);
-    buf_put_blob(entry->results, w->result.data, w->result.len);
     const struct cursor result = cursor_of(w->result.data, w->result.len);
+    append_result(entry, result);
     TRY(audit(w, bytes, &result, e));
-    if (w->result.cap > RESULT_KEPT_BYTES) {
-        buf_close(&w->result);
-    }
+    buf_clear_keeping(&w->result, RESULT_KEPT_BYTES);
     return 0;
 }
 
@@ -964,11 +984,19 @@ static int read_settings(struct writer *w, struct entry *entry, struct error *e)
     return 0;
 }
 
-/* Ends the piece of ENTRY that has run, and begins the command at POSITION. Fails if the entry must not go
- * into the log.
+/* True if the command that has just run must not share its entry. NEXT is the position after it.
  *
  * A command that loses the transaction makes all those before it run again, on every node. Many such commands
  * in one entry would take quadratic time. */
+static bool needs_own_entry(const struct writer *w, const struct entry *entry, uint32_t next)
+{
+    return entry->batch.commands > 1 &&
+           (transaction_lost(&w->transaction) ||
+            (next != HEAD_NO_COMMAND && entry->results->len > STORE_BUFFERED_RESULTS_MAX));
+}
+
+/* Ends the piece of ENTRY that has run, and begins the command at POSITION. Fails if the entry must not go
+ * into the log. */
 static int watch_next(const struct writer *w, const struct entry *entry, uint32_t position, struct error *e)
 {
     struct early_run *early = entry->early;
@@ -977,8 +1005,7 @@ static int watch_next(const struct writer *w, const struct entry *entry, uint32_
         return atomic_load(&w->shared->interrupts) ? error_set(e, Q_CLOSED, "it was interrupted") : 0;
     }
     TRY(check_running(entry, e));
-    if (early->position != HEAD_NO_COMMAND && entry->batch.commands > 1 &&
-        transaction_lost(&w->transaction)) {
+    if (early->position != HEAD_NO_COMMAND && needs_own_entry(w, entry, position)) {
         early->is_not_alone = true;
         return error_set(e, Q_CONFLICT, "the write needs an entry of its own");
     }
@@ -1203,6 +1230,8 @@ static int run_entry(struct writer *w, struct entry *entry, struct error *e)
         }
     }
     buf_close(&w->undone);
+    buf_clear_keeping(&w->refused, RESULT_KEPT_BYTES);
+    buf_clear_keeping(&w->result, RESULT_KEPT_BYTES);
     if (rv == 0 && !w->takes_back) {
         adopt_commit(w, &entry->state);
     } else {
@@ -1368,6 +1397,7 @@ static int read_entry(const struct store_position *before, const struct store_en
     struct batch *batch = &entry->batch;
 
     assert(from->index == before->index + 1);
+    entry->is_unawaited = from->is_unawaited;
     *batch = (struct batch){.commands = 0};
     if (from->n > 0) {
         TRY(batch_decode(from->p, from->n, batch, e));
@@ -1459,30 +1489,40 @@ static bool may_have_left_deferral(const struct writer *w)
     return w->kept.suspended || (digest_may_defer_keys(w->digest) && !foreign_keys_can_reset_count());
 }
 
-/* Begins a transaction, runs the leading ENTRIES that can share it, and advances STATE. Stops after an entry
- * that may have changed how the next one must be executed. Returns their number, or 0 after any failure. */
-static unsigned run_together(struct writer *w, struct store_entry *entries, unsigned count,
-                             struct store_position *state, struct buf *results, struct error *e)
+/* A transaction of several entries. */
+struct group {
+    struct store_position state; /* after the entries that have run */
+    uint64_t began_ns;
+    unsigned begun; /* the number of entries, also one that has failed */
+};
+
+/* Begins a transaction, and runs the leading ENTRIES that can share it. Stops after an entry that may have
+ * changed how the next one must be executed. Returns false after any failure. */
+static bool run_together(struct writer *w, struct store_entry *entries, unsigned count, struct group *group,
+                         struct buf *results, struct error *e)
 {
     struct entry entry = {.results = results};
     int64_t schema = digest_schema_version(w->digest);
-    bool sql = false, is_stale = false;
-    unsigned n = 0;
+    bool sql = false, is_over = false;
 
-    while (n < count && !is_stale && read_entry(state, &entries[n], &entry, e) == 0 &&
-           can_share_transaction(w, &entry, &sql)) {
+    for (unsigned i = 0; i < count && !is_over && read_entry(&group->state, &entries[i], &entry, e) == 0 &&
+                         can_share_transaction(w, &entry, &sql);
+         i++) {
         size_t at = results->len;
 
-        if (run_shared_entry(w, &entry, state, n == 0, sql, e) != 0 || transaction_lost(&w->transaction)) {
-            return 0;
+        group->begun++;
+        if (run_shared_entry(w, &entry, &group->state, i == 0, sql, e) != 0 ||
+            transaction_lost(&w->transaction)) {
+            return false;
         }
-        *state = entry.state;
-        note_applied(w, state, at, &entries[n++], results);
-        reload_schema_if_needed(w, state->command_version);
-        is_stale = w->authorizer->planner || digest_schema_version(w->digest) != schema ||
-                   (sql && may_have_left_deferral(w));
+        group->state = entry.state;
+        note_applied(w, &group->state, at, &entries[i], results);
+        reload_schema_if_needed(w, group->state.command_version);
+        is_over = w->authorizer->planner || digest_schema_version(w->digest) != schema ||
+                  (sql && may_have_left_deferral(w)) ||
+                  store_now_ns(w->sql.config) - group->began_ns > SHARED_NS_MAX;
     }
-    return n;
+    return true;
 }
 
 /* Applies several entries in one transaction; *RET_APPLIED is their number. After any failure it is 0, and
@@ -1490,53 +1530,67 @@ static unsigned run_together(struct writer *w, struct store_entry *entries, unsi
 static int apply_together(struct writer *w, struct store_entry *entries, unsigned count, struct buf *results,
                           unsigned *ret_applied, struct error *e)
 {
-    struct store_position state = w->state;
+    struct group group = {.state = w->state, .began_ns = store_now_ns(w->sql.config)};
     size_t at = results->len;
 
     buf_clear(&w->refused);
     e->code = Q_OK;
     begin_short_journal(w);
-    unsigned n = run_together(w, entries, count, &state, results, e);
+    bool has_run = run_together(w, entries, count, &group, results, e) && group.begun > 0;
     if (end_short_journal(w)) {
-        n = 0;
+        has_run = false;
         e->code = Q_OK;
     }
-    if (n > 0 && save_state(w, &state, e) == 0 && transaction_commit(&w->transaction, e) == 0) {
-        adopt_commit(w, &state);
-        *ret_applied = n;
+    if (has_run && save_state(w, &group.state, e) == 0 && transaction_commit(&w->transaction, e) == 0) {
+        adopt_commit(w, &group.state);
+        *ret_applied = group.begun;
         return 0;
     }
     struct error left = {.code = Q_OK};
     if (w->transaction.depth > 0 && abandon_state(w, &left) != 0) {
         *e = left;
     }
+    if (group.begun > 0) {
+        w->alone_until_index = w->state.index + group.begun;
+        w->alone_ns = ALONE_FACTOR * (store_now_ns(w->sql.config) - group.began_ns);
+    }
     results->len = at;
     *ret_applied = 0;
     return e->code == Q_IO ? Q_IO : 0;
+}
+
+static int apply_alone(struct writer *w, struct store_entry *from, struct buf *results, struct error *e)
+{
+    struct entry entry = {.results = results};
+    uint64_t began_ns = store_now_ns(w->sql.config);
+    size_t at = results->len;
+
+    if (read_entry(&w->state, from, &entry, e) || run_entry(w, &entry, e)) {
+        return error_wrap(e, "entry %llu", (unsigned long long)from->index);
+    }
+    note_applied(w, &w->state, at, from, results);
+    uint64_t elapsed_ns = store_now_ns(w->sql.config) - began_ns;
+    w->alone_ns -= elapsed_ns < w->alone_ns ? elapsed_ns : w->alone_ns;
+    return 0;
 }
 
 int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned count, struct buf *results,
                       unsigned *ret_applied, struct error *e)
 {
     WITH_SQLITE(w->sqlite);
-    struct entry entry = {.results = results};
-    size_t at = results->len;
+    bool shares = count > 1 && entries->index > w->alone_until_index && w->alone_ns == 0;
 
     assert(w->magic == WRITER_MAGIC);
     assert(w->transaction.depth == 0);
     assert(w->role == WRITER_APPLIES);
     *ret_applied = 0;
-    if (count > 1 && apply_together(w, entries, count, results, ret_applied, e)) {
+    if (shares && apply_together(w, entries, count, results, ret_applied, e)) {
         return error_wrap(e, "entries from %llu", (unsigned long long)entries->index);
     }
-    if (*ret_applied > 0) {
-        return 0;
+    if (*ret_applied == 0) {
+        TRY(apply_alone(w, entries, results, e));
+        *ret_applied = 1;
     }
-    if (read_entry(&w->state, entries, &entry, e) || run_entry(w, &entry, e)) {
-        return error_wrap(e, "entry %llu", (unsigned long long)entries->index);
-    }
-    note_applied(w, &w->state, at, entries, results);
-    *ret_applied = 1;
     return 0;
 }
 

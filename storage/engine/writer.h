@@ -14,9 +14,11 @@
  *   5. Collect the news for the readers (commit_news.h).
  * If this node fails in any step, everything is rolled back, and the error is returned.
  *
- * Consecutive small entries share steps 1, 4 and 5. If that fails, each is applied alone. The leader takes
- * the same steps within limits, before the entry is in the log (writer_run_ahead()). A trial (writer_try())
- * runs one command within limits, and always rolls back.
+ * Consecutive small entries share steps 1, 4 and 5, for at most 10 ms. If that fails, each is applied alone,
+ * and so are the next ones, until the wasted time is an eighth of theirs.
+ *
+ * The leader takes the same steps within limits, before the entry is in the log (writer_run_ahead()). A trial
+ * (writer_try()) runs one command within limits, and always rolls back.
  *
  * Threads: one at a time. */
 #ifndef QUORATE_STORAGE_ENGINE_WRITER_H

@@ -186,14 +186,18 @@ struct outcome {
     unsigned done, failed, rows;
 };
 
-/* Counts the items at C, and sets their elapsed times in ANSWER to 0, because those differ between nodes. */
-static void count_and_clear_times(struct buf *answer, struct cursor c, struct outcome *o)
+/* Counts the items at C, which is in RESULT. Sets their elapsed times to 0 in ANSWER, unless that is empty,
+ * because those differ between nodes. */
+static void count_and_clear_times(const struct buf *result, struct buf *answer, struct cursor c,
+                                  struct outcome *o)
 {
     const uint8_t *at = c.p;
     struct result_sql item;
 
     while (result_next_item(&c, &item)) {
-        put_le64(answer->data + (at - answer->data) + 1, 0);
+        if (answer->len > 0) {
+            put_le64(answer->data + (at - result->data) + 1, 0);
+        }
         o->failed += item.item == RESULT_STATEMENT_ERROR;
         o->done += item.item != RESULT_STATEMENT_ERROR && item.item != RESULT_STATUS;
         o->rows += result_skip_rows(&c, &item);
@@ -206,9 +210,9 @@ static void count_and_clear_times(struct buf *answer, struct cursor c, struct ou
  * 1. A statement of a stream is sent twice, and the first attempt is delayed.
  * 2. The retry fails. The client sees the failure, and continues.
  * 3. The first attempt reaches the log and succeeds: a write that was reported as failed takes effect. */
-static bool is_final(const struct command *command, struct buf *answer)
+static bool is_final(const struct command *command, const struct buf *result, struct buf *answer)
 {
-    struct cursor c = cursor_of(answer->data, answer->len);
+    struct cursor c = cursor_of(result->data, result->len);
     struct outcome o = {0};
     enum result_kind kind;
     struct error why, ignored;
@@ -219,8 +223,8 @@ static bool is_final(const struct command *command, struct buf *answer)
     if (kind != RESULT_SQL) {
         return cursor_u8(&c) != 0; /* the condition of a key held */
     }
-    count_and_clear_times(answer, c, &o);
-    if ((command->flags & COMMAND_STREAM) != 0 && answer->len <= IDEMPOTENCY_ANSWER_MAX) {
+    count_and_clear_times(result, answer, c, &o);
+    if ((command->flags & COMMAND_STREAM) != 0 && answer->len > 0) {
         return true; /* a row without its answer would be replayed as a success */
     }
     bool undone = o.failed > 0 && (command->flags & COMMAND_TRANSACTION) != 0;
@@ -266,7 +270,7 @@ static int write_row(struct idempotency *i, const struct command_key *key, const
     const struct cursor name = cursor_of(key->name, COMMAND_HASH_BYTES),
                         request = cursor_of(key->request, COMMAND_HASH_BYTES),
                         bytes = cursor_of(answer->data, answer->len);
-    bool kept = answer->len <= IDEMPOTENCY_ANSWER_MAX;
+    bool kept = answer->len > 0;
     struct end last;
 
     TRY(read_end(i->statement[LAST], &last, e));
@@ -299,13 +303,13 @@ static int keep_answer(struct idempotency *i, const struct command_key *key, con
 int idempotency_keep(struct idempotency *i, const struct command *command, const struct buf *result,
                      struct error *e)
 {
-    struct buf answer = {.max = SIZE_MAX};
+    struct buf answer = {.max = SIZE_MAX}; /* stays empty if the result is too long to be stored */
 
     assert((command->flags & COMMAND_KEYED) != 0);
     assert(!transaction_lost(i->w->transaction));
-    buf_put_bytes(&answer, result->data, result->len);
+    buf_put_bytes(&answer, result->data, result->len <= IDEMPOTENCY_ANSWER_MAX ? result->len : 0);
     int rv = buf_check(&answer, "the answer", e);
-    if (rv == 0 && is_final(command, &answer)) {
+    if (rv == 0 && is_final(command, result, &answer)) {
         rv = keep_answer(i, &command->key, &answer, e);
     }
     buf_close(&answer);
