@@ -33,6 +33,7 @@ struct check {
     /* What walk() finds. */
     uint64_t bytes;
     bool encrypted, uses_wal;
+    bool has_wrong_sum; /* true if a page that fails has a checksum at all */
     struct page_check_pages bad;
 };
 
@@ -66,6 +67,7 @@ static void check_page(struct check *c, uint8_t *page, uint64_t number)
         return;
     }
     bad->first = bad->count == 0 ? number : bad->first;
+    c->has_wrong_sum = c->has_wrong_sum || !page_sum_is_absent(page);
     if (page_sum_is_blank(page)) {
         bad->blank++;
     } else if (bad->count - bad->blank < BITS_TRIED_MAX && bad->flipped == 0 &&
@@ -226,7 +228,7 @@ static int check_lone_page(const struct check *c, sqlite3 *db, bool state_has_su
 
     TRY(statement_ask(db, STATE_PAGE_SQL, NULL, &state_page, e));
     if (c->bad.first == (uint64_t)state_page) {
-        return c->config->doubted || (c->config->has_peers && !state_has_sum)
+        return c->has_wrong_sum && (c->config->doubted || (c->config->has_peers && !state_has_sum))
                    ? error_set(e, Q_CORRUPT, "it holds quorate_state; " ADVICE)
                    : 0;
     }

@@ -4,14 +4,16 @@
  *
  * Releases before COMMAND_VERSION_3 left blank pages without a checksum, including pages that are in use.
  *
- *   1. A page that matches its checksum except for one bit is damaged. In an encrypted file, which no other
- *      program writes, every failing page that is not blank is damaged.
+ *   1. A page that matches its checksum except for one bit is damaged; a page from the WAL has no checksum
+ *      that could match. In an encrypted file, which no other program writes, every failing page that is not
+ *      blank is damaged.
  *   2. The file is damaged unless SQLite's integrity check passes (findings.h), its rows match the saved
  *      digest, and quorate_state matches its checksum (state_sum.h).
  *   3. If only one page fails, it may hold data that step 2 does not see. It is damaged if it is the first
  *      page of a file with a WAL, or the page of quorate_state in a database that was found bad before. A
  *      repair is cheap for a node with peers, so such a node treats any other page as damaged too, unless it
- *      is blank or step 2 has verified quorate_state on it.
+ *      is blank or step 2 has verified quorate_state on it. The page of quorate_state is never damaged by
+ *      this rule if it has no checksum: each checkpoint of another program leaves it so.
  *   4. Otherwise the pages get new checksums. */
 #ifndef QUORATE_STORAGE_INTEGRITY_PAGE_CHECK_H
 #define QUORATE_STORAGE_INTEGRITY_PAGE_CHECK_H

@@ -54,6 +54,16 @@ bool page_sum_one_bit(uint8_t *page, uint64_t number)
     return found;
 }
 
+void page_sum_clear(uint8_t *page)
+{
+    put_le64(page + SUM_AT, 0);
+}
+
+bool page_sum_is_absent(const uint8_t *page)
+{
+    return get_le64(page + SUM_AT) == 0;
+}
+
 void page_sum_set(uint8_t *page, uint64_t number)
 {
     put_le64(page + SUM_AT, page_hash(page, SUM_AT, number));

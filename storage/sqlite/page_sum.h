@@ -36,6 +36,9 @@ int page_sum_check(const uint8_t *p, size_t n, uint64_t offset, const char *path
 uint64_t page_sum_find_bad(const uint8_t *p, size_t n, uint64_t first);
 /* True if PAGE, which fails its checksum, would pass with one bit flipped. Takes about 10 ms. */
 bool page_sum_one_bit(uint8_t *page, uint64_t number);
+/* A page in the WAL has zeros in place of its checksum, and keeps them if another program copies it. */
+void page_sum_clear(uint8_t *page);
+bool page_sum_is_absent(const uint8_t *page);
 void page_sum_set(uint8_t *page, uint64_t number);
 
 #endif

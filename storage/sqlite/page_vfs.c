@@ -64,7 +64,12 @@ static int report_bad_page(struct page_file *f, const char *what, uint64_t numbe
 }
 
 /* Reads and verifies one page. SQLite reads only pages that belong to the database, so a file that ends
- * before such a page has been truncated. */
+ * before such a page has been truncated.
+ *
+ * SQLite gets zeros in place of the checksum, and keeps them when it writes the page to the WAL. Otherwise:
+ * 1. A write changes one bit of the page, and the WAL has the page with its old checksum.
+ * 2. The node is killed, and another program copies the WAL into the file.
+ * 3. The page looks exactly as if the disk had flipped that bit. */
 static int read_page(struct page_file *f, uint8_t *page, sqlite3_int64 offset)
 {
     sqlite3_file *b = f->file.below;
@@ -73,6 +78,7 @@ static int read_page(struct page_file *f, uint8_t *page, sqlite3_int64 offset)
 
     rc = rc == SQLITE_IOERR_SHORT_READ ? SQLITE_OK : rc;
     if (rc != SQLITE_OK || page_sum_ok(page, number)) {
+        page_sum_clear(page);
         return rc;
     }
     memset(page, 0, PAGE_BYTES);

@@ -64,6 +64,50 @@ TEST_CASE(a_look_at_the_file_of_a_killed_node_does_no_harm)
     }
 }
 
+/* Each write changes one bit of a page that has a checksum in the file. */
+static void set_flag_and_look(struct kit *k)
+{
+    RUN(k, "CREATE TABLE flag (is_set)", "CREATE TABLE other (n)", "INSERT INTO flag VALUES (0)",
+        "INSERT INTO other VALUES (2)");
+    kit_reopen(k);
+    RUN(k, "UPDATE flag SET is_set = 1", "UPDATE other SET n = 3");
+    kill_store(k);
+    plain_run_file(k->path, "SELECT * FROM flag");
+    k->config.has_peers = true;
+}
+
+KIT_TEST(a_look_after_writes_of_one_bit_does_no_harm, fill)
+{
+    set_flag_and_look(k);
+
+    kit_start(k);
+
+    expect_read(k, "SELECT is_set, n FROM flag, other", "rows is_set,n | 1,3");
+}
+
+KIT_TEST(a_look_hides_no_flipped_bit_that_the_digest_cannot_see, fill)
+{
+    set_flag_and_look(k);
+
+    flip_bit(k->path, 63); /* in user_version */
+
+    kit_fail_to_start(k, Q_CORRUPT, "one bit has changed");
+}
+
+KIT_TEST(a_look_at_a_wal_of_empty_entries_does_no_harm_to_a_doubted_database, fill)
+{
+    struct error e;
+    kit_reopen(k);
+    must(store_apply(k->s, kit_position(k).index + 1, k->term, NULL, 0, &k->results, &e), &e);
+    struct store_position was = kit_position(k);
+    kill_store(k);
+
+    plain_run_file(k->path, "SELECT * FROM t");
+
+    k->config.doubted = true;
+    expect_as_it_was(k, &was);
+}
+
 KIT_TEST(a_vacuum_of_a_stopped_nodes_file_does_no_harm, fill)
 {
     struct store_position was = kit_position(k);

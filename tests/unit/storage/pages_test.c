@@ -250,6 +250,7 @@ KIT_TEST(pieces_of_a_page_are_verified_as_the_whole, fill)
     assert_int_equal(sqlite3_open_v2(k->path, &db, SQLITE_OPEN_READWRITE, page_vfs_name(vfs)), SQLITE_OK);
     assert_int_equal(sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, &file), SQLITE_OK);
     read_page(k->path, 2, page);
+    memset(page + PAGE_BYTES - PAGE_SUM_BYTES, 0, PAGE_SUM_BYTES); /* SQLite never sees the checksum */
 
     assert_int_equal(file->pMethods->xRead(file, piece, 1000, PAGE_BYTES + 500), SQLITE_OK);
     assert_memory_equal(piece, page + 500, 1000);
