@@ -59,12 +59,15 @@ static void send_frame(struct vacuum *v, uint64_t to, enum verb verb, uint64_t r
 static void grant_turn(struct vacuum *v, uint64_t from, uint64_t run)
 {
     uint64_t now = env_now_ms(v->context->env);
+    uint64_t term = consensus_term(v->context->consensus);
     uint8_t holder[8];
 
     if (consensus_role(v->context->consensus) != CONSENSUS_LEADER) {
         return; /* the sender repeats its request to the current leader */
     }
-    if (now >= v->turn.until_ms || v->turn.run == run) {
+    /* The holder of a lease from an earlier term may have returned it to another leader. */
+    if (now >= v->turn.until_ms || v->turn.run == run || v->turn.term != term) {
+        v->turn.term = term;
         v->turn.id = from;
         v->turn.run = run;
         v->turn.until_ms = now + TURN_MS;
@@ -159,7 +162,8 @@ static void receive_turn(struct vacuum *v, uint64_t holder)
     struct error why;
 
     v->has_turn = holder == v->context->id;
-    if (!v->has_turn && v->current == NULL) { /* otherwise the current member finishes first */
+    /* The current member finishes first. A new run asks twice: the end of the last one may be on its way. */
+    if (!v->has_turn && v->current == NULL && env_now_ms(v->context->env) - v->since_ms >= ASK_MS) {
         error_set(&why, Q_BUSY,
                   "another vacuum is under way, which was begun at node %" PRIu64 ": wait for its end",
                   holder);

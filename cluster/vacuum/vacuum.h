@@ -46,7 +46,7 @@ struct vacuum {
     unsigned transfers;
     uint64_t transferred_ms; /* when the last transfer was requested */
     struct {                 /* on the leader: the node that has the turn */
-        uint64_t id, run, until_ms;
+        uint64_t id, run, term, until_ms;
     } turn;
     const char *broken; /* see transitions.h */
 };

@@ -220,6 +220,16 @@ CLUSTER_TEST(a_second_run_joins_the_first_or_is_told_of_it, set_up)
     assert_int_equal(joined.failed.code, Q_OK);
 }
 
+/* Each run transfers leadership, so that a leader of an earlier run leads again. */
+CLUSTER_TEST(a_run_may_begin_as_soon_as_another_has_ended, set_up)
+{
+    start(3);
+
+    for (unsigned i = 0; i < 6; i++) {
+        assert_int_equal(vacuum(&cluster.nodes[i % 3])->nodes[0].state, VACUUM_DONE);
+    }
+}
+
 CLUSTER_TEST(without_room_for_the_new_file_nothing_happens_and_the_missing_bytes_are_named, set_up)
 {
     struct group_node *node = &cluster.nodes[0];
