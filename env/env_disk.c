@@ -10,14 +10,18 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "env/clock.h"
+#include "storage/sqlite/connection.h"
 #include "storage/sqlite/database_file.h"
+#include "storage/sqlite/spare_file.h"
 #include "storage/sqlite/vfs_layer.h"
-#include "storage/sqlite/wal_locks.h"
 
 enum { FILE_MAGIC = 0xf11e0001 };
 enum { FILE_MODE = 0600, DIR_MODE = 0700 };
+enum { LOCK_RETRY_NS = 1000000, NODE_PATH_MAX = DISK_CALLS_PATH_MAX + sizeof "/db.sqlite-wal" };
 
 void env_disk_init(struct env_disk *d, unsigned kept)
 {
@@ -26,6 +30,8 @@ void env_disk_init(struct env_disk *d, unsigned kept)
     descriptors_init(&d->descriptors, kept);
     disk_calls_init(&d->calls);
     held_files_init(&d->held);
+    database_guard_init(&d->guard, d->calls.dir);
+    atomic_init(&d->directory_lock, NULL);
 }
 
 void env_disk_cut(struct env_disk *d)
@@ -106,6 +112,66 @@ static int open_retry(struct env_disk *d, const char *path, int flags)
         (void)fchmod(fd, FILE_MODE);
     }
     return fd;
+}
+
+static const char *node_path(const struct env_disk *d, const char *name, char ret_path[NODE_PATH_MAX])
+{
+    snprintf(ret_path, NODE_PATH_MAX, "%s/%s", d->calls.dir, name);
+    return ret_path;
+}
+
+/* True if PATH is the file NAME in the node's directory. */
+static bool is_node_file(const struct env_disk *d, const char *path, const char *name)
+{
+    char own[NODE_PATH_MAX];
+
+    return d->calls.dir[0] != '\0' && strcmp(path, node_path(d, name, own)) == 0;
+}
+
+/* The attempts at one call of the guard. Starts zeroed. */
+struct guard_wait {
+    struct disk_call call;
+    uint64_t until_us;
+};
+
+/* True if a call of the guard that has returned FAILURE should be retried. Waits for a free descriptor, and
+ * for CONNECTION_BUSY_MS for another program. */
+static bool wait_for_guard(struct env_disk *d, int failure, struct guard_wait *wait)
+{
+    bool retries = false;
+
+    if (failure == EAGAIN) {
+        wait->until_us =
+            wait->until_us != 0 ? wait->until_us : clock_us() + CONNECTION_BUSY_MS * UINT64_C(1000);
+        retries = clock_us() < wait->until_us && !env_disk_is_cut(d);
+        nanosleep(&(struct timespec){.tv_nsec = LOCK_RETRY_NS}, NULL);
+    } else if (failure != 0) {
+        errno = failure;
+        retries = wait_watched(d, d->calls.dir, &wait->call);
+    }
+    if (!retries) {
+        disk_call_remove(&wait->call);
+    }
+    return retries;
+}
+
+/* Calls ACT until it succeeds, or the wait is over. Returns 0 or an errno. */
+static int ask_guard(struct env_disk *d, int (*act)(struct database_guard *g))
+{
+    struct guard_wait wait = {.until_us = 0};
+    int failure;
+
+    do {
+        failure = env_disk_is_cut(d) ? ECANCELED : act(&d->guard);
+    } while (wait_for_guard(d, failure, &wait));
+    return failure;
+}
+
+static int guard_failed(int failure, const char *path, struct error *e)
+{
+    return failure == EAGAIN
+               ? error_set(e, Q_IO, "cannot lock %s: database is locked by another program", path)
+               : error_errno(e, failure, "cannot lock %s", path);
 }
 
 static bool same_file(int a, int b)
@@ -236,6 +302,10 @@ void env_disk_close(struct env_file *f)
     }
     /* Errors of close() are ignored: all data that must survive was synced before. */
     if (f->fd >= 0) {
+        if (f->is_lock && f == atomic_load(&f->disk->directory_lock)) {
+            atomic_store(&f->disk->directory_lock, NULL);
+            database_guard_release(&f->disk->guard);
+        }
         if (f->is_lock) {
             descriptor_forget(f->fd);
         }
@@ -376,12 +446,27 @@ static void begin_removal(struct disk_call *call, const char *path)
                     call->file != DISK_OTHER && stat(path, &st) == 0 ? (uint64_t)st.st_size : 0);
 }
 
+/* Locks the file at PATH, which is about to become the node's database. */
+static int guard_new_database(struct env_disk *d, const char *path, struct error *e)
+{
+    struct guard_wait wait = {.until_us = 0};
+    int failure;
+
+    do {
+        failure = database_guard_add_database(&d->guard, path);
+    } while (wait_for_guard(d, failure, &wait));
+    return failure == 0 ? 0 : guard_failed(failure, path, e);
+}
+
 int env_disk_rename(struct env *env, const char *from, const char *to, struct error *e)
 {
     struct held_change change = {.from = from, .to = to};
     struct disk_call call;
 
     TRY(env_disk_check(disk_of(env), "rename", from, e));
+    if (is_node_file(disk_of(env), to, "db.sqlite")) {
+        TRY(guard_new_database(disk_of(env), from, e));
+    }
     begin_directory_call(disk_of(env), to, &call, DISK_LOOKUP);
     begin_removal(&call, to);
     held_files_begin_change(&disk_of(env)->held, &change);
@@ -397,6 +482,12 @@ int env_disk_unlink(struct env *env, const char *path, struct error *e)
     struct disk_call call;
 
     TRY(env_disk_check(disk_of(env), "unlink", path, e));
+    if (is_node_file(disk_of(env), path,
+                     "db.sqlite-shm")) { /* or another program would create an unlocked one */
+        int failure = ask_guard(disk_of(env), database_guard_replace_index);
+
+        return failure == 0 ? 0 : guard_failed(failure, path, e);
+    }
     begin_directory_call(disk_of(env), path, &call, DISK_LOOKUP);
     begin_removal(&call, path);
     held_files_begin_change(&disk_of(env)->held, &change);
@@ -499,6 +590,9 @@ int env_disk_lock(struct env *env, const char *path, struct env_file **ret_file,
     }
     f->is_lock = true;
     descriptor_close_on_fork(f->fd);
+    if (is_node_file(f->disk, path, "lock")) {
+        atomic_store(&f->disk->directory_lock, f);
+    }
     *ret_file = f;
     return 0;
 
@@ -507,11 +601,53 @@ fail:
     return rv;
 }
 
+/* The descriptor keeps its number, because other threads write to the file. */
+bool env_disk_renew_lock(struct env_disk *d)
+{
+    struct env_file *lock = atomic_load(&d->directory_lock);
+    struct stat own, named;
+
+    if (lock == NULL || env_disk_is_cut(d) || fstat(lock->fd, &own) != 0 ||
+        (stat(lock->path, &named) == 0 && named.st_dev == own.st_dev && named.st_ino == own.st_ino)) {
+        return false;
+    }
+    int fd = open_retry(d, lock->path, O_RDWR | O_CREAT);
+    if (fd < 0) {
+        return false;
+    }
+    bool is_renewed = flock(fd, LOCK_EX | LOCK_NB) == 0 && dup3(fd, lock->fd, O_CLOEXEC) >= 0;
+    close(fd);
+    return is_renewed;
+}
+
+static bool has_database_moved(struct env_disk *d)
+{
+    char path[NODE_PATH_MAX];
+
+    return held_files_has_moved(&d->held, node_path(d, "db.sqlite", path)) ||
+           held_files_has_moved(&d->held, node_path(d, "db.sqlite-wal", path));
+}
+
+/* A database or WAL that is not at its path lasts only as long as the connections. They are not reopened
+ * then, and checkpoints continue: no program opens that WAL any more. */
+static bool has_lost_wal_index(struct env_disk *d)
+{
+    return database_guard_index_is_lost(&d->guard) && !has_database_moved(d);
+}
+
+bool env_disk_renew_wal_index(struct env_disk *d)
+{
+    return !env_disk_is_cut(d) && database_guard_renew_index(&d->guard) && !has_database_moved(d);
+}
+
 int env_disk_space(struct env *env, const char *path, uint64_t *ret_free, struct error *e)
 {
     struct statvfs st;
     struct disk_call call;
 
+    if (!pthread_equal(pthread_self(), atomic_load(&disk_of(env)->loop))) {
+        database_guard_sweep(&disk_of(env)->guard); /* a replaced database takes space until it is closed */
+    }
     begin_directory_call(disk_of(env), path, &call, DISK_LOOKUP);
     int rv = statvfs(path, &st), failure = errno;
     disk_call_remove(&call);
@@ -536,7 +672,24 @@ struct disk_vfs_file {
     struct disk_call call;
     struct held_file *held; /* detects a replaced database or WAL file; NULL for other files */
     struct wal_locks_user user;
+    bool has_spare;           /* true if the file below is the spare of HELD */
+    bool has_suspended_guard; /* true from a request for the exclusive lock until the next unlock */
 };
+
+static struct disk_vfs_file *file_of(sqlite3_file *f)
+{
+    return (struct disk_vfs_file *)(void *)f;
+}
+
+static struct env_disk *disk_of_file(sqlite3_file *f)
+{
+    return ((struct disk_vfs *)(void *)file_of(f)->layer.layer)->disk;
+}
+
+static bool is_guarded(sqlite3_file *f)
+{
+    return file_of(f)->call.file == DISK_DATABASE;
+}
 
 static struct disk_call *call_of(sqlite3_file *f)
 {
@@ -552,19 +705,58 @@ static sqlite3_file *below(sqlite3_file *f)
  * takes the text of the error. */
 static bool file_is_cut(sqlite3_file *f)
 {
-    bool cut =
-        env_disk_is_cut(((struct disk_vfs *)(void *)((struct vfs_layer_file *)(void *)f)->layer)->disk);
+    bool cut = env_disk_is_cut(disk_of_file(f));
 
     errno = cut ? ECANCELED : errno;
     return cut;
 }
 
+static void leave_wal_index(sqlite3_file *f)
+{
+    if (file_of(f)->user.locks != NULL) {
+        wal_locks_leave(&file_of(f)->user);
+        database_guard_leave(&disk_of_file(f)->guard);
+    }
+}
+
+/* The guard has its lock again before the connection gives up its own. */
+static int file_unlock(sqlite3_file *f, int level)
+{
+    sqlite3_file *b = below(f);
+
+    if (file_of(f)->has_suspended_guard) {
+        file_of(f)->has_suspended_guard = false;
+        b->pMethods->xUnlock(b, SQLITE_LOCK_SHARED); /* the next call reports a failure */
+        database_guard_resume(&disk_of_file(f)->guard);
+    }
+    return b->pMethods->xUnlock(b, level);
+}
+
+/* The exclusive lock lets a closing connection copy the WAL, which it must not do without its index. */
+static int file_lock(sqlite3_file *f, int level)
+{
+    if (level == SQLITE_LOCK_EXCLUSIVE && is_guarded(f)) {
+        if (has_lost_wal_index(disk_of_file(f))) {
+            return SQLITE_BUSY;
+        }
+        file_of(f)->has_suspended_guard = true;
+        database_guard_suspend(&disk_of_file(f)->guard);
+    }
+    return below(f)->pMethods->xLock(below(f), level);
+}
+
 static int file_close(sqlite3_file *f)
 {
+    if (file_of(f)->has_suspended_guard) {
+        file_unlock(f, SQLITE_LOCK_NONE);
+    }
     disk_call_remove(call_of(f));
-    wal_locks_leave(&((struct disk_vfs_file *)(void *)f)->user);
-    held_file_release(((struct disk_vfs_file *)(void *)f)->held);
-    return below(f)->pMethods->xClose(below(f));
+    leave_wal_index(f);
+    if (file_of(f)->has_spare) {
+        spare_file_give_back(held_file_spare(file_of(f)->held));
+    }
+    held_file_release(file_of(f)->held);
+    return file_of(f)->has_spare ? SQLITE_OK : below(f)->pMethods->xClose(below(f));
 }
 
 static int file_read(sqlite3_file *f, void *p, int n, sqlite3_int64 offset)
@@ -621,17 +813,34 @@ static int file_control(sqlite3_file *f, int op, void *p)
 {
     sqlite3_file *b = below(f);
     bool grows = op == SQLITE_FCNTL_SIZE_HINT || op == SQLITE_FCNTL_CHUNK_SIZE;
+
+    if (op == VFS_LAYER_LOST_WAL_INDEX) {
+        *(bool *)p = is_guarded(f) && has_lost_wal_index(disk_of_file(f));
+        return SQLITE_OK;
+    }
     return grows && file_is_cut(f) ? SQLITE_OK : b->pMethods->xFileControl(b, op, p);
+}
+
+static int join_wal_index(sqlite3_file *f)
+{
+    int failure = ask_guard(disk_of_file(f), database_guard_join);
+
+    if (failure != 0) {
+        errno = failure;
+        /* After a plain SQLITE_BUSY of xShmMap(), SQLite would report an error of its locking protocol. */
+        return failure == EAGAIN ? SQLITE_BUSY_RECOVERY : SQLITE_IOERR_SHMOPEN;
+    }
+    wal_locks_join(&disk_of_file(f)->wal_locks, &file_of(f)->user);
+    return SQLITE_OK;
 }
 
 static int file_shm_map(sqlite3_file *f, int page, int page_bytes, int extend, void volatile **ret_p)
 {
-    struct disk_vfs_file *file = (struct disk_vfs_file *)(void *)f;
     sqlite3_file *b = below(f);
     int rc = extend && file_is_cut(f) ? SQLITE_IOERR_SHMSIZE : SQLITE_OK;
 
-    if (rc == SQLITE_OK && file->held != NULL) {
-        rc = wal_locks_join(database_file_locks(held_file_database(file->held)), &file->user);
+    if (rc == SQLITE_OK && is_guarded(f) && file_of(f)->user.locks == NULL) {
+        rc = join_wal_index(f);
     }
     return rc == SQLITE_OK ? b->pMethods->xShmMap(b, page, page_bytes, extend, ret_p) : rc;
 }
@@ -645,7 +854,7 @@ static int file_shm_unmap(sqlite3_file *f, int delete_flag)
 {
     sqlite3_file *b = below(f);
 
-    wal_locks_leave(&((struct disk_vfs_file *)(void *)f)->user);
+    leave_wal_index(f);
     return b->pMethods->xShmUnmap(b, file_is_cut(f) ? 0 : delete_flag);
 }
 
@@ -655,42 +864,79 @@ static const sqlite3_io_methods methods = {
     .xWrite = file_write,
     .xTruncate = file_truncate,
     .xSync = file_sync,
+    .xLock = file_lock,
+    .xUnlock = file_unlock,
     .xFileControl = file_control,
     .xShmMap = file_shm_map,
     .xShmLock = file_shm_lock,
     .xShmUnmap = file_shm_unmap,
 };
 
+/* Opens NAME as the file that the other connections use, if the database or its WAL has moved. A node needs a
+ * new writer whenever it stops being the leader. Only that connection has SQLITE_OPEN_CREATE. */
+static bool open_spare(struct disk_vfs *v, const char *name, struct disk_vfs_file *f, int flags)
+{
+    bool is_wal = (flags & SQLITE_OPEN_WAL) != 0;
+    char path[NODE_PATH_MAX];
+
+    if ((flags & SQLITE_OPEN_CREATE) == 0 || (!is_wal && (flags & SQLITE_OPEN_MAIN_DB) == 0) ||
+        name == NULL || !has_database_moved(v->disk)) {
+        return false;
+    }
+    struct held_file *held =
+        held_files_find(&v->disk->held, node_path(v->disk, is_wal ? "db.sqlite-wal" : "db.sqlite", path));
+    sqlite3_file *spare = held != NULL ? spare_file_borrow(held_file_spare(held), name) : NULL;
+    if (spare == NULL) {
+        held_file_release(held);
+        return false;
+    }
+    *f = (struct disk_vfs_file){
+        .layer = {.base.pMethods = is_wal ? &v->layer.without : &v->layer.with_shared_memory,
+                  .below = spare,
+                  .layer = &v->layer,
+                  .name = name},
+        .held = held,
+        .has_spare = true};
+    disk_call_add(&f->call, &v->disk->calls, is_wal ? DISK_WAL : DISK_DATABASE);
+    return true;
+}
+
 /* Records F, which SQLite has just opened, if it is the node's database or WAL. Returns 0, or the errno of
  * the failure. ESTALE: the other connections use files that are no longer at these paths, and the new one
- * would mix old and new pages. */
+ * would mix old and new pages. EAGAIN: another program writes to the database. */
 static int hold_sqlite_file(struct env_disk *d, struct disk_vfs_file *f)
 {
-    char database[DISK_CALLS_PATH_MAX + sizeof "/db.sqlite"], wal[sizeof database + sizeof "-wal"];
+    char path[NODE_PATH_MAX];
     bool is_wal = f->call.file == DISK_WAL;
-    const char *path = is_wal ? wal : database;
     struct database_file *shared = NULL;
     struct error ignored;
 
     f->held = NULL;
     f->user = (struct wal_locks_user){.locks = NULL};
+    f->has_spare = f->has_suspended_guard = false;
     if (!is_wal && f->call.file != DISK_DATABASE) {
         return 0;
     }
-    snprintf(database, sizeof database, "%s/db.sqlite", d->calls.dir);
-    snprintf(wal, sizeof wal, "%s-wal", database);
-    if (held_files_has_moved(&d->held, database) || held_files_has_moved(&d->held, wal)) {
+    if (has_database_moved(d)) {
         return ESTALE;
     }
-    f->held = held_files_find(&d->held, path);
-    if (f->held == NULL && (is_wal || open_database_retry(d, f->layer.name, &shared, &ignored) == 0)) {
+    f->held = held_files_find(&d->held, node_path(d, is_wal ? "db.sqlite-wal" : "db.sqlite", path));
+    if (f->held != NULL) {
+        return 0;
+    }
+    int failure = is_wal ? 0 : ask_guard(d, database_guard_take);
+    if (failure != 0) {
+        return failure;
+    }
+    if (is_wal || open_database_retry(d, f->layer.name, &shared, &ignored) == 0) {
         f->held = held_files_add(&d->held, path, shared);
-        held_file_note_sqlite(f->held);
     }
-    /* Without the record, this connection would wait for the locks that the record of a later one holds. */
-    if (f->held == NULL && !is_wal) {
-        return errno != 0 ? errno : ENOMEM;
+    if (f->held == NULL) {
+        failure = errno != 0 ? errno : ENOMEM;
+        return is_wal ? 0 : failure;
     }
+    held_file_note_sqlite(f->held, spare_file_open(f->layer.layer->under, f->layer.name,
+                                                   is_wal ? SQLITE_OPEN_WAL : SQLITE_OPEN_MAIN_DB));
     return 0;
 }
 
@@ -706,6 +952,12 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int 
         errno = ECANCELED;
         return SQLITE_CANTOPEN;
     }
+    if (open_spare(v, name, file_of(file), flags)) {
+        if (ret_flags != NULL) {
+            *ret_flags = flags;
+        }
+        return SQLITE_OK;
+    }
     do {
         errno = 0;
         rc = vfs_layer_open(&v->layer, name, f, flags, ret_flags);
@@ -720,7 +972,7 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int 
         file_close(file);
         f->base.pMethods = NULL;
         errno = failure;
-        return SQLITE_CANTOPEN;
+        return failure == EAGAIN ? SQLITE_BUSY : SQLITE_CANTOPEN;
     }
     return rc;
 }
@@ -759,4 +1011,5 @@ void env_disk_end(struct env_disk *d)
     descriptors_close(&d->descriptors);
     disk_calls_close(&d->calls);
     held_files_close(&d->held);
+    database_guard_close(&d->guard);
 }

@@ -9,7 +9,11 @@
  * system refuses O_DIRECT there is only the plain one. The kernel keeps the two views of the file coherent.
  *
  * While SQLite has the node's database open, ENV_DATABASE reads that open file, whatever is at its path. If
- * the database or its WAL is no longer at its path, the node's VFS refuses new connections.
+ * the database or its WAL is no longer at its path, the node's VFS refuses new connections, except
+ * for one writer.
+ *
+ * From the first use of the node's database until DIR/lock is closed, other programs can only read it
+ * (database_guard.h). That includes the time in which env_disk_unlink() and env_disk_rename() replace it.
  *
  * Errors are those of error_errno(), and name the operation, the offset and the path. Q_CONFLICT means that a
  * file to be created exists, or that a lock is held. */
@@ -21,9 +25,11 @@
 
 #include "base/env.h"
 #include "base/object.h"
+#include "env/database_guard.h"
 #include "env/descriptors.h"
 #include "env/disk_calls.h"
 #include "env/held_files.h"
+#include "storage/sqlite/wal_locks.h"
 
 struct vfs_layer;
 
@@ -37,8 +43,11 @@ struct env_disk {
     struct descriptors descriptors;
     struct disk_calls calls;
     struct held_files held;
-    struct vfs_layer *vfs; /* the node's VFS; NULL until it is registered */
-    char writes_by[128];   /* how durable writes are made: "io_uring", or "thread (io_uring: <why not>)" */
+    struct database_guard guard;
+    struct wal_locks wal_locks;
+    _Atomic(struct env_file *) directory_lock; /* DIR/lock while the node has it; otherwise NULL */
+    struct vfs_layer *vfs;                     /* the node's VFS; NULL until it is registered */
+    char writes_by[128]; /* how durable writes are made: "io_uring", or "thread (io_uring: <why not>)" */
     /* env_disk_end() calls this when no thread uses a file any more, to free a layer over this env, such as
      * the encrypting one. May be NULL. */
     void (*ended)(void *ctx);
@@ -78,6 +87,12 @@ bool env_disk_is_cut(const struct env_disk *d);
 /* True if a system call that failed with ERRNO_VALUE should be retried, because a file descriptor may be free
  * now; see descriptors_wait(). */
 bool env_disk_wait(struct env_disk *d, int errno_value);
+/* Takes the lock of the node's directory again, if DIR/lock was deleted or replaced. Returns true if it has
+ * done so. Loop only. */
+bool env_disk_renew_lock(struct env_disk *d);
+/* Creates and locks the WAL index, if it was deleted or replaced. Returns true while the database must be
+ * reopened to use the new one. Loop only. */
+bool env_disk_renew_wal_index(struct env_disk *d);
 
 int env_disk_open(struct env *env, const char *path, unsigned flags, struct env_file **ret_file,
                   struct error *e);

@@ -1,12 +1,14 @@
 #include "env/held_files.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/object.h"
 #include "storage/sqlite/database_file.h"
+#include "storage/sqlite/spare_file.h"
 
 enum { CHECKS_PER_CALL = 64 };
 
@@ -19,6 +21,7 @@ struct held_file {
     ino_t inode;
     bool has_moved, is_sqlite;
     struct database_file *database;
+    _Atomic(struct spare_file *) spare;
 };
 
 static struct held_file *held_file_of(struct list *link)
@@ -97,6 +100,7 @@ static bool drop_user(struct held_file *f)
 void held_file_release(struct held_file *f)
 {
     if (f != NULL && drop_user(f)) {
+        spare_file_close(f->spare);
         database_file_close(f->database);
         free(f->path);
         free(f);
@@ -143,19 +147,34 @@ void held_file_note_write(struct held_file *f)
     pthread_mutex_unlock(&f->set->lock);
 }
 
-void held_file_note_sqlite(struct held_file *f)
+void held_file_note_sqlite(struct held_file *f, struct spare_file *spare)
 {
-    if (f != NULL && f->set != NULL) {
-        pthread_mutex_lock(&f->set->lock);
-        f->is_sqlite = true;
-        pthread_mutex_unlock(&f->set->lock);
+    pthread_mutex_lock(&f->set->lock);
+    f->is_sqlite = true;
+    f->spare = spare;
+    pthread_mutex_unlock(&f->set->lock);
+}
+
+struct spare_file *held_file_spare(const struct held_file *f)
+{
+    return f->spare;
+}
+
+/* The higher the rank, the less of the node's state survives a restart without the file. */
+static unsigned rank_of(const struct held_file *f)
+{
+    const char *slash = strrchr(f->path, '/'), *name = slash != NULL ? slash + 1 : f->path;
+
+    if (strncmp(name, "segment-", strlen("segment-")) == 0 ||
+        strncmp(name, "spare-", strlen("spare-")) == 0) {
+        return 1;
     }
+    return f->is_sqlite && f->database == NULL ? 2 : 3; /* the WAL is 2 */
 }
 
 bool held_files_find_moved(struct held_files *set, bool only_written, char *ret_path, size_t size)
 {
-    unsigned count = 0;
-    bool any = false;
+    unsigned count = 0, rank = 0;
 
     pthread_mutex_lock(&set->lock);
     LIST_EACH (&set->all, link) {
@@ -166,16 +185,16 @@ bool held_files_find_moved(struct held_files *set, bool only_written, char *ret_
         if (set->changes == 0 && is_due) {
             f->has_moved = f->path != NULL && is_gone_from(f, f->path);
         }
-        if (!any && f->has_moved && f->path != NULL) {
+        if (f->has_moved && f->path != NULL && rank_of(f) > rank) {
             snprintf(ret_path, size, "%s", f->path);
-            any = true;
+            rank = rank_of(f);
         }
     }
     for (unsigned i = 0; count > CHECKS_PER_CALL && i < CHECKS_PER_CALL; i++) {
         list_push(&set->all, list_pop(&set->all));
     }
     pthread_mutex_unlock(&set->lock);
-    return any;
+    return rank > 0;
 }
 
 void held_files_begin_change(struct held_files *set, struct held_change *change)

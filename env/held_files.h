@@ -14,6 +14,7 @@
 
 struct database_file;
 struct held_file;
+struct spare_file;
 
 enum { HELD_WRITTEN = 2 }; /* the log writes to its last segment and to its mark */
 
@@ -42,12 +43,14 @@ struct database_file *held_file_database(const struct held_file *f);
 bool held_files_has_moved(struct held_files *set, const char *path);
 /* Returns true, and the path, if any file was not at its path when it was last checked. Each call checks a
  * few files, in turn. With ONLY_WRITTEN it checks only SQLite's files, and those that the log has written
- * last. */
+ * last. Of several such files it names the WAL before a segment of the log, and any other before these. */
 bool held_files_find_moved(struct held_files *set, bool only_written, char *ret_path, size_t size);
 /* Records that the log writes to F, which may be NULL. */
 void held_file_note_write(struct held_file *f);
-/* Records that SQLite writes to F, which may be NULL. */
-void held_file_note_sqlite(struct held_file *f);
+/* Records that SQLite writes to F, which was just added. Takes over SPARE, which may be NULL. */
+void held_file_note_sqlite(struct held_file *f, struct spare_file *spare);
+/* That SPARE, borrowed from F. */
+struct spare_file *held_file_spare(const struct held_file *f);
 
 /* A rename or unlink by the node itself, which must not count as a moved file. */
 struct held_change {

@@ -200,6 +200,11 @@ static bool has_backup_key(const struct encryption *c)
     return options_text(c->config.options, OPTION_backup_key_file)[0] != '\0';
 }
 
+int encryption_rewrite_keyring(struct encryption *c, struct error *e)
+{
+    return c->dir.ring != NULL ? keyring_rewrite(c->dir.ring, e) : 0;
+}
+
 bool encryption_is_used(const struct encryption *c)
 {
     return c->rotation != NULL || has_backup_key(c);

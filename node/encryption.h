@@ -56,6 +56,8 @@ struct rotation_wait {
 /* Begins a key rotation, unless one is running. WAIT may be NULL; otherwise it must stay valid until
  * wait->done is called. Errors (without that callback): Q_CONFLICT if the node has no key; Q_CLOSED. */
 int encryption_rotate(struct encryption *c, struct rotation_wait *wait, struct error *e);
+/* Writes the files of the keyring again, if there is one. Blocks. Errors: those of keyring_rewrite(). */
+int encryption_rewrite_keyring(struct encryption *c, struct error *e);
 /* Whether the node has a key for its files or for backups. */
 bool encryption_is_used(const struct encryption *c);
 /* Logs a warning if the node's files are encrypted but its backups are not. Call it if the node makes

@@ -229,6 +229,19 @@ void events_open(struct events *v, struct env *env, const char *dir, uint64_t *r
     pthread_mutex_unlock(&v->lock);
 }
 
+bool events_show_crash(struct env *env, const char *dir)
+{
+    struct events *v = NULL;
+    uint64_t ended_ms = 0;
+    struct error ignored;
+
+    if (events_new(&v, &ignored) == 0) {
+        events_open(v, env, dir, &ended_ms);
+        events_free(v);
+    }
+    return ended_ms != 0;
+}
+
 /* Writes the file DIR/events. Ignores errors, because other modules log a full or failing disk. */
 static void write_file(struct events *v)
 {
@@ -274,6 +287,14 @@ void events_tick(struct events *v)
     v->saved_ms = now;
     v->work = (struct env_work){.run = on_thread, .done = on_saved, .thread = ENV_WORKER};
     env_run(v->env, &v->work);
+}
+
+void events_rewrite(struct events *v)
+{
+    pthread_mutex_lock(&v->lock);
+    v->changed = true;
+    pthread_mutex_unlock(&v->lock);
+    events_save(v);
 }
 
 void events_save(struct events *v)

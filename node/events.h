@@ -36,6 +36,11 @@ void events_add(struct events *v, uint64_t node, uint64_t wall_ms, const char *l
  * Blocks. RET_ENDED_MS gets the Unix time of the last saved event if the node's previous run ended without a
  * clean shutdown, otherwise 0. */
 void events_open(struct events *v, struct env *env, const char *dir, uint64_t *ret_ended_ms);
+/* True if events_open() would report that the previous run ended without a clean shutdown. Blocks, and writes
+ * nothing. */
+bool events_show_crash(struct env *env, const char *dir);
+/* Writes DIR/events, also if no event is new. Blocks. Does nothing while a save is running. */
+void events_rewrite(struct events *v);
 /* Saves new events to DIR/events on a worker thread, at most once in EVENTS_SAVE_MS. */
 void events_tick(struct events *v);
 /* Saves new events, and blocks. Call it when the node stops, while it still holds the lock of DIR. */

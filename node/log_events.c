@@ -109,15 +109,16 @@ static const struct log_event events[] = {
     {"fence_lifted", "info", LOG_HISTORY, "the node has the right data and answers requests again", NULL},
     {"fenced", "error", LOG_ALWAYS, "the node started with wrong data, and answers no requests",
      "Start the others"},
+    {"file_recreated", "warn", LOG_HISTORY,
+     "another program has deleted a file, and the node has written it again",
+     "Keep that program out of the node's directory"},
     {"files_limited", "warn", LOG_ALWAYS, "the size of files is limited for this process",
      "`ulimit -f unlimited`"},
     {"files_missing", "error", LOG_ALWAYS,
-     "files of the running node were deleted, moved or replaced by copies; it loses data when it stops, so "
+     "files of the running node were deleted, moved or replaced by copies; it can lose data, so "
      "writes need a majority of other nodes",
-     "Move the originals back, or [replace the node](../run/machines.md#replace-a-dead-machine). If it is "
-     "the only "
-     "one, "
-     "run `quorate dump FILE` before you stop it"},
+     "Move the originals back, or [follow the cure](../run/repair.md#files-were-deleted) that `quorate "
+     "doctor` names"},
     {"files_refused", "error", LOG_ALWAYS, "changed files cannot be used; the old ones stay in use",
      "Correct the file: it is read again when it changes"},
     {"files_reloaded", "info", LOG_ALWAYS, "changed files, such as certificates, are in use", NULL},

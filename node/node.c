@@ -41,6 +41,7 @@
 #include "node/last_start.h"
 #include "node/leader_latency.h"
 #include "node/log_lines.h"
+#include "node/lost_files.h"
 #include "node/metric_history.h"
 #include "node/node_metrics.h"
 #include "node/options/paths.h"
@@ -95,6 +96,7 @@ struct quorate {
     struct node_hooks hooks;
     struct log_lines *lines;
     struct metric_history metric_history;
+    struct lost_files lost_files;
     struct leader_latency leader_latency;
     struct events *events; /* the history of recent important log lines, for operators (events.h) */
     struct env_timer *tick, *failure_timer;
@@ -441,6 +443,11 @@ static bool find_moved_file(void *ctx, bool only_written, char *ret_path, size_t
     return held_files_find_moved(&env_uv_disk(node_of(ctx)->env)->held, only_written, ret_path, size);
 }
 
+static bool renew_wal_index(void *ctx)
+{
+    return env_disk_renew_wal_index(env_uv_disk(node_of(ctx)->env));
+}
+
 /* Sets up the encryption of the data directory. Checks first for a running restore, which holds the
  * directory's lock, because restoring_check() gives a better message than the failed lock. */
 static int open_encryption(struct quorate *node, struct error *e)
@@ -477,6 +484,8 @@ static int open_replica(struct quorate *node, struct error *e)
     config.report = node_report;
     config.disk_wait = node_disk_wait;
     config.find_moved_file = find_moved_file;
+    config.renew_wal_index = renew_wal_index;
+    config.after_crash = events_show_crash(config.env, config.dir);
     config.ctx = node;
     TRY(replica_open(&config, &node->replica, e));
     node->settings.replica.id = replica_id(node->replica);
@@ -710,6 +719,7 @@ static void on_tick(void *ctx)
     log_lines_tick(node->lines, node->settings.replica.id, clock_ms(), false);
     events_tick(node->events);
     if (can_read_metrics(node)) {
+        lost_files_tick(&node->lost_files);
         metric_history_tick(&node->metric_history, &node->metrics, env_wall_ms(env));
         leader_latency_tick(&node->leader_latency, &node->metric_history, node->replica, env_wall_ms(env));
     }
@@ -753,6 +763,9 @@ static void put_status(void *ctx, struct json *j)
     js_put_string(j, "version", QUORATE_VERSION);
     js_put_string(j, "sqlite", build_sqlite(replica_sqlite(node->replica)));
     js_put_bool(j, "files_missing", role.files_missing);
+    if (role.files_missing) {
+        js_put_string(j, "missing_file", role.missing_file);
+    }
     js_put_bool(j, "temporary", node->temporary != NULL);
     start_figures_put_status(node_start_figures(node), j);
     if (node->backups != NULL) {
@@ -1020,6 +1033,19 @@ static int open_events(struct quorate *node, UNUSED struct error *e)
     return 0;
 }
 
+static int watch_lost_files(struct quorate *node, UNUSED struct error *e)
+{
+    node->lost_files = (struct lost_files){.disk = env_uv_disk(node->env),
+                                           .dir = node->settings.replica.dir,
+                                           .replica = node->replica,
+                                           .encryption = node->encryption,
+                                           .events = node->events,
+                                           .log = on_log,
+                                           .ctx = node};
+    lost_files_tick(&node->lost_files);
+    return 0;
+}
+
 static int open_env(struct quorate *node, struct error *e)
 {
     const struct env_uv_config config = {
@@ -1083,8 +1109,9 @@ static int start_replica(struct quorate *node, struct error *e)
 static int open_parts(struct quorate *node, struct error *e)
 {
     static int (*const steps[])(struct quorate *, struct error *) = {
-        check_limits, open_env, open_accounts, open_certificates, open_encryption, open_replica,
-        open_events,  open_api, open_http,     start_replica,     open_backups,    watch_secrets,
+        check_limits,  open_env,     open_accounts,    open_certificates, open_encryption,
+        open_replica,  open_events,  watch_lost_files, open_api,          open_http,
+        start_replica, open_backups, watch_secrets,
     };
     int rv = 0;
 

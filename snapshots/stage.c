@@ -383,6 +383,9 @@ int stage_finish(struct stage *s, struct error *e)
      * 2. The power fails before the file's pages reach the disk.
      * 3. The node has neither its old state nor the snapshot. */
     TRY(sync_file(s, e));
+    /* Another program may have deleted the file. stage_swap() would take it for one that is renamed already.
+     */
+    TRY(whole_file_find(s->env, s->stage, database_name, e));
     marker_name(s->manifest.index, s->manifest.term, "ready", name);
     TRY(whole_file_write(s->env, s->stage, name, NULL, 0, e));
     return env_sync_dir(s->env, s->stage, e);
@@ -402,7 +405,8 @@ int stage_clear(struct env *env, const char *dir, struct error *e)
 
 int stage_unlink_database(struct env *env, const char *path, bool itself, struct error *e)
 {
-    static const char *const ends[] = {"-wal", "-shm", "-journal", ""};
+    /* The WAL index goes first, so that no other program gets a new WAL with the old index. */
+    static const char *const ends[] = {"-shm", "-wal", "-journal", ""};
     char name[WHOLE_FILE_PATH_MAX + 16];
     for (unsigned i = 0; i < 3u + itself; i++) {
         snprintf(name, sizeof name, "%s%s", path, ends[i]);

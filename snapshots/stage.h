@@ -20,7 +20,7 @@
  *     <index>-<term>.done     empty: the swap of this snapshot is complete
  *
  * The swap:
- *   1. Unlink the old database's -wal, -shm and -journal files, and sync the directory.
+ *   1. Unlink the old database's -shm, -wal and -journal files, and sync the directory.
  *   2. Rename stage/db.sqlite to db.sqlite, and sync both directories.
  *   3. Rename .ready to .done.
  * At each point either the old or the new file is complete, and the swap can be repeated. The old file lacks
@@ -98,7 +98,7 @@ int stage_put(struct stage *s, uint32_t chunk, bool is_delta, const void *p, siz
  * restarts; Q_IO. After the first two, stage_step() may find the missing chunks. */
 int stage_verify(struct stage *s, unsigned chunks_max, bool *ret_verified, struct error *e);
 /* Verifies the remaining chunks, and makes the snapshot durable and ready. Errors: those of stage_verify();
- * Q_NO_SPACE; Q_IO, which is final if a sync failed. */
+ * Q_NOT_FOUND if the staging file was deleted; Q_NO_SPACE; Q_IO, which is final if a sync failed. */
 int stage_finish(struct stage *s, struct error *e);
 
 /* Replaces the database with the staged snapshot. The database must stay closed until this returns 0. It may

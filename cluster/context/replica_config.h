@@ -84,6 +84,10 @@ struct replica_config {
     /* Returns true, and a path, if an open file of the database, the log or meta is not at its path any more.
      * With ONLY_WRITTEN it checks just the files that the next entry goes to. NULL: no file is watched. */
     bool (*find_moved_file)(void *ctx, bool only_written, char *ret_path, size_t size);
+    /* Creates the WAL index if it was deleted. Returns true while the database must be reopened to use the
+     * new one. May be NULL. */
+    bool (*renew_wal_index)(void *ctx);
+    bool after_crash; /* true if the last run of the node has ended without a stop */
     void *ctx;
 };
 

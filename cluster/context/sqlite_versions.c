@@ -260,7 +260,14 @@ static int save(struct sqlite_versions *v, struct error *e)
         rv = env_sync_dir(c->env, c->config->dir, e);
     }
     v->unsaved = rv != 0;
+    v->has_file = true;
     return rv == Q_NO_SPACE ? 0 : rv; /* the next connection tries again */
+}
+
+int sqlite_versions_rewrite(struct sqlite_versions *v, struct error *e)
+{
+    v->unsaved = v->unsaved || v->has_file;
+    return save(v, e);
 }
 
 static int load(struct sqlite_versions *v, struct error *e)
@@ -277,6 +284,7 @@ static int load(struct sqlite_versions *v, struct error *e)
         merge(v, 0, cursor_of(file.data, file.len - 4), &changed, NULL);
     }
     v->unsaved = false;
+    v->has_file = rv == 0;
     buf_close(&file);
     return rv == Q_NOT_FOUND || rv == Q_TOO_BIG ? 0 : rv;
 }

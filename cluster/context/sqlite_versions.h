@@ -65,7 +65,7 @@ struct sqlite_versions {
     bool lacks_room;     /* for the change to PINNED */
     bool may_change; /* true if the first batch may give each member the SQLite of its system, unreported */
     enum { FIRST_BATCH_UNSEEN, FIRST_BATCH_PINNED, FIRST_BATCH_OTHER } first_batch; /* its SQLite */
-    bool unsaved;
+    bool unsaved, has_file;
     uint64_t connected_ms;   /* when the last member was connected */
     uint64_t leaderless_ms;  /* since when this node knows no leader; 0: it knows one */
     uint64_t transfer_ms;    /* when this node last began or requested a leadership transfer */
@@ -76,6 +76,8 @@ struct sqlite_versions {
 /* Blocking: reads the file. Call when the members are known, before the database is opened. Errors: Q_NOMEM,
  * Q_IO. */
 int sqlite_versions_open(struct sqlite_versions *v, struct error *e);
+/* Writes the file again, if there has been one. Errors: those of the disk. */
+int sqlite_versions_rewrite(struct sqlite_versions *v, struct error *e);
 /* Takes this node's version from its store, and tells the members of a change. Call it when the store is
  * open, and before the conditions of writes are computed. ROOM: the bytes that writes may take on the disk.
  */

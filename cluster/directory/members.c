@@ -285,6 +285,12 @@ int members_save(struct members *m, struct error *e)
     return rv;
 }
 
+int members_rewrite(struct members *m, struct error *e)
+{
+    m->saved = false;
+    return members_save(m, e);
+}
+
 static bool is_same_row(const struct member *a, const struct member *b)
 {
     return a->incarnation == b->incarnation && a->state == b->state && a->changed == b->changed &&

@@ -39,6 +39,8 @@ const char *members_damage(const struct members *m);
 /* Makes the list durable if it is not. Blocks for small writes. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM; the list
  * in memory stays valid, and the next call tries again. */
 int members_save(struct members *m, struct error *e);
+/* As members_save(), also if the list was saved before. */
+int members_rewrite(struct members *m, struct error *e);
 
 /* Merges the COUNT members at ALL into the list, and saves it if that changed it. A member whose CHANGED is
  * lower than that of the list is ignored. Errors: those of members_save(), with the list changed; and, with

@@ -101,6 +101,12 @@ static int check_state(const struct recovery *r, struct error *e)
     if (meta->removed) {
         return error_set(e, Q_DENIED, "it was removed from the cluster");
     }
+    if (r->voter_count == 0 && r->applied > 0) {
+        return error_set(e, Q_CORRUPT,
+                         "its log has lost the list of voters; to use its database: quorate restore --from "
+                         "%.150s/db.sqlite",
+                         r->dir);
+    }
     /* A node that is both superseded and retired has led a cluster of its own. */
     if ((meta->superseded && !meta->retired) || r->voter_count == 0) {
         return error_set(e, Q_CONFLICT, "it has never worked in the cluster");

@@ -2,11 +2,28 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
+#include "cluster/disk/compactor.h"
+#include "raft_glue/applier.h"
 
 enum { CHECK_MS = 500, SHOWN_PATH_MAX = 200 };
+
+static bool is_segment(const char *path)
+{
+    const char *name = strrchr(path, '/');
+
+    return name != NULL && strncmp(name, "/segment-", strlen("/segment-")) == 0;
+}
+
+bool file_watch_restart_cures(const char *path)
+{
+    const char *name = strrchr(path, '/');
+
+    return is_segment(path) || (name != NULL && strcmp(name, "/db.sqlite-wal") == 0);
+}
 
 static void set_missing(struct file_watch *w, const char *path)
 {
@@ -15,23 +32,45 @@ static void set_missing(struct file_watch *w, const char *path)
     if (path != NULL && w->missing[0] == '\0') {
         context_log(c, "files_missing dir=\"%s\" file=\"%s\"", c->config->dir, path);
     }
+    snprintf(w->path, sizeof w->path, "%s", path != NULL ? path : "");
     w->missing[0] = '\0';
     if (path != NULL) {
-        snprintf(w->missing, sizeof w->missing, "%s was deleted, moved or replaced", path);
+        snprintf(w->missing, sizeof w->missing, "%.*s was deleted, moved or replaced", SHOWN_PATH_MAX, path);
     }
     fitness_set(c->fitness, UNFIT_FILES_MISSING, path != NULL);
+}
+
+/* A segment without entries is prepared again, and a compaction removes one whose entries are applied. Only
+ * the one in use stays missing; the compaction saves its Raft configuration in meta, for the next start. */
+static void drop_segment(const struct file_watch *w, const char *path)
+{
+    const struct context *c = w->context;
+    /* At the first check, a program may still be removing the whole directory. */
+    bool was_missing = strcmp(path, w->path) == 0;
+
+    if (context_is_stopping(c) || (was_missing && consensus_renew_segment(c->consensus, path))) {
+        return;
+    }
+    if (applier_position(c->applier)->index > consensus_compacted_index(c->consensus)) {
+        compactor_make_room(c->compactor, applier_floor(c->applier));
+    }
 }
 
 void file_watch_tick(struct file_watch *w)
 {
     const struct replica_config *config = w->context->config;
     uint64_t now = env_now_ms(w->context->env);
-    char path[SHOWN_PATH_MAX];
+    char path[FILE_WATCH_PATH_MAX];
 
-    if (config->find_moved_file != NULL && now - w->checked_ms >= CHECK_MS) {
-        w->checked_ms = now;
-        set_missing(w, config->find_moved_file(config->ctx, false, path, sizeof path) ? path : NULL);
+    if (config->find_moved_file == NULL || now - w->checked_ms < CHECK_MS) {
+        return;
     }
+    w->checked_ms = now;
+    bool is_missing = config->find_moved_file(config->ctx, false, path, sizeof path);
+    if (is_missing && is_segment(path)) {
+        drop_segment(w, path);
+    }
+    set_missing(w, is_missing ? path : NULL);
 }
 
 struct voter_count {
@@ -63,7 +102,7 @@ static struct voter_count count_voters(const struct context *c)
 bool file_watch_before_entry(struct file_watch *w)
 {
     const struct replica_config *config = w->context->config;
-    char path[SHOWN_PATH_MAX];
+    char path[FILE_WATCH_PATH_MAX];
 
     if (config->find_moved_file == NULL || w->missing[0] != '\0' || count_voters(w->context).all > 1 ||
         !config->find_moved_file(config->ctx, true, path, sizeof path)) {
@@ -80,11 +119,16 @@ int file_watch_refuses(const struct file_watch *w, struct error *e)
     if (count.without_files == 0 || count.with_files > count.all / 2) {
         return 0;
     }
-    bool is_own = w->missing[0] != '\0';
-    return error_set(e, Q_NO_SPACE,
-                     "node %" PRIu64
-                     " would lose the write when it stops: %s. Move the original back, or save "
-                     "the data with quorate dump before you stop the node",
-                     is_own ? w->context->id : count.without_files,
-                     is_own ? w->missing : "one of its files was deleted, moved or replaced");
+    if (w->missing[0] == '\0') {
+        return error_set(e, Q_NO_SPACE,
+                         "node %" PRIu64
+                         " would lose the write in a crash: one of its files was deleted, moved or "
+                         "replaced. quorate doctor names the file and the cure",
+                         count.without_files);
+    }
+    return error_set(
+        e, Q_NO_SPACE, "node %" PRIu64 " would lose the write in a crash: %s. Move the original back, or %s",
+        w->context->id, w->missing,
+        file_watch_restart_cures(w->path) ? "stop the node and start it again"
+                                          : "save the data with quorate dump before you stop the node");
 }

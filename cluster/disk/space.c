@@ -74,6 +74,16 @@ static int grow_ballast(struct space *s, struct error *e)
     return first ? env_sync_dir(s->context->env, s->context->config->dir, e) : 0;
 }
 
+/* Another program may have deleted the ballast. After an error the last size stays. */
+static void measure_ballast(struct space *s)
+{
+    uint64_t bytes;
+
+    if (s->seen_ballast > 0 && whole_file_size(s->context->env, s->path, 0, &bytes, NULL) == 0) {
+        s->seen_ballast = bytes;
+    }
+}
+
 /* A file that cannot be read counts as empty. The next read that needs the file reports the error. */
 static void measure_database(struct space *s)
 {
@@ -108,7 +118,7 @@ static void space_run(struct env_work *work)
 
     s->rv = 0;
     switch (s->job) {
-    case JOB_MEASURE: break;
+    case JOB_MEASURE: measure_ballast(s); break;
     case JOB_GROW: s->rv = grow_ballast(s, &s->error); break;
     case JOB_DELETE: s->rv = delete_ballast(s, &s->error); break;
     }

@@ -18,6 +18,8 @@ static const char *const reasons[] = {
     [META_FENCE_HISTORY] = "the other members have lost entries that were applied here",
 };
 
+static const char undamaged[] = "the whole database was read and is undamaged";
+
 static struct fence *fence_of(void *ctx)
 {
     return ((struct context *)ctx)->fence;
@@ -396,7 +398,7 @@ static const char *reason_to_lift(const struct fence *f, enum meta_fence fence, 
         return "the saved digest is of other content: it is computed again";
     }
     if (fence == META_FENCE_PAGE && f->is_verified) {
-        return "the whole database was read and is undamaged";
+        return undamaged;
     }
     return NULL;
 }
@@ -536,4 +538,21 @@ void fence_lift(struct fence *f)
     f->dispute.index = f->dispute.leaderless_ms = 0;
     content_check_settled(f->context->check);
     divergence_set_fenced(f->context->divergence, false);
+}
+
+void fence_reopened(struct fence *f, bool sound)
+{
+    const struct meta_state *meta = consensus_meta(f->context->consensus);
+    struct store_position at;
+
+    f->bad_pages = store_bad_pages(f->context->store);
+    store_position(f->context->store, &at);
+    if (at.index < applier_position(f->context->applier)->index) {
+        remember_applied(f);
+    }
+    if (sound && meta->fence == META_FENCE_PAGE) {
+        context_log(f->context, "fence_lifted index=%" PRIu64 " reason=\"%s\"", meta->fence_index, undamaged);
+        consensus_fence(f->context->consensus, META_NO_FENCE, 0);
+        fence_lift(f);
+    }
 }

@@ -53,6 +53,9 @@ void fence_start(struct fence *f);
 void fence_tick(struct fence *f);
 /* Ends any fence or dispute, after the database of another member was installed. */
 void fence_lift(struct fence *f);
+/* Call it after store_reopen(), before the applier restarts. SOUND: the whole database was read without an
+ * error. */
+void fence_reopened(struct fence *f, bool sound);
 
 /* True unless the content of member ID is known to be wrong. */
 bool fence_agrees(const struct fence *f, uint64_t id);

@@ -118,6 +118,9 @@ enum which_sqlite replica_sqlite(const struct replica *r)
 /* A change of members passes, because it can bring a voter that has its files. */
 int replica_refuses(void *ctx, const struct batcher_command *command, struct error *e)
 {
+    if (replica_of(ctx)->installer.reopens) {
+        return error_set(e, Q_BUSY, "the leader reopens its database: try again");
+    }
     if (!capacity_changes_members(command)) {
         TRY(file_watch_refuses(&replica_of(ctx)->file_watch, e));
     }

@@ -150,6 +150,7 @@ struct replica_role {
     bool audits;             /* commands must name their sender (storage/execute/audit.h) */
     uint8_t command_version; /* as in struct replica_status */
     uint64_t term, leader, last, commit, applied;
+    const char *missing_file; /* the path of one, with FILES_MISSING; valid until the loop continues */
 };
 void replica_role(struct replica *r, struct replica_role *ret_role);
 /* The command version (storage/command/batch.h) of an entry that is written now, as far as this node knows.
@@ -186,6 +187,9 @@ int replica_check(struct replica *r, struct replica_check *check, struct error *
  * cannot begin now, because a snapshot is being taken. */
 bool replica_compact(struct replica *r);
 bool replica_is_compacting(const struct replica *r);
+/* Writes the files with the members, the cluster info and the versions of SQLite again. Blocks for small
+ * writes. Errors: Q_CLOSED; those of the disk. */
+int replica_rewrite_files(struct replica *r, struct error *e);
 /* As log_wipe() of raft_glue/log/log.h. */
 enum log_wipe replica_wipe_log(struct replica *r, uint64_t index);
 

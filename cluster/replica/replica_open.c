@@ -12,6 +12,8 @@
 #include "cluster/replica/replica_impl.h"
 #include "cluster/requests/forwarded.h"
 #include "raft_glue/log/meta.h"
+#include "raft_glue/repair/offline.h"
+#include "storage/sqlite/page_sum.h"
 
 enum {
     BACKLOG_MAX = 64, /* commands wait while more committed entries are not applied */
@@ -270,6 +272,31 @@ static int find_self(struct replica *r, struct error *e)
     return 0;
 }
 
+/* Begins the member list with the voters in the log, because its file is missing. The database has the other
+ * members. E has the error of that file. */
+static int open_members_from_log(struct replica *r, struct error *e)
+{
+    struct peers_member voters[PEERS_MAX];
+    struct offline *log = NULL;
+    unsigned count = 0;
+    bool has_self = false;
+
+    if (offline_open(r->config.env, r->dir, 0, 0, &log, NULL) == 0) {
+        for (; count < log->voters && count < PEERS_MAX; count++) {
+            voters[count].id = log->voter[count].id;
+            snprintf(voters[count].address, sizeof voters[count].address, "%s", log->voter[count].address);
+            has_self = has_self || voters[count].id == log->meta.node_id;
+        }
+        offline_close(log);
+    }
+    if (!has_self) {
+        const struct error why = *e;
+
+        return error_set(e, why.code, "%.200s; " META_REPLACE("ID"), why.text);
+    }
+    return members_open(r->config.env, r->dir, voters, count, &r->context.members, e);
+}
+
 /* Opens the member list. A node that has joined first deletes the file of an earlier attempt, which may be
  * from another cluster. Its list is durable before its meta file. Otherwise:
  * 1. The node writes the meta file, and crashes before it writes the list.
@@ -282,7 +309,8 @@ static int open_members(struct replica *r, struct error *e)
     if (joined != NULL) {
         TRY(whole_file_remove(r->config.env, r->dir, "members", e));
     }
-    TRY(members_open(r->config.env, r->dir, r->first, r->config.count, &r->context.members, e));
+    int rv = members_open(r->config.env, r->dir, r->first, r->config.count, &r->context.members, e);
+    TRY(rv == Q_NOT_FOUND ? open_members_from_log(r, e) : rv);
     if (joined != NULL) {
         return members_set(r->context.members, joined->members, joined->count, e);
     }
@@ -394,6 +422,26 @@ static bool had_bad_page(struct replica *r)
     return meta_read(r->config.env, r->dir, &meta, &ignored) == 0 && meta.fence == META_FENCE_PAGE;
 }
 
+/* True if the WAL of a crashed node is gone. If the crash has interrupted a checkpoint, the file has pages of
+ * two states, each with a valid checksum. */
+static bool has_lost_wal(struct replica *r)
+{
+    return r->config.after_crash &&
+           whole_file_find(r->config.env, r->dir, "db.sqlite-wal", NULL) == Q_NOT_FOUND;
+}
+
+static bool is_database_doubted(struct replica *r)
+{
+    uint64_t bytes = 0;
+
+    if (!had_bad_page(r) && !has_lost_wal(r)) {
+        return false;
+    }
+    /* Until its first checkpoint, the file has one page and no table. */
+    return whole_file_size(r->config.env, r->context.database, ENV_DATABASE, &bytes, NULL) != 0 ||
+           bytes > (has_lost_wal(r) ? PAGE_BYTES : 0);
+}
+
 static int open_store(struct replica *r, struct error *e)
 {
     struct store_config config = {
@@ -408,7 +456,7 @@ static int open_store(struct replica *r, struct error *e)
         .cache_bytes = r->config.sqlite_cache_bytes,
         .checkpoint_bytes = r->config.checkpoint_bytes,
         .concurrent_bytes = r->config.concurrent_bytes,
-        .doubted = had_bad_page(r),
+        .doubted = is_database_doubted(r),
         .has_peers = members_count(r->context.members) > 1,
         .adopt_sqlite = r->config.adopt_sqlite,
         .elapsed_ns = elapsed_ns,
@@ -504,7 +552,15 @@ static int open_consensus(struct replica *r, struct error *e)
 
     memcpy(config.cluster_id, r->context.cluster_id, CLUSTER_ID_BYTES);
     config.count = first_servers(r, servers);
-    TRY(consensus_open(&config, &r->context.consensus, &report, e));
+    int rv = consensus_open(&config, &r->context.consensus, &report, e);
+    if (rv == Q_CORRUPT && r->context.store == NULL &&
+        whole_file_is_there(config.env, r->dir, "db.sqlite-wal")) {
+        struct error ignored;
+
+        open_store(r,
+                   &ignored); /* closing it copies the WAL, so that a restore from the file has all writes */
+    }
+    TRY(rv);
     r->config.id = r->context.id = consensus_meta(r->context.consensus)->node_id;
     memcpy(r->context.cluster_id, consensus_meta(r->context.consensus)->cluster_id, CLUSTER_ID_BYTES);
     repair_opened(&r->repair, &report);
@@ -817,6 +873,14 @@ void replica_set_secrets(struct replica *r, const struct peers_secrets *secrets)
     r->secrets = *secrets;
     pthread_mutex_unlock(&r->secrets_lock);
     peers_set_secrets(r->context.peers, secrets);
+}
+
+int replica_rewrite_files(struct replica *r, struct error *e)
+{
+    TRY(context_check(&r->context, e));
+    TRY(members_rewrite(r->context.members, e));
+    TRY(cluster_info_save(r->config.env, r->dir, &r->context.info, e));
+    return sqlite_versions_rewrite(&r->sqlite_versions, e);
 }
 
 void replica_retry_certificates(struct replica *r)

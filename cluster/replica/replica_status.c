@@ -78,6 +78,7 @@ void replica_role(struct replica *r, struct replica_role *ret_role)
         .removed = consensus_removed(r->context.consensus),
         .left_behind = fitness_is_left_behind(&r->fitness),
         .files_missing = r->file_watch.missing[0] != '\0',
+        .missing_file = r->file_watch.path,
         .audits = store_audits(r->context.store),
         .command_version = applier_position(r->context.applier)->command_version,
         .term = consensus_term(r->context.consensus),

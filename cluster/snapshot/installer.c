@@ -129,6 +129,11 @@ int installer_finish(void *ctx, const struct consensus_snapshot *snapshot, struc
     const struct context *c = ctx;
 
     if (stage_swap(c->env, c->config->dir, snapshot->index, snapshot->term, e) != 0) {
+        const struct error why = *e;
+
+        if (why.code == Q_NOT_FOUND) {
+            error_set(e, why.code, "%.200s; " META_REPLACE("ID"), why.text);
+        }
         return error_wrap(e, "the install that was under way, of index %" PRIu64, snapshot->index);
     }
     return 0;
@@ -225,6 +230,64 @@ static void swap_done(struct env_work *work)
     }
 }
 
+/* ---- reopening the database ---- */
+
+static bool must_reopen(const struct context *c)
+{
+    return c->config->renew_wal_index != NULL && c->config->renew_wal_index(c->config->ctx) &&
+           can_install(c) && !consensus_recovering(c->consensus) && !fence_is_unfit(c->fence);
+}
+
+static void begin_reopening(struct installer *i)
+{
+    const struct context *c = i->context;
+
+    c->fence->installing = i->reopens = true;
+    /* A page that has fenced the node may have been in the WAL. */
+    i->bad_pages = c->fence->raised ? 0 : c->fence->bad_pages;
+    applier_stop(c->applier);
+    snapshots_cancel(c->snapshots, true);
+    batcher_abandon(c->batcher);
+}
+
+static void reopen_on_thread(struct env_work *work)
+{
+    struct installer *i = CONTAINER_OF(work, struct installer, work);
+
+    i->rv = store_reopen(i->context->store, i->bad_pages, &i->is_checked, &i->error);
+    if (i->rv == 0) {
+        i->rv = context_keep_wal_name(i->context, &i->error);
+    }
+}
+
+static void reopen_done(struct env_work *work)
+{
+    struct installer *i = CONTAINER_OF(work, struct installer, work);
+    struct context *c = i->context;
+
+    i->swapping = i->reopens = c->fence->installing = false;
+    if (c->dead) {
+        return;
+    }
+    if (i->rv == Q_CORRUPT) {
+        fence_page_bad(c, &i->error);
+        return;
+    }
+    if (i->rv != 0) {
+        c->fatal(c, &i->error);
+        return;
+    }
+    fence_reopened(c->fence, i->is_checked);
+    applier_restart(c->applier);
+    context_log(c, "file_recreated file=\"%s-shm\"", c->database);
+    if (c->stopping) {
+        applier_stop(c->applier);
+    } else {
+        applier_poll(c->applier);
+        i->advanced(c);
+    }
+}
+
 /* Starts the swap when nothing uses the database any more. */
 static void try_swap(struct installer *i)
 {
@@ -233,7 +296,9 @@ static void try_swap(struct installer *i)
     if (!i->swapping && applier_idle(c->applier) && trials_idle(c->trials) && head_runs_idle(c->head_runs) &&
         !snapshots_taking(c->snapshots)) {
         i->swapping = true;
-        i->work = (struct env_work){.run = swap_on_thread, .done = swap_done, .thread = ENV_WORKER};
+        i->work = (struct env_work){.run = i->reopens ? reopen_on_thread : swap_on_thread,
+                                    .done = i->reopens ? reopen_done : swap_done,
+                                    .thread = ENV_WORKER};
         env_run(c->env, &i->work);
     }
 }
@@ -254,6 +319,9 @@ void installer_tick(struct installer *i)
 {
     const struct context *c = i->context;
 
+    if (must_reopen(c)) {
+        begin_reopening(i);
+    }
     if (c->fence->installing && !c->stopping) {
         try_swap(i);
     }

@@ -7,6 +7,9 @@
  *   3. When no entry, trial or snapshot uses the database any more, the worker thread swaps the files.
  *   4. Consensus ends the install, the fence is lifted, and applying resumes after the snapshot's index.
  *
+ * If another program has deleted the WAL index, steps 2 to 4 reopen the same database (store_reopen()),
+ * without consensus.
+ *
  * Threads: loop only; files are swapped on the worker thread. */
 #ifndef QUORATE_CLUSTER_SNAPSHOT_INSTALLER_H
 #define QUORATE_CLUSTER_SNAPSHOT_INSTALLER_H
@@ -23,8 +26,11 @@ struct installer {
     /* Read-only for other modules. */
     struct snapshot_receiver *receiver;
     uint64_t count; /* number of installed snapshots */
+    bool reopens;   /* true while the database is reopened, and not replaced */
     /* Private. */
     bool swapping;            /* True while the worker thread swaps the files. */
+    bool is_checked;          /* True if the reopening has read the whole database. */
+    uint64_t bad_pages;       /* store_bad_pages() up to which the reopening needs no such check */
     bool resets_log;          /* True if the log is emptied and restarts after the snapshot. */
     uint64_t index, term;     /* of the snapshot */
     bool handled_leftover;    /* True if the stage of an earlier process is reused or removed. */

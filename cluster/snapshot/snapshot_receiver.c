@@ -641,6 +641,10 @@ static void handle_failure(struct snapshot_receiver *t)
     } else if (t->state == SNAPSHOT_VERIFYING && (t->rv == Q_CORRUPT || t->rv == Q_CONFLICT)) {
         log_wait(t, &t->error); /* a chunk did not read back as written: scan again */
         run_work(t, SNAPSHOT_SCANNING);
+    } else if (t->state == SNAPSHOT_VERIFYING && t->rv == Q_NOT_FOUND) {
+        log_wait(t, &t->error); /* another program has deleted the staging file */
+        t->reopen = true;
+        run_work(t, SNAPSHOT_SCANNING);
     } else {
         t->context->fatal(t->context, &t->error);
     }

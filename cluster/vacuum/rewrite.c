@@ -130,17 +130,17 @@ static int swap_files(void *ctx, struct error *e)
 
     store_close(w->fresh);
     w->fresh = NULL;
-    /* Keeps the old file open, so that the rename does not free its blocks. Not as ENV_DATABASE: SQLite,
-     * which has closed the file, would have to wait while the blocks are freed. */
-    env_open(c->env, c->database, 0, &w->old, NULL);
     return stage_replace_database(c->env, c->config->dir, w->path, e);
 }
 
 static int swap(struct rewrite *w, struct error *e)
 {
     struct store_position at;
+    struct env_file *file;
 
     TRY(check_equal(w, e));
+    TRY(env_open(w->context->env, w->path, ENV_DATABASE, &file, e)); /* another program may have deleted it */
+    env_close(w->context->env, file);
     TRY(store_swap(w->context->store, READS_WAIT_MS, swap_files, w, e));
     TRY(context_keep_wal_name(w->context, e));
     store_position(w->context->store, &at);
@@ -158,8 +158,6 @@ static int clean_files(struct rewrite *w, UNUSED struct error *e)
 
     store_close(w->fresh);
     w->fresh = NULL;
-    env_close(env, w->old);
-    w->old = NULL;
     stage_unlink_database(env, w->path, true, NULL);
     if (w->why.code == Q_OK && env_open(env, w->context->database, ENV_DATABASE, &file, NULL) == 0) {
         env_size(env, file, &w->final_bytes, NULL);
@@ -603,7 +601,6 @@ void rewrite_close(struct rewrite *w)
 {
     applier_free(w->follower);
     store_close(w->fresh);
-    env_close(w->context->env, w->old);
 }
 
 /* ---- invariants ---- */
@@ -636,7 +633,7 @@ const char *rewrite_check_state(const struct rewrite *w)
     if ((w->report.state == VACUUM_RUNNING) != (w->step != REWRITE_IDLE)) {
         return "rewrite: the report says whether a rewrite runs";
     }
-    if (w->step == REWRITE_IDLE && (w->fresh != NULL || w->old != NULL)) {
+    if (w->step == REWRITE_IDLE && w->fresh != NULL) {
         return "rewrite: no file stays open after a rewrite";
     }
     return check_step(w);

@@ -75,7 +75,6 @@ struct rewrite {
     struct store *fresh;      /* the new database; NULL if it is not open */
     struct applier *follower; /* applies entries to FRESH */
     struct store_check found;
-    struct env_file *old; /* the old file, open during the swap; closing it frees its blocks */
     uint64_t spare;       /* bytes of the disk that stay free */
     uint64_t final_bytes; /* CLEANING: the file's size. The loop reads REPORT meanwhile */
     uint64_t last;        /* STOPPING: the entry at which both databases stop */

@@ -16,6 +16,7 @@ struct keyring {
     /* Writing the current content, `now`, needs both mutexes; reading it needs either one. */
     pthread_mutex_t read_lock;
     struct keyring_content now, next;
+    bool is_removed; /* by keyring_remove(); guarded by `change_lock` */
     struct env *env;
     char dir[WHOLE_FILE_PATH_MAX];
     char name[COPIES][COPY_NAME_MAX];
@@ -253,6 +254,12 @@ int keyring_repair(struct keyring *ring, struct error *e)
     return end_change(ring, 0, false, e);
 }
 
+int keyring_rewrite(struct keyring *ring, struct error *e)
+{
+    begin_change(ring);
+    return end_change(ring, 0, !ring->is_removed, e);
+}
+
 int keyring_set_masters(struct keyring *ring, const struct master_keys *masters, struct error *e)
 {
     const struct keyring_content *next = begin_change(ring);
@@ -313,6 +320,7 @@ static int remove_copies(struct keyring *ring, struct error *e)
 int keyring_remove(struct keyring *ring, struct error *e)
 {
     pthread_mutex_lock(&ring->change_lock);
+    ring->is_removed = true;
     int rv = remove_copies(ring, e);
     pthread_mutex_unlock(&ring->change_lock);
     return rv;

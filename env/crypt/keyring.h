@@ -59,6 +59,8 @@ void keyring_name_key(struct keyring *ring, uint8_t ret_key[CRYPT_KEY_BYTES]);
 
 /* Rewrites the keyring if one of its two files is missing, damaged or outdated. */
 int keyring_repair(struct keyring *ring, struct error *e);
+/* Writes both files, whatever they have, unless keyring_remove() was called. */
+int keyring_rewrite(struct keyring *ring, struct error *e);
 /* Makes MASTERS the only keys that open the keyring. Q_INVALID if MASTERS has no key. */
 int keyring_set_masters(struct keyring *ring, const struct master_keys *masters, struct error *e);
 int keyring_set_state(struct keyring *ring, enum keyring_state state, struct error *e);

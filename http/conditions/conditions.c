@@ -18,21 +18,24 @@ const struct condition_row condition_table[CONDITIONS] = {
         {"wrong_data", "critical", "data", "QuorateWrongData",
          "the node is fenced, because its database is damaged or differs from those of the majority",
          "the node answers nothing until its database is rebuilt from the others'",
-         "start the other nodes, and wait; if it recurs, check disk and memory: docs/run/repair.md"},
+         "start the other nodes, and wait; if all are fenced, restore a backup; if it recurs, check disk and "
+         "memory: docs/run/repair.md"},
     [CONDITION_CONTENT_DISPUTED] = {"content_disputed", "critical", "data", "QuorateContentDisputed",
                                     "members have different data, and no majority can say which is right",
                                     "one of them has wrong data",
                                     "start the members that are away, so that a majority decides; or say "
                                     "whose content is wrong: quorate verify --discard ID"},
-    [CONDITION_LOG_DAMAGED] = {"log_damaged", "warning", "data", NULL,
-                               "entries of the node's log are damaged",
-                               "the node does not vote until other members have sent these entries again",
-                               "start the other nodes, and check the disk: docs/run/repair.md"},
-    [CONDITION_FILES_MISSING] = {"files_missing", "critical", "files", NULL,
-                                 "files of the running node were deleted, moved or replaced",
-                                 "the node loses its data when it stops",
-                                 "move the originals back, or replace the node (docs/run/machines.md); if it "
-                                 "is the only one, first run quorate dump FILE"},
+    [CONDITION_LOG_DAMAGED] =
+        {"log_damaged", "warning", "data", NULL, "entries of the node's log are damaged",
+         "the node does not vote until other members have sent these entries again",
+         "start the other nodes, and check the disk; if no member has the entries, stop the nodes and run "
+         "quorate restore --from DIR/db.sqlite: docs/run/repair.md"},
+    [CONDITION_FILES_MISSING] =
+        {"files_missing", "critical", "files", NULL,
+         "files of the running node were deleted, moved or replaced",
+         "the node can lose its data when it stops or crashes",
+         "move the originals back, or replace the node (docs/run/machines.md); if writes "
+         "are refused, run quorate dump FILE, and restore from that file: docs/run/repair.md"},
     [CONDITION_DISK_HANGS] =
         {"disk_hangs", "critical", "disk-wait", "QuorateDiskHangs", "a call to the disk does not return",
          "the node leaves leadership to others, and writes wait for it if another node fails",

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cluster/disk/file_watch.h"
 #include "stores/json_tree.h"
 
 #define DAY_MS         UINT64_C(86400000)
@@ -79,8 +80,13 @@ static void look_at_data(const struct look *l)
             lost == 1 ? "entry" : "entries");
     }
     if (json_tree_flag(l->own, "files_missing")) {
-        ADD(l, CONDITION_FILES_MISSING, NULL,
-            "runs, but files of its directory were deleted, moved or replaced");
+        const char *path = json_tree_text(l->own, "missing_file");
+
+        ADD(l, CONDITION_FILES_MISSING,
+            file_watch_restart_cures(path) ? "move the original back, or stop the node and start it again"
+                                           : NULL,
+            "runs, but files of its directory were deleted, moved or replaced%s%s",
+            path[0] != '\0' ? ": " : "", path);
     }
     if (json_tree_flag(l->own, "sqlite_kept")) {
         ADD(l, CONDITION_SQLITE_KEPT, NULL, "cannot change to the built-in SQLite");

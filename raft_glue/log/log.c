@@ -1088,6 +1088,11 @@ enum log_wipe log_wipe(struct log *l, uint64_t index)
     return segment_pool_is_wiping(&l->pool) ? LOG_WIPE_NEEDS_TIME : LOG_WIPED;
 }
 
+bool log_renew_segment(struct log *l, const char *path)
+{
+    return !l->frozen && segment_pool_renew(&l->pool, path);
+}
+
 bool log_idle(const struct log *l)
 {
     return !has_io_in_progress(l) && l->durable == l->table.last;

@@ -52,7 +52,7 @@ enum { CLUSTER_ID_BYTES = 16, META_ORIGIN_BYTES = 32 };
 #define META_REPLACE(id)                                                                                     \
     "keep its directory, which may be the last copy of some data, and replace it: quorate setup DIR "        \
     "--replace " id ", or quorated --join HOST:PORT --replace " id " --dir NEW"
-#define META_REPLACE_IT META_REPLACE("ID")
+#define META_REPLACE_IT META_REPLACE("ID") "; if no member starts: quorate restore --from DIR/db.sqlite"
 /* Advice for the case that two directories claim one id. */
 #define META_KEEP_BOTH "Delete neither: one may be the last copy of older data (docs/run/recovery.md)"
 /* Advice for an old copy of a disk. The node itself may be healthy, and this copy started beside it. Takes

@@ -77,6 +77,13 @@ static int write_header(struct env *env, const char *path, const struct format_s
     return rv;
 }
 
+/* Another program may have deleted a file that the log no longer needs. */
+static int unlink_if_present(struct env *env, const char *path, struct error *e)
+{
+    int rv = env_unlink(env, path, e);
+    return rv == Q_NOT_FOUND ? 0 : rv;
+}
+
 static void segment_free(struct env *env, struct segment *s)
 {
     if (s != NULL) {
@@ -115,7 +122,7 @@ static int spare_to_segment(struct segment_pool *p, const char *from, bool zero,
     char path[SEGMENT_PATH_MAX];
     segment_path(p->dir, s->head.sequence, path);
     if (renew) {
-        TRY(env_unlink(p->env, from, e));
+        TRY(unlink_if_present(p->env, from, e));
     }
     if (zero) {
         TRY(write_zeros(p->env, from, s->head.bytes, e));
@@ -140,6 +147,10 @@ static int segment_pool_prepare(struct segment_pool *p, uint64_t spare, bool zer
     }
     spare_path(p->dir, spare, from);
     int rv = spare_to_segment(p, from, zero, renew, s, e);
+    if (rv == Q_NOT_FOUND) { /* another program has deleted the file */
+        zero = true;
+        rv = spare_to_segment(p, from, zero, true, s, e);
+    }
     if (rv == 0) {
         *ret_segment = s;
         return 0;
@@ -492,7 +503,10 @@ static void segment_pool_run(struct env_work *work)
         return;
     }
     p->rv = to_spare(p, p->segment, p->spare, &p->error);
-    if (p->rv == 0 && p->drop) {
+    if (p->rv == Q_NOT_FOUND) { /* another program has deleted it */
+        p->drop = true;
+        p->rv = env_sync_dir(p->env, p->dir, &p->error);
+    } else if (p->rv == 0 && p->drop) {
         char path[SEGMENT_PATH_MAX];
         spare_path(p->dir, p->spare, path);
         p->rv = env_unlink(p->env, path, &p->error);
@@ -621,6 +635,32 @@ bool segment_pool_is_wiping(const struct segment_pool *p)
         }
     }
     return p->job != POOL_IDLE;
+}
+
+/* The later segments go, too, because a gap would look like a lost segment. */
+bool segment_pool_renew(struct segment_pool *p, const char *path)
+{
+    char own[SEGMENT_PATH_MAX];
+    uint64_t missing = 0;
+
+    LIST_EACH (&p->ready, item) {
+        uint64_t sequence = CONTAINER_OF(item, struct segment, link)->head.sequence;
+        segment_path(p->dir, sequence, own);
+        missing = strcmp(own, path) == 0 ? sequence : missing;
+    }
+    while (missing != 0 && p->job == POOL_IDLE && !p->stopped && p->next_sequence > missing) {
+        struct segment *s = CONTAINER_OF(p->ready.prev, struct segment, link);
+        segment_path(p->dir, s->head.sequence, own);
+        if (unlink_if_present(p->env, own, NULL) != 0 || env_sync_dir(p->env, p->dir, NULL) != 0) {
+            break;
+        }
+        p->next_sequence = s->head.sequence;
+        list_remove(&s->link);
+        p->ready_count--;
+        segment_free(p->env, s);
+    }
+    segment_pool_work(p);
+    return missing != 0;
 }
 
 void segment_pool_retry(struct segment_pool *p)

@@ -98,11 +98,15 @@ bool member_files_are_new(const struct member_files *f)
 int member_files_check_database(const struct member_files *f, uint64_t index, uint64_t term, struct error *e)
 {
     if (index + 1 < log_first(f->log)) {
-        return error_set(e, Q_CORRUPT, "the database is at index %" PRIu64 " but the log begins at %" PRIu64,
+        return error_set(e, Q_CORRUPT,
+                         "the database is at index %" PRIu64 " but the log begins at %" PRIu64
+                         ": put db.sqlite and its WAL back, or restore a backup (docs/run/repair.md)",
                          index, log_first(f->log));
     }
     if (index > log_last(f->log)) {
-        return error_set(e, Q_CORRUPT, "the database is at index %" PRIu64 " but the log ends at %" PRIu64,
+        return error_set(e, Q_CORRUPT,
+                         "the database is at index %" PRIu64 " but the log ends at %" PRIu64
+                         ", so this node must not vote any more: " META_REPLACE_IT,
                          index, log_last(f->log));
     }
     if (index > 0 && log_term(f->log, index) != term) {

@@ -234,6 +234,35 @@ int checkpoint_find_foreign_commit(struct checkpoint *c, bool *ret_found, struct
     return 0;
 }
 
+bool checkpoint_has_lost_index(struct checkpoint *c)
+{
+    WITH_SQLITE(c->sqlite);
+    bool is_lost = false;
+
+    sqlite3_file_control(c->db, "main", VFS_LAYER_LOST_WAL_INDEX, &is_lost);
+    return is_lost;
+}
+
+/* The VFS knows the checksum of each page that this process has written or recovered (wal_sums.h). */
+int checkpoint_keep_own_frames(struct checkpoint *c, struct error *e)
+{
+    WITH_SQLITE(c->sqlite);
+    sqlite3_file *wal = file_of(c, SQLITE_FCNTL_JOURNAL_POINTER);
+    uint32_t frames = wal != NULL ? wal_index_last_commit(c->db).frames : 0, own = 0;
+    uint8_t page[PAGE_BYTES];
+    int rc = SQLITE_OK;
+
+    while (own < frames && rc == SQLITE_OK) {
+        rc = wal->pMethods->xRead(wal, page, sizeof page, wal_frame_offset(own + 1) + WAL_FRAME_HEADER_BYTES);
+        own += rc == SQLITE_OK;
+    }
+    if (wal != NULL && (rc == SQLITE_OK || rc == SQLITE_IOERR_DATA || rc == SQLITE_IOERR_SHORT_READ)) {
+        rc = wal->pMethods->xTruncate(wal, own > 0 ? wal_frame_offset(own + 1) : 0);
+    }
+    return rc == SQLITE_OK ? 0
+                           : sql_error(c->db, rc, "removing the writes of another program from the WAL", e);
+}
+
 uint64_t checkpoint_left(const struct checkpoint *c, uint64_t index, uint64_t wal_pages)
 {
     bool copied_all = index == c->finished;

@@ -44,6 +44,13 @@ int checkpoint_settle(struct checkpoint *c, struct error *e);
 /* Looks in the WAL for a commit that another program has made while the store was closed. Each commit of the
  * store writes the page of quorate_state, so it finds one that does not. Errors: SQLite's. */
 int checkpoint_find_foreign_commit(struct checkpoint *c, bool *ret_found, struct error *e);
+/* True if the WAL index was deleted or replaced. Its locks then keep no other program from changing the WAL.
+ */
+bool checkpoint_has_lost_index(struct checkpoint *c);
+/* Truncates the WAL after the last frame of the store, or before the first one that another program has
+ * overwritten or removed. No other connection may be in use, and all must be closed afterwards. Errors:
+ * SQLite's. */
+int checkpoint_keep_own_frames(struct checkpoint *c, struct error *e);
 /* Accepts NULL. */
 void checkpoint_free(struct checkpoint *c);
 /* After this call, closing the connection leaves the database file and the WAL unchanged. */

@@ -1313,7 +1313,6 @@ static int copy_back(struct store *s, bool force, struct checkpoint_end *ret_end
     bool is_exclusive = false;
 
     assert(!s->held);
-    TRY(check_present(s, e));
     reader_pool_keep_snapshots(s->readers, false);
     reader_pool_keep_snapshots(atomic_load(&s->caller_readers), false);
     private_pool_trim(&s->transactions);
@@ -1368,6 +1367,13 @@ int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e)
         *ret_index = s->held_index;
         return 0;
     }
+    TRY(check_present(s, e));
+    /* The WAL may be damaged until store_reopen(): a part of it must not reach the file, and the log must
+     * keep its entries. */
+    if (checkpoint_has_lost_index(s->checkpoint)) {
+        *ret_index = 0;
+        return 0;
+    }
     TRY(copy_back(s, store_wal_is_full(s), &end, &position, e));
     *ret_index = end.index;
     return 0;
@@ -1402,6 +1408,10 @@ int store_hold(struct store *s, bool force, struct store_snapshot *ret_snapshot,
     struct store_snapshot snapshot = {.path = s->path};
     struct checkpoint_end end;
     assert(!s->held);
+    TRY(check_present(s, e));
+    if (checkpoint_has_lost_index(s->checkpoint)) {
+        return error_set(e, Q_BUSY, "%s-shm was deleted, and the database is not reopened yet", s->path);
+    }
     TRY(copy_back(s, force, &end, &snapshot.position, e));
     WITH_SQLITE(checkpoint_sqlite(s->checkpoint));
     TRY(build_text(snapshot.sqlite, snapshot.position.command_version, e));
@@ -1457,7 +1467,8 @@ static int swap_exclusively(struct store *s, int (*swap)(void *ctx, struct error
     if (rv != 0) {
         s->why = "was being replaced when that failed";
     }
-    return rv;
+    /* The caller takes Q_BUSY to mean that the old database is still open. */
+    return rv == Q_BUSY ? (int)(e->code = Q_IO) : rv;
 }
 
 int store_swap(struct store *s, unsigned wait_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
@@ -1470,6 +1481,30 @@ int store_swap(struct store *s, unsigned wait_ms, int (*swap)(void *ctx, struct 
                   reads_pause(&s->reads, READS_CLOSED, wait_ms);
     int rv = closed ? swap_exclusively(s, swap, ctx, e)
                     : error_set(e, Q_BUSY, "a read lasted longer than %u ms", wait_ms);
+    reads_resume(&s->reads);
+    gate_unlock(&s->writing);
+    return rv;
+}
+
+static int keep_files(UNUSED void *ctx, UNUSED struct error *e)
+{
+    return 0;
+}
+
+int store_reopen(struct store *s, uint64_t bad_pages, bool *ret_checked, struct error *e)
+{
+    gate_lock_exclusive_within(&s->writing, TIMED_WAIT_NO_LIMIT);
+    reads_pause(&s->reads, READS_CLOSED, TIMED_WAIT_NO_LIMIT);
+    int rv = check_present(s, e);
+    if (rv == 0) {
+        rv = checkpoint_keep_own_frames(s->checkpoint, e);
+    }
+    *ret_checked = store_bad_pages(s) > bad_pages;
+    if (rv == 0) {
+        s->config.doubted = *ret_checked;
+        rv = swap_exclusively(s, keep_files, NULL, e);
+        s->config.doubted = false;
+    }
     reads_resume(&s->reads);
     gate_unlock(&s->writing);
     return rv;

@@ -197,6 +197,12 @@ void store_watch_pages(struct store *s, void (*watch)(void *ctx, uint64_t offset
 int store_swap(struct store *s, unsigned wait_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
                struct error *e);
 
+/* Closes and opens the database as store_swap() does, after its WAL index was deleted. Another program could
+ * write to the WAL meanwhile. Its commits are dropped, and so are the store's own from the first damaged one
+ * on: the index may be lower afterwards. If store_bad_pages() is above BAD_PAGES, the whole database is
+ * checked, and *RET_CHECKED is true. Errors: as store_swap(). */
+int store_reopen(struct store *s, uint64_t bad_pages, bool *ret_checked, struct error *e);
+
 /* Bytes of the WAL that a start would have to read, as of the last commit or checkpoint. */
 uint64_t store_wal_bytes(const struct store *s);
 /* Sets the size at which the WAL counts as full. Initially there is no limit. */

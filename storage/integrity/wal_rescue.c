@@ -163,11 +163,20 @@ static int view_read(sqlite3_file *file, void *p, int n, sqlite3_int64 offset)
     return SQLITE_OK;
 }
 
+/* A view asks for the exclusive lock only to keep the WAL's index in memory. A program that reads the
+ * database must not keep the node from starting, and the node's VFS keeps writers out. */
+static int view_lock(sqlite3_file *file, int level)
+{
+    sqlite3_file *below = ((struct vfs_layer_file *)(void *)file)->below;
+
+    return below->pMethods->xLock(below, level < SQLITE_LOCK_SHARED ? level : SQLITE_LOCK_SHARED);
+}
+
 static int view_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags, int *ret_flags)
 {
     struct vfs_layer *layer = (struct vfs_layer *)(void *)vfs;
 
-    return (flags & SQLITE_OPEN_WAL) != 0
+    return (flags & (SQLITE_OPEN_WAL | SQLITE_OPEN_MAIN_DB)) != 0
                ? vfs_layer_open(layer, name, (struct vfs_layer_file *)(void *)file, flags, ret_flags)
                : vfs_layer_pass(layer, name, file, flags, ret_flags);
 }
@@ -330,7 +339,7 @@ static int rescue(struct view *v, const char *name, const struct ends *ends,
 
 int wal_rescue(const struct connection_place *plain, const struct store_config *config, struct error *e)
 {
-    static const sqlite3_io_methods methods = {.xRead = view_read};
+    static const sqlite3_io_methods methods = {.xRead = view_read, .xLock = view_lock};
     struct ends ends = {.frame = NULL};
     struct vfs_layer *layer = NULL;
     int rv = find_ends(plain, &ends, e);

@@ -10,13 +10,11 @@
 
 #include "storage/sqlite/dispatch.h"
 #include "storage/sqlite/pristine.h"
-#include "storage/sqlite/wal_locks.h"
 
 struct database_file {
     pthread_mutex_t lock; /* SQLite's files are for one thread at a time */
     const char *path;     /* from sqlite3_create_filename(); the VFS keeps the pointer */
     sqlite3_file *file;   /* allocated directly after this struct */
-    struct wal_locks locks;
 };
 
 /* Sets E to the cause of the VFS's last failure. */
@@ -40,7 +38,6 @@ int database_file_open(const char *path, struct database_file **ret_database, st
     }
     pthread_mutex_init(&d->lock, NULL);
     d->file = (sqlite3_file *)(d + 1);
-    wal_locks_init(&d->locks, d->file);
     int rc = vfs->xOpen(vfs, d->path, d->file, SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_READONLY, NULL);
     if (rc != SQLITE_OK) {
         int rv = database_file_failed(d, "open", e);
@@ -55,7 +52,6 @@ void database_file_close(struct database_file *d)
 {
     if (d != NULL) {
         WITH_SQLITE(LINKED_SQLITE);
-        wal_locks_close(&d->locks);
         if (d->file->pMethods != NULL) {
             d->file->pMethods->xClose(d->file);
         }
@@ -63,11 +59,6 @@ void database_file_close(struct database_file *d)
         sqlite3_free_filename(d->path);
         free(d);
     }
-}
-
-struct wal_locks *database_file_locks(struct database_file *d)
-{
-    return &d->locks;
 }
 
 int database_file_size(struct database_file *d, uint64_t *ret_size, struct error *e)

@@ -14,13 +14,10 @@
 #include "base/error.h"
 
 struct database_file;
-struct wal_locks;
 
 /* Errors: Q_NOT_FOUND, Q_IO, Q_NOMEM. */
 int database_file_open(const char *path, struct database_file **ret_database, struct error *e);
 void database_file_close(struct database_file *d); /* accepts NULL */
-/* Returns the locks that this file holds for the connections to its database; borrowed. */
-struct wal_locks *database_file_locks(struct database_file *d);
 int database_file_size(struct database_file *d, uint64_t *ret_size, struct error *e);
 /* As struct env_ops' read. */
 int database_file_read(struct database_file *d, uint64_t offset, void *p, size_t n, size_t *ret_n,

@@ -18,6 +18,9 @@ enum { VFS_LAYER_OWN_CONTROLS = 0x51000000 };
 /* An opcode for xFileControl(), with a bool *: a layer that encrypts reports whether the file is
  * encrypted. */
 enum { VFS_LAYER_IS_ENCRYPTED = 0x51454e43 };
+/* An opcode for xFileControl(), with a bool *: the node's VFS reports whether the WAL index (`-shm`) that the
+ * connections use was deleted or replaced. */
+enum { VFS_LAYER_LOST_WAL_INDEX = 0x514c5749 };
 
 /* The last failure that was returned to SQLite; RC is SQLITE_OK if there was none. */
 struct file_failure {

@@ -213,6 +213,20 @@ KIT_TEST(after_a_swap_that_failed_there_is_no_database_until_one_succeeds, open_
     put_some(k, 2);
 }
 
+static int meet_a_lock(UNUSED void *ctx, struct error *e)
+{
+    return error_set(e, Q_BUSY, "database is locked");
+}
+
+KIT_TEST(a_swap_that_has_closed_the_database_does_not_claim_that_nothing_was_done, open_with_snapshot)
+{
+    struct error e;
+
+    must_fail(store_swap(k->s, TIMED_WAIT_NO_LIMIT, meet_a_lock, NULL, &e), &e, Q_IO, "locked");
+
+    must(store_swap(k->s, TIMED_WAIT_NO_LIMIT, replace, k, &e), &e);
+}
+
 KIT_TEST(an_absent_database_answers_nothing_until_a_swap_brings_one, open_with_snapshot)
 {
     struct store_check check;
