@@ -28,7 +28,14 @@ quorate_move_to_nightly(scene_upgrade) # it begins with the first release
 quorate_move_to_nightly(scene_minority scene_pause scene_restart scene_storm scene_vacuum)
 quorate_move_to_nightly(scene_away) # session_log_sample has a node that catches up, too
 quorate_move_to_nightly(scene_appends) # scene_transfers kills a leader among concurrent transactions, too
-set_tests_properties(scene_concurrent_commits scene_deferred scene_side_by_side PROPERTIES COST 700) # they take longest, and begin first
+# All cases of kit/directory.py, in parts that run side by side.
+foreach(moment "while it runs" "during a vacuum" "during the install" "after a kill")
+    string(REPLACE " " "_" part "${moment}")
+    quorate_nightly_test(scene_directory_${part}
+        ${CMAKE_CURRENT_SOURCE_DIR}/play $<TARGET_FILE_DIR:quorate> ${CMAKE_CURRENT_SOURCE_DIR}/nightly/directory.py ${moment})
+    set_tests_properties(scene_directory_${part} PROPERTIES TIMEOUT 3600)
+endforeach()
+set_tests_properties(scene_directory scene_concurrent_commits scene_deferred scene_side_by_side PROPERTIES COST 700) # they take longest, and begin first
 quorate_short(scene_crash scene_grow_sample)
 
 add_executable(change_rows change_rows.c)
