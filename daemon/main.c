@@ -1,4 +1,5 @@
 /* quorated: a node as a process of its own, built on libquorate. */
+#include <malloc.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -13,6 +14,7 @@
 
 #include "env/descriptors.h"
 #include "env/env_thread.h"
+#include "env/machine_memory.h"
 #include "env/output.h"
 #include "library/call.h"
 #include "node/node.h"
@@ -215,6 +217,17 @@ static void raise_descriptor_limit(void)
     }
 }
 
+/* By default, glibc keeps freed memory for the thread that has used it. With little memory, what the loop has
+ * once needed for responses would then be missing when an entry is applied. */
+static void share_freed_memory(void)
+{
+    enum { LITTLE_MEMORY = 1024 * 1024 * 1024 };
+
+    if (machine_memory_bytes() < LITTLE_MEMORY) {
+        mallopt(M_ARENA_MAX, 1);
+    }
+}
+
 int main(int argc, char **argv)
 {
     struct node_hooks hooks = {.log.ended = on_ended, .exits = true};
@@ -239,6 +252,7 @@ int main(int argc, char **argv)
     umask(S_IRWXG | S_IRWXO); /* what a node writes is for its user alone */
     take_signals(&signals);
     raise_descriptor_limit();
+    share_freed_memory();
     descriptors_fill(); /* before there is a descriptor to get one of their numbers */
     hooks.cancel_fd = signalfd(-1, &signals, SFD_CLOEXEC);
     bool temporary = options_number(&options, OPTION_temporary) != 0;

@@ -7,7 +7,10 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "env/env_thread.h"
 #include "env/text_file.h"
+
+enum { NODE_THREADS = 18 /* with the default options */, LEAST_BYTES = 32 * 1024 * 1024 };
 
 static uint64_t lower(uint64_t a, uint64_t b)
 {
@@ -62,11 +65,17 @@ uint64_t machine_memory_cgroup_limit(const char *list, const char *root)
     return limit;
 }
 
+/* These limits count the whole stack of each thread, although little of it is ever used. */
 static uint64_t process_limit(int resource)
 {
+    const uint64_t stacks = (uint64_t)NODE_THREADS * THREAD_STACK_BYTES;
     struct rlimit limit;
 
-    return getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY ? limit.rlim_cur : UINT64_MAX;
+    if (getrlimit(resource, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) {
+        return UINT64_MAX;
+    }
+    return limit.rlim_cur > stacks + LEAST_BYTES ? limit.rlim_cur - stacks
+                                                 : lower(limit.rlim_cur, LEAST_BYTES);
 }
 
 uint64_t machine_memory_bytes(void)

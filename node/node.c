@@ -1176,7 +1176,7 @@ static int node_prepare(struct quorate *node, struct error *e)
     TRY(paths_make_absolute(&node->options, e));
     TRY(temporary_new(&node->options, &node->temporary, e));
     TRY(small_set_options(&node->options, e));
-    TRY(small_fit_caches(&node->options, machine_memory_bytes(), e));
+    TRY(small_fit_memory(&node->options, machine_memory_bytes(), e));
     TRY(settings_make(&node->options, &node->settings, e));
     TRY(events_new(&node->events, e));
     log.events = node->events;

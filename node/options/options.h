@@ -94,7 +94,8 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "maximum number of client connections",                                                                \
       "Raise it after `clients_crowded` in the log, with the limit on open files.")                          \
     X(http_memory, "http-memory", OPTION_SIZE, "256M", 1 << 20, INT64_C(1) << 40,                            \
-      "memory for requests and unread answers", "Raise it if `quorate_http_memory_refused_total` grows.")    \
+      "memory for requests and unread answers",                                                              \
+      "The default is at most 1/4 of the memory. Raise it if `quorate_http_memory_refused_total` grows.")    \
     X(idle, "http-idle-timeout", OPTION_TIME, "60s", 100, 86400000,                                          \
       "close a client connection after this long without a request",                                         \
       "Keep it above that of a proxy before the node.")                                                      \
@@ -157,7 +158,7 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "log entries that the leader replicates at the same time", "")                                         \
     X(queue_bytes, "queue-bytes", OPTION_SIZE, "64M", 65536, INT64_C(1) << 34,                               \
       "bytes of writes that may wait; further ones are refused",                                             \
-      "Raise it if `quorate_batcher_refused_total` grows.")                                                  \
+      "The default is at most 1/16 of the memory. Raise it if `quorate_batcher_refused_total` grows.")       \
     X(queue_commands, "queue-commands", OPTION_NUMBER, "100000", 1, 10000000,                                \
       "number of writes that may wait; further ones are refused",                                            \
       "Raise it if `quorate_batcher_refused_total` grows.")                                                  \

@@ -3,9 +3,22 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* The page cache of SQLite's write connection gets only 1/CACHE_SHARE of the memory. The limits for reads,
- * sorting and more are derived from the cache's size, so the node uses much more than the cache alone. */
-enum { CACHE_SHARE = 32, CACHE_LEAST = 1024 * 1024 };
+#include "node/options/settings.h"
+
+enum { MIB = 1024 * 1024 };
+
+/* These defaults are at most a share of the memory, so that they leave a third for the write that is applied.
+ * The limits for reads, sorting and more are derived from the size of SQLite's page cache, so the node uses
+ * much more than that cache alone. */
+static const struct {
+    enum option option;
+    unsigned divisor, least;
+} shares[] = {
+    {OPTION_sqlite_cache_bytes, 32, MIB},
+    {OPTION_cache_bytes, 32, MIB},
+    {OPTION_queue_bytes, 16, SETTINGS_BODY_MAX},
+    {OPTION_http_memory, 4, 3 * SETTINGS_BODY_MAX},
+};
 
 static const struct {
     enum option option;
@@ -43,16 +56,15 @@ int small_set_options(struct options *o, struct error *e)
     return 0;
 }
 
-int small_fit_caches(struct options *o, uint64_t memory, struct error *e)
+int small_fit_memory(struct options *o, uint64_t memory, struct error *e)
 {
-    static const enum option caches[] = {OPTION_sqlite_cache_bytes, OPTION_cache_bytes};
-    uint64_t most = memory / CACHE_SHARE > CACHE_LEAST ? memory / CACHE_SHARE : CACHE_LEAST;
-    char value[24];
+    for (size_t i = 0; i < sizeof shares / sizeof shares[0]; i++) {
+        uint64_t share = memory / shares[i].divisor, most = share > shares[i].least ? share : shares[i].least;
+        char value[24];
 
-    snprintf(value, sizeof value, "%" PRIu64, most);
-    for (size_t i = 0; i < sizeof caches / sizeof caches[0]; i++) {
-        if ((uint64_t)options_number(o, caches[i]) > most) {
-            TRY(options_set(o, options_name(caches[i]), value, FROM_DEFAULT, e));
+        snprintf(value, sizeof value, "%" PRIu64, most);
+        if ((uint64_t)options_number(o, shares[i].option) > most) {
+            TRY(options_set(o, options_name(shares[i].option), value, FROM_DEFAULT, e));
         }
     }
     return 0;

@@ -7,7 +7,7 @@
 
 /* Lowers the default sizes and limits in O if the option `small` or `temporary` is set. Errors: Q_NOMEM. */
 int small_set_options(struct options *o, struct error *e);
-/* Lowers the default sizes of the caches in O to a share of MEMORY, in bytes. Errors: Q_NOMEM. */
-int small_fit_caches(struct options *o, uint64_t memory, struct error *e);
+/* Lowers the default sizes of the caches and buffers in O to a share of MEMORY bytes. Errors: Q_NOMEM. */
+int small_fit_memory(struct options *o, uint64_t memory, struct error *e);
 
 #endif

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/object.h"
+#include "base/thread_memory.h"
 #include "storage/command/instruction_limit.h"
 #include "storage/command/parts.h"
 #include "storage/command/result.h"
@@ -902,7 +903,10 @@ static void append_result(const struct entry *entry, struct cursor result)
     size_t at = results->len;
 
     if (!entry->is_unawaited) {
+        const struct thread_memory counted = thread_memory;
+
         buf_put_blob(results, result.p, cursor_left(&result));
+        thread_memory = counted; /* no follower needs this copy, so the limit of memory leaves it out */
         return;
     }
     buf_put_u32(results, 0);

@@ -577,17 +577,19 @@ SCENE_TEST(the_limits_of_transactions_reach_the_replica_only_if_they_are_set)
     assert_int_equal(s->settings.replica.transaction_timeout_ms, 30000);
 }
 
-SCENE_TEST(default_caches_shrink_with_the_memory_and_chosen_ones_do_not)
+SCENE_TEST(default_caches_and_buffers_shrink_with_the_memory_and_chosen_ones_do_not)
 {
     set(s, "log-cache-bytes", "20M");
 
-    assert_int_equal(small_fit_caches(&s->o, UINT64_MAX, &s->e), 0);
+    assert_int_equal(small_fit_memory(&s->o, UINT64_MAX, &s->e), 0);
     assert_int_equal(options_number(&s->o, OPTION_sqlite_cache_bytes), 32000 * 1024);
-    assert_int_equal(small_fit_caches(&s->o, 128 << 20, &s->e), 0);
+    assert_int_equal(small_fit_memory(&s->o, 128 << 20, &s->e), 0);
     make(s);
 
     assert_int_equal(s->settings.replica.sqlite_cache_bytes, 4 << 20);
     assert_int_equal(s->settings.replica.cache_bytes, 20 << 20);
+    assert_int_equal(s->settings.replica.queue_bytes, 8 << 20);
+    assert_int_equal(options_number(&s->o, OPTION_http_memory), 32 << 20);
 }
 
 static uint64_t cgroup_limit(struct scene *s, const char *list)
