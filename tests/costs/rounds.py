@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import contextlib
+import shutil
+import sqlite3
+import tempfile
 import time
 import traceback
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from kit import Node, Nodes
 from script import Step
@@ -43,38 +46,51 @@ class Cost(NamedTuple):
         return f"{self.seconds:.2f} s and {self.mib} MiB"
 
 
+def read_tables(node: Node) -> dict[str, list[Any]]:
+    """Plain SQLite reads a copy of the database of a node that is down."""
+    with tempfile.TemporaryDirectory() as copy:
+        for path in node.dir.glob("db.sqlite*"):
+            shutil.copy(path, copy)
+        with contextlib.closing(sqlite3.connect(f"{copy}/db.sqlite")) as db:
+            names = db.execute("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'quorate_*'").fetchall()
+            return {name: db.execute(f"SELECT * FROM {name}").fetchall() for (name,) in names}
+
+
 class Cluster:
+    """Between two rounds, all nodes are down."""
+
     def __init__(self, nodes: Nodes, step: Step) -> None:
         self.nodes, self.ledger = nodes, Ledger()
         self.figures: Counter[str] = Counter()
         nodes.configure(STEADY, "--log-keep-bytes=0")  # a returning follower gets entries, not a snapshot
         for node, mib in zip(nodes, step.option("mib").split(",")):
             node.memory_max = int(mib) << 20
-        self.elect(nodes[0], list(nodes))
+        self.candidate = nodes[0]  # no node has a longer log
+        self.start(list(nodes))
         nodes.leader().execute(*SCHEMA)
+        self.kill()
 
     # ---- processes
 
-    def elect(self, candidate: Node, running: list[Node]) -> None:
-        """Starts the nodes. Only CANDIDATE has a short election timeout, and only until it has won: a busy machine causes no election."""
-        candidate.arguments.remove(STEADY)
-        for node in running:
+    def start(self, nodes: list[Node]) -> None:
+        """Only the candidate has a short election timeout, and only until it has won: a busy machine causes no election."""
+        self.candidate.arguments.remove(STEADY)
+        for node in nodes:
             node.start()
-        candidate.arguments.append(STEADY)
-        for node in running:
+        self.candidate.arguments.append(STEADY)
+        for node in nodes:
             node.wait_ready()
-        candidate.stop()
-        candidate.start()
-        for node in running:
+        self.candidate.stop()  # it transfers leadership
+        self.candidate.start()
+        for node in nodes:
             node.wait_ready()
 
-    def restart(self) -> None:
-        """Kills the nodes that run, all at once, and starts them again."""
-        leader, running = self.nodes.leader(), self.nodes.answering()
-        self.catch_up(leader, running)
-        for node in sorted(running, key=lambda node: node is leader):  # the leader keeps the longest log
+    def kill(self) -> None:
+        """Kills the nodes that run, once they have applied the log."""
+        self.candidate, running = self.nodes.leader(), self.nodes.answering()
+        self.catch_up(self.candidate, running)
+        for node in sorted(running, key=lambda node: node is self.candidate):
             node.kill()
-        self.elect(leader, running)
 
     def catch_up(self, leader: Node, followers: list[Node]) -> None:
         """Waits until they have applied the leader's log. It polls seldom, because a status costs CPU time."""
@@ -96,7 +112,10 @@ class Cluster:
                 self.figures[f"rounds repeated because {why}"] += 1
                 assert attempt < ATTEMPTS, f"no comparison in {ATTEMPTS} attempts, because {why}"
                 self.nodes.start()
+                self.kill()
             else:
+                self.nodes.settle()
+                self.kill()
                 self.check_rows()
                 return self.compare(costs)
 
@@ -105,13 +124,14 @@ class Cluster:
         leader = self.nodes[int(step.option("leader")) - 1]
         down = [node for node in self.nodes if str(node.number) == step.option("down")]
         followers = [node for node in self.nodes if node is not leader and node not in down]
-        self.restart()
+        self.start(list(self.nodes))
         self.nodes.lead(leader)
         self.nodes.settle()
         for node in down:
             node.kill()
         if "restart" in step.words:
-            self.restart()
+            self.kill()
+            self.start([leader, *followers])
             self.nodes.lead(leader)
         with self.same_roles(leader):
             began = {node: node.cpu_seconds() for node in (leader, *followers)}
@@ -147,13 +167,11 @@ class Cluster:
     # ---- the oracle
 
     def check_rows(self) -> None:
-        self.nodes.settle()
-        for (table,) in self.nodes[0].query("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'quorate_*'"):
-            rows, *others = (node.query(f"SELECT * FROM {table}", "none") for node in self.nodes)
-            if any(other != rows for other in others):
-                raise Violation("the nodes have the same rows", f"they differ in {table}")
-            if table == "receipts" and (lost := self.ledger.acknowledged - {number for number, _ in rows}):
-                raise Violation("acknowledged writes stay", f"the receipts {sorted(lost)} are missing")
+        tables, *others = map(read_tables, self.nodes)
+        if different := {name for other in others for name in {*tables, *other} if tables.get(name) != other.get(name)}:
+            raise Violation("the nodes have the same rows", f"they differ in {sorted(different)}")
+        if lost := self.ledger.acknowledged - {number for number, _ in tables["receipts"]}:
+            raise Violation("acknowledged writes stay", f"the receipts {sorted(lost)} are missing")
 
     def compare(self, costs: dict[str, Cost]) -> None:
         text = ", ".join(f"{role}: {cost}" for role, cost in costs.items())

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import re
 import uuid
 from collections import Counter
 from collections.abc import Iterator
@@ -15,6 +16,7 @@ from script import Step
 
 DOCUMENTS, DOCUMENT_KIB = 64, 128
 SEND_SECONDS = 600
+REFUSAL = re.compile("write-memory-max|out of memory")
 
 
 def series(count: object) -> str:
@@ -64,16 +66,19 @@ class Client:
         return int(self.workload.option(name))
 
     def post(self, target: str, body: Any, error: str | None = None) -> Answer | None:
-        """ERROR: the reason with which the request must fail. Returns None if the leader refuses it for its load or its memory."""
+        """ERROR: the reason with which the request must fail. Returns None if it fails because of the leader's load or memory."""
         headers = {"Idempotency-Key": uuid.uuid4().hex} if "keys" in self.workload.words else {}
         answer = self.connection.ask("POST", target, body, headers)
-        assert answer, f"no response from {self.node} in: {self.workload}"
-        reason = answer.header("X-Quorate-Reason")
-        if reason in ("busy", "nomem") and not self.is_alone:
-            self.outcomes["requests refused because of load"] += 1
+        if not answer:
+            assert not self.is_alone, f"no response from {self.node} in: {self.workload}"
+            self.outcomes["requests without a response"] += 1
             return None
-        if reason and "write-memory-max" in answer.text:
-            self.outcomes["requests refused by write-memory-max"] += 1
+        reason = answer.header("X-Quorate-Reason")
+        if reason and (refusal := REFUSAL.search(answer.text)):
+            self.outcomes[f'requests failed with "{refusal[0]}"'] += 1
+            return None
+        if reason == "busy" and not self.is_alone:
+            self.outcomes["requests refused because of load"] += 1
             return None
         assert reason == error, f"the reason {reason} instead of {error} in: {self.workload}: {answer}"
         self.outcomes["requests"] += 1
