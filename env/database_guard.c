@@ -13,11 +13,13 @@
 #include "base/object.h"
 #include "env/clock.h"
 #include "env/descriptors.h"
+#include "storage/sqlite/wal_index.h"
 
 enum {
     FILE_MODE = 0600,
     INDEX_HEADER_BYTES = 96, /* two copies of the header; SQLite rebuilds the index if they are invalid */
-    RECOVERY_LOCK_AT = 122,  /* in the index */
+    PENDING_LOCK_AT = 0x40000000, /* in the database file: no program begins to read while it is held */
+    RECOVERY_LOCK_AT = 122,       /* in the index */
     /* A program that has just opened a file has no lock on it yet. So a file stays locked for this long after
      * it has lost its name. */
     GRACE_MS = 500,
@@ -31,7 +33,7 @@ struct file_kind {
     off_t used_at; /* each connection holds a shared lock on this byte */
 };
 
-static const struct file_kind database_kind = {O_RDONLY, F_RDLCK, 0x40000002, 510, 0x40000002};
+static const struct file_kind database_kind = {O_RDWR, F_RDLCK, 0x40000002, 510, 0x40000002};
 static const struct file_kind index_kind = {O_RDWR | O_CREAT | O_NOFOLLOW, F_WRLCK, 120, 2, 128};
 
 struct guarded_file {
@@ -131,6 +133,25 @@ static int set_lock(const struct guarded_file *f, short type)
     return errno == EACCES ? EAGAIN : errno;
 }
 
+static void try_lock_byte(const struct guarded_file *f, short type, off_t at)
+{
+    struct flock lock = {.l_type = type, .l_whence = SEEK_SET, .l_start = at, .l_len = 1};
+
+    (void)fcntl(f->fd, F_OFD_SETLK, &lock);
+}
+
+/* Keeps new connections of other programs out, or admits them again. The node's own do not ask for this lock
+ * while one of them is open. */
+static void bar_others(struct database_guard *g, bool bars)
+{
+    LIST_EACH (&g->files, link) {
+        if (guarded_file_of(link)->kind == &database_kind && (bars || g->bars_others)) {
+            try_lock_byte(guarded_file_of(link), bars ? F_WRLCK : F_UNLCK, PENDING_LOCK_AT);
+        }
+    }
+    g->bars_others = bars;
+}
+
 static int lock_at(struct database_guard *g, const struct file_kind *kind, const char *path)
 {
     if (find_at(g, path) != NULL) {
@@ -201,10 +222,17 @@ static int prepare_index(struct database_guard *g)
     if (index == NULL) {
         return failure != 0 ? failure : EAGAIN;
     }
-    if (fstat(index->fd, &st) != 0 ||
-        (st.st_size >= INDEX_HEADER_BYTES && pwrite(index->fd, zeros, sizeof zeros, 0) < 0)) {
+    if (fstat(index->fd, &st) != 0) {
         return errno;
     }
+    /* The index of an encrypted database begins at the second region (crypt_vfs.c). */
+    for (off_t at = 0; at <= WAL_INDEX_REGION_BYTES && at + INDEX_HEADER_BYTES <= st.st_size;
+         at += WAL_INDEX_REGION_BYTES) {
+        if (pwrite(index->fd, zeros, sizeof zeros, at) < 0) {
+            return errno;
+        }
+    }
+    try_lock_byte(index, F_UNLCK, RECOVERY_LOCK_AT); /* the file may have lost its name for a while */
     g->mapped = index;
     return 0;
 }
@@ -222,7 +250,10 @@ void database_guard_leave(struct database_guard *g)
 {
     pthread_mutex_lock(&g->lock);
     assert(g->users > 0);
-    g->mapped = --g->users > 0 ? g->mapped : NULL;
+    if (--g->users == 0) {
+        g->mapped = NULL;
+        bar_others(g, false);
+    }
     pthread_mutex_unlock(&g->lock);
 }
 
@@ -270,17 +301,7 @@ static int replace_index(struct database_guard *g)
     if (failure == 0) {
         failure = lock_at(g, &index_kind, path_of(g, "db.sqlite-shm.new", fresh));
     }
-    const struct guarded_file *old = find_at(g, path);
-    if (failure != 0 || rename(fresh, path) != 0) {
-        return failure != 0 ? failure : errno;
-    }
-    if (old != NULL) { /* or a reader waits 10 s for this node to rebuild the old index */
-        struct flock lock = {
-            .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = RECOVERY_LOCK_AT, .l_len = 1};
-
-        (void)fcntl(old->fd, F_OFD_SETLK, &lock);
-    }
-    return 0;
+    return failure != 0 || rename(fresh, path) == 0 ? failure : errno;
 }
 
 int database_guard_replace_index(struct database_guard *g)
@@ -304,13 +325,29 @@ bool database_guard_index_is_lost(struct database_guard *g)
     return is_lost;
 }
 
+/* True if a program that opens the database now would get an index that is not locked. */
+static bool is_index_unlocked(struct database_guard *g)
+{
+    return g->mapped != NULL && find_named(g, &index_kind) == NULL && find_named(g, &database_kind) != NULL;
+}
+
+void database_guard_check_index(struct database_guard *g)
+{
+    if (pthread_mutex_trylock(&g->lock) == 0) {
+        bar_others(g, is_index_unlocked(g));
+        pthread_mutex_unlock(&g->lock);
+    }
+}
+
+/* The first call that misses the index creates no file: a program may be removing the whole directory. */
 bool database_guard_renew_index(struct database_guard *g)
 {
     if (pthread_mutex_trylock(&g->lock) != 0) {
         return false;
     }
-    bool is_renewed = index_is_lost(g) && find_named(g, &database_kind) != NULL &&
-                      lock_named(g, &index_kind) == 0 && index_is_lost(g);
+    bool is_unlocked = is_index_unlocked(g) && (!g->bars_others || lock_named(g, &index_kind) != 0);
+    bar_others(g, is_unlocked);
+    bool is_renewed = !is_unlocked && index_is_lost(g) && find_named(g, &index_kind) != NULL;
     pthread_mutex_unlock(&g->lock);
     return is_renewed;
 }
@@ -321,6 +358,18 @@ static bool is_in_use(const struct guarded_file *f)
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = f->kind->used_at, .l_len = 1};
 
     return fcntl(f->fd, F_OFD_GETLK, &lock) != 0 || lock.l_type != F_UNLCK;
+}
+
+/* A reader would wait 10 s for this node to rebuild the old index F. It gets "database is locked" instead if
+ * the index has its first region, and another program seems to be in a recovery. */
+static void refuse_waiting_readers(const struct guarded_file *f)
+{
+    struct stat st;
+
+    if (fstat(f->fd, &st) == 0 &&
+        (st.st_size >= WAL_INDEX_REGION_BYTES || ftruncate(f->fd, WAL_INDEX_REGION_BYTES) == 0)) {
+        try_lock_byte(f, F_WRLCK, RECOVERY_LOCK_AT);
+    }
 }
 
 void database_guard_sweep(struct database_guard *g)
@@ -335,7 +384,12 @@ void database_guard_sweep(struct database_guard *g)
 
         if (f == g->mapped || find_named(g, f->kind) == f) {
             f->nameless_ms = 0;
-        } else if (f->nameless_ms == 0) {
+            continue;
+        }
+        if (f->kind == &index_kind) {
+            refuse_waiting_readers(f);
+        }
+        if (f->nameless_ms == 0) {
             f->nameless_ms = now_ms;
         } else if (now_ms >= f->nameless_ms + GRACE_MS && !is_in_use(f)) {
             list_remove(link);

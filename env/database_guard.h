@@ -36,6 +36,7 @@ struct database_guard {
     struct list files;
     unsigned users;                    /* the node's connections that use the WAL index */
     const struct guarded_file *mapped; /* the WAL index that they use */
+    bool bars_others;                  /* true while no locked index has the name */
 };
 
 /* DIR is kept, and may be filled in later. */
@@ -64,8 +65,11 @@ int database_guard_replace_index(struct database_guard *g);
 /* True if the node's connections use a WAL index that is no longer at its path. Another program may then have
  * written to the WAL. */
 bool database_guard_index_is_lost(struct database_guard *g);
-/* If the index is lost, creates or locks the one at its path. Returns true if that has succeeded: the
- * connections must then be reopened. Does nothing while another thread uses G. */
+/* Keeps other programs from opening the database while the index at its path is missing or not locked. Call
+ * it as soon as a file of DIR is deleted or renamed. Does nothing while another thread uses G. */
+void database_guard_check_index(struct database_guard *g);
+/* As database_guard_check_index(); call it periodically. It also creates and locks the index. Returns true if
+ * the connections must be reopened to use that one. */
 bool database_guard_renew_index(struct database_guard *g);
 /* Closes the files that have lost their name and are not in use. Freeing their blocks takes time. */
 void database_guard_sweep(struct database_guard *g);

@@ -32,6 +32,7 @@ static const struct {
     {"members", write_replica_files},
     {"charter", write_replica_files},
     {"sqlite-versions", write_replica_files},
+    {"member-memory", write_replica_files},
     {"keys", write_keyring},
     {"keys.2", write_keyring},
     {"events", write_events},

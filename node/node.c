@@ -34,6 +34,7 @@
 #include "node/call_limits.h"
 #include "node/caller_files.h"
 #include "node/certificates.h"
+#include "node/directory_watch.h"
 #include "node/encryption.h"
 #include "node/events.h"
 #include "node/feature_list.h"
@@ -97,6 +98,7 @@ struct quorate {
     struct log_lines *lines;
     struct metric_history metric_history;
     struct lost_files lost_files;
+    struct directory_watch directory_watch;
     struct leader_latency leader_latency;
     struct events *events; /* the history of recent important log lines, for operators (events.h) */
     struct env_timer *tick, *failure_timer;
@@ -609,6 +611,7 @@ static void on_replica_stopped(void *ctx)
 
 static void close_interfaces(struct quorate *node)
 {
+    directory_watch_stop(&node->directory_watch);
     end_start_watch(node);
     close_reading(node);
     caller_files_end(&node->caller_files);
@@ -1033,6 +1036,11 @@ static int open_events(struct quorate *node, UNUSED struct error *e)
     return 0;
 }
 
+static void on_directory_changed(void *ctx)
+{
+    database_guard_check_index(&env_uv_disk(node_of(ctx)->env)->guard);
+}
+
 static int watch_lost_files(struct quorate *node, UNUSED struct error *e)
 {
     node->lost_files = (struct lost_files){.disk = env_uv_disk(node->env),
@@ -1043,6 +1051,8 @@ static int watch_lost_files(struct quorate *node, UNUSED struct error *e)
                                            .log = on_log,
                                            .ctx = node};
     lost_files_tick(&node->lost_files);
+    node->directory_watch = (struct directory_watch){.changed = on_directory_changed, .ctx = node};
+    directory_watch_start(&node->directory_watch, &node->loop, node->settings.replica.dir);
     return 0;
 }
 

@@ -84,6 +84,13 @@ static int save_table(const struct member_memory *m, struct error *e)
     return env_sync_dir(c->env, c->config->dir, e);
 }
 
+int member_memory_rewrite(const struct member_memory *m, struct error *e)
+{
+    uint8_t table[MEMBER_MEMORY_TABLE_MAX];
+
+    return member_memory_encode(m, table) > 1 ? save_table(m, e) : 0;
+}
+
 bool member_memory_merge(struct member_memory *m, uint64_t from, uint64_t bytes, struct cursor table)
 {
     bool has_changed = set_bytes(m, from, bytes);

@@ -187,8 +187,8 @@ int replica_check(struct replica *r, struct replica_check *check, struct error *
  * cannot begin now, because a snapshot is being taken. */
 bool replica_compact(struct replica *r);
 bool replica_is_compacting(const struct replica *r);
-/* Writes the files with the members, the cluster info and the versions of SQLite again. Blocks for small
- * writes. Errors: Q_CLOSED; those of the disk. */
+/* Writes the files with the members, their memory, their versions of SQLite and the cluster info again.
+ * Blocks for small writes. Errors: Q_CLOSED; those of the disk. */
 int replica_rewrite_files(struct replica *r, struct error *e);
 /* As log_wipe() of raft_glue/log/log.h. */
 enum log_wipe replica_wipe_log(struct replica *r, uint64_t index);

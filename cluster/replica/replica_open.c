@@ -880,6 +880,7 @@ int replica_rewrite_files(struct replica *r, struct error *e)
     TRY(context_check(&r->context, e));
     TRY(members_rewrite(r->context.members, e));
     TRY(cluster_info_save(r->config.env, r->dir, &r->context.info, e));
+    TRY(member_memory_rewrite(&r->fitness.memory, e));
     return sqlite_versions_rewrite(&r->sqlite_versions, e);
 }
 

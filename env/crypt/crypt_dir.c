@@ -108,7 +108,7 @@ static int open_keyring(struct crypt_dir *d, const struct master_keys *masters, 
         return error_set(
             e, Q_MISMATCH,
             "the data in %.200s is encrypted, and its files keys and keys.2, which hold its data "
-            "keys, are %s: put a copy of one back; nothing was changed",
+            "keys, are %s: put a copy of one back (without a copy: docs/run/repair.md); nothing was changed",
             d->dir, rv == Q_NOT_FOUND ? "missing" : "damaged");
     }
     if (rv != 0) {

@@ -5,6 +5,7 @@
 #include "base/object.h"
 #include "env/crypt/block_file.h"
 #include "env/crypt/node_files.h"
+#include "storage/sqlite/wal_index.h"
 
 struct crypt_vfs {
     struct vfs_layer layer;
@@ -160,6 +161,26 @@ static int crypt_vfs_control(sqlite3_file *file, int op, void *p)
                : b->pMethods->xFileControl(b, op, p);
 }
 
+/* The node's WAL index begins at the second region of its file. The first one, where other programs look,
+ * says that the WAL is empty. Otherwise:
+ * 1. sqlite3 opens the database of a running node, fails to read it, and keeps the index open.
+ * 2. The node is killed, so that sqlite3 is the last connection.
+ * 3. Its closing checkpoint copies encrypted frames to wrong offsets, and destroys the database. */
+static int crypt_vfs_shm_map(sqlite3_file *file, int region, int bytes, int extend, void volatile **ret_p)
+{
+    sqlite3_file *b = self(file)->file.below;
+    void volatile *first = NULL;
+    int rc = b->pMethods->xShmMap(b, region + 1, bytes, extend, ret_p);
+
+    if (rc == SQLITE_OK && region == 0 && *ret_p != NULL) {
+        rc = b->pMethods->xShmMap(b, 0, bytes, 0, &first);
+    }
+    if (first != NULL && rc == SQLITE_OK) {
+        wal_index_put_empty(first);
+    }
+    return rc;
+}
+
 static const sqlite3_io_methods methods = {
     .xClose = crypt_vfs_close,
     .xRead = crypt_vfs_read,
@@ -167,6 +188,7 @@ static const sqlite3_io_methods methods = {
     .xTruncate = crypt_vfs_truncate,
     .xFileSize = crypt_vfs_size,
     .xFileControl = crypt_vfs_control,
+    .xShmMap = crypt_vfs_shm_map,
 };
 
 static enum file_shape shape_of(const char *name, int flags)

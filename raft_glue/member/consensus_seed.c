@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/whole_file.h"
 #include "base/word.h"
 
 enum { OLD_NAME_MAX = 64 };
@@ -118,12 +119,36 @@ int consensus_seed(const struct consensus_seed *seed, struct error *e)
     return 0;
 }
 
-/* Copies NAME to CTX if it is a file that is created only after meta is durable. */
+struct old_files {
+    bool has_database;
+    char name[OLD_NAME_MAX]; /* of another one */
+};
+
+/* Notes NAME if it is a file that is created only after meta is durable. */
 static void find_old_file(void *ctx, const char *name)
 {
-    if (word_matches_any(name, WORD_LIST("log*", "db.sqlite*"))) {
-        snprintf(ctx, OLD_NAME_MAX, "%s", name);
+    struct old_files *old = ctx;
+
+    if (strcmp(name, "db.sqlite") == 0) {
+        old->has_database = true;
+    } else if (word_matches_any(name, WORD_LIST("log*", "db.sqlite*"))) {
+        snprintf(old->name, sizeof old->name, "%s", name);
     }
+}
+
+/* An empty database does not count: sqlite3 creates one when it is asked to read a missing file. */
+static int find_old_files(const struct consensus_config *config, struct old_files *old, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    uint64_t bytes = 0;
+
+    TRY(env_list_dir(config->env, config->dir, find_old_file, old, e));
+    TRY(whole_file_path(config->dir, "db.sqlite", path, e));
+    if (old->has_database &&
+        (whole_file_size(config->env, path, ENV_DATABASE, &bytes, NULL) != 0 || bytes > 0)) {
+        snprintf(old->name, sizeof old->name, "db.sqlite");
+    }
+    return 0;
 }
 
 /* A directory without meta is new, or has lost its meta. The second case is refused. */
@@ -136,15 +161,15 @@ static int create_meta(struct consensus_config *config, struct meta **ret_meta, 
         .founder = config->founder,
         .log_first = 1,
     };
-    char old_name[OLD_NAME_MAX] = "";
+    struct old_files old = {.has_database = false};
 
-    TRY(env_list_dir(config->env, config->dir, find_old_file, old_name, e));
-    if (old_name[0] != '\0') {
+    TRY(find_old_files(config, &old, e));
+    if (old.name[0] != '\0') {
         return error_set(
             e, Q_CORRUPT,
             "%s/meta is missing, but %s/%s is there: who this node is, its term and its vote are lost, "
             "and it must not vote any more: " META_REPLACE_IT,
-            config->dir, config->dir, old_name);
+            config->dir, config->dir, old.name);
     }
     if (config->id == 0) {
         return error_set(e, Q_INVALID, "%s is a new directory: the node has no id", config->dir);

@@ -85,7 +85,8 @@ int log_swap_finish(struct env *env, const char *dir, struct error *e)
 
 int log_swap_clear(struct env *env, const char *dir, struct error *e)
 {
-    return empty_dir(env, dir, log_name, e);
+    int rv = empty_dir(env, dir, log_name, e);
+    return rv == Q_NOT_FOUND ? 0 : rv; /* another program has deleted it */
 }
 
 int log_swap_forget(struct env *env, const char *dir, struct error *e)

@@ -1,6 +1,7 @@
 #include "storage/sqlite/wal_index.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "base/buf.h"
@@ -101,6 +102,23 @@ int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct
 void wal_index_mark_copied(struct wal_index *index)
 {
     memcpy(index->region[0] + COPIED_FRAMES_AT, index->region[0] + LAST_FRAME_AT, sizeof(uint32_t));
+}
+
+/* The header has two copies of 12 words in the machine's byte order; the last two are its checksum. */
+void wal_index_put_empty(void volatile *region)
+{
+    enum { WORDS = 12, SUM = 10, VERSION = 3007000, INITIALIZED_AT = 12 };
+    uint32_t header[WORDS] = {VERSION};
+    _Atomic uint32_t *to = (_Atomic uint32_t *)(uintptr_t)region;
+
+    ((uint8_t *)header)[INITIALIZED_AT] = 1;
+    for (unsigned i = 0; i < SUM; i += 2) {
+        header[SUM] += header[i] + header[SUM + 1];
+        header[SUM + 1] += header[i + 1] + header[SUM];
+    }
+    for (unsigned i = 0; i < 2 * WORDS; i++) {
+        atomic_store(&to[i], header[i % WORDS]);
+    }
 }
 
 struct wal_commit wal_index_last_commit(sqlite3 *db)

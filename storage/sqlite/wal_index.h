@@ -36,6 +36,9 @@ int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct
  * it is between two transactions. Its next write restarts the WAL. */
 void wal_index_mark_copied(struct wal_index *index);
 
+/* Writes the header of the index of an empty WAL into REGION. Any thread. */
+void wal_index_put_empty(void volatile *region);
+
 struct wal_commit {
     uint32_t frames; /* of the WAL */
     uint32_t database_pages;

@@ -1,11 +1,10 @@
 """Other programs use the database of a node, or delete its files. nightly/directory.py plays all cases of kit/directory.py."""
 import fnmatch
 import re
-import subprocess
 from pathlib import Path
 
 from kit import damage_text, scene
-from kit.directory import FOREIGN, LARGE, PATTERNS, STATEMENTS, Cluster, Moment, Scope, case, delete, run_sqlite3
+from kit.directory import FOREIGN, LARGE, PATTERNS, STATEMENTS, Cluster, Moment, Scope, case, delete, open_sqlite3, run_sqlite3
 
 PAGE_BYTES = 4096
 
@@ -71,11 +70,7 @@ def a_write_right_after_the_wal_index_was_deleted_is_dropped(nodes):
 def a_connection_that_outlasts_the_files_that_it_has_opened_stays_harmless(nodes):
     cluster = Cluster(nodes, Scope.SOLE, encrypted=False)
     node = nodes[0]
-    with subprocess.Popen(["sqlite3", node.dir / "db.sqlite"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as shell:
-        def ask(sql):
-            print(sql, file=shell.stdin, flush=True)
-            return shell.stdout.readline()
-
+    with open_sqlite3(node) as ask:
         assert ask("SELECT is_set FROM flag;") == "1\n"
         delete([node.dir / "db.sqlite-shm"])
         node.wait_said("db.sqlite-shm")
@@ -127,6 +122,20 @@ def a_file_whose_wal_was_deleted_in_the_middle_of_a_checkpoint_is_not_served(nod
     node.wait_said(" rebuilt ")
     nodes.settle()
     assert node.query("SELECT is_set FROM flag", "none") == [[2]]
+
+
+@scene
+def a_node_begins_beside_the_empty_file_that_a_read_of_sqlite3_has_created(nodes):
+    for node in [*nodes, joining := nodes.add()]:
+        node.dir.mkdir()
+        run_sqlite3(node, STATEMENTS["reads"])
+        assert (node.dir / "db.sqlite").exists()
+
+    nodes.start()
+    joining.join()
+
+    joining.put("n/key", "value")
+    nodes.settle()
 
 
 @scene

@@ -8,12 +8,11 @@ import base64
 import enum
 import itertools
 import os
-import re
 import shutil
 import subprocess
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -68,6 +67,8 @@ class Cluster:
         nodes.start(f"--segment-bytes={segment_bytes}", "--ballast-bytes=64K", "--log-keep-bytes=1M", "--ship-rate=2M")
         nodes[0].execute("CREATE TABLE ledger (number INTEGER PRIMARY KEY, flag INTEGER, text TEXT)", "CREATE TABLE flag (is_set INTEGER)",
                          "INSERT INTO flag VALUES (0)", "CREATE TABLE filler (bytes BLOB)")
+        for node in nodes if encrypted else []:
+            shutil.copy(node.dir / "keys", nodes.directory / f"keys-of-{node.number}")
         if compacted:
             self.write(8, LARGE)
             self.compact()
@@ -190,6 +191,10 @@ class Cluster:
                 node.stop()
                 node.start()
                 node.wait_ready()
+        elif "put a copy of one back" in text:
+            for node in self.victims:
+                shutil.copy(self.nodes.directory / f"keys-of-{node.number}", node.dir / "keys")
+            self.nodes.start()
         elif self.scope is Scope.ONE:
             assert "replace" in text, text
             self.replace(self.victims[0])
@@ -229,6 +234,18 @@ def run_sqlite3(node: Node, lines: list[str]) -> str:
     """Runs each line in a connection of its own. Returns the output."""
     script = "".join(f".open '{node.dir}/db.sqlite'\n{line}\n" for line in lines)
     return subprocess.run(["sqlite3"], input=script, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=WAIT_SECONDS).stdout
+
+
+@contextmanager
+def open_sqlite3(node: Node) -> Iterator[Callable[[str], str]]:
+    """One connection. Yields a function that runs a statement, and returns its one line of output."""
+    with subprocess.Popen(["sqlite3", node.dir / "db.sqlite"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as shell:
+        def ask(sql: str) -> str:
+            assert shell.stdin and shell.stdout
+            print(sql, file=shell.stdin, flush=True)
+            return shell.stdout.readline()
+
+        yield ask
 
 
 @contextmanager
@@ -281,8 +298,12 @@ def use_after_kill(cluster: Cluster, act: str, encrypted: bool) -> None:
     is_damage = act == "writes" and not encrypted
     if is_damage and cluster.scope is not Scope.ONE:
         cluster.nodes.shell("quorate backup create --to backup")
-    for node in cluster.victims:
-        node.kill()
+    with ExitStack() as shells:
+        if act == "reads":  # these have opened the files of the running nodes, and are the last to close them
+            for node in cluster.victims[::2]:
+                shells.enter_context(open_sqlite3(node))(STATEMENTS[act][0])
+        for node in cluster.victims:
+            node.kill()
     for node in cluster.victims:
         run_sqlite3(node, STATEMENTS[act])
 
@@ -321,16 +342,16 @@ def named(*patterns: str) -> Callable[[Cluster, Node], list[Path]]:
 
 RECREATED = ["lock", "members", "charter", "events", "ballast", "db.sqlite-shm", "keys.2"]
 # Of these, a node has some only at times. Where it has none, the case deletes nothing.
-TEMPORARY = ["log/spare-*", "log.new", "log.mended", "log.damaged", "sqlite-versions", "joining", "restoring", "curves", "restore-result", "restore-test",
-             "recovery", "recovered", "before-recovery", "restore.new", "old.*", "chunks", "manifests", "stage", "db.sqlite-converted",
-             "db.sqlite-vacuum*", "db.sqlite-temp-*", "spool"]
+TEMPORARY = ["log/spare-*", "log.new", "log.mended", "log.damaged", "sqlite-versions", "member-memory", "joining", "restoring", "curves",
+             "restore-result", "restore-test", "recovery", "recovered", "before-recovery", "restore.new", "old.*", "chunks", "manifests", "stage",
+             "db.sqlite-converted", "db.sqlite-vacuum*", "db.sqlite-temp-*", "spool"]
 WHOLE = ["meta", "log/durable", "log"]
 
 KINDS = {kind.name: kind for kind in [
     Kind("the files without data", named(*RECREATED), returns=True),
     Kind("the temporary files", named(*TEMPORARY)),
     Kind("the staged snapshot", named("stage/db.sqlite")),
-    Kind("the keyring", named("keys", "keys.2"), cured_killed=True, last_copy=True, returns=True, encrypted=True),
+    Kind("the keyring", named("keys", "keys.2"), cured_killed=True, returns=True, encrypted=True),
     Kind("the database", named("db.sqlite"), cured_running=True, last_copy=True),
     Kind("the WAL", named("db.sqlite-wal"), cured_running=True),
     Kind("the WAL and its index", named("db.sqlite-wal", "db.sqlite-shm"), cured_running=True),
@@ -375,36 +396,25 @@ def delete_files(nodes: Nodes, kind: Kind, moment: Moment, scope: Scope, encrypt
         node.start()
         nodes.wait(lambda: (node.dir / "stage/db.sqlite").exists() or node.said(" installed "))
         delete(find() if is_temporary else paths)
-        if kind.name == "the file log":  # an install needs a new segment, so the node exits
+        if kind.name == "the file log":  # the node exits when it needs a segment, and its next start completes the install
             assert node.wait_exit() == 1
-            node.start()
-            cluster.cure()
+            nodes.start()
             cluster.check()
             return
         node.wait_said(" installed ")
 
-    # A swap replaces the database, and an install also the segments.
-    stays_missing = moment is Moment.RUNS or not kind.name.startswith(("the database", "the WAL", "the segment"))
-    cluster.victims = cluster.victims if stays_missing else [node for node in cluster.victims if has_deleted_file(node)]
+    if kind.name.startswith(("the database", "the WAL")):  # a swap brings new ones
+        cluster.victims = [node for node in cluster.victims if not all((node.dir / name).exists() for name in ("db.sqlite", "db.sqlite-wal"))]
+    elif "segment" in kind.name and moment is Moment.INSTALLS:  # the log begins anew
+        cluster.victims = []
     if kind.cured_running and cluster.victims:
         cluster.cure(may_exit=False)
-    elif "segment" in kind.name and moment is not Moment.INSTALLS:
+    elif "segment" in kind.name:
         for node in cluster.victims:
             node.wait_said(" files_missing ")
     if kind.returns and moment is not Moment.INSTALLS:
         nodes.wait(lambda: all(path.exists() for path in paths), [path for path in paths if not path.exists()])
     cluster.check()
-
-
-def has_deleted_file(node: Node) -> bool:
-    """True if it still writes to a database, a WAL or a segment that was deleted. It may only lock a database that it has replaced."""
-    def is_written(descriptor: Path) -> bool:
-        try:
-            return bool(descriptor.lstat().st_mode & 0o200) and bool(re.search(r"(db\.sqlite|-wal|segment-\w+) \(deleted\)$", os.readlink(descriptor)))
-        except FileNotFoundError:
-            return False
-
-    return not within(3, lambda: not any(map(is_written, Path(f"/proc/{node.pid}/fd").iterdir())))
 
 
 def delete_after_kill(cluster: Cluster, kind: Kind, paths: list[Path]) -> None:
