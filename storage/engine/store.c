@@ -442,7 +442,13 @@ static int fill_blank_pages(struct store *s, struct error *e)
     if (rv == 0 && !found) {
         return 0;
     }
-    close_connections(s); /* copies the WAL, which fills the holes of an interrupted checkpoint */
+    if (rv == 0) { /* fills the holes of an interrupted checkpoint; closing would not report a failed write */
+        rv = checkpoint_finish(s->checkpoint, &(struct checkpoint_end){.index = 0}, e);
+    }
+    if (rv != 0) {
+        keep_wal(s);
+    }
+    close_connections(s);
     if (rv != 0) {
         return rv;
     }

@@ -7,6 +7,7 @@
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/wal_sums.h"
 #include "storage/transfer/adopt.h"
+#include "tests/unit/storage/faulty_vfs.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"
 
@@ -173,6 +174,22 @@ KIT_TEST(blank_pages_that_an_older_release_has_left_get_their_checksum, fill_by_
 
     assert_int_equal(pages_without_checksum(k->path), 0);
     kit_start(k);
+}
+
+/* The failed write may have torn a page, which an encrypted file would report as damage. */
+KIT_TEST(a_write_that_fails_while_a_start_fills_blank_pages_is_an_error_of_the_disk, fill_by_rules_2)
+{
+    kit_execute(k, "CREATE TABLE new (a)");
+    kill_store(k);
+    assert_int_equal(truncate(k->path, size_of(k->path) + PAGE_BYTES), 0); /* a checkpoint has begun */
+    faulty_vfs_register();
+    k->config.vfs = FAULTY_VFS;
+
+    faulty_vfs_fail_one_database_write(SQLITE_IOERR_WRITE);
+    kit_fail_to_start(k, Q_IO, "Input/output error");
+
+    kit_start(k);
+    expect_read(k, "SELECT count(*) n FROM new", "rows n | 0");
 }
 
 KIT_TEST(a_zeroed_page_in_the_file_of_an_older_release_gets_no_checksum, fill_by_rules_2)

@@ -13,7 +13,7 @@ static int (*original_read)(sqlite3_file *, void *, int, sqlite3_int64);
 static int (*original_write)(sqlite3_file *, const void *, int, sqlite3_int64);
 static int (*original_sync)(sqlite3_file *, int);
 static int (*original_shm_map)(sqlite3_file *, int, int, int, void volatile **);
-static atomic_int reads_left, write_rc, next_write_rc, sync_rc, shm_rc, shm_errno;
+static atomic_int reads_left, write_rc, next_write_rc, next_database_write_rc, sync_rc, shm_rc, shm_errno;
 static atomic_bool wal_dirty, ran_ahead, refuse_nameless;
 static atomic_uint temporary_files, wal_writes, wal_syncs;
 
@@ -30,6 +30,9 @@ static int faulty_write(sqlite3_file *f, const void *p, int n, sqlite3_int64 off
 {
     int next = atomic_exchange(&next_write_rc, SQLITE_OK), rc = next != SQLITE_OK ? next : write_rc;
 
+    if (rc == SQLITE_OK && f->pMethods != &wal_methods) {
+        rc = atomic_exchange(&next_database_write_rc, SQLITE_OK);
+    }
     errno = (rc & 0xff) == SQLITE_FULL ? ENOSPC : EIO;
     if (f->pMethods == &wal_methods) {
         wal_dirty = true;
@@ -111,6 +114,11 @@ void faulty_vfs_fail_writes(int rc)
 void faulty_vfs_fail_one_write(int rc)
 {
     next_write_rc = rc;
+}
+
+void faulty_vfs_fail_one_database_write(int rc)
+{
+    next_database_write_rc = rc;
 }
 
 bool faulty_vfs_fail_read(int nth)

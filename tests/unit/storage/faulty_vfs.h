@@ -14,6 +14,8 @@ void faulty_vfs_fail_writes(int rc);
 void faulty_vfs_fail_syncs(int rc);
 /* Only the next write fails so. */
 void faulty_vfs_fail_one_write(int rc);
+/* As before, for the next write to a file that is no WAL. */
+void faulty_vfs_fail_one_database_write(int rc);
 /* Only the NTH read from now on fails; 0: none. Returns whether the one that was asked for before has. */
 bool faulty_vfs_fail_read(int nth);
 /* As faulty_vfs_fail_writes(), for shared memory, with what the system says of it. */
