@@ -52,7 +52,7 @@ class Generator(random.Random):
 
     def bulk(self) -> str:
         kib = self.size(64, 16_384)
-        return f"bulk kib={kib} requests={1 + 32_768 // kib} {self.clients()}"
+        return f"bulk kib={kib} requests={20 + 32_768 // kib} {self.clients()}"
 
     def long(self) -> str:
         return f"{self.choice(('compute', 'index'))} rows={self.size(200_000, 1_000_000)} requests={self.randint(1, 3)} {self.clients()}"
