@@ -235,7 +235,7 @@ bool events_show_crash(struct env *env, const char *dir)
     uint64_t ended_ms = 0;
     struct error ignored;
 
-    if (events_new(&v, &ignored) == 0) {
+    if (events_new(&v, &ignored) == 0 && v != NULL) {
         events_open(v, env, dir, &ended_ms);
         events_free(v);
     }

@@ -650,6 +650,7 @@ bool segment_pool_renew(struct segment_pool *p, const char *path)
     }
     while (missing != 0 && p->job == POOL_IDLE && !p->stopped && p->next_sequence > missing) {
         struct segment *s = CONTAINER_OF(p->ready.prev, struct segment, link);
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each turn removes the last item of the list */
         segment_path(p->dir, s->head.sequence, own);
         if (unlink_if_present(p->env, own, NULL) != 0 || env_sync_dir(p->env, p->dir, NULL) != 0) {
             break;

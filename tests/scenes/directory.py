@@ -14,7 +14,8 @@ for play in [
     case("reads", Moment.INSTALLS, Scope.ONE),
     case("writes", Moment.VACUUMS, Scope.SOLE),
     case("the files without data", Moment.RUNS, Scope.ALL, encrypted=True),
-    case("the temporary files", Moment.INSTALLS, Scope.ONE),
+    case("the staged snapshot", Moment.INSTALLS, Scope.ONE),
+    case("the temporary files", Moment.VACUUMS, Scope.SOLE),
     case("an applied segment", Moment.RUNS, Scope.ALL),
     case("a prepared segment", Moment.RUNS, Scope.SOLE),
     case("the WAL", Moment.RUNS, Scope.ALL),
@@ -66,6 +67,11 @@ def a_write_right_after_the_wal_index_was_deleted_is_dropped(nodes):
     use_without_index(nodes, "writes")
 
 
+def deleted_files(node):
+    """The databases and WAL indexes that it keeps open, though they have no name."""
+    return re.findall(r"/(db\.sqlite(?:-shm)?) \(deleted\)", node.nodes.shell(f"ls -l /proc/{node.pid}/fd 2>/dev/null || true"))
+
+
 @scene
 def a_connection_that_outlasts_the_files_that_it_has_opened_stays_harmless(nodes):
     cluster = Cluster(nodes, Scope.SOLE, encrypted=False)
@@ -78,9 +84,11 @@ def a_connection_that_outlasts_the_files_that_it_has_opened_stays_harmless(nodes
         assert "database is locked" in ask(f"INSERT INTO ledger VALUES ({FOREIGN}, 0, '') RETURNING 'written';")
         assert run_sqlite3(node, ["SELECT count(*) FROM ledger;"]) == f"{len(cluster.acknowledged)}\n"
         assert cluster.vacuum() == ["done"]
+        nodes.wait(lambda: deleted_files(node).count("db.sqlite-shm") <= 1)  # it has closed the one that sqlite3 never had
+        assert "database is locked" in ask(f"INSERT INTO ledger VALUES ({FOREIGN}, 0, '') RETURNING 'written';")
         assert "database is locked" in ask("PRAGMA journal_mode = DELETE;")
 
-    nodes.wait(lambda: "(deleted)" not in nodes.shell(f"ls -l /proc/{node.pid}/fd 2>&1 | grep -E 'db.sqlite(-shm)?( |$)'"), "the old files stay open")
+    nodes.wait(lambda: not deleted_files(node), "the old files stay open")
     assert not node.said(" files_missing ")
     cluster.check()
 

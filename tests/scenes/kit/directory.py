@@ -67,8 +67,9 @@ class Cluster:
         nodes.start(f"--segment-bytes={segment_bytes}", "--ballast-bytes=64K", "--log-keep-bytes=1M", "--ship-rate=2M")
         nodes[0].execute("CREATE TABLE ledger (number INTEGER PRIMARY KEY, flag INTEGER, text TEXT)", "CREATE TABLE flag (is_set INTEGER)",
                          "INSERT INTO flag VALUES (0)", "CREATE TABLE filler (bytes BLOB)")
-        for node in nodes if encrypted else []:
-            shutil.copy(node.dir / "keys", nodes.directory / f"keys-of-{node.number}")
+        if encrypted:
+            for node in nodes:
+                shutil.copy(node.dir / "keys", nodes.directory / f"keys-of-{node.number}")
         if compacted:
             self.write(8, LARGE)
             self.compact()
