@@ -96,6 +96,17 @@ static void send(struct progress *p, struct follower *follower, uint64_t now_ms,
     message_list_add(p->out, m);
 }
 
+/* A message can have one large entry. The follower keeps each entry in memory until it is durable. */
+static bool window_has_room(const struct progress *p, const struct follower *follower)
+{
+    uint64_t first = follower->acked >= log_first(p->log) ? follower->acked + 1 : log_first(p->log);
+
+    return follower->in_flight == 0 ||
+           (follower->in_flight < follower->window &&
+            (follower->next <= first ||
+             log_bytes_from(p->log, first) - log_bytes_from(p->log, follower->next) < PROGRESS_BYTES));
+}
+
 /* Sends messages with entries while the window has room; returns how many. */
 static unsigned send_pending(struct progress *p, struct follower *follower, uint64_t now_ms, uint64_t durable)
 {
@@ -103,7 +114,7 @@ static unsigned send_pending(struct progress *p, struct follower *follower, uint
     unsigned messages = 0;
 
     assert(follower->window <= PROGRESS_MESSAGES);
-    while (member && has_pending(follower) && follower->in_flight < follower->window) {
+    while (member && has_pending(follower) && window_has_room(p, follower)) {
         struct raft_message m = message_for(p, follower);
         unsigned n = has_prev_term(&m) ? count_entries(p, follower, durable) : 0;
         if (n == 0) {

@@ -3,9 +3,9 @@
  *
  * libraft gives only the number of entries of an AppendEntries, thousands at a time, and counts them as sent.
  * This module records them as pending, and sends them in an in-flight window: each message is limited in
- * bytes and entries, at most PROGRESS_MESSAGES are in flight to a follower, and each acknowledgement releases
- * the next ones. So the bytes in flight are bounded, and a follower that is far behind catches up without
- * waiting for heartbeats.
+ * bytes and entries, at most PROGRESS_MESSAGES are in flight to a follower, none is added once they have
+ * PROGRESS_BYTES, and each acknowledgement releases the next ones. So the bytes in flight are bounded, and a
+ * follower that is far behind catches up without waiting for heartbeats.
  *
  *       acknowledged        in flight         pending       not requested yet
  *     ---------------|--------------------|--------------|---------------------
@@ -23,7 +23,7 @@
 #include "raft_glue/core/guards.h"
 #include "raft_glue/core/message.h"
 
-enum { PROGRESS_MESSAGES = 8 };
+enum { PROGRESS_MESSAGES = 8, PROGRESS_BYTES = 8 * 1024 * 1024 };
 
 struct follower {
     uint64_t id;                              /* 0: unused */

@@ -120,6 +120,24 @@ TEST_CASE(a_follower_far_behind_catches_up_without_the_clock)
     close_pair(&leader, &follower);
 }
 
+TEST_CASE(a_follower_gets_few_large_entries_at_a_time)
+{
+    enum { LARGE = PROGRESS_BYTES / 3, ENTRIES = 20 };
+    struct server leader, follower;
+    struct traffic t = {0};
+    char *payload = calloc(1, LARGE + 1);
+
+    memset(payload, 'x', LARGE);
+    open_pair(&leader, &follower, ENTRIES, payload);
+
+    elect(&leader, &follower, &t);
+
+    assert_int_equal(log_last(&follower.log), ENTRIES + 2);
+    assert_in_range(t.most_under_way, PROGRESS_BYTES, PROGRESS_BYTES + LARGE);
+    close_pair(&leader, &follower);
+    free(payload);
+}
+
 TEST_CASE(a_lost_window_costs_one_heartbeat)
 {
     struct server leader, follower;
