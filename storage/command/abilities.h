@@ -110,6 +110,7 @@ enum ability {
 
     ABILITY_COMPLETE_BASE = COMMAND_VERSION_6, /* the side effects of the node's own writes move the base */
     ABILITY_FAILED_PREDECESSOR = COMMAND_VERSION_6, /* a stream can have STREAM_ORPHANED */
+    ABILITY_SKIPPED_MARKS = COMMAND_VERSION_6,      /* a byte order mark hides no statement from the checks */
     ABILITY_CHECKED_STACK = COMMAND_VERSION_6, /* the leader has checked the depth; no result depends on it */
 };
 

@@ -181,30 +181,44 @@ static int settle_transaction_control(struct buf *command, const struct command 
     return 0;
 }
 
-/* A vertical tab stays: SQLite accepts it only after another space. */
-static void blank_marks_in(char *from, size_t n)
+/* Blanks the byte order marks of the statements with one of VERBS. Returns false if there is no mark. */
+static bool blank_marks(struct buf *command, const struct command *c, unsigned verbs)
 {
-    if (memchr(from, '\v', n) == NULL) {
-        token_blank_rare_spaces(from, n);
+    struct cursor next = c->statement;
+    bool any = false;
+
+    for (uint32_t i = 0; i < c->statements; i++) {
+        struct cursor text = command_statement(&next).sql;
+
+        if (cursor_left(&text) > 0) {
+            any |= sql_text_blank_marks((char *)command->data + (text.p - command->data), cursor_left(&text),
+                                        verbs);
+        }
     }
+    return any;
 }
 
-/* Overwrites the byte order marks before each statement, and inside those that the node interprets itself.
- * SQLite stores the text of the others, or names columns by it. */
-static void blank_marks(char *sql, size_t n)
+static int settle_statements(struct buf *command, const struct command *c, struct error *e)
 {
-    struct sql_text script = sql_text_of(sql, n), s;
-    char *from = sql;
+    struct cursor next = c->statement;
+    bool any = false;
 
-    while (sql_text_next(&script, &s)) {
-        const char *to = sql_text_is(s, VERBS_CONTROL | VERB_PRAGMA | VERB_ANALYZE) ? s.end : s.at;
+    for (uint32_t i = 0; i < c->statements; i++) {
+        struct cursor text = command_statement(&next).sql;
 
-        blank_marks_in(from, (size_t)(to - from));
-        from = sql + (script.at - sql);
+        if (may_hold_control(&text)) {
+            leave_out_pairs(walk_one(command, &text));
+            any = true;
+        }
     }
-    blank_marks_in(from, n - (size_t)(from - sql));
+    if (any && (c->flags & COMMAND_TRANSACTION) != 0) {
+        leave_out_pairs(walk_all(command, c));
+    }
+    return any ? settle_transaction_control(command, c, e) : 0;
 }
 
+/* The marks of other statements stay if they can: an idempotency key covers the bytes of the command, and an
+ * earlier release may have executed the first attempt. */
 int transaction_control_settle(struct buf *command, struct error *e)
 {
     struct command c;
@@ -213,23 +227,13 @@ int transaction_control_settle(struct buf *command, struct error *e)
         !command_is_sql(c.op)) {
         return 0;
     }
-    struct cursor next = c.statement;
-    bool any = false;
-    for (uint32_t i = 0; i < c.statements; i++) {
-        struct cursor text = command_statement(&next).sql;
-
-        if (cursor_left(&text) > 0 && token_has_rare_space((const char *)text.p, cursor_left(&text))) {
-            blank_marks((char *)command->data + (text.p - command->data), cursor_left(&text));
-        }
-        if (may_hold_control(&text)) {
-            leave_out_pairs(walk_one(command, &text));
-            any = true;
-        }
+    bool has_marks = blank_marks(command, &c, VERBS_CONTROL);
+    int rv = settle_statements(command, &c, e);
+    if (rv != 0 && has_marks) {
+        blank_marks(command, &c, VERBS_ANY);
+        rv = settle_statements(command, &c, e);
     }
-    if (any && (c.flags & COMMAND_TRANSACTION) != 0) {
-        leave_out_pairs(walk_all(command, &c));
-    }
-    return any ? settle_transaction_control(command, &c, e) : 0;
+    return rv;
 }
 
 /* ---- scripts ---- */

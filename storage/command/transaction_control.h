@@ -9,7 +9,7 @@
  *     anything else               the request is refused as a whole, so that nothing of it is done
  *
  * What is left out is overwritten with blanks, so that each string still has its answer. So is a byte order
- * mark before a statement: SQLite skips it, but the frozen checks of an entry do not (token.h). */
+ * mark that hides one of these statements. */
 #ifndef QUORATE_STORAGE_COMMAND_TRANSACTION_CONTROL_H
 #define QUORATE_STORAGE_COMMAND_TRANSACTION_CONTROL_H
 

@@ -281,6 +281,9 @@ static int run_checked(struct run *run, const struct command_sql *text, uint64_t
     if (sql == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a statement of %zu bytes", n);
     }
+    if (sql_can(s, ABILITY_SKIPPED_MARKS)) {
+        sql_text_blank_marks(sql, n, VERBS_ANY);
+    }
     run->lists_schema = sql_can(s, ABILITY_HIDDEN_TABLES) && own_tables_may_show(sql, n) &&
                         (!sql_can(s, ABILITY_IDS_AS_SQLITE) || own_tables_names_list(sql, n));
     run->timeout_ns = timeout_ms * 1000000;

@@ -247,3 +247,35 @@ bool sql_text_has_call(struct sql_text text, const char *functions, bool is_empt
     }
     return found;
 }
+
+/* A vertical tab stays: SQLite accepts it only after another space. */
+static void blank_marks_in(char *from, size_t n)
+{
+    if (memchr(from, '\v', n) == NULL) {
+        token_blank_rare_spaces(from, n);
+    }
+}
+
+bool sql_text_blank_marks(char *sql, size_t n, unsigned verbs)
+{
+    if (!token_has_rare_space(sql, n)) {
+        return false;
+    }
+    struct sql_text script = sql_text_of(sql, n), s;
+    char *from = sql;
+    bool is_chosen = false;
+
+    while (sql_text_next(&script, &s)) {
+        const char *to = sql_text_is(s, VERBS_CONTROL | VERB_PRAGMA | VERB_ANALYZE) ? s.end : s.at;
+
+        is_chosen = sql_text_is(s, verbs);
+        if (is_chosen) {
+            blank_marks_in(from, (size_t)(to - from));
+        }
+        from = sql + (script.at - sql);
+    }
+    if (is_chosen) {
+        blank_marks_in(from, n - (size_t)(from - sql));
+    }
+    return true;
+}

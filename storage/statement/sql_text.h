@@ -68,10 +68,17 @@ enum verb {
     VERBS_DEFINE = VERB_CREATE | VERB_ALTER | VERB_DROP,
     VERBS_SCHEMA = VERBS_DEFINE | VERB_ANALYZE | VERB_REINDEX,
     VERBS_CALL = VERB_CALL | VERB_EXPLAIN_CALL,
+    VERBS_ANY = (VERB_RELEASE << 1) - 1,
     VERBS_CONTROL = VERB_BEGIN | VERB_COMMIT | VERB_ROLLBACK | VERB_SAVEPOINT | VERB_RELEASE,
 };
 
 enum verb sql_text_verb(struct sql_text text);
+/* Overwrites the byte order marks before the statements with one of VERBS, and behind the last if it is one.
+ * The frozen checks do not skip a mark (token.h). It also overwrites those inside a statement that the node
+ * interprets itself: SQLite stores the text of the others, or names columns by it. Returns false if the N
+ * bytes have no rare space. */
+bool sql_text_blank_marks(char *sql, size_t n, unsigned verbs);
+
 /* True if the verb is one of VERBS. */
 bool sql_text_is(struct sql_text text, unsigned verbs);
 /* Returns TEXT from the verb that follows its WITH clause, if it has one. */

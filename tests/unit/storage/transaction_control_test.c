@@ -73,7 +73,8 @@ TEST_CASE(begin_and_commit_around_a_request_make_it_a_transaction)
 TEST_CASE(a_byte_order_mark_hides_no_statement_and_stays_in_what_sqlite_stores)
 {
     assert_string_equal(EXECUTE("\ufeffBEGIN \ufeffIMMEDIATE", "\ufeffANALYZE", "\ufeffCOMMIT;\ufeff"),
-                        "transaction: |ANALYZE|");
+                        "transaction: |\ufeffANALYZE|");
+    assert_string_equal(EXECUTE("\ufeffINSERT INTO t VALUES (1)"), "\ufeffINSERT INTO t VALUES (1)");
     assert_string_equal(EXECUTE("\ufeffCREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT \ufeff'\ufeff'; END"),
                         "CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT \ufeff'\ufeff'; END");
 }
