@@ -164,6 +164,12 @@ frozen_results() {
         grep -oP '"rows_affected":1},{(\K"error":".*?(?= quorate_|[:"])|.*\K"rows_affected":\d+|\K})'
 }
 
+# frozen_under_new_leader NODE KEY: the results are those in ./frozen, but the leader keeps the request with the deep statement out of the log.
+frozen_under_new_leader() {
+    frozen_results "$1" "$2" | diff <(head -n 3 frozen) - &&
+        execute_each "$1" "$2-deep" "$(mixed_values 20000)" | grep -q '^{"results":\[{"error":"this statement is nested too deeply.*nothing was done'
+}
+
 # marked_control NODE KEY: a byte order mark before BEGIN and CREATE TRIGGER. The release of that node decides which of these enter the log, so the results
 # vary. All nodes must apply those entries alike.
 marked_control() {
