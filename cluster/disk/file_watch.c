@@ -42,16 +42,18 @@ static void set_missing(struct file_watch *w, const char *path)
 
 /* A segment without entries is prepared again, and a compaction removes one whose entries are applied. Only
  * the one in use stays missing; the compaction saves its Raft configuration in meta, for the next start. */
-static void drop_segment(const struct file_watch *w, const char *path)
+static void drop_segments(const struct file_watch *w, const char *path)
 {
     const struct context *c = w->context;
-    /* At the first check, a program may still be removing the whole directory. */
-    bool was_missing = strcmp(path, w->path) == 0;
 
-    if (context_is_stopping(c) || (was_missing && consensus_renew_segment(c->consensus, path))) {
+    if (context_is_stopping(c)) {
         return;
     }
-    if (applier_position(c->applier)->index > consensus_compacted_index(c->consensus)) {
+    /* At the first check, a program may still be removing the whole directory. */
+    if (w->missing[0] != '\0') {
+        consensus_renew_segments(c->consensus);
+    }
+    if (is_segment(path) && applier_position(c->applier)->index > consensus_compacted_index(c->consensus)) {
         compactor_make_room(c->compactor, applier_floor(c->applier));
     }
 }
@@ -67,8 +69,8 @@ void file_watch_tick(struct file_watch *w)
     }
     w->checked_ms = now;
     bool is_missing = config->find_moved_file(config->ctx, false, path, sizeof path);
-    if (is_missing && is_segment(path)) {
-        drop_segment(w, path);
+    if (is_missing && file_watch_restart_cures(path)) { /* the WAL is named before any segment */
+        drop_segments(w, path);
     }
     set_missing(w, is_missing ? path : NULL);
 }
@@ -129,6 +131,6 @@ int file_watch_refuses(const struct file_watch *w, struct error *e)
     return error_set(
         e, Q_NO_SPACE, "node %" PRIu64 " would lose the write in a crash: %s. Move the original back, or %s",
         w->context->id, w->missing,
-        file_watch_restart_cures(w->path) ? "stop the node and start it again"
+        file_watch_restart_cures(w->path) ? "restart the nodes one at a time"
                                           : "save the data with quorate dump before you stop the node");
 }

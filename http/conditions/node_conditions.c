@@ -83,7 +83,7 @@ static void look_at_data(const struct look *l)
         const char *path = json_tree_text(l->own, "missing_file");
 
         ADD(l, CONDITION_FILES_MISSING,
-            file_watch_restart_cures(path) ? "move the original back, or stop the node and start it again"
+            file_watch_restart_cures(path) ? "move the original back, or restart the nodes one at a time"
                                            : NULL,
             "runs, but files of its directory were deleted, moved or replaced%s%s",
             path[0] != '\0' ? ": " : "", path);

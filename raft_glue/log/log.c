@@ -1088,9 +1088,11 @@ enum log_wipe log_wipe(struct log *l, uint64_t index)
     return segment_pool_is_wiping(&l->pool) ? LOG_WIPE_NEEDS_TIME : LOG_WIPED;
 }
 
-bool log_renew_segment(struct log *l, const char *path)
+void log_renew_segments(struct log *l)
 {
-    return !l->frozen && segment_pool_renew(&l->pool, path);
+    if (!l->frozen) {
+        segment_pool_renew(&l->pool);
+    }
 }
 
 bool log_idle(const struct log *l)

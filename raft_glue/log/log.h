@@ -149,9 +149,8 @@ void log_retry(struct log *l);
 /* Begins to remove each file that may hold bytes of the entries up to INDEX, unless that has already begun
  * for INDEX. Returns what the wipe needs next. The wipe starts over when the log is reopened. */
 enum log_wipe log_wipe(struct log *l, uint64_t index);
-/* Returns true if PATH, which is missing, belongs to a segment that has no entries yet. That segment is then
- * prepared again. Blocking. */
-bool log_renew_segment(struct log *l, const char *path);
+/* Prepares again the segments without entries that another program has deleted. Blocking. */
+void log_renew_segments(struct log *l);
 /* True if no I/O is in progress, and all entries are durable. */
 bool log_idle(const struct log *l);
 /* Blocking: writes the end of the log into both slots of the durable mark. The log must be idle. */

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/whole_file.h"
 
 #define POOL_MAGIC 0x706f6f6cu
 
@@ -638,15 +639,19 @@ bool segment_pool_is_wiping(const struct segment_pool *p)
 }
 
 /* The later segments go, too, because a gap would look like a lost segment. */
-bool segment_pool_renew(struct segment_pool *p, const char *path)
+void segment_pool_renew(struct segment_pool *p)
 {
     char own[SEGMENT_PATH_MAX];
     uint64_t missing = 0;
 
     LIST_EACH (&p->ready, item) {
         uint64_t sequence = CONTAINER_OF(item, struct segment, link)->head.sequence;
+        uint64_t bytes;
+
         segment_path(p->dir, sequence, own);
-        missing = strcmp(own, path) == 0 ? sequence : missing;
+        if (missing == 0 && whole_file_size(p->env, own, 0, &bytes, NULL) == 0 && bytes == 0) {
+            missing = sequence;
+        }
     }
     while (missing != 0 && p->job == POOL_IDLE && !p->stopped && p->next_sequence > missing) {
         struct segment *s = CONTAINER_OF(p->ready.prev, struct segment, link);
@@ -661,7 +666,6 @@ bool segment_pool_renew(struct segment_pool *p, const char *path)
         segment_free(p->env, s);
     }
     segment_pool_work(p);
-    return missing != 0;
 }
 
 void segment_pool_retry(struct segment_pool *p)

@@ -131,9 +131,9 @@ void segment_pool_wipe(struct segment_pool *p);
 bool segment_pool_has_dirty_spare(const struct segment_pool *p);
 /* True if an old segment still has to be wiped, or a job is running. */
 bool segment_pool_is_wiping(const struct segment_pool *p);
-/* Returns true if PATH belongs to a ready segment, and then prepares that segment again: another program has
- * deleted it. Blocking. Call it again if the file stays missing. */
-bool segment_pool_renew(struct segment_pool *p, const char *path);
+/* Prepares again the ready segments that another program has deleted. Blocking. Call it again if a file stays
+ * missing. */
+void segment_pool_renew(struct segment_pool *p);
 /* Allows one more attempt to create a file after NO_ROOM. */
 void segment_pool_retry(struct segment_pool *p);
 

@@ -1553,9 +1553,11 @@ enum log_wipe consensus_wipe(struct consensus *c, uint64_t index)
     return has_failed(c) || c->recovery.repair != NULL ? LOG_WIPE_NEEDS_TIME : log_wipe(c->files.log, index);
 }
 
-bool consensus_renew_segment(struct consensus *c, const char *path)
+void consensus_renew_segments(struct consensus *c)
 {
-    return !has_failed(c) && c->recovery.repair == NULL && log_renew_segment(c->files.log, path);
+    if (!has_failed(c) && c->recovery.repair == NULL) {
+        log_renew_segments(c->files.log);
+    }
 }
 
 void consensus_metrics(struct consensus *c, struct metrics *metrics)

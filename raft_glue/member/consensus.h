@@ -226,8 +226,8 @@ bool consensus_removed(const struct consensus *c);
 bool consensus_lacks_room(const struct consensus *c);
 /* Tries again to create a segment. Call it about every second while consensus_lacks_room(). */
 void consensus_retry(struct consensus *c);
-/* As log_renew_segment(). */
-bool consensus_renew_segment(struct consensus *c, const char *path);
+/* As log_renew_segments(). */
+void consensus_renew_segments(struct consensus *c);
 /* As log_wipe(). */
 enum log_wipe consensus_wipe(struct consensus *c, uint64_t index);
 

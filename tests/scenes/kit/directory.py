@@ -187,7 +187,7 @@ class Cluster:
         assert may_exit or all(node.runs for node in self.victims)
         if not may_exit:
             self.try_write()
-        if "stop the node and start it again" in text:
+        if "restart the nodes one at a time" in text:
             for node in self.victims:
                 node.stop()
                 node.start()
@@ -362,6 +362,7 @@ KINDS = {kind.name: kind for kind in [
     Kind("the segment in use of a new log", lambda cluster, node: [cluster.segments(node)[1]], cured_running=True, last_copy=True, compacted=False,
          segment_bytes=16 * SEGMENT_BYTES),
     Kind("a prepared segment", lambda cluster, node: cluster.segments(node)[2][:1], returns=True),
+    Kind("all segments", named("log/segment-*"), cured_running=True, cured_killed=True),
     *(Kind(f"the file {name}", named(name), cured_running=True, cured_killed=True) for name in WHOLE),
 ]}
 PATTERNS = [*RECREATED, *TEMPORARY, *WHOLE, "keys", "db.sqlite", "db.sqlite-wal", "log/segment-*"]
@@ -408,6 +409,8 @@ def delete_files(nodes: Nodes, kind: Kind, moment: Moment, scope: Scope, encrypt
         cluster.victims = [node for node in cluster.victims if not all((node.dir / name).exists() for name in ("db.sqlite", "db.sqlite-wal"))]
     elif "segment" in kind.name and moment is Moment.INSTALLS:  # the log begins anew
         cluster.victims = []
+    if kind.name == "all segments":  # the empty ones return, and a start needs one
+        nodes.wait(lambda: all(any(node.dir.glob("log/segment-*")) for node in cluster.victims), "no segment returns")
     if kind.cured_running and cluster.victims:
         cluster.cure(may_exit=False)
     elif "segment" in kind.name:
