@@ -95,7 +95,7 @@ static bool put_trouble(const struct replica_status *status, char *text, size_t 
                  "[-]log damaged: %" PRIu64 " entries between %" PRIu64 " and %" PRIu64
                  " are being repaired from the other members",
                  status->log_lost, status->log_lost_first, status->log_lost_last);
-    } else if (status->waits[0] != 0) {
+    } else if (status->waits[0] != 0 && !status->ready) {
         snprintf(text, size, "[-]%s", status->waits);
     } else if (status->fenced) {
         put_rebuild(status, rebuild, sizeof rebuild);
