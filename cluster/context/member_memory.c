@@ -128,6 +128,19 @@ int member_memory_open(struct member_memory *m, struct context *context, struct 
     return rv == Q_IO || rv == Q_NOMEM ? rv : 0;
 }
 
+static bool gets_entries(const struct context *c, uint64_t id)
+{
+    struct consensus_member members[PEERS_MAX + 1];
+    unsigned count = consensus_members(c->consensus, members, PEERS_MAX + 1);
+
+    for (unsigned i = 0; i < count; i++) {
+        if (members[i].id == id) {
+            return members[i].role != CONSENSUS_SPARE;
+        }
+    }
+    return false;
+}
+
 uint64_t member_memory_least(const struct member_memory *m)
 {
     const struct context *c = m->context;
@@ -135,7 +148,7 @@ uint64_t member_memory_least(const struct member_memory *m)
     uint64_t least = own > 0 && own < MEMBER_MEMORY_AMPLE ? own : MEMBER_MEMORY_AMPLE;
 
     for (unsigned i = 0; i < PEERS_MAX; i++) {
-        if (m->slots.id[i] != 0 && m->bytes[i] < least && consensus_is_voter(c->consensus, m->slots.id[i])) {
+        if (m->slots.id[i] != 0 && m->bytes[i] < least && gets_entries(c, m->slots.id[i])) {
             least = m->bytes[i];
         }
     }

@@ -1,5 +1,5 @@
-/* write_memory: the memory that one write may need. Every voter runs the write, so by default it must fit the
- * smallest one, also while that is down (member_memory.h).
+/* write_memory: the memory that one write may need. Every voter and standby runs the write, so by default it
+ * must fit the smallest one, also while that is down (member_memory.h).
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_WRITE_MEMORY_H

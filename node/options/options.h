@@ -119,7 +119,8 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "time that a write may take at the leader; 0: half of the request's time limit",                       \
       "See [the limits of a request without one](../use/large-tables.md#limits).")                           \
     X(write_memory_max, "write-memory-max", OPTION_SIZE, "512M", 1 << 20, INT64_C(1) << 50,                  \
-      "memory that a write may need", "The default is at most a third of the memory of the smallest voter.") \
+      "memory that a write may need",                                                                        \
+      "The default is at most a third of the memory of the smallest member.")                                \
     X(write_disk_max, "write-disk-max", OPTION_SIZE, "0", 0, INT64_C(1) << 50,                               \
       "bytes that a write may put on the disk; 0: all that are free", "")                                    \
     X(transactions, "transactions", OPTION_TEXT, "exclusive", 1, 16,                                         \

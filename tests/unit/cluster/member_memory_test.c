@@ -1,4 +1,4 @@
-/* Each leader limits the memory of a write to what the smallest voter has. */
+/* Each leader limits the memory of a write to what the smallest voter or standby has. */
 #include "cluster/context/write_memory.h"
 #include "tests/unit/cluster/newcomers.h"
 
@@ -59,6 +59,16 @@ NEWCOMERS_TEST(a_voter_that_gets_more_memory_raises_the_limit_for_good)
     restart(1);
     CLUSTER_UNTIL(cluster_leader() != NULL);
     assert_int_equal(limit_of(1), 512);
+}
+
+NEWCOMERS_TEST(a_small_standby_limits_writes_too)
+{
+    start_with_small_third(6);
+
+    assert_string_equal(members_change(machine(1), REPLICA_DEMOTE, 3), "done");
+
+    assert_int_equal(limit_of(1), 100);
+    assert_int_equal(limit_of(2), 100);
 }
 
 NEWCOMERS_TEST(a_small_member_that_is_removed_limits_no_write)
