@@ -218,13 +218,16 @@ static void raise_descriptor_limit(void)
 }
 
 /* By default, glibc keeps freed memory for the thread that has used it. With little memory, what the loop has
- * once needed for responses would then be missing when an entry is applied. */
+ * once needed for responses would then be missing when an entry is applied. Large blocks stay out of that
+ * heap, because it could not use the gaps between them. */
 static void share_freed_memory(void)
 {
-    enum { LITTLE_MEMORY = 1024 * 1024 * 1024 };
+    enum { LITTLE_MEMORY = 1024 * 1024 * 1024, LARGE_BLOCK = 2 * 1024 * 1024 };
 
     if (machine_memory_bytes() < LITTLE_MEMORY) {
         mallopt(M_ARENA_MAX, 1);
+        mallopt(M_MMAP_THRESHOLD, LARGE_BLOCK);
+        mallopt(M_TRIM_THRESHOLD, 2 * LARGE_BLOCK);
     }
 }
 

@@ -242,7 +242,7 @@ int applier_new(const struct applier_config *config, struct applier **ret_applie
         struct apply_run *run = &a->runs[i];
         run->applier = a;
         run->work = (struct env_work){.run = run_on_thread, .done = run_done, .thread = ENV_APPLY};
-        buf_init(&run->payload, SIZE_MAX / 2); /* RUN_BYTES_MAX, or one entry of any leader's size */
+        buf_init(&run->payload, RUN_BYTES_MAX);
         buf_init(&run->results, SIZE_MAX / 2); /* the batcher's entries limit their results */
     }
     if (config->batcher != NULL) {
@@ -324,6 +324,7 @@ static bool add_entry(struct applier *a, struct apply_run *run, uint64_t index)
             to->floor = batch.durable_index;
             memcpy(to->digest, batch.digest, DIGEST_BYTES);
         }
+        run->payload.max = entry.len > RUN_BYTES_MAX ? entry.len : RUN_BYTES_MAX; /* it grows no further */
         buf_put_bytes(&run->payload, entry.data, entry.len);
     }
     if (buf_check(&run->payload, "entries to be applied", &e) != 0) {
@@ -367,12 +368,23 @@ static bool waits_for_more(struct applier *a)
     return true;
 }
 
+/* No run is prepared behind a large entry: its copy would take memory that this entry needs. */
+static bool holds_large_entry(const struct applier *a)
+{
+    for (unsigned i = 0; i < RUNS; i++) {
+        if (a->runs[i].busy && a->runs[i].payload.len > RUN_BYTES_MAX) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void applier_poll(struct applier *a)
 {
     if (a->stopped || a->failed || waits_for_more(a)) {
         return;
     }
-    for (unsigned i = 0; i < RUNS && !a->stopped && !a->failed; i++) {
+    for (unsigned i = 0; i < RUNS && !a->stopped && !a->failed && !holds_large_entry(a); i++) {
         struct apply_run *run = &a->runs[i];
         if (run->busy) {
             continue;

@@ -1,12 +1,14 @@
 #include "storage/engine/reader_pool.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "storage/functions/call_functions.h"
 #include "storage/functions/functions.h"
 #include "storage/integrity/state.h"
+#include "storage/sqlite/memory_watch.h"
 #include "storage/sqlite/statement.h"
 #include "storage/stores/kv.h"
 
@@ -260,6 +262,22 @@ static int use_settings(const struct store_shared *shared, struct reader *reader
     return rv;
 }
 
+static int run_sql(struct sql *sql, struct reader_query *q, struct error *e)
+{
+    struct read_memory memory;
+
+    memory_watch_begin_read(&memory, sql->config->read_memory_max);
+    int rv = sql_run(sql, q->command, q->timeout_ms, &q->answer, e);
+    memory_watch_end_read(&memory);
+    if (rv == Q_NOMEM && memory.was_refused) {
+        return error_set(e, Q_NOMEM,
+                         "out of memory: all reads of this node together may use %" PRIu64
+                         " bytes, a quarter of its memory",
+                         sql->config->read_memory_max);
+    }
+    return rv;
+}
+
 static int run_on_snapshot(struct store_shared *shared, struct reader *reader, struct reader_query *q,
                            struct error *e)
 {
@@ -269,7 +287,7 @@ static int run_on_snapshot(struct store_shared *shared, struct reader *reader, s
     TRY(begin_snapshot(shared, reader, e));
     if (command_is_sql(command->op)) {
         reader->sql.instructions_max = atomic_load(&shared->instructions_max);
-        return sql_run(&reader->sql, command, q->timeout_ms, &q->answer, e);
+        return run_sql(&reader->sql, q, e);
     }
     if (command_reads(command->op)) {
         return kv_run(&reader->kv, command, &q->answer, e);

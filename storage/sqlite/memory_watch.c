@@ -1,5 +1,6 @@
 #include "storage/sqlite/memory_watch.h"
 
+#include <assert.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <sqlite3.h>
@@ -16,6 +17,7 @@
 #define LIMIT_MAX (INT64_C(1) << 50) /* so that sums of limits do not overflow */
 
 enum { CEILING_EXTRA = 80 * 1024 * 1024 }; /* above the limit: more than the largest value */
+enum { READ_STEP = 1024 * 1024 };          /* each read has this much, and borrows this much in advance */
 
 static struct allocator {
     sqlite3_mem_methods below;
@@ -28,9 +30,30 @@ static _Atomic int64_t allowed; /* the sum of the limits of all watches */
 static _Thread_local int64_t ceiling = INT64_MAX; /* of thread_memory */
 static _Thread_local uint64_t refusals;
 
+static _Atomic int64_t lent; /* to the reads of all threads */
+static _Thread_local struct read_memory *reading;
+
+/* Raises the ceiling of a read by at least NEEDED, if all reads together stay within its limit. */
+static bool borrow(int64_t needed)
+{
+    int64_t bytes = needed + READ_STEP;
+
+    if (reading == NULL) {
+        return false;
+    }
+    if (atomic_fetch_add(&lent, bytes) + bytes > reading->max) {
+        atomic_fetch_sub(&lent, bytes);
+        reading->was_refused = true;
+        return false;
+    }
+    reading->borrowed += bytes;
+    ceiling += bytes;
+    return true;
+}
+
 static bool may_allocate(int more)
 {
-    if (thread_memory.bytes + more <= ceiling) {
+    if (thread_memory.bytes + more <= ceiling || borrow(thread_memory.bytes + more - ceiling)) {
         return true;
     }
     refusals++;
@@ -196,4 +219,21 @@ void memory_watch_end(const struct memory_watch *w)
 {
     ceiling = INT64_MAX;
     atomic_fetch_sub(&allowed, w->max);
+}
+
+void memory_watch_begin_read(struct read_memory *r, uint64_t max)
+{
+    assert(reading == NULL && ceiling == INT64_MAX);
+    *r = (struct read_memory){.max = max > 0 && max < LIMIT_MAX ? (int64_t)max : LIMIT_MAX};
+    reading = r;
+    ceiling = thread_memory.bytes + READ_STEP;
+}
+
+void memory_watch_end_read(const struct read_memory *r)
+{
+    reading = NULL;
+    ceiling = INT64_MAX;
+    if (r->borrowed > 0) {
+        atomic_fetch_sub(&lent, r->borrowed);
+    }
 }
