@@ -439,7 +439,8 @@ static int ready_to_spare(struct segment_pool *p, struct error *e)
         return 0;
     }
     struct segment *s = CONTAINER_OF(p->ready.prev, struct segment, link);
-    return back_to_spare(p, s, e);
+    int rv = back_to_spare(p, s, e);
+    return rv == Q_NOT_FOUND ? 0 : rv; /* another program has deleted it */
 }
 
 int segment_pool_begin(struct segment_pool *p, struct format_segment *head, struct segment **ret_segment,
