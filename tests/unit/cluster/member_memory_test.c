@@ -61,12 +61,18 @@ NEWCOMERS_TEST(a_voter_that_gets_more_memory_raises_the_limit_for_good)
     assert_int_equal(limit_of(1), 512);
 }
 
+static bool third_votes_at(unsigned number)
+{
+    return consensus_is_voter(machine(number)->replica->context.consensus, 3);
+}
+
 NEWCOMERS_TEST(a_small_standby_limits_writes_too)
 {
     start_with_small_third(6);
 
     assert_string_equal(members_change(machine(1), REPLICA_DEMOTE, 3), "done");
 
+    CLUSTER_UNTIL(!third_votes_at(1) && !third_votes_at(2));
     assert_int_equal(limit_of(1), 100);
     assert_int_equal(limit_of(2), 100);
 }
