@@ -281,8 +281,11 @@ static int run_checked(struct run *run, const struct command_sql *text, uint64_t
     if (sql == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a statement of %zu bytes", n);
     }
-    if (sql_can(s, ABILITY_SKIPPED_MARKS)) {
-        sql_text_blank_marks(sql, n, VERBS_ANY);
+    struct cursor plain = cursor_of(sql, n);
+    if (sql_can(s, ABILITY_SKIPPED_MARKS) && sql_text_blank_marks(sql, n, VERBS_ANY) &&
+        run_statement_check_text(run, &plain, run->t != NULL, e)) { /* a mark has hidden a word */
+        free(sql);
+        return run_fail_with(run, e);
     }
     run->lists_schema = sql_can(s, ABILITY_HIDDEN_TABLES) && own_tables_may_show(sql, n) &&
                         (!sql_can(s, ABILITY_IDS_AS_SQLITE) || own_tables_names_list(sql, n));
