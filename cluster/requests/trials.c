@@ -468,7 +468,7 @@ static int write(struct trials *t, struct trials_command *c, struct error *e)
     return 0;
 }
 
-/* Queues the trial of C, which has needed more time at the head. */
+/* Queues C for a trial run, because it has exceeded the time limit of an ordinary write. */
 static void move_to_trial(struct trials *t, struct trials_command *c)
 {
     bool releases = c->release_turn != NULL && !c->has_released_turn;

@@ -1794,8 +1794,8 @@ static bool end_abandoned_trial(struct led_transaction *t)
     return true;
 }
 
-/* True if T is exclusive, and must give way to a waiting write. If its account may only call, it has the turn
- * just to compare its reads. */
+/* True if T is exclusive, and must give way to a waiting write. If its account may only call, it holds the
+ * write lock just to validate its reads. */
 static bool is_turn_over(const struct led_transaction *t)
 {
     const struct turn *turn = t->owner->context->turn;
