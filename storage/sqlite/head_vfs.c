@@ -65,7 +65,10 @@ static int read_sealed(const struct head_vfs *v, uint32_t number, uint8_t *ret_p
         }
     }
     if (number <= page_writer_pages(v->pages)) {
-        return page_writer_read(v->pages, number, ret_page);
+        int rc = page_writer_read(v->pages, number, ret_page);
+
+        /* If a rollback cannot read a page again, SQLite discards its cache only after an I/O error. */
+        return rc == SQLITE_NOMEM ? SQLITE_IOERR_NOMEM : rc;
     }
     memset(ret_page, 0, PAGE_BYTES);
     return SQLITE_OK;

@@ -571,6 +571,24 @@ SCENE_TEST(work_that_grows_faster_than_its_input_stops_at_the_time_limit)
                    "takes more than 200 ms");
 }
 
+/* The rollback reads the first page again. After a change of the schema, that needs a new compilation. */
+SCENE_TEST(a_write_that_stops_in_a_function_is_rolled_back_after_a_change_of_the_schema)
+{
+    need_stop_handler();
+    for (unsigned ms = 300; ms < 330; ms++) { /* so that each kind of check finds the time limit once */
+        s->limits = kit_wide_limits();
+        assert_true(passes(s, "DROP TABLE IF EXISTS wide; CREATE TABLE wide (a)"));
+        commit(s);
+        if (ms < 315) { /* otherwise the first page is not even cached */
+            expect_next_write_to_work(s);
+        }
+        s->limits.write.elapsed_ns = (uint64_t)ms * MS;
+
+        expect_refused(s, ENDLESS "INSERT INTO wide SELECT hex(zeroblob(40000 + x % 2)) FROM c", Q_SQL,
+                       "takes more than");
+    }
+}
+
 /* Its last term would fail with another error. */
 SCENE_TEST(a_read_times_out_inside_an_expression)
 {
