@@ -11,17 +11,13 @@
 
 #include "backup/format/archive.h"
 #include "backup/own_folders.h"
+#include "backup/owner_env.h"
 #include "backup/s3/bucket.h"
 #include "backup/s3/object_store.h"
 #include "backup/sealed/sealed_backups.h"
 #include "backup/sealed/sealed_env.h"
 
-enum {
-    FOLDER_BYTES = BACKUP_PLACE_FOLDER_MAX,
-    FOLDER_DIGITS = FOLDER_BYTES - 1,
-    FOLDERS_MAX = 100000,
-    MOVES_MAX = 16
-};
+enum { FOLDER_BYTES = BACKUP_PLACE_FOLDER_MAX, FOLDERS_MAX = 100000, MOVES_MAX = 16 };
 
 bool backup_place_is_object_store(const char *dir)
 {
@@ -72,6 +68,16 @@ static int open_object_store(const struct backup_place_config *config, struct ba
     return 0;
 }
 
+static int open_directory(const struct backup_place_config *config, struct backup_place *place,
+                          struct error *e)
+{
+    if (config->as_file_owner) {
+        TRY(owner_env_new(config->env, config->dir, &place->file_owner, e));
+    }
+    place->env = place->file_owner != NULL ? place->file_owner : config->env;
+    return 0;
+}
+
 /* Opens the directory or the object store, without encryption. The caller closes *RET_PLACE, also after a
  * failure. */
 static int open_storage(const struct backup_place_config *config, struct backup_place **ret_place,
@@ -93,7 +99,8 @@ static int open_storage(const struct backup_place_config *config, struct backup_
     place->env = config->env;
     memcpy(place->dir, config->dir, n);
     *ret_place = place;
-    return bucket_is_named(config->dir) ? open_object_store(config, place, e) : 0;
+    return bucket_is_named(config->dir) ? open_object_store(config, place, e)
+                                        : open_directory(config, place, e);
 }
 
 static int open_sealing(const struct backup_place_config *config, enum backup_use use,
@@ -114,19 +121,14 @@ static int open_sealing(const struct backup_place_config *config, enum backup_us
 
 /* ---- the folder of a history ---- */
 
-static bool is_folder(const char *name)
-{
-    return strlen(name) == FOLDER_DIGITS && strspn(name, "0123456789abcdef") == FOLDER_DIGITS;
-}
-
 bool backup_place_is_history(const char *name)
 {
-    return is_folder(name) || strcmp(name, BACKUP_PLACE_TOP) == 0;
+    return history_folder_is_name(name) || strcmp(name, BACKUP_PLACE_TOP) == 0;
 }
 
 static void collect_folder(void *ctx, const char *name)
 {
-    if (is_folder(name)) {
+    if (history_folder_is_name(name)) {
         buf_put_bytes(ctx, name, FOLDER_BYTES);
     }
 }
@@ -502,6 +504,7 @@ void backup_place_close(struct backup_place *place)
     if (place != NULL) {
         sealed_env_free(place->sealed);
         object_store_close(place->objects);
+        owner_env_free(place->file_owner);
         free(place);
     }
 }
@@ -553,7 +556,7 @@ int backup_place_list_folders(const struct backup_place_config *config,
 static int read_history(const struct backup_place_config *config, const char *top, struct backup_place *place,
                         struct place_history *h, struct error *e)
 {
-    bool is_top = !is_folder(h->folder), is_recorded;
+    bool is_top = !history_folder_is_name(h->folder), is_recorded;
 
     TRY(read_folder(config, top, is_top ? NULL : h->folder, place, e));
     int rv = find_start(place, is_top, &h->start, &is_recorded, e);

@@ -13,9 +13,10 @@
 
 #include "backup/format/backup.h"
 #include "backup/format/history_start.h"
+#include "backup/history_folder.h"
 
-#define BACKUP_PLACE_TOP "."          /* in place of a folder: the directory itself */
-enum { BACKUP_PLACE_FOLDER_MAX = 9 }; /* with the NUL */
+#define BACKUP_PLACE_TOP "."                                  /* in place of a folder: the directory itself */
+enum { BACKUP_PLACE_FOLDER_MAX = HISTORY_FOLDER_DIGITS + 1 }; /* with the NUL */
 
 /* The texts are borrowed until backup_place_open() returns. */
 struct backup_place_config {
@@ -29,6 +30,7 @@ struct backup_place_config {
      * gets that place, its history moves. With BACKUP_CREATE that is recorded, and so holds for all nodes. */
     const char *continued;
     bool as_stored; /* for work on the keyrings: no key is checked, and nothing is encrypted or decrypted */
+    bool as_file_owner; /* root uses another user's directory as that user (owner_env.h) */
 };
 
 struct backup_place {
@@ -44,6 +46,7 @@ struct backup_place {
     /* Private. */
     char cluster_name[MANIFEST_NAME_MAX]; /* of the newest backup */
     struct env *objects;                  /* NULL: it is a directory */
+    struct env *file_owner;               /* NULL: the process uses it as its own user */
 };
 
 bool backup_place_is_object_store(const char *dir);

@@ -179,7 +179,8 @@ static int write_backup(void *ctx, struct env *files, struct error *e)
                                                .credentials_file =
                                                    options_text(options, OPTION_backup_credentials),
                                                .key_file = options_text(options, OPTION_backup_key_file),
-                                               .owner = &status.replica.position};
+                                               .owner = &status.replica.position,
+                                               .as_file_owner = true};
 
     TRY(call_status(job->node, &status, NULL, e));
     int rv = backup_place_open(&config, BACKUP_CREATE, &place, e);

@@ -943,11 +943,6 @@ static int copy_and_prune(struct copy *c, struct error *e)
 {
     TRY(read_from(c->config->from, &c->only, e));
     TRY(backup_place_check_name(c->config->dir, e));
-    if (place_check_user(c->config->dir, e) != 0) {
-        /* If root writes to another user's backups, warn instead of failing. An error would stop the backups
-         * of a cron job that runs as root. */
-        fprintf(stderr, "warning: %s\n", e->text);
-    }
     TRY(try_often(c, choose_node, e));
     TRY(open_directory(c, e));
     await_leader(c);

@@ -189,11 +189,10 @@ static int show_other_directory(const struct args *a, const struct backup_place 
 
 static struct backup_place_config place_of(const struct args *a, struct env *env)
 {
-    return (struct backup_place_config){
-        .env = env,
-        .dir = a->words[0],
-        .credentials_file = args_text_or_variable(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS"),
-        .as_stored = true};
+    struct backup_place_config config = place_config(a, env, a->words[0]);
+
+    config.as_stored = true;
+    return config;
 }
 
 /* Opens the backup location in CONFIG, and lists its keyrings in KEYS. The caller closes KEYS and *RET_PLACE,
@@ -292,7 +291,6 @@ static void change_history(void *ctx, const char *dir, UNUSED const struct manif
  * backups with the same key. */
 static int change_histories(struct key_change *c, const char *old, const char *fresh, struct error *e)
 {
-    TRY(place_check_user(c->config.dir, e));
     TRY(master_key_read(&(struct master_key_source){.file = old}, &c->old, e));
     TRY(master_key_read(&(struct master_key_source){.file = fresh}, &c->fresh, e));
     TRY(backup_place_list_folders(&c->config, change_history, c, e));

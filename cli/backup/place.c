@@ -1,12 +1,9 @@
 #include "cli/backup/place.h"
 
 #include <inttypes.h>
-#include <limits.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "cli/backup/whose.h"
 #include "cli/common/clock.h"
@@ -90,9 +87,13 @@ int place_note_folders(const struct backup_place_config *config, struct error *e
     return backup_place_list_folders(config, note_folder, NULL, e);
 }
 
-static const char *credentials_file(const struct args *a)
+struct backup_place_config place_config(const struct args *a, struct env *env, const char *dir)
 {
-    return args_text_or_variable(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS");
+    return (struct backup_place_config){
+        .env = env,
+        .dir = dir,
+        .credentials_file = args_text_or_variable(a, "backup-credentials", "QUORATE_BACKUP_CREDENTIALS"),
+        .as_file_owner = true};
 }
 
 static void note_database(void *ctx, const char *name)
@@ -108,11 +109,11 @@ static void note_database(void *ctx, const char *name)
 
 void place_note_databases(const struct args *a, struct env *env, const char *dir)
 {
-    const struct backup_place_config config = {
-        .env = env, .dir = dir, .credentials_file = credentials_file(a), .as_stored = true};
+    struct backup_place_config config = place_config(a, env, dir);
     struct backup_place *place = NULL;
     struct error ignored;
 
+    config.as_stored = true;
     if (backup_place_open(&config, BACKUP_READ, &place, &ignored) == 0) {
         env_list_dir(place->env, place->dir, note_database, place, &ignored);
     }
@@ -135,35 +136,14 @@ struct history_mark place_owner(const json_t *own)
     return mark;
 }
 
-int place_check_user(const char *dir, struct error *e)
-{
-    char path[PATH_MAX];
-    struct stat st;
-
-    /* Root must not add files to another user's backups. Check the owner of DIR/chunks, not of DIR: root may
-     * keep its own backups in another user's directory. */
-    snprintf(path, sizeof path, "%s/chunks", dir);
-    if (geteuid() != 0 || stat(path, &st) != 0 || st.st_uid == 0) {
-        return 0;
-    }
-    return error_set(e, Q_DENIED,
-                     "the backups in %.200s belong to user %u, who could not use files that root adds: run "
-                     "the command with sudo -E -u '#%u'",
-                     dir, (unsigned)st.st_uid, (unsigned)st.st_uid);
-}
-
 int place_open_for(const struct args *a, struct env *env, const char *dir, const struct history_mark *owner,
                    enum backup_use use, struct backup_place **ret_place, struct error *e)
 {
     bool is_plain = args_knows(a, "plain") && args_flag(a, "plain");
-    const struct backup_place_config config = {
-        .env = env,
-        .dir = dir,
-        .credentials_file = credentials_file(a),
-        .key_file = is_plain ? NULL : key_file(a),
-        .owner = owner,
-    };
+    struct backup_place_config config = place_config(a, env, dir);
 
+    config.key_file = is_plain ? NULL : key_file(a);
+    config.owner = owner;
     if (is_plain && is_set(args_text(a, "backup-key-file"))) {
         return error_set(e, Q_INVALID, "use only one of --plain and --backup-key-file");
     }
@@ -197,9 +177,9 @@ static int choose_history(const struct args *a, struct env *env, const char *dir
                           const struct restore_target *target, char ret_folder[BACKUP_PLACE_FOLDER_MAX],
                           struct error *e)
 {
-    const struct backup_place_config config = {
-        .env = env, .dir = dir, .credentials_file = credentials_file(a), .key_file = key_file(a)};
+    struct backup_place_config config = place_config(a, env, dir);
 
+    config.key_file = key_file(a);
     if (!args_given(a, "history")) {
         return succession_choose(&config, target, ret_folder, e);
     }

@@ -36,9 +36,8 @@ bool place_lacks_key(const struct args *a);
  * encrypts its data files. Errors: Q_DENIED if a node has an encryption key for backups. */
 int place_check_plain(const struct cluster_view *view, const char *dir, struct error *e);
 
-/* Checks that the owner of the backups in DIR could use the files that this process adds. Errors: Q_DENIED if
- * the process runs as root, and the backups belong to another user. */
-int place_check_user(const char *dir, struct error *e);
+/* Returns the configuration that opens DIR with the credentials of the command line A, and without a key. */
+struct backup_place_config place_config(const struct args *a, struct env *env, const char *dir);
 
 /* Opens the backups in DIR. Restored or new clusters keep their backups in subfolders of DIR; this function
  * lists those on standard error. Errors: as backup_place_open(). */

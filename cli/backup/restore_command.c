@@ -208,7 +208,8 @@ static int open_source(struct job *job, struct client *client, struct error *e)
     const struct args *a = job->args;
     struct stat st = {.st_mode = S_IFDIR};
 
-    if (!backup_place_is_object_store(job->from) && stat(job->from, &st) != 0) {
+    /* Where root is denied, it may still open backups as their owner. */
+    if (!backup_place_is_object_store(job->from) && stat(job->from, &st) != 0 && errno != EACCES) {
         return errno == ENOENT ? error_set(e, Q_NOT_FOUND, "%s does not exist", job->from)
                                : error_errno(e, errno, "cannot read %s", job->from);
     }

@@ -1,0 +1,205 @@
+#include "backup/owner_env.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/fsuid.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "backup/history_folder.h"
+#include "base/env_layer.h"
+#include "base/whole_file.h"
+
+struct owner_env {
+    struct env_layer layer;
+    uid_t user;
+    gid_t group;
+};
+
+/* ---- finding the owner ---- */
+
+/* For a directory that root may not list: takes it, or the nearest directory above it that root can see. */
+static bool find_nearest(const char *dir, struct stat *ret_st)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+    char *nearest = path;
+
+    snprintf(path, sizeof path, "%s", dir);
+    while (stat(nearest, ret_st) != 0) {
+        if (errno != EACCES || strcmp(nearest, ".") == 0) {
+            return false;
+        }
+        nearest = dirname(nearest);
+    }
+    return true;
+}
+
+/* The owner of DIR itself does not count, because root may keep its own backups in another user's directory.
+ * Returns false if DIR has no backups. */
+static bool find_owner(const char *dir, struct stat *ret_st)
+{
+    DIR *listing = opendir(dir);
+
+    if (listing == NULL) {
+        return errno == EACCES && find_nearest(dir, ret_st);
+    }
+    bool found = fstatat(dirfd(listing), "chunks", ret_st, 0) == 0;
+    for (const struct dirent *entry; !found && (entry = readdir(listing)) != NULL;) {
+        found =
+            history_folder_is_name(entry->d_name) && fstatat(dirfd(listing), entry->d_name, ret_st, 0) == 0;
+    }
+    closedir(listing);
+    return found;
+}
+
+/* ---- the layer ---- */
+
+/* One call of a function, which is attempted as the owner and then as root. */
+struct call {
+    const struct owner_env *owner;
+    struct env *below;
+    unsigned attempts;
+    int rv;
+    struct error why;
+};
+
+static struct call call_of(struct env *env)
+{
+    const struct owner_env *owner = (struct owner_env *)(void *)env;
+
+    return (struct call){.owner = owner, .below = owner->layer.below};
+}
+
+/* Switches to the user of the next attempt. Returns false after the last one, and the thread is root again.
+ */
+static bool next_attempt(struct call *c)
+{
+    if (c->attempts++ == 0) {
+        setfsgid(c->owner->group);
+        setfsuid(c->owner->user);
+        return true;
+    }
+    setfsuid(geteuid());
+    setfsgid(getegid());
+    return c->attempts == 2 && c->rv != 0 && c->why.reason == REASON_ERRNO && c->why.number == EACCES;
+}
+
+static int result_of(const struct call *c, struct error *e)
+{
+    return c->rv == 0 ? 0 : error_copy(e, &c->why);
+}
+
+static int owner_open(struct env *env, const char *path, unsigned flags, struct env_file **ret_file,
+                      struct error *e)
+{
+    struct call c = call_of(env);
+
+    while (next_attempt(&c)) {
+        c.rv = env_open(c.below, path, flags, ret_file, &c.why);
+    }
+    return result_of(&c, e);
+}
+
+static int owner_rename(struct env *env, const char *from, const char *to, struct error *e)
+{
+    struct call c = call_of(env);
+
+    while (next_attempt(&c)) {
+        c.rv = env_rename(c.below, from, to, &c.why);
+    }
+    return result_of(&c, e);
+}
+
+static int change_path(struct env *env, int (*change)(struct env *, const char *, struct error *),
+                       const char *path, struct error *e)
+{
+    struct call c = call_of(env);
+
+    while (next_attempt(&c)) {
+        c.rv = change(c.below, path, &c.why);
+    }
+    return result_of(&c, e);
+}
+
+static int owner_unlink(struct env *env, const char *path, struct error *e)
+{
+    return change_path(env, env_unlink, path, e);
+}
+
+static int owner_make_dir(struct env *env, const char *path, struct error *e)
+{
+    return change_path(env, env_make_dir, path, e);
+}
+
+static int owner_sync_dir(struct env *env, const char *path, struct error *e)
+{
+    return change_path(env, env_sync_dir, path, e);
+}
+
+static int owner_list_dir(struct env *env, const char *path, void (*each)(void *ctx, const char *name),
+                          void *ctx, struct error *e)
+{
+    struct call c = call_of(env);
+
+    while (next_attempt(&c)) {
+        c.rv = env_list_dir(c.below, path, each, ctx, &c.why);
+    }
+    return result_of(&c, e);
+}
+
+static int owner_lock(struct env *env, const char *path, struct env_file **ret_file, struct error *e)
+{
+    struct call c = call_of(env);
+
+    while (next_attempt(&c)) {
+        c.rv = env_lock(c.below, path, ret_file, &c.why);
+    }
+    return result_of(&c, e);
+}
+
+static int owner_space(struct env *env, const char *path, uint64_t *ret_free, struct error *e)
+{
+    struct call c = call_of(env);
+
+    while (next_attempt(&c)) {
+        c.rv = env_space(c.below, path, ret_free, &c.why);
+    }
+    return result_of(&c, e);
+}
+
+int owner_env_new(struct env *below, const char *dir, struct env **ret_env, struct error *e)
+{
+    struct stat st;
+
+    if (geteuid() != 0 || !find_owner(dir, &st) || st.st_uid == 0) {
+        *ret_env = NULL;
+        return 0;
+    }
+    struct owner_env *owner = calloc(1, sizeof *owner);
+    if (owner == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a backup directory");
+    }
+    env_layer_init(&owner->layer, below);
+    owner->layer.ops.open = owner_open;
+    owner->layer.ops.rename = owner_rename;
+    owner->layer.ops.unlink = owner_unlink;
+    owner->layer.ops.make_dir = owner_make_dir;
+    owner->layer.ops.sync_dir = owner_sync_dir;
+    owner->layer.ops.list_dir = owner_list_dir;
+    owner->layer.ops.lock = owner_lock;
+    owner->layer.ops.space = owner_space;
+    owner->user = st.st_uid;
+    owner->group = st.st_gid;
+    *ret_env = &owner->layer.env;
+    return 0;
+}
+
+void owner_env_free(struct env *env)
+{
+    free(env);
+}
