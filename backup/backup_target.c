@@ -10,9 +10,11 @@ static int copy_option(char to[WHOLE_FILE_PATH_MAX], const char *text, const cha
     return 0;
 }
 
-int backup_target_init(struct backup_target *t, const struct backup_place_config *config, struct error *e)
+int backup_target_init(struct backup_target *t, const struct backup_place_config *config,
+                       const char *mount_table, struct error *e)
 {
     t->files_env = config->env;
+    mount_watch_init(&t->mounts, backup_place_is_object_store(config->dir) ? NULL : mount_table);
     TRY(copy_option(t->dir, config->dir, "backup-dir", e));
     TRY(copy_option(t->credentials_file, config->credentials_file, "backup-credentials", e));
     return copy_option(t->key_file, config->key_file, "backup-key-file", e);
@@ -32,6 +34,7 @@ int backup_target_open(const struct backup_target *t, const struct history_mark 
 {
     const struct backup_place_config config = config_of(t, owner);
 
+    TRY(mount_watch_check(&t->mounts, t->dir, e));
     return backup_place_open(&config, use, ret_place, e);
 }
 

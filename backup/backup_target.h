@@ -6,15 +6,19 @@
 #define QUORATE_BACKUP_BACKUP_TARGET_H
 
 #include "backup/backup_place.h"
+#include "env/mount_watch.h"
 
 struct backup_target {
     struct env *files_env;
     char dir[WHOLE_FILE_PATH_MAX], credentials_file[WHOLE_FILE_PATH_MAX], key_file[WHOLE_FILE_PATH_MAX];
+    struct mount_watch mounts;
 };
 
-/* CONFIG->owner is not used. Errors: Q_TOO_BIG. */
-int backup_target_init(struct backup_target *t, const struct backup_place_config *config, struct error *e);
-/* As backup_place_open(). */
+/* CONFIG->owner is not used. MOUNT_TABLE is kept for mount_watch_init(); NULL: no mounts are watched. Errors:
+ * Q_TOO_BIG. */
+int backup_target_init(struct backup_target *t, const struct backup_place_config *config,
+                       const char *mount_table, struct error *e);
+/* As backup_place_open(). Errors: also those of mount_watch_check(). */
 int backup_target_open(const struct backup_target *t, const struct history_mark *owner, enum backup_use use,
                        struct backup_place **ret_place, struct error *e);
 /* Moves the history of OWNER away from the place CONTINUED. Errors: as backup_place_open(). */

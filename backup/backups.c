@@ -950,7 +950,7 @@ static int open_target_and_archiver(struct backups *b, struct backup_target *tar
                                               .credentials_file = config->credentials_file,
                                               .key_file = config->key_file};
 
-    TRY(backup_target_init(target, &place, e));
+    TRY(backup_target_init(target, &place, config->mount_table, e));
     if (config->log_every_ms == 0) {
         return 0;
     }

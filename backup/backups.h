@@ -43,6 +43,7 @@ struct backups_config {
     struct env *files_env;   /* for DIR: ENV without the encryption of the node's files */
     struct replica *replica; /* kept */
     const char *dir, *credentials_file, *key_file; /* kept; the files may be NULL */
+    const char *mount_table;                       /* kept; as for backup_target_init() */
     uint64_t every_ms, log_every_ms;               /* the second may be 0: no archive */
     unsigned keep;
     /* One line for the operator: `event key=value ...`. */

@@ -37,7 +37,7 @@ bool path_advice_add(struct error *e, const char *path, bool writes)
     } else if (writes) {
         snprintf(end, sizeof e->text - n,
                  "; the node's user must be its owner: %s %u %s; under systemd, also add "
-                 "ReadWritePaths=-%s with systemctl edit quorated, and restart",
+                 "ReadWritePaths=-%s (or its mount point) with systemctl edit quorated, and restart",
                  access(path, F_OK) == 0 ? "chown -R" : "install -d -o", (unsigned)geteuid(), path, path);
     } else if (denied) {
         snprintf(end, sizeof e->text - n, "; the node's user must be able to read it: chown -R %u %s",

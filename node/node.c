@@ -906,6 +906,7 @@ static int open_backups(struct quorate *node, struct error *e)
         .dir = options_text(o, OPTION_backup_dir),
         .credentials_file = options_text(o, OPTION_backup_credentials),
         .key_file = options_text(o, OPTION_backup_key_file),
+        .mount_table = MOUNT_WATCH_TABLE,
         .log_every_ms = (uint64_t)options_number(o, OPTION_backup_log_every),
         .every_ms = (uint64_t)options_number(o, OPTION_backup_every),
         .keep = (unsigned)options_number(o, OPTION_backup_keep),

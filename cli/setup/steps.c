@@ -204,6 +204,19 @@ static void put_writable_path(const char *dir, struct buf *line)
     done_or_end(line->failed == Q_OK);
 }
 
+/* Appends a shell command that sets the variable "line" to the ReadWritePaths= for the backups in DIR. It
+ * names the mount point, because a directory below it would keep the old storage in place after a remount
+ * (env/mount_watch.h). It names DIR if that file system also has the node's DATA, or if the mount point would
+ * need escapes. */
+static void put_backup_line(const char *dir, const char *data, const char *line_of_dir, struct buf *command)
+{
+    buf_printf(command,
+               "mount=$(findmnt -fno TARGET -T %s) && line=ReadWritePaths=-$mount && "
+               "case $mount in *[!/[:alnum:]._-]*) mount=/ ;; esac && "
+               "case %s/ in ${mount%%/}/*) line=%s ;; esac",
+               word(dir).text, word(data).text, word(line_of_dir).text);
+}
+
 /* Appends the shell command that lets NODE write to the directory in OPTION (dir or backup-dir). By default,
  * its systemd unit allows writes only to the unit's state directory. */
 static void put_rights(const struct setup *s, const struct setup_node *node, enum option option,
@@ -219,12 +232,21 @@ static void put_rights(const struct setup *s, const struct setup_node *node, enu
 
         put_writable_path(dir, &line);
         buf_put_text(command, command->len > 0 ? " && " : "");
+        if (is_data) {
+            buf_printf(command, "install -d -m 0700 -o quorate %s && line=%s", word(dir).text,
+                       word((const char *)line.data).text);
+        } else {
+            /* The user comes first, because shared storage may give root no rights. */
+            buf_printf(command,
+                       "{ runuser -u quorate -- install -d -o quorate %s 2>/dev/null || "
+                       "install -d -o quorate %s; } && ",
+                       word(dir).text, word(dir).text);
+            put_backup_line(dir, options_text(&o, OPTION_dir), (const char *)line.data, command);
+        }
         buf_printf(command,
-                   "install -d %s-o quorate %s && mkdir -p " SETUP_UNITS
-                   "/%s.service.d && printf \"[Service]\\n%%s\\n\" "
-                   "%s >" SETUP_UNITS "/%s.service.d/%s.conf && systemctl daemon-reload",
-                   is_data ? "-m 0700 " : "", word(dir).text, s->unit, word((const char *)line.data).text,
-                   s->unit, is_data ? "dir" : "backup");
+                   " && mkdir -p " SETUP_UNITS "/%s.service.d && printf \"[Service]\\n%%s\\n\" \"$line\" "
+                   ">" SETUP_UNITS "/%s.service.d/%s.conf && systemctl daemon-reload",
+                   s->unit, s->unit, is_data ? "dir" : "backup");
         buf_close(&line);
     }
     options_close(&o);

@@ -1,5 +1,6 @@
 set(http_world node/http_world.c node/tls_relay.c node/tls_kit.c)
 quorate_test(node_address_test LABEL unit SOURCES node/address_test.c LINKS quorate_env)
+quorate_test(node_mount_watch_test LABEL unit SOURCES node/mount_watch_test.c LINKS quorate_env)
 quorate_test(node_temporary_keys_test LABEL unit SOURCES node/temporary_keys_test.c LINKS quorate_backup)
 quorate_test(node_object_store_test LABEL unit SOURCES node/object_store_test.c LINKS quorate_backup)
 quorate_test(node_tls_test LABEL unit SOURCES node/tls_test.c node/tls_kit.c LINKS quorate_env)
