@@ -160,10 +160,12 @@ struct env_ops {
     int (*space)(struct env *, const char *path, uint64_t *ret_free, struct error *);
     /* A hint that the file is read soon. May be NULL. */
     void (*expect)(struct env *, const char *path);
-    /* Like list_dir(), but only for the names between AFTER and BEFORE, by strcmp(); "": no bound. NULL
-     * unless that is cheaper than a whole listing. */
+    /* Like list_dir(), but only for the names between AFTER and BEFORE, by strcmp(); "": no bound. It
+     * may list all names instead, and then sets *RET_IS_WHOLE. Once it has listed a range, it keeps to
+     * ranges. NULL unless a range can be cheaper than a whole listing. */
     int (*list_between)(struct env *, const char *path, const char *after, const char *before,
-                        void (*each)(void *ctx, const char *name), void *ctx, struct error *);
+                        void (*each)(void *ctx, const char *name), void *ctx, bool *ret_is_whole,
+                        struct error *);
     /* True if the files are in an object store: lock() succeeds, but excludes no other process. */
     bool lockless;
 

@@ -63,9 +63,10 @@ static int pass_list_dir(struct env *env, const char *path, void (*each)(void *c
 }
 
 static int pass_list_between(struct env *env, const char *path, const char *after, const char *before,
-                             void (*each)(void *ctx, const char *name), void *ctx, struct error *e)
+                             void (*each)(void *ctx, const char *name), void *ctx, bool *ret_is_whole,
+                             struct error *e)
 {
-    return below(env)->ops->list_between(below(env), path, after, before, each, ctx, e);
+    return below(env)->ops->list_between(below(env), path, after, before, each, ctx, ret_is_whole, e);
 }
 
 static int pass_lock(struct env *env, const char *path, struct env_file **ret_file, struct error *e)

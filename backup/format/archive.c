@@ -37,6 +37,7 @@ static int object_path(const char *dir, const struct archive_name *name, bool un
 struct names_found {
     struct archive_list *finished, *unfinished; /* the second may be NULL */
     uint64_t from, before; /* the first index of each needed object is in this range; 0: no bound */
+    bool is_whole;         /* set by find_names(): it has ignored the range */
     bool no_memory;
 };
 
@@ -89,23 +90,24 @@ static int list_between(struct env *env, const char *path, struct names_found *f
     if (found->before != 0) {
         snprintf(before, sizeof before, "%016" PRIx64, found->before);
     }
-    return env->ops->list_between(env, path, after, before, note_name, found, e);
+    return env->ops->list_between(env, path, after, before, note_name, found, &found->is_whole, e);
 }
 
-static int find_names(struct env *env, const char *dir, struct names_found found, struct error *e)
+static int find_names(struct env *env, const char *dir, struct names_found *found, struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
     struct error why;
     int rv = log_dir_of(dir, path, &why);
 
+    found->is_whole = !lists_parts(env);
     if (rv == 0) {
-        rv = lists_parts(env) ? list_between(env, path, &found, &why)
-                              : env_list_dir(env, path, note_name, &found, &why);
+        rv = found->is_whole ? env_list_dir(env, path, note_name, found, &why)
+                             : list_between(env, path, found, &why);
     }
     if (rv != 0 && rv != Q_NOT_FOUND) {
         return error_copy(e, &why);
     }
-    return found.no_memory ? error_set(e, Q_NOMEM, "out of memory for the list of %s", path) : 0;
+    return found->no_memory ? error_set(e, Q_NOMEM, "out of memory for the list of %s", path) : 0;
 }
 
 static int compare_u64(uint64_t a, uint64_t b)
@@ -162,8 +164,9 @@ static int find_part(struct env *env, const char *dir, uint64_t from, uint64_t u
     uint64_t step = BACK_ENTRIES;
 
     do {
-        found.from = found.from > step && lists_parts(env) ? found.from - step : 0;
-        TRY(find_names(env, dir, found, e));
+        found.from = found.from > step ? found.from - step : 0;
+        TRY(find_names(env, dir, &found, e));
+        found.from = found.is_whole ? 0 : found.from;
         found.before = found.from;
         step = step < UINT64_MAX / BACK_FACTOR ? step * BACK_FACTOR : UINT64_MAX;
     } while (found.from != 0 && !reaches_back(list, from));
@@ -230,7 +233,7 @@ static int remove_object(struct env *env, const char *dir, const struct archive_
 static int remove_unfinished(struct env *env, const char *dir, uint64_t node, struct error *e)
 {
     struct archive_list unfinished = {.objects = 0};
-    int rv = find_names(env, dir, (struct names_found){.unfinished = &unfinished}, e);
+    int rv = find_names(env, dir, &(struct names_found){.unfinished = &unfinished}, e);
 
     for (size_t i = 0; rv == 0 && i < unfinished.objects; i++) {
         if (unfinished.object[i].node == node) {
@@ -460,7 +463,8 @@ int archive_prune(struct env *env, const char *dir, uint64_t index, uint64_t *re
     struct archive_list list = {.objects = 0}, unfinished = {.objects = 0};
     uint64_t removed = 0, removed_unfinished = 0;
     int rv = find_names(
-        env, dir, (struct names_found){.finished = &list, .unfinished = &unfinished, .before = index + 1}, e);
+        env, dir, &(struct names_found){.finished = &list, .unfinished = &unfinished, .before = index + 1},
+        e);
 
     /* Removing comes before cutting: on a full disk it makes room for the new objects. */
     if (rv == 0) {

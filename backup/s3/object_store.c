@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "backup/s3/s3_client.h"
+#include "backup/s3/s3_listing.h"
 #include "base/env_layer.h"
 
 enum {
@@ -12,9 +12,6 @@ enum {
     CHANGING_BYTES_MAX = 64 * 1024 * 1024,
     EXPECTED_MAX = 1024,
     REFUSAL_MAX = 64 * 1024,
-    PAGE_MAX = 8 * 1024 * 1024,
-    PAGES_MAX = 20000,
-    NAMES_MAX = 10 * 1000 * 1000,
     DIRS_MAX = 64 * 1024,
 };
 
@@ -29,6 +26,7 @@ struct object_store {
     struct list expected;       /* the GETs after those, not started yet */
     unsigned reading_count, expected_count;
     struct buf dirs; /* the keys of make_dir(), each ended by a NUL */
+    enum s3_order order;
 };
 
 struct object_file {
@@ -399,84 +397,20 @@ static int objects_make_dir(struct env *env, const char *path, struct error *e)
     return buf_check(&s->dirs, "the list of directories", e);
 }
 
-struct object_listing {
-    void (*each)(void *ctx, const char *name);
-    void *ctx;
-    const char *after, *before; /* "": no bound */
-    size_t names;
-    bool has_ended; /* true after a name that is not before BEFORE */
-    char key[S3_KEY_MAX], token[S3_TOKEN_MAX];
-};
-
-static void on_listed(void *ctx, const char *name)
-{
-    struct object_listing *l = ctx;
-
-    l->names++;
-    if (l->before[0] != '\0' && strcmp(name, l->before) >= 0) {
-        l->has_ended = true;
-    } else if (strcmp(name, l->after) > 0) { /* a store may ignore start-after */
-        l->each(l->ctx, name);
-    }
-}
-
-/* Lists the page of l->token, and sets l->token to the token of the next page. Some stores answer NoSuchKey
- * for an empty listing. */
-static int list_page(struct object_store *s, struct object_listing *l, struct error *e)
-{
-    struct s3_request *r = s3_request_new(S3_LIST, l->key, PAGE_MAX);
-    char after[2 * S3_KEY_MAX];
-    struct error why;
-
-    if (r == NULL) {
-        return no_memory(e);
-    }
-    if (l->token[0] != '\0') {
-        buf_put_bytes(&r->body, l->token, strlen(l->token) + 1);
-    } else if (l->after[0] != '\0') {
-        snprintf(after, sizeof after, "%s%s", l->key, l->after);
-        r->after = after;
-    }
-    int rv = buf_check(&r->body, "a continuation token", &why);
-    if (rv == 0) {
-        s3_start(s->client, r);
-        rv = s3_wait(s->client, r, &why);
-    }
-    if (rv == 0) {
-        rv = s3_xml_listing(r->answer.data, r->answer.len, l->key, on_listed, l, l->token, &why);
-        if (rv == 0 && r->body.len > 0 && strcmp(l->token, (char *)r->body.data) == 0) {
-            rv = error_set(&why, Q_IO, "its listing repeats a page");
-        }
-        if (rv != 0) {
-            rv = error_wrap(&why, "object store %s", s3_client_bucket(s->client)->host);
-        }
-    }
-    s3_request_free(s->client, r);
-    if (rv == 0 || (rv == Q_NOT_FOUND && l->token[0] == '\0')) {
-        return 0;
-    }
-    return error_set(e, rv == Q_NOMEM ? Q_NOMEM : Q_IO, "%s", why.text);
-}
-
 static int objects_list_between(struct env *env, const char *path, const char *after, const char *before,
-                                void (*each)(void *ctx, const char *name), void *ctx, struct error *e)
+                                void (*each)(void *ctx, const char *name), void *ctx, bool *ret_is_whole,
+                                struct error *e)
 {
     struct object_store *s = store_of(env);
-    struct object_listing l = {.each = each, .ctx = ctx, .after = after, .before = before};
-    int rv = key_of(s, path, true, l.key, e);
+    char key[S3_KEY_MAX];
+    struct s3_listing l = {
+        .client = s->client, .prefix = key, .after = after, .before = before, .each = each, .ctx = ctx};
 
+    TRY(key_of(s, path, true, key, e));
     wait_for_changes(s);
-    if (rv != 0) {
-        return rv;
-    }
-    for (unsigned pages = 0; pages == 0 || (l.token[0] != '\0' && !l.has_ended); pages++) {
-        if (pages >= PAGES_MAX || l.names >= NAMES_MAX) {
-            return error_set(e, Q_IO, "the listing of %.300s has more than %d pages or %d names", path,
-                             PAGES_MAX, NAMES_MAX);
-        }
-        TRY(list_page(s, &l, e));
-    }
-    if (l.names == 0 && !was_made(s, l.key)) {
+    TRY(s3_listing_run(&l, &s->order, e));
+    *ret_is_whole = l.is_whole;
+    if (l.names == 0 && !was_made(s, key)) {
         return error_set(e, Q_NOT_FOUND, "%.400s does not exist", path);
     }
     return 0;
@@ -485,7 +419,9 @@ static int objects_list_between(struct env *env, const char *path, const char *a
 static int objects_list_dir(struct env *env, const char *path, void (*each)(void *ctx, const char *name),
                             void *ctx, struct error *e)
 {
-    return objects_list_between(env, path, "", "", each, ctx, e);
+    bool is_whole;
+
+    return objects_list_between(env, path, "", "", each, ctx, &is_whole, e);
 }
 
 static int objects_lock(UNUSED struct env *env, UNUSED const char *path, struct env_file **ret_file,

@@ -9,7 +9,7 @@
  *     expect                         starts that GET early. Reading a file skips those expected before it
  *     list_dir                       a listing, page by page. A directory without objects does not exist,
  *                                    unless make_dir() has named it
- *     list_between                   the same, from its first name to the page of its last
+ *     list_between                   the same for a range of names, if the store has shown that it sorts them
  *     lock                           excludes nothing: ops->lockless is set
  *
  * Q_IO means that the store did not serve the request, never that an object is damaged. Memory is bounded by

@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 enum { TAG_MAX = 40, ENTITY_MAX = 12 };
 
@@ -98,8 +99,7 @@ bool s3_xml_text(struct cursor in, const char *name, char *ret_text, size_t room
 
 static bool is_file_name(const char *name)
 {
-    return name[0] != '\0' && strlen(name) <= NAME_MAX && strchr(name, '/') == NULL &&
-           strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
+    return name[0] != '\0' && strlen(name) <= NAME_MAX && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
 }
 
 /* Each element OUTER has its key in an element INNER. */
@@ -121,6 +121,9 @@ static int list_entries(struct cursor in, const char *outer, const char *inner, 
         if (n > 0 && name[n - 1] == '/') {
             name[n - 1] = '\0';
         }
+        if (strchr(name, '/') != NULL) { /* the folder of that key would go unnoticed */
+            return error_set(e, Q_IO, "its listing ignores the delimiter, and so shows no folders");
+        }
         if (is_file_name(name)) {
             each(ctx, name);
         }
@@ -138,8 +141,12 @@ int s3_xml_listing(const void *p, size_t n, const char *prefix, void (*each)(voi
         return error_set(e, Q_IO, "its answer is no listing of S3: check host, port and bucket");
     }
     ret_token[0] = '\0';
-    if (s3_xml_text(in, "IsTruncated", truncated, sizeof truncated) && strcmp(truncated, "true") == 0 &&
-        (!s3_xml_text(in, "NextContinuationToken", ret_token, S3_TOKEN_MAX) || ret_token[0] == '\0')) {
+    s3_xml_text(in, "IsTruncated", truncated, sizeof truncated);
+    /* Unless the store denies it, a token means that more names follow. */
+    bool may_continue = strcasecmp(truncated, "false") != 0;
+    bool has_token = may_continue && s3_xml_text(in, "NextContinuationToken", ret_token, S3_TOKEN_MAX) &&
+                     ret_token[0] != '\0';
+    if (may_continue && !has_token && (truncated[0] != '\0' || ret_token[0] != '\0')) {
         return error_set(e, Q_IO, "its listing is cut and has no continuation token: it lacks ListObjectsV2");
     }
     TRY(list_entries(in, "Contents", "Key", prefix, each, ctx, e));

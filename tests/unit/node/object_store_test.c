@@ -326,7 +326,7 @@ TEST_CASE(a_listing_gives_the_names_of_objects_and_folders_and_the_next_token)
 {
     must(list(LISTING(
              "<IsTruncated>true</IsTruncated><NextContinuationToken>a&amp;b</NextContinuationToken>" OBJECT(
-                 "p/") OBJECT("p/..") OBJECT("p/x/y")
+                 "p/") OBJECT("p/..")
                  OBJECT("p/&#228;&#x3c;&quot;") "<CommonPrefixes><Prefix>p/d/</Prefix></CommonPrefixes>")),
          &e);
 
@@ -339,4 +339,19 @@ TEST_CASE(a_listing_that_may_lack_names_is_refused)
     must_fail(list("<ListBucketResult>" OBJECT("p/a")), &e, Q_IO, "no listing");
     must_fail(list(LISTING("<IsTruncated>true</IsTruncated>" OBJECT("p/a"))), &e, Q_IO, "ListObjectsV2");
     must_fail(list(LISTING(OBJECT("q/a"))), &e, Q_IO, "outside");
+    must_fail(list(LISTING(OBJECT("p/folder/a"))), &e, Q_IO, "delimiter");
+}
+
+TEST_CASE(a_token_continues_a_listing_unless_the_store_denies_that_it_is_cut)
+{
+    must(list(LISTING("<NextContinuationToken>a</NextContinuationToken>")), &e);
+    assert_string_equal(token, "a");
+
+    must(list(LISTING("<IsTruncated>True</IsTruncated><NextContinuationToken>b</NextContinuationToken>")),
+         &e);
+    assert_string_equal(token, "b");
+
+    must(list(LISTING("<IsTruncated>false</IsTruncated><NextContinuationToken>c</NextContinuationToken>")),
+         &e);
+    assert_string_equal(token, "");
 }
