@@ -126,6 +126,20 @@ bool backup_place_is_history(const char *name)
     return history_folder_is_name(name) || strcmp(name, BACKUP_PLACE_TOP) == 0;
 }
 
+void backup_place_folder_of(const char *dir, char ret_folder[BACKUP_PLACE_FOLDER_MAX])
+{
+    size_t end = strlen(dir);
+
+    while (end > 0 && dir[end - 1] == '/') {
+        end--;
+    }
+    const char *slash = memrchr(dir, '/', end), *name = slash != NULL ? slash + 1 : dir;
+    snprintf(ret_folder, FOLDER_BYTES, "%.*s", HISTORY_FOLDER_DIGITS, name);
+    if (dir + end - name != HISTORY_FOLDER_DIGITS || !history_folder_is_name(ret_folder)) {
+        snprintf(ret_folder, FOLDER_BYTES, BACKUP_PLACE_TOP);
+    }
+}
+
 static void collect_folder(void *ctx, const char *name)
 {
     if (history_folder_is_name(name)) {
@@ -494,6 +508,18 @@ int backup_place_check(const struct backup_place *place, const struct manifest *
     return other != NULL ? history_mark_refuse(&own, other, place->dir, e) : 0;
 }
 
+struct history_option backup_place_history_option(const struct backup_place *place)
+{
+    struct history_option option = {""};
+    char folder[FOLDER_BYTES];
+
+    backup_place_folder_of(place->dir, folder);
+    if (place->has_others || history_folder_is_name(folder)) {
+        snprintf(option.text, sizeof option.text, " --history %s", folder);
+    }
+    return option;
+}
+
 bool backup_place_keeps_versions(const struct backup_place *place)
 {
     return place->objects != NULL && object_store_keeps_versions(place->objects);
@@ -552,6 +578,36 @@ int backup_place_list_folders(const struct backup_place_config *config,
     return rv;
 }
 
+/* The histories of a directory, while they are listed. */
+struct histories {
+    const struct backup_place_config *config;
+    uint64_t index, term; /* of the backup for place_history.has_backup */
+    bool has_backup;      /* of the history that is being read */
+    struct buf all;
+};
+
+static void note_manifest(void *ctx, const char *name)
+{
+    struct histories *list = ctx;
+    uint64_t index, term;
+
+    if (catalog_parse_name(name, &index, &term) && index == list->index &&
+        (list->term == 0 || term == list->term)) {
+        list->has_backup = true;
+    }
+}
+
+/* Needs no key, so that it also covers a history that is not readable. */
+static int find_backup(struct histories *list, const struct backup_place *place, struct error *e)
+{
+    char path[WHOLE_FILE_PATH_MAX];
+
+    list->has_backup = false;
+    TRY(whole_file_path(place->dir, "manifests", path, e));
+    int rv = list->index != 0 ? env_list_dir(place->env, path, note_manifest, list, e) : 0;
+    return rv == Q_NOT_FOUND ? 0 : rv;
+}
+
 /* The caller closes PLACE->sealed, also after a failure. */
 static int read_history(const struct backup_place_config *config, const char *top, struct backup_place *place,
                         struct place_history *h, struct error *e)
@@ -563,19 +619,20 @@ static int read_history(const struct backup_place_config *config, const char *to
     h->is_readable = true;
     h->id = history_id_is_drawn(&place->archive.id) ? place->archive.id : place->backup.id;
     h->last_write_ms = MAX(place->archive.time_ms, place->backup.time_ms);
+    h->last_index = MAX(place->archive.index, place->backup.index);
     memcpy(h->cluster_name, place->cluster_name, sizeof h->cluster_name);
     return rv == Q_NOT_FOUND ? 0 : rv;
 }
 
-/* Adds FOLDER to ALL, unless it is empty. */
-static int add_history(const struct backup_place_config *config, const char *top, const char *folder,
-                       struct backup_place *place, struct buf *all, struct error *e)
+/* Adds FOLDER to LIST, unless it is empty. */
+static int add_history(struct histories *list, const char *top, const char *folder,
+                       struct backup_place *place, struct error *e)
 {
     struct place_history h = {.is_readable = false};
     struct env *stored = place->env;
 
     snprintf(h.folder, sizeof h.folder, "%s", folder);
-    int rv = read_history(config, top, place, &h, e);
+    int rv = read_history(list->config, top, place, &h, e);
     sealed_env_free(place->sealed);
     place->sealed = NULL;
     place->env = stored;
@@ -583,44 +640,47 @@ static int add_history(const struct backup_place_config *config, const char *top
         return rv;
     }
     if (rv != Q_NOT_FOUND && holds_data(stored, place->dir)) {
-        buf_put_bytes(all, &h, sizeof h);
+        TRY(find_backup(list, place, e));
+        h.has_backup = list->has_backup;
+        buf_put_bytes(&list->all, &h, sizeof h);
     }
-    return buf_check(all, "the histories of a backup directory", e);
+    return buf_check(&list->all, "the histories of a backup directory", e);
 }
 
-static int add_histories(const struct backup_place_config *config, const struct buf *names,
-                         struct backup_place *place, struct buf *all, struct error *e)
+static int add_histories(struct histories *list, const struct buf *names, struct backup_place *place,
+                         struct error *e)
 {
     char top[WHOLE_FILE_PATH_MAX];
 
     memcpy(top, place->dir, sizeof top);
-    TRY(add_history(config, top, BACKUP_PLACE_TOP, place, all, e));
+    TRY(add_history(list, top, BACKUP_PLACE_TOP, place, e));
     for (size_t at = 0; at < names->len; at += FOLDER_BYTES) {
-        TRY(add_history(config, top, (const char *)names->data + at, place, all, e));
+        TRY(add_history(list, top, (const char *)names->data + at, place, e));
     }
     return 0;
 }
 
-int backup_place_list_histories(const struct backup_place_config *config, struct place_history **ret_all,
-                                size_t *ret_count, struct error *e)
+int backup_place_list_histories(const struct backup_place_config *config, uint64_t index, uint64_t term,
+                                struct place_history **ret_all, size_t *ret_count, struct error *e)
 {
     struct backup_place *place = NULL;
-    struct buf names = {.len = 0}, all = {.max = SIZE_MAX};
+    struct histories list = {.config = config, .index = index, .term = term, .all = {.max = SIZE_MAX}};
+    struct buf names = {.len = 0};
     int rv = open_storage(config, &place, e);
 
     if (rv == 0) {
         rv = list_folders(place, &names, e);
     }
     if (rv == 0 && names.len > 0) {
-        rv = add_histories(config, &names, place, &all, e);
+        rv = add_histories(&list, &names, place, e);
     }
     buf_close(&names);
     backup_place_close(place);
     if (rv != 0) {
-        buf_close(&all);
+        buf_close(&list.all);
         return rv;
     }
-    *ret_all = (struct place_history *)(void *)all.data;
-    *ret_count = all.len / sizeof **ret_all;
+    *ret_all = (struct place_history *)(void *)list.all.data;
+    *ret_count = list.all.len / sizeof **ret_all;
     return 0;
 }

@@ -38,8 +38,10 @@ struct backup_place {
     struct env *env;
     char dir[WHOLE_FILE_PATH_MAX];
     struct env *sealed; /* NULL: it is not encrypted */
+    /* True if the configured directory has backups of other histories, too. Without an owner, the caller may
+     * set it. */
+    bool has_others;
     /* Set only if the place was opened for an owner. */
-    bool has_others;                     /* the configured directory has backups of other histories, too */
     struct history_mark backup, archive; /* where the backups and the archive here end; index 0: none */
     /* The folder that the history has left, because a copy of its cluster continued it there; "": none. */
     char left[WHOLE_FILE_PATH_MAX];
@@ -52,6 +54,8 @@ struct backup_place {
 bool backup_place_is_object_store(const char *dir);
 /* True if NAME has the form of a history's folder, or is BACKUP_PLACE_TOP. */
 bool backup_place_is_history(const char *name);
+/* Sets RET_FOLDER to the last part of DIR if that is a history's folder, and else to BACKUP_PLACE_TOP. */
+void backup_place_folder_of(const char *dir, char ret_folder[BACKUP_PLACE_FOLDER_MAX]);
 /* Changes nothing. Errors: Q_INVALID DIR is a malformed name of an object store, or DIR does not exist and
  * has the syntax that other tools use for a remote location. */
 int backup_place_check_name(const char *dir, struct error *e);
@@ -68,6 +72,12 @@ uint64_t backup_place_ahead(const struct backup_place *place, const struct histo
  * place was opened. Errors: Q_MISMATCH the place has another history. */
 int backup_place_check(const struct backup_place *place, const struct manifest *m, uint64_t commit,
                        struct error *e);
+/* " --history FOLDER", or "" if the directory has only one history. Histories reuse log indexes, so this
+ * follows each index that is printed for a restore. */
+struct history_option {
+    char text[sizeof " --history " + HISTORY_FOLDER_DIGITS];
+};
+struct history_option backup_place_history_option(const struct backup_place *place);
 /* True if a response of the object store has shown that it keeps deleted objects as old versions. */
 bool backup_place_keeps_versions(const struct backup_place *place);
 /* Close everything that was opened in PLACE first. Accepts NULL. */
@@ -85,12 +95,14 @@ struct place_history {
     struct history_id id;
     char cluster_name[MANIFEST_NAME_MAX]; /* "": it has no backup yet */
     struct history_start start;           /* zeros for the first history of the directory */
-    uint64_t last_write_ms;
+    uint64_t last_write_ms, last_index;
+    bool has_backup; /* true if it has the backup that the caller has named */
 };
 /* Lists the histories of a directory that has folders of histories, and else none. That of the directory
- * itself comes first. The caller frees *RET_ALL. CONFIG->owner must be NULL. Errors: as backup_place_open().
+ * itself comes first. INDEX and TERM name a backup; INDEX 0: none; TERM 0: any. The caller frees *RET_ALL.
+ * CONFIG->owner must be NULL. Errors: as backup_place_open().
  */
-int backup_place_list_histories(const struct backup_place_config *config, struct place_history **ret_all,
-                                size_t *ret_count, struct error *e);
+int backup_place_list_histories(const struct backup_place_config *config, uint64_t index, uint64_t term,
+                                struct place_history **ret_all, size_t *ret_count, struct error *e);
 
 #endif

@@ -181,11 +181,11 @@ static int read_entry(struct replaying *r, struct archive_entry *ret_entry, stru
         return error_set(e, Q_NOT_FOUND, "entry %" PRIu64 " was pruned meanwhile: try again", r->index + 1);
     }
     if (rv != 0) {
-        return rv == Q_IO || rv == Q_NOMEM ? rv : restore_point_advise(r->index, r->time_ms, e);
+        return rv == Q_IO || rv == Q_NOMEM ? rv : restore_point_advise(&d->source, r->index, r->time_ms, e);
     }
     if (d->target.at_ms != 0 && ret_entry->time_ms > d->target.at_ms) {
-        return restore_point_refuse_ambiguous(d->target.at_ms, ret_entry->index, ret_entry->time_ms,
-                                              d->point.index, e);
+        return restore_point_refuse_ambiguous(&d->source, d->target.at_ms, ret_entry->index,
+                                              ret_entry->time_ms, d->point.index, e);
     }
     r->index = ret_entry->index;
     r->time_ms = ret_entry->time_ms != 0 ? ret_entry->time_ms : r->time_ms;
@@ -302,7 +302,7 @@ static int explain_replay(const struct replaying *r, struct error *e)
         error_append(e, "; the cluster's systems may have had another SQLite than %s%s",
                      build_sqlite(LOADED_SQLITE), build_advice(""));
     }
-    return restore_point_advise(confirmed->index, confirmed->time_ms, e);
+    return restore_point_advise(&r->database->source, confirmed->index, confirmed->time_ms, e);
 }
 
 static int apply_entries(struct replaying *r, struct error *e)

@@ -78,7 +78,8 @@ int restore_source_open_near(const struct backup_place *place, enum backup_use u
                              const struct restore_target *target, struct restore_source *ret_source,
                              struct error *e)
 {
-    struct restore_source s = {.env = place->env, .dir = place->dir};
+    struct restore_source s = {
+        .env = place->env, .dir = place->dir, .history = backup_place_history_option(place)};
 
     TRY(backup_open(s.env, s.dir, use, &s.backup, e));
     int rv = target != NULL ? list_near(&s, target, e) : archive_list_read(s.env, s.dir, &s.log, e);
@@ -222,10 +223,11 @@ static int search_entries(const struct restore_source *s, struct search *found, 
     return found->is_followed || rv == Q_NOT_FOUND ? 0 : rv; /* a hole is judged by the caller */
 }
 
-int restore_point_advise(uint64_t index, uint64_t time_ms, struct error *e)
+int restore_point_advise(const struct restore_source *s, uint64_t index, uint64_t time_ms, struct error *e)
 {
-    return error_append(e, "; the last moment before it that can be restored is %s: use --before %" PRIu64,
-                        time_text(time_ms).text, index + 1);
+    return error_append(e,
+                        "; the last moment before it that can be restored is %s: use --before %" PRIu64 "%s",
+                        time_text(time_ms).text, index + 1, s->history.text);
 }
 
 static int refuse_hole(const struct restore_source *s, const struct restore_reach *reach, struct error *e)
@@ -237,10 +239,11 @@ static int refuse_hole(const struct restore_source *s, const struct restore_reac
                                    " are missing"
                                  : "the entries %" PRIu64 " to %" PRIu64 " are not archived, or not yet",
               reach->index + 1, reach->hole_last);
-    restore_point_advise(reach->index, reach->time_ms, e);
-    return next == NULL ? Q_NOT_FOUND
-                        : error_append(e, "; the next is %s: use --index %" PRIu64 "-%" PRIu64,
-                                       time_text(next->time_ms).text, next->index, next->term);
+    restore_point_advise(s, reach->index, reach->time_ms, e);
+    return next == NULL
+               ? Q_NOT_FOUND
+               : error_append(e, "; the next is %s: use --index %" PRIu64 "-%" PRIu64 "%s",
+                              time_text(next->time_ms).text, next->index, next->term, s->history.text);
 }
 
 static int refuse_too_early(const struct restore_source *s, struct error *e)
@@ -249,9 +252,9 @@ static int refuse_too_early(const struct restore_source *s, struct error *e)
 
     return error_set(
         e, Q_NOT_FOUND,
-        "no backup is that old; the first moment that can be restored is %s: use --index %" PRIu64
-        "-%" PRIu64,
-        time_text(oldest->time_ms).text, oldest->index, oldest->term);
+        "no backup is that old; the first moment that can be restored is %s: use --index %" PRIu64 "-%" PRIu64
+        "%s",
+        time_text(oldest->time_ms).text, oldest->index, oldest->term, s->history.text);
 }
 
 /* No entry is known to follow the one that was found. BACKUP is the newest up to it. */
@@ -280,14 +283,15 @@ static int judge_end(const struct restore_source *s, const struct search *found,
     return 0;
 }
 
-int restore_point_refuse_ambiguous(uint64_t at_ms, uint64_t index, uint64_t time_ms, uint64_t last,
-                                   struct error *e)
+int restore_point_refuse_ambiguous(const struct restore_source *s, uint64_t at_ms, uint64_t index,
+                                   uint64_t time_ms, uint64_t last, struct error *e)
 {
     return error_set(e, Q_CONFLICT,
                      "%s is ambiguous, because a leader's clock went back: entry %" PRIu64
                      " has the time %s, and later entries have earlier times; use --before %" PRIu64
-                     " or --before %" PRIu64 " (quorate backup log shows the entries)",
-                     time_text(at_ms).text, index, time_text(time_ms).text, index, last + 1);
+                     "%s or --before %" PRIu64 "%s (quorate backup log shows the entries)",
+                     time_text(at_ms).text, index, time_text(time_ms).text, index, s->history.text, last + 1,
+                     s->history.text);
 }
 
 /* A time in the future is known to be wrong, and hides no write. */
@@ -309,7 +313,7 @@ static int check_object(const struct restore_source *s, const struct search *fou
     rv = rv == Q_IO || rv == Q_NOMEM ? error_copy(e, &why) : 0;
     while (rv == 0 && archive_cursor_next(&entries, &entry) && entry.index <= index) {
         if (is_later(s, found, entry.time_ms)) {
-            rv = restore_point_refuse_ambiguous(found->at_ms, entry.index, entry.time_ms, found->index, e);
+            rv = restore_point_refuse_ambiguous(s, found->at_ms, entry.index, entry.time_ms, found->index, e);
         }
     }
     archive_object_close(&o);
@@ -332,8 +336,8 @@ static int check_nothing_later(const struct restore_source *s, const struct sear
             rv = error_set(e, Q_CONFLICT,
                            "it is ambiguous, because a leader's clock went back: backup %" PRIu64 "-%" PRIu64
                            " has the time %s, and later writes have earlier times; use --before %" PRIu64
-                           ", or --index with an older backup",
-                           b->index, b->term, time_text(b->time_ms).text, found->index + 1);
+                           "%s, or --index with an older backup",
+                           b->index, b->term, time_text(b->time_ms).text, found->index + 1, s->history.text);
         }
     }
     return rv;
@@ -349,7 +353,7 @@ static int find_time(const struct restore_source *s, uint64_t at_ms, struct rest
         return refuse_too_early(s, e);
     }
     if (search_entries(s, &found, e) != 0) {
-        return restore_point_advise(found.index, found.time_ms, e);
+        return restore_point_advise(s, found.index, found.time_ms, e);
     }
     const struct catalog_entry *backup = catalog_up_to(s->backup->catalog, found.index);
     point->index = found.index;
@@ -397,7 +401,7 @@ static int choose_backup(const struct restore_source *s, struct restore_point *p
         return refuse_hole(s, &reach, e);
     }
     error_set(e, Q_NOT_FOUND, "backups and archived log end at index %" PRIu64, reach.index);
-    return restore_point_advise(reach.index, reach.time_ms, e);
+    return restore_point_advise(s, reach.index, reach.time_ms, e);
 }
 
 int restore_point_find(const struct restore_source *s, const struct restore_target *target,

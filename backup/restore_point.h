@@ -11,6 +11,7 @@
 struct restore_source {
     struct env *env;
     const char *dir;
+    struct history_option history;
     struct backup *backup;
     struct archive_list log;
     uint64_t until; /* LOG may lack the objects after this entry; 0: it lacks none of them */
@@ -71,9 +72,9 @@ int restore_point_find(const struct restore_source *s, const struct restore_targ
 /* Moves on to the next older backup that leads to the same index. False: there is none. */
 bool restore_point_older(const struct restore_source *s, struct restore_point *point);
 /* Adds to E that the entry INDEX of this time is the last that can be restored. Returns the code of E. */
-int restore_point_advise(uint64_t index, uint64_t time_ms, struct error *e);
+int restore_point_advise(const struct restore_source *s, uint64_t index, uint64_t time_ms, struct error *e);
 /* Sets E to Q_CONFLICT: the entry INDEX has TIME_MS, after AT_MS, and the later entry LAST has not. */
-int restore_point_refuse_ambiguous(uint64_t at_ms, uint64_t index, uint64_t time_ms, uint64_t last,
-                                   struct error *e);
+int restore_point_refuse_ambiguous(const struct restore_source *s, uint64_t at_ms, uint64_t index,
+                                   uint64_t time_ms, uint64_t last, struct error *e);
 
 #endif

@@ -1,5 +1,6 @@
 #include "backup/succession.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -92,20 +93,56 @@ static int check_present(const char *dir, const struct place_history *last, cons
     return rv;
 }
 
+/* An old history counts from index 1, because the operator may have an index from before its last prune. */
+static bool contains(const struct place_history *h, const struct restore_target *target)
+{
+    return target->index != 0 ? h->has_backup : target->before != 0 && target->before <= h->last_index + 1;
+}
+
+/* Fails if another history than the one in FOLDER contains the index of TARGET. */
+static int check_index(const char *dir, const char *folder, const struct place_history *all, size_t count,
+                       const struct restore_target *target, struct error *e)
+{
+    const char *separator = "";
+    size_t others = 0;
+
+    for (const struct place_history *h = all; h < all + count; h++) {
+        others += strcmp(h->folder, folder) != 0 && contains(h, target);
+    }
+    if (others == 0) {
+        return 0;
+    }
+    error_set(e, Q_CONFLICT,
+              "%.150s has several histories, which reuse log indexes: say which one %s %" PRIu64
+              " means, with ",
+              dir, target->index != 0 ? "--index" : "--before",
+              target->index != 0 ? target->index : target->before);
+    for (const struct place_history *h = all; h < all + count; h++) {
+        if (contains(h, target)) {
+            error_append(e, "%s", separator);
+            describe(h, e);
+            separator = " or ";
+        }
+    }
+    return Q_CONFLICT;
+}
+
 int succession_choose(const struct backup_place_config *config, const struct restore_target *target,
                       char ret_folder[BACKUP_PLACE_FOLDER_MAX], struct error *e)
 {
     struct place_history *all = NULL;
     size_t count = 0;
 
-    if (target->index == 0) {
-        TRY(backup_place_list_histories(config, &all, &count, e));
-    }
+    TRY(backup_place_list_histories(config, target->index, target->term, &all, &count, e));
     count = drop_other_databases(all, count);
-    const struct place_history *last = last_begun(all, count, target->at_ms);
+    const struct place_history *last = target->index == 0 ? last_begun(all, count, target->at_ms) : NULL;
+    const char *folder = last != NULL ? last->folder : BACKUP_PLACE_TOP;
     int rv = last != NULL ? check_present(config->dir, last, all, count, target->at_ms, e) : 0;
     if (rv == 0) {
-        snprintf(ret_folder, BACKUP_PLACE_FOLDER_MAX, "%s", last != NULL ? last->folder : BACKUP_PLACE_TOP);
+        rv = check_index(config->dir, folder, all, count, target, e);
+    }
+    if (rv == 0) {
+        snprintf(ret_folder, BACKUP_PLACE_FOLDER_MAX, "%s", folder);
     }
     free(all);
     return rv;

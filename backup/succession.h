@@ -7,6 +7,9 @@
  * written to one of them. A folder that began empty under another name than the directory's own history has
  * another database, and does not count.
  *
+ * A history continues the log indexes of the moment that it was restored from. So an index or a backup's name
+ * selects a history only if no other one contains it.
+ *
  * Threads: any thread; calls block. */
 #ifndef QUORATE_BACKUP_SUCCESSION_H
 #define QUORATE_BACKUP_SUCCESSION_H
@@ -15,8 +18,8 @@
 
 /* Sets RET_FOLDER to the folder of CONFIG->dir that has the history for TARGET, or to BACKUP_PLACE_TOP. A
  * backup's name means the directory itself. For a time, the histories that began later do not count.
- * CONFIG->owner must be NULL. Errors: Q_CONFLICT histories compete, with the values for --history; those of
- * backup_place_list_histories(). */
+ * CONFIG->owner must be NULL. Errors: Q_CONFLICT histories compete, or another one contains the index, with
+ * the values for --history; those of backup_place_list_histories(). */
 int succession_choose(const struct backup_place_config *config, const struct restore_target *target,
                       char ret_folder[BACKUP_PLACE_FOLDER_MAX], struct error *e);
 

@@ -139,13 +139,13 @@ static void list_moments(const struct opened *o)
         if (reach.index > b->index && restore_source_is_future(s, b->time_ms)) {
             printf("a clock was ahead when backup %" PRIu64 "-%" PRIu64
                    " was written; the log behind it can be "
-                   "restored (--before %" PRIu64 " to %" PRIu64 ")\n",
-                   b->index, b->term, b->index + 1, reach.index + 1);
+                   "restored (--before %" PRIu64 " to %" PRIu64 "%s)\n",
+                   b->index, b->term, b->index + 1, reach.index + 1, s->history.text);
         } else if (reach.index > b->index) {
-            printf("any moment from %s to %s can be restored (--before %" PRIu64 " to %" PRIu64 ")\n",
+            printf("any moment from %s to %s can be restored (--before %" PRIu64 " to %" PRIu64 "%s)\n",
                    time_text(b->time_ms).text,
                    time_text(reach.time_ms > b->time_ms ? reach.time_ms : b->time_ms).text, b->index + 1,
-                   reach.index + 1);
+                   reach.index + 1, s->history.text);
         }
         if (has_hole(s, &reach)) {
             printf("hole: the entries %" PRIu64 " to %" PRIu64
@@ -194,6 +194,7 @@ static void list_json(const struct opened *o)
             json_object_set_new(row, "lacks_chunks", json_boolean(!o->has_chunks[i]));
             whose_put_json(&whose, row);
         }
+        place_put_history(o->place, row);
         json_array_append_new(all, row);
     }
     answer_print(all);
@@ -214,6 +215,9 @@ static int run_list(const struct args *a, struct env *env, struct error *e)
         list_json(&o);
     } else if (rv == 0) {
         rv = list_table(&o, e);
+        if (rv == 0 && o.source.history.text[0] != '\0') {
+            printf("to restore one of these backups, use --index BACKUP%s\n", o.source.history.text);
+        }
         if (rv == 0) {
             list_moments(&o);
         }

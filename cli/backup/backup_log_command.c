@@ -35,6 +35,7 @@ struct listing {
     const char *find; /* Only writes that contain this text (--find) are listed; NULL lists all writes. */
     uint64_t since_ms, until_ms;
     bool json, full;
+    struct backup_place *place;
     struct whose whose;
     struct archive_entry entry; /* the archived log entry that was read last */
     uint64_t printed, bytes;
@@ -149,6 +150,7 @@ static void print_json(struct listing *l, const struct logged_write *write)
     }
     putchar(l->printed == 0 ? '[' : ',');
     whose_put_json(&l->whose, row);
+    place_put_history(l->place, row);
     json_dumpf(row, stdout, JSON_COMPACT);
     json_decref(row);
 }
@@ -266,6 +268,9 @@ static int list_source(struct listing *l, const struct restore_source *s, struct
     if (!l->json) {
         progress_note("the archived log of %s", l->whose.text);
     }
+    if (!l->json && s->history.text[0] != '\0') {
+        progress_note("to restore the state before a line, use --before INDEX%s", s->history.text);
+    }
     bound_entries(l, &s->log, &first, &last);
     int rv = first <= last ? list_entries(l, s, first, last, e) : 0;
     if (rv == 0 && l->json) {
@@ -292,19 +297,18 @@ static int run_backup_log(const struct args *a, struct env *env, struct error *e
     struct listing l = {
         .find = args_text(a, "find"), .json = args_flag(a, "json"), .full = args_flag(a, "full")};
     struct restore_source source = {.backup = NULL};
-    struct backup_place *place = NULL;
 
     if (take_options(a, env_wall_ms(env), &l, e) != 0) {
         return OUTCOME_USAGE;
     }
     buf_init(&l.line, SIZE_MAX / 2);
     const struct restore_target target = {.at_ms = l.until_ms != UINT64_MAX ? l.until_ms : 0};
-    int rv = place_open_history(a, env, a->words[0], &target, BACKUP_READ, &place, NULL, e);
+    int rv = place_open_history(a, env, a->words[0], &target, BACKUP_READ, &l.place, NULL, e);
     if (rv == 0) {
-        rv = restore_source_open(place, BACKUP_READ, &source, e);
+        rv = restore_source_open(l.place, BACKUP_READ, &source, e);
     }
     if (rv == 0) {
-        rv = whose_read(place, NULL, &l.whose, e);
+        rv = whose_read(l.place, NULL, &l.whose, e);
     }
     if (rv == 0) {
         rv = whose_check(&l.whose, a, a->words[0], BACKUP_READ, e);
@@ -313,7 +317,7 @@ static int run_backup_log(const struct args *a, struct env *env, struct error *e
         rv = list_source(&l, &source, e);
     }
     restore_source_close(&source);
-    backup_place_close(place);
+    backup_place_close(l.place);
     buf_close(&l.line);
     if (rv == 0 && l.damaged) {
         return OUTCOME_SILENT;

@@ -66,11 +66,13 @@ int place_check_plain(const struct cluster_view *view, const char *dir, struct e
     return 0;
 }
 
-static void note_folder(UNUSED void *ctx, const char *dir, const struct manifest *newest)
+/* CTX is a flag, which this function sets. */
+static void note_folder(void *ctx, const char *dir, const struct manifest *newest)
 {
     char date[CLOCK_DATE_MAX];
     struct whose whose;
 
+    *(bool *)ctx = true;
     fprintf(stderr, "note: another history, such as a restored or an emptied cluster, has its backups in %s",
             dir);
     if (newest != NULL) {
@@ -84,7 +86,9 @@ static void note_folder(UNUSED void *ctx, const char *dir, const struct manifest
 
 int place_note_folders(const struct backup_place_config *config, struct error *e)
 {
-    return backup_place_list_folders(config, note_folder, NULL, e);
+    bool has_folders = false;
+
+    return backup_place_list_folders(config, note_folder, &has_folders, e);
 }
 
 struct backup_place_config place_config(const struct args *a, struct env *env, const char *dir)
@@ -120,6 +124,14 @@ void place_note_databases(const struct args *a, struct env *env, const char *dir
     backup_place_close(place);
 }
 
+void place_put_history(const struct backup_place *place, json_t *object)
+{
+    char folder[BACKUP_PLACE_FOLDER_MAX];
+
+    backup_place_folder_of(place->dir, folder);
+    json_object_set_new(object, "history_folder", json_string(folder));
+}
+
 struct history_mark place_owner(const json_t *own)
 {
     const json_t *told = json_object_get(own, "history_mark");
@@ -139,7 +151,7 @@ struct history_mark place_owner(const json_t *own)
 int place_open_for(const struct args *a, struct env *env, const char *dir, const struct history_mark *owner,
                    enum backup_use use, struct backup_place **ret_place, struct error *e)
 {
-    bool is_plain = args_knows(a, "plain") && args_flag(a, "plain");
+    bool is_plain = args_knows(a, "plain") && args_flag(a, "plain"), has_folders = false;
     struct backup_place_config config = place_config(a, env, dir);
 
     config.key_file = is_plain ? NULL : key_file(a);
@@ -148,9 +160,11 @@ int place_open_for(const struct args *a, struct env *env, const char *dir, const
         return error_set(e, Q_INVALID, "use only one of --plain and --backup-key-file");
     }
     if (owner == NULL) {
-        TRY(place_note_folders(&config, e));
+        TRY(backup_place_list_folders(&config, note_folder, &has_folders, e));
     }
-    return backup_place_open(&config, use, ret_place, e);
+    TRY(backup_place_open(&config, use, ret_place, e));
+    (*ret_place)->has_others = (*ret_place)->has_others || has_folders;
+    return 0;
 }
 
 int place_open(const struct args *a, struct env *env, const char *dir, enum backup_use use,
@@ -192,14 +206,15 @@ int place_open_history(const struct args *a, struct env *env, const char *dir,
                        struct backup_place **ret_place, char ret_folder[BACKUP_PLACE_FOLDER_MAX],
                        struct error *e)
 {
-    char folder[BACKUP_PLACE_FOLDER_MAX], path[WHOLE_FILE_PATH_MAX];
+    char folder[BACKUP_PLACE_FOLDER_MAX], own[BACKUP_PLACE_FOLDER_MAX], path[WHOLE_FILE_PATH_MAX];
     size_t n = strlen(dir);
 
     TRY(choose_history(a, env, dir, target, folder, e));
     if (ret_folder != NULL) {
         memcpy(ret_folder, folder, sizeof folder);
     }
-    if (strcmp(folder, BACKUP_PLACE_TOP) == 0) {
+    backup_place_folder_of(dir, own);
+    if (strcmp(folder, BACKUP_PLACE_TOP) == 0 || strcmp(folder, own) == 0) {
         return place_open(a, env, dir, use, ret_place, e);
     }
     if (snprintf(path, sizeof path, "%s%s%s", dir, n > 0 && dir[n - 1] == '/' ? "" : "/", folder) >=

@@ -51,6 +51,8 @@ int place_open_history(const struct args *a, struct env *env, const char *dir,
                        const struct restore_target *target, enum backup_use use,
                        struct backup_place **ret_place, char ret_folder[BACKUP_PLACE_FOLDER_MAX],
                        struct error *e);
+/* Adds "history_folder" to OBJECT: the value of --history that goes with the log indexes of PLACE. */
+void place_put_history(const struct backup_place *place, json_t *object);
 /* Lists on standard error the subfolders in which restored or new clusters have their backups. */
 int place_note_folders(const struct backup_place_config *config, struct error *e);
 
