@@ -119,7 +119,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "A certificate of {{ $labels.instance }}{{ with $labels.database }}/{{ . }}{{ end }} expires within 14 days"}
       - alert: QuorateAccountsDiffer
-        expr: max by (job, database) (quorate_accounts_digest) != min by (job, database) (quorate_accounts_digest)
+        expr: max by (job, database) (quorate_accounts_digest) != min by (job, database) (quorate_accounts_digest) or max by (job, database) (quorate_accounts_full_digest) != min by (job, database) (quorate_accounts_full_digest)
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "The nodes of {{ $labels.job }}{{ with $labels.database }}/{{ . }}{{ end }} have different accounts"}

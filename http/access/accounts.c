@@ -369,9 +369,12 @@ static int add_rights_of_everybody(struct account *a, const struct account *ever
     return 0;
 }
 
-static int by_name(const void *a, const void *b)
+static int by_name_and_token(const void *a, const void *b)
 {
-    return strcmp((*(const struct account *const *)a)->name, (*(const struct account *const *)b)->name);
+    const struct account *x = *(const struct account *const *)a, *y = *(const struct account *const *)b;
+    int order = strcmp(x->name, y->name);
+
+    return order != 0 ? order : memcmp(x->token, y->token, sizeof x->token);
 }
 
 /* Adds one field of an account to the hash that nodes use to compare their accounts. Callers skip absent
@@ -386,17 +389,17 @@ static void digest_part(crypto_generichash_state *state, const char *kind, const
     crypto_generichash_update(state, p, n);
 }
 
-static void digest_account(crypto_generichash_state *state, const struct account *a)
+static void digest_account(crypto_generichash_state *state, const struct account *a, bool is_full)
 {
     uint8_t number[8];
 
     digest_part(state, "name", a->name, strlen(a->name));
     if (a->password != NULL) {
-        bool told = a->hashed;
+        bool told = a->hashed || (is_full && a->owner->hash != NULL);
         digest_part(state, "password", a->password, told ? strlen(a->password) : 0);
     }
     if (a->has_token) {
-        digest_part(state, "token", "", 0);
+        digest_part(state, "token", a->token, is_full ? sizeof a->token : 0);
     }
     if (a->certificate != NULL) {
         digest_part(state, "certificate", a->certificate, strlen(a->certificate));
@@ -410,10 +413,21 @@ static void digest_account(crypto_generichash_state *state, const struct account
     digest_part(state, "calls", a->rights.calls.p, cursor_left(&a->rights.calls));
 }
 
-static int make_digest(struct accounts *all, struct error *e)
+static void digest_all(const struct account *const *sorted, unsigned count, bool is_full,
+                       uint8_t ret_digest[ACCOUNTS_DIGEST_BYTES])
+{
+    crypto_generichash_state state;
+
+    crypto_generichash_init(&state, NULL, 0, ACCOUNTS_DIGEST_BYTES);
+    for (unsigned i = 0; i < count; i++) {
+        digest_account(&state, sorted[i], is_full);
+    }
+    crypto_generichash_final(&state, ret_digest, ACCOUNTS_DIGEST_BYTES);
+}
+
+static int make_digests(struct accounts *all, struct error *e)
 {
     const struct account **sorted = malloc((all->count + 1) * sizeof(void *));
-    crypto_generichash_state state;
 
     if (sorted == NULL) {
         return no_memory(e);
@@ -421,12 +435,9 @@ static int make_digest(struct accounts *all, struct error *e)
     for (unsigned i = 0; i < all->count; i++) {
         sorted[i] = &all->account[i];
     }
-    qsort(sorted, all->count, sizeof(void *), by_name);
-    crypto_generichash_init(&state, NULL, 0, sizeof all->digest);
-    for (unsigned i = 0; i < all->count; i++) {
-        digest_account(&state, sorted[i]);
-    }
-    crypto_generichash_final(&state, all->digest, sizeof all->digest);
+    qsort(sorted, all->count, sizeof(void *), by_name_and_token);
+    digest_all(sorted, all->count, false, all->digest);
+    digest_all(sorted, all->count, true, all->full_digest);
     free(sorted);
     return 0;
 }
@@ -444,7 +455,7 @@ static int read_text(struct reader *r, struct accounts *all)
     for (unsigned i = 0; i < all->count; i++) {
         TRY(add_rights_of_everybody(&all->account[i], all->everybody, r->e));
     }
-    return make_digest(all, r->e);
+    return make_digests(all, r->e);
 }
 
 int accounts_parse(const char *text, size_t n, const char *where, struct accounts **ret_accounts,

@@ -76,6 +76,10 @@ struct accounts {
      * certificates, expiry times and salted password hashes. For plain passwords and tokens it covers only
      * whether they are set: /status shows the hash, so a reader could otherwise test guesses against it. */
     uint8_t digest[ACCOUNTS_DIGEST_BYTES];
+    /* The same, but it also covers tokens, which are random. It covers plain passwords if the file has a
+     * password hash, whose salt a reader of /status cannot guess. Releases before 0.6.0 report only DIGEST.
+     */
+    uint8_t full_digest[ACCOUNTS_DIGEST_BYTES];
 };
 
 /* Reads the accounts file at PATH, and blocks. The caller gets one reference. Errors: Q_INVALID, with the

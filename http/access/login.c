@@ -19,7 +19,7 @@ enum {
     FAILURES_KEPT_MS = 5 * 60 * 1000, /* an address's failures are forgotten after this idle time */
 };
 
-enum metric_index { M_RIGHT, M_WRONG, M_BUSY, M_DIGEST, M_COUNT };
+enum metric_index { M_RIGHT, M_WRONG, M_BUSY, M_DIGEST, M_FULL_DIGEST, M_COUNT };
 
 struct digest_of_login {
     uint8_t bytes[KEY_BYTES];
@@ -402,10 +402,11 @@ enum login_verdict login_try(struct login *l, const char *authorization, const c
     return verdict;
 }
 
-/* Publishes 48 bits of the accounts' digest as a metric: Prometheus keeps only 53 bits of a number. */
+/* Publishes 48 bits of each digest of the accounts: Prometheus keeps only 53 bits of a number. */
 static void measure_accounts(struct login *l)
 {
     metric_set(&l->metrics[M_DIGEST], (int64_t)(get_le64(l->accounts->digest) >> 16));
+    metric_set(&l->metrics[M_FULL_DIGEST], (int64_t)(get_le64(l->accounts->full_digest) >> 16));
 }
 
 int login_new(uv_loop_t *loop, struct env *env, struct accounts *accounts, struct metrics *metrics,
@@ -419,6 +420,10 @@ int login_new(uv_loop_t *loop, struct env *env, struct accounts *accounts, struc
         [M_DIGEST] = {.kind = METRIC_GAUGE,
                       .name = "quorate_accounts_digest",
                       .help = "A number that differs between nodes with different accounts."},
+        [M_FULL_DIGEST] =
+            {.kind = METRIC_GAUGE,
+             .name = "quorate_accounts_full_digest",
+             .help = "A number that also differs between nodes whose accounts have different tokens."},
     };
     struct login *l = calloc(1, sizeof *l);
     const struct thread_config config = {.loop = loop,

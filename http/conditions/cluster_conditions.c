@@ -126,7 +126,7 @@ static void add_other_accounts(const json_t *node, const json_t *other, json_t *
 static void look_at_differences(const json_t *nodes, json_t *list)
 {
     const json_t *first = json_array_get(nodes, 0), *sqlite = usual(nodes, "sqlite"),
-                 *accounts = usual(nodes, "accounts"), *node;
+                 *accounts = usual(nodes, "accounts"), *full = usual(nodes, "accounts_full"), *node;
     const char *told = "";
     size_t i;
 
@@ -148,6 +148,9 @@ static void look_at_differences(const json_t *nodes, json_t *list)
         }
         if (differ_in(node, accounts, "accounts")) {
             add_other_accounts(node, accounts, list);
+        } else if (differ_in(node, full, "accounts_full") && !differ_in(node, full, "accounts")) {
+            condition_add(list, CONDITION_ACCOUNTS_DIFFER, id_of(node), NULL,
+                          "has other tokens or passwords in its accounts than node %" PRIu64, id_of(full));
         }
     }
     if (told[0] != '\0') {

@@ -300,6 +300,7 @@ static void put_facts(struct json *j, const struct api *api, const struct replic
     js_put_hex(j, "digest", status->digest, sizeof status->digest);
     if (api->login != NULL) {
         js_put_hex(j, "accounts", login_accounts(api->login)->digest, ACCOUNTS_DIGEST_BYTES);
+        js_put_hex(j, "accounts_full", login_accounts(api->login)->full_digest, ACCOUNTS_DIGEST_BYTES);
     } else {
         js_put_string(j, "accounts", "none");
     }

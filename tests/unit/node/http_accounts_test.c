@@ -198,6 +198,32 @@ ACCOUNTS_TEST(who_logged_in_stays_logged_in_unless_the_password_changed)
 #define HASH_A "\"ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb\""
 #define HASH_B "\"3e23e8160039594a33894f6564e1b1348bbd7a0088d42c4acb73eeaed59c009d\""
 
+static bool are_fully_equal(const char *one, const char *other)
+{
+    return memcmp(parse(one)->full_digest, parse(other)->full_digest, ACCOUNTS_DIGEST_BYTES) == 0;
+}
+
+#define WITH_TOKENS(first, second) "[{\"username\":\"u\",\"token_sha256\":" first second "}]"
+#define NEW_TOKEN(hash)            ",\"new_token_sha256\":" hash
+
+ACCOUNTS_TEST(only_the_full_digest_shows_another_token)
+{
+    assert_true(are_equal(WITH_TOKENS(HASH_A, ""), WITH_TOKENS(HASH_B, "")));
+    assert_false(are_fully_equal(WITH_TOKENS(HASH_A, ""), WITH_TOKENS(HASH_B, "")));
+    assert_true(
+        are_fully_equal(WITH_TOKENS(HASH_A, NEW_TOKEN(HASH_B)), WITH_TOKENS(HASH_B, NEW_TOKEN(HASH_A))));
+}
+
+#define WITH_PASSWORD(password, more) "[{\"username\":\"u\",\"password\":\"" password "\"}" more "]"
+#define SALTED                                                                                               \
+    ",{\"username\":\"v\",\"password\":\"$2b$04$abcdefghijklmnopqrstuuabcdefghijklmnopqrstuvwxyz01234\"}"
+
+ACCOUNTS_TEST(the_full_digest_covers_a_plain_password_only_beside_a_salt_that_prevents_guessing)
+{
+    assert_true(are_fully_equal(WITH_PASSWORD("p", ""), WITH_PASSWORD("q", "")));
+    assert_false(are_fully_equal(WITH_PASSWORD("p", SALTED), WITH_PASSWORD("q", SALTED)));
+}
+
 ACCOUNTS_TEST(a_client_stays_logged_in_as_long_as_its_own_token_is_valid)
 {
     struct accounts *before = parse("[{\"username\":\"u\",\"token_sha256\":" HASH_A "}]");
