@@ -651,6 +651,15 @@ static void print_json(const struct setup *s, const struct steps *t)
                            t->backups_of));
 }
 
+/* A second machine that joins a single node stays a standby. */
+static void warn_of_two_voters(const struct setup *s)
+{
+    if (s->count == 2 && ((s->state == SETUP_NEW && !s->node[1].joins) || s->removed > 0)) {
+        fprintf(stderr, "warning: two voters survive no failure, because each write needs both: add a third "
+                        "machine, or see \"Only two machines\" in docs/run/install.md\n");
+    }
+}
+
 static int perform(struct run *r, struct steps *t, struct error *e)
 {
     const struct args *a = r->args;
@@ -671,6 +680,7 @@ static int perform(struct run *r, struct steps *t, struct error *e)
         return drop(r, t, e);
     }
     TRY(only_prints ? choose_backups(r, t, e) : change(r, e));
+    warn_of_two_voters(r->chosen);
     if (args_flag(a, "json")) {
         print_json(r->chosen, t);
         return 0;
