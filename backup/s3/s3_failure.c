@@ -25,7 +25,7 @@ bool s3_failure_is_retryable(long status, const char *code)
     return word_matches_any(code,
                             WORD_LIST("*Throttl*", "*SlowDown*", "*TooManyRequests*", "*LimitExceeded*",
                                       "*RequestTimeout*", "*PriorRequestNotComplete*", "*OperationAborted*",
-                                      "*BadDigest*", "*IDPCommunicationError*")) ||
+                                      "*BadDigest*", "*IncompleteBody*", "*IDPCommunicationError*")) ||
            status == 200 || status == 408 || status == 429 || status == 500 || status == 502 ||
            status == 503 || status == 504;
 }
@@ -59,7 +59,8 @@ static void explain_refusal(const struct bucket *bucket, const struct s3_answer 
     } else if ((is_redirect || answer->status == 400) && refusal->region[0] != '\0' &&
                strcmp(refusal->region, bucket->region) != 0) {
         error_set(e, Q_IO,
-                  "bucket %s is in region %s, not %s: set region in the credentials file, or AWS_REGION",
+                  "bucket %s is in region %s, not %s: set region in the credentials file, or AWS_REGION, or "
+                  "name its endpoint: s3:https://HOST/BUCKET/PREFIX",
                   bucket->name, refusal->region, bucket->region);
     } else if (is_redirect) {
         error_set(e, Q_IO, "it redirects to another address: check https, host and region");
@@ -85,7 +86,9 @@ bool s3_failure_of_answer(const struct bucket *bucket, const struct s3_answer *a
     }
     explain_refusal(bucket, answer, &refusal, e);
     error_append(e, " (status %ld%s%s)", answer->status, refusal.code[0] != '\0' ? ", " : "", refusal.code);
-    return s3_failure_is_retryable(answer->status, refusal.code);
+    /* Backblaze B2 reports an interrupted upload only in the message. */
+    return s3_failure_is_retryable(answer->status, refusal.code) ||
+           strstr(refusal.message, "request body was too small") != NULL;
 }
 
 bool s3_failure_of_transfer(int code, const char *text, struct error *e)
