@@ -26,16 +26,17 @@ static uint64_t read_limit(const char *path)
     return limit > 0 ? limit : UINT64_MAX;
 }
 
-/* Returns the lowest memory limit of the cgroup GROUP and its parents. Truncates the string GROUP as it goes.
- * Skips missing cgroups, because a container might see only the root of the hierarchy. */
-static uint64_t lowest_limit(const char *root, const char *hierarchy, char *group, const char *name)
+/* Returns the lowest memory limit of the cgroup GROUP and its parents. Skips missing cgroups, because a
+ * container might see only the root of the hierarchy. */
+static uint64_t lowest_limit(const char *root, const char *hierarchy, const char *group, const char *name)
 {
     uint64_t limit = UINT64_MAX;
     char path[PATH_MAX];
 
-    for (char *end = group + strcspn(group, "\n"); end != NULL; end = strrchr(group, '/')) {
-        *end = '\0';
-        if ((size_t)snprintf(path, sizeof path, "%s%s%s/%s", root, hierarchy, group, name) < sizeof path) {
+    for (const char *end = group + strcspn(group, "\n"); end != NULL;
+         end = memrchr(group, '/', (size_t)(end - group))) {
+        if ((size_t)snprintf(path, sizeof path, "%s%s%.*s/%s", root, hierarchy, (int)(end - group), group,
+                             name) < sizeof path) {
             limit = lower(limit, read_limit(path));
         }
     }
@@ -56,6 +57,9 @@ uint64_t machine_memory_cgroup_limit(const char *list, const char *root)
         char *at = strstr(line, first);
 
         if (strncmp(line, second, strlen(second)) == 0) {
+            /* Above memory.high, the kernel stalls a process for so long that the other nodes count it as
+             * down. */
+            limit = lower(limit, lowest_limit(root, "", line + strlen(second), "memory.high"));
             limit = lower(limit, lowest_limit(root, "", line + strlen(second), "memory.max"));
         } else if (at != NULL) {
             limit = lower(limit, lowest_limit(root, "/memory", at + strlen(first), "memory.limit_in_bytes"));

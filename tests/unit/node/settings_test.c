@@ -611,4 +611,7 @@ SCENE_TEST(the_lowest_limit_of_a_cgroup_and_its_parents_counts)
     assert_int_equal(cgroup_limit(s, "0::/slice/node\n"), 5000);
     assert_int_equal(cgroup_limit(s, "5:cpu:/slice\n4:memory:/outside/the/container\n0::/\n"), 7000);
     assert_int_equal(cgroup_limit(s, "0::/other\n"), UINT64_MAX);
+
+    scratch_text(&s->scratch, "slice/node/memory.high", "4000\n");
+    assert_int_equal(cgroup_limit(s, "0::/slice/node\n"), 4000);
 }
