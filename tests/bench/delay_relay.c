@@ -1,6 +1,6 @@
-/* delay_relay DEVICE MS COMMAND...: for tests/bench/delayed. Starts a process that writes each packet of a
+/* delay_relay DEVICE MS [COMMAND...]: for tests/bench/delayed. Starts a process that writes each packet of a
  * TUN device back after a delay, prints the round trip on 127.0.0.1, and becomes the command. The relay ends
- * with the command. */
+ * with the command. Without a command, as for tests/hosts, this process is the relay. */
 #include <arpa/inet.h>
 #include <err.h>
 #include <errno.h>
@@ -198,11 +198,14 @@ static void print_round_trip(double delay_ms)
 
 int main(int argc, char **argv)
 {
-    if (argc < 4) {
-        errx(2, "usage: delay_relay DEVICE MS COMMAND...");
+    if (argc < 3) {
+        errx(2, "usage: delay_relay DEVICE MS [COMMAND...]");
     }
     double delay_ms = strtod(argv[2], NULL);
 
+    if (argc == 3) {
+        run_relay(open_device(argv[1]), (int64_t)(delay_ms * 1e6));
+    }
     start_relay(open_device(argv[1]), (int64_t)(delay_ms * 1e6));
     print_round_trip(delay_ms);
     execvp(argv[3], argv + 3);

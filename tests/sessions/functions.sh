@@ -116,6 +116,12 @@ bench_until() {
 # documented PAGE KIND N: code block N, from 1, of this kind (sh, ini) in docs/PAGE.
 documented() { awk -v kind="$2" -v n="$3" '$1 == "```" { on = 0 } on { print } $1 == "```" kind { on = ++seen == n }' "$SOURCE/docs/$1" | grep ''; }
 
+# printed_block PAGE TEXT: the first code block of this page of docs/run that has TEXT.
+printed_block() {
+    awk -v text="$2" '$1 ~ /^```/ { if (on && index(lines, text)) { printf "%s", lines; exit } on = !on; lines = ""; next } { lines = lines $0 "\n" }' \
+        "$SOURCE/docs/run/$1.md" | grep ''
+}
+
 # flip_bit TEXT FILE...: damages the first occurrence of TEXT in these files.
 flip_bit() {
     local file offset

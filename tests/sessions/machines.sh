@@ -6,8 +6,7 @@ machines='db1 db2 db3'
 
 # block PAGE TEXT: the first code block of this page of docs/run that has TEXT, with the addresses and ports of this session.
 block() {
-    awk -v text="$2" '$1 ~ /^```/ { if (on && index(lines, text)) { printf "%s", lines; exit } on = !on; lines = ""; next } { lines = lines $0 "\n" }' \
-        "$SOURCE/docs/run/$1.md" | grep '' |
+    printed_block "$@" |
         sed -E "s/\b(db|10\.0\.0\.)([0-9])([: ][47]001)/127.0.0.\2\3/g; s/10\.0\.0\./127.0.0./g; s|https://[$]m|https://127.0.0.\${m#db}|
             s/\b4001\b/$PORT/g; s/\b7001\b/$((PORT + 1))/g; s|/backups/|$HOME/backups/|g; s/ -o quorate//
             s/in db1 db2 db3/in $machines/; s|/usr/share/doc/quorate-client|$SOURCE|; s|root@mon:/etc/||; s|ssh root@mon (.*) /etc/|\1 |"
@@ -71,7 +70,8 @@ systemctl() {
 chgrp() { ls "${@:2}" >/dev/null; }
 chown() { ls "${@: -1}" >/dev/null; }
 install() { if [ "$*" = "-d -o quorate ${*: -1}" ]; then mkdir -p "${@: -1}"; else command install "$@"; fi; }
-export -f machine on_machine ssh scp systemctl chgrp chown install
+runuser() { "${@:4}"; }
+export -f machine on_machine ssh scp systemctl chgrp chown install runuser
 
 # programs_on_path: makes programs of these functions, for the sh of quorate setup --run.
 programs_on_path() {
