@@ -1,12 +1,12 @@
 # Gets the source of a pinned library, and compiles it once for all builds of a user.
 #
-# The pin NAME has these variables, and the function NAME_take(PLACE WORK). That function checks the archive or folder PLACE against
-# the pin, and fills WORK/source from it, or sets `problem`. So each place gets the same check.
+# The pin NAME has these variables, and the function NAME_copy_checked(FROM TO). That function checks the unpacked files in FROM against
+# the pin and copies them to TO, or sets `problem`. So each place gets the same check, and a host may repack its archive.
 #
 #   NAME_title                              the library and its version, for messages
 #   NAME_debian_folder, NAME_debian_file    the archive in Debian's pool
-#   NAME_debian_sha256                      its checksum
-#   NAME_site, NAME_site_file               the archive on the site of its makers
+#   NAME_debian_sha256                      its checksum, because a mirror may use plain HTTP
+#   NAME_site, NAME_site_file               the archive on upstream's site
 
 # pinned_cache(NAME OUT): the folder NAME in the user's cache, or in the build's own folder if that cannot be written.
 function(pinned_cache name out)
@@ -22,15 +22,36 @@ function(pinned_cache name out)
     set(${out} ${folder} PARENT_SCOPE)
 endfunction()
 
+# pinned_take(NAME PLACE WORK): fills WORK/source from PLACE, which is an archive or an unpacked one. Sets `problem`.
+function(pinned_take name place work)
+    file(REMOVE_RECURSE ${work}/unpacked ${work}/source)
+    if(NOT IS_DIRECTORY ${place})
+        # The archive is not checked yet, and CMake would follow its links and paths out of the folder.
+        execute_process(COMMAND ${CMAKE_COMMAND} -E tar tvf ${place} OUTPUT_VARIABLE entries ERROR_QUIET)
+        if("\n${entries}" MATCHES "\n[^-d]| link to | /|[ /][.][.]/")
+            set(problem "it has a link, a special file, or a path outside its folder" PARENT_SCOPE)
+            return()
+        endif()
+        file(MAKE_DIRECTORY ${work}/unpacked)
+        execute_process(COMMAND ${CMAKE_COMMAND} -E tar xf ${place} WORKING_DIRECTORY ${work}/unpacked OUTPUT_QUIET ERROR_QUIET)
+        file(GLOB place ${work}/unpacked/*)
+        if(NOT IS_DIRECTORY "${place}") # the files are not in one top folder
+            set(place ${work}/unpacked)
+        endif()
+    endif()
+    cmake_language(CALL ${name}_copy_checked ${place} ${work}/source)
+    set(problem "${problem}" PARENT_SCOPE)
+endfunction()
+
 # pinned_take_named(NAME FOLDER WORK): from the folder that the user names. It has one of the two archives, or is the source itself.
 function(pinned_take_named name folder work)
     set(problem "there is no such folder")
     if(EXISTS ${folder})
-        cmake_language(CALL ${name}_take ${folder} ${work})
+        pinned_take(${name} ${folder} ${work})
     endif()
     foreach(file ${${name}_debian_file} ${${name}_site_file})
         if(problem AND EXISTS ${folder}/${file})
-            cmake_language(CALL ${name}_take ${folder}/${file} ${work})
+            pinned_take(${name} ${folder}/${file} ${work})
             if(problem)
                 set(problem "${file}: ${problem}")
             endif()
@@ -63,7 +84,7 @@ function(pinned_take_from_debian name work)
             RESULT_VARIABLE failed OUTPUT_QUIET ERROR_QUIET)
         set(problem "the mirror of Debian does not give ${file}")
         if(NOT failed)
-            cmake_language(CALL ${name}_take ${work}/${file} ${work})
+            pinned_take(${name} ${work}/${file} ${work})
             break()
         endif()
     endforeach()
@@ -75,7 +96,7 @@ function(pinned_take_from_site name work)
     file(DOWNLOAD ${${name}_site}/${file} ${work}/${file} STATUS status TLS_VERIFY ON INACTIVITY_TIMEOUT 20 TIMEOUT 300)
     list(POP_FRONT status failed problem)
     if(NOT failed)
-        cmake_language(CALL ${name}_take ${work}/${file} ${work})
+        pinned_take(${name} ${work}/${file} ${work})
     endif()
     if(problem)
         set(problem "${${name}_site}/${file}: ${problem}")

@@ -1,6 +1,8 @@
-# The source of the pinned libraft. Debian 13 has the archive of its makers as it is, and no patch.
+# The source of the pinned libraft. Debian's archive has upstream's files, unchanged, but another checksum.
 
 set(QUORATE_RAFT_PIN 0.22.1)
+# In the unpacked source: find . -type f -printf '%P\n' | LC_ALL=C sort | xargs sha256sum | sha256sum
+set(raft_files_sha256 306490ac0da1a05c652e9cd24016fe7377b27f5e52d7426b8bb182cf05fae9b7)
 set(raft_title "libraft ${QUORATE_RAFT_PIN}")
 set(raft_debian_folder r/raft)
 set(raft_debian_file raft_${QUORATE_RAFT_PIN}.orig.tar.gz)

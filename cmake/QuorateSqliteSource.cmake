@@ -40,19 +40,6 @@ function(sqlite_copy_checked from to)
     set(problem "" PARENT_SCOPE)
 endfunction()
 
-# sqlite_take(PLACE WORK): fills WORK/source from PLACE, which is an archive or an unpacked one. Sets `problem`.
-function(sqlite_take place work)
-    file(REMOVE_RECURSE ${work}/unpacked ${work}/source)
-    if(NOT IS_DIRECTORY ${place})
-        file(MAKE_DIRECTORY ${work}/unpacked)
-        execute_process(COMMAND ${CMAKE_COMMAND} -E tar xf ${place} WORKING_DIRECTORY ${work}/unpacked OUTPUT_QUIET ERROR_QUIET)
-        file(GLOB place ${work}/unpacked/*/manifest)
-        cmake_path(GET place PARENT_PATH place)
-    endif()
-    sqlite_copy_checked("${place}" ${work}/source)
-    set(problem "${problem}" PARENT_SCOPE)
-endfunction()
-
 # sqlite_amalgamate(WORK FOLDER): puts sqlite3.h and sqlite3.c of WORK/source into FOLDER. SQLite's published amalgamation would not
 # do: its parser lacks UPDATE ... LIMIT. The tools run on this machine, also in a cross-build.
 function(sqlite_amalgamate work folder)
