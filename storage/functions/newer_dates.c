@@ -103,7 +103,7 @@ static void answer_with_fraction(sqlite3_context *context, enum kind kind, int n
     if (!call(context, JULIANDAY, n - first, arguments + first, &result)) {
         return;
     }
-    int64_t ms = llround(sqlite3_value_double(result) * DAY_MS);
+    int64_t ms = llround(sqlite3_value_double(result) * (double)DAY_MS);
     double seconds = (double)(ms - UNIX_EPOCH_MS) / 1000;
     if (kind == UNIXEPOCH) {
         sqlite3_result_double(context, seconds);

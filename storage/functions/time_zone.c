@@ -27,7 +27,7 @@ static int local_time(const void *seconds, void *ret_tm)
 
     switch (zone) {
     case ZONE_OF_MACHINE: done = localtime_r(&t, ret_tm); break;
-    case ZONE_PROBE: t += PROBE_SECONDS; /* fall through */
+    case ZONE_PROBE: t += PROBE_SECONDS; __attribute__((fallthrough));
     case ZONE_UTC: done = gmtime_r(&t, ret_tm); break;
     }
     return done == NULL;
