@@ -70,7 +70,7 @@ uint64_t machine_memory_cgroup_limit(const char *list, const char *root)
 }
 
 /* These limits count the whole stack of each thread, although little of it is ever used. */
-static uint64_t process_limit(int resource)
+static uint64_t process_limit(unsigned resource)
 {
     const uint64_t stacks = (uint64_t)NODE_THREADS * THREAD_STACK_BYTES;
     struct rlimit limit;

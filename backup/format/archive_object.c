@@ -11,7 +11,7 @@
 #include "base/crc32c.h"
 #include "storage/command/batch.h"
 
-static const char archive_magic[7] = "QRTARCH";
+static const char archive_magic[7] = {'Q', 'R', 'T', 'A', 'R', 'C', 'H'};
 static const uint32_t end_sum_bit = UINT32_C(1) << 31;
 
 enum {

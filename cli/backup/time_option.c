@@ -25,7 +25,7 @@ static const struct {
     {" m min mins minute minutes ", 60 * 1000},
     {" h hour hours ", 3600 * 1000},
     {" d day days ", DAY_MS},
-    {" w week weeks ", 7.0 * DAY_MS},
+    {" w week weeks ", 7 * DAY_MS},
 };
 
 /* Reads digits, with or without a fraction, and advances *P. Returns false if there is no such number. */

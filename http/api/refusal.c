@@ -116,7 +116,7 @@ void refuse_change(struct http_request *r, const struct error *why)
     }
     api_begin_json(r, &body, &j);
     refusal_put(r, &j, &told);
-    js_put_string(&j, "code", error_name(why->code));
+    js_put_string(&j, "code", error_name((int)why->code));
     advise(r, &j, why);
     api_respond_json(r, why->code == Q_CONFLICT ? 409 : refusal_status(why->code), &j);
 }
@@ -133,8 +133,8 @@ void refuse_hrana(struct http_request *r, int status, const struct error *why)
     struct buf body;
     struct json j;
 
-    for (size_t i = 0; i < sizeof code - 1 && error_name(why->code)[i] != '\0'; i++) {
-        code[i] = (char)toupper(error_name(why->code)[i]);
+    for (size_t i = 0; i < sizeof code - 1 && error_name((int)why->code)[i] != '\0'; i++) {
+        code[i] = (char)toupper(error_name((int)why->code)[i]);
     }
     refusal_mark(r, why);
     api_begin_json(r, &body, &j);
