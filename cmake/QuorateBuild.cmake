@@ -23,6 +23,9 @@ add_library(quorate_warnings INTERFACE)
 target_compile_options(quorate_warnings INTERFACE
     -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes
     -Wimplicit-fallthrough -Wvla -Wformat=2 -Wundef)
+# Rows of tables leave out their last members on purpose, such as the value of a metric. C sets those to zero. GCC accepts that in an
+# array with designators, but Clang does not.
+target_compile_options(quorate_warnings INTERFACE $<$<C_COMPILER_ID:Clang>:-Wno-missing-field-initializers>)
 if(QUORATE_WERROR)
     target_compile_options(quorate_warnings INTERFACE -Werror)
 endif()

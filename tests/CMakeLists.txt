@@ -1,5 +1,5 @@
 # Fakes and hooks have the parameters of what they stand for, whether they use them or not.
-add_compile_options(-Wno-unused-parameter)
+add_compile_options(-Wextra -Wno-unused-parameter) # in this order: for Clang, a later -Wextra would undo it
 
 # The seconds after which ctest ends any test. The limit is for a test that hangs: a busy machine makes a test ten times slower.
 file(WRITE ${PROJECT_BINARY_DIR}/DartConfiguration.tcl "TimeOut: 1500\n")

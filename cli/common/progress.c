@@ -79,7 +79,7 @@ void progress_format(const struct progress_facts *f, bool bar, char line[PROGRES
          picture[] = "[..............................] ";
 
     static_assert(sizeof picture == PROGRESS_BAR_WIDTH + sizeof "[] ", "the bar has its width");
-    memset(picture + 1, '#', (size_t)(share(f) * PROGRESS_BAR_WIDTH));
+    memset(picture + 1, '#', (size_t)(share(f) * (double)PROGRESS_BAR_WIDTH));
     if (f->bytes_total > 0) {
         snprintf(percent, sizeof percent, "%s%u %%%s", bar && f->stage[0] == '\0' ? picture : "",
                  (unsigned)(share(f) * 100), between);

@@ -85,9 +85,9 @@ static int put_target(const struct args *a, char target[TARGET_LONGEST], struct 
 /* Reads the first N bytes of FROM into HEAD, padded with zeros, and rewinds FROM. */
 static void peek(FILE *from, char *head, size_t n)
 {
-    memset(head, 0, n);
     rewind(from);
-    fread(head, 1, n, from);
+    size_t got = fread(head, 1, n, from);
+    memset(head + got, 0, n - got);
     rewind(from);
 }
 

@@ -350,7 +350,7 @@ static bool nothing_sent(CURL *curl, CURLcode code)
     curl_off_t sent_at = 0;
     curl_easy_getinfo(curl, CURLINFO_PRETRANSFER_TIME_T, &sent_at);
     return code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
-           curl_handshake_failed(code) || (code == CURLE_OPERATION_TIMEDOUT && sent_at == 0);
+           curl_handshake_failed((int)code) || (code == CURLE_OPERATION_TIMEDOUT && sent_at == 0);
 }
 
 static int on_send(void *client, UNUSED char *to, UNUSED char *from, UNUSED int to_port, UNUSED int from_port)
@@ -362,7 +362,7 @@ static int on_send(void *client, UNUSED char *to, UNUSED char *from, UNUSED int 
 /* True if libcurl resent an unanswered request during the transfer that ended with CODE. */
 static bool was_resent(const struct client *c, CURLcode code)
 {
-    bool last_began = !nothing_sent(c->curl, code) || curl_handshake_failed(code);
+    bool last_began = !nothing_sent(c->curl, code) || curl_handshake_failed((int)code);
     long redirects = 0;
 
     curl_easy_getinfo(c->curl, CURLINFO_REDIRECT_COUNT, &redirects);
@@ -611,14 +611,14 @@ static int attempt(struct client *c, const struct client_request *request, const
         rv = client_judge(request, response, e);
     } else if (check_body(response, e) == 0) {
         rv = nothing_sent(c->curl, code) ? Q_NO_LEADER : Q_UNKNOWN;
-        int why = curl_explain(c->curl, code, endpoint, (enum error_code)rv, e);
+        int why = curl_explain(c->curl, (int)code, endpoint, (enum error_code)rv, e);
         error_because(e, why, 0);
     }
     if (code == CURLE_ABORTED_BY_CALLBACK) {
         /* After an aborted request, close all cached connections, because they may be dead, too. */
         drop_connections(c);
     }
-    c->code = code;
+    c->code = (int)code;
     curl_slist_free_all(headers);
     free(url);
     return rv;

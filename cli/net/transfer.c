@@ -205,11 +205,11 @@ static int broken(struct transfer *t, const char *endpoint, CURLcode rc, struct 
                          t->config->file, endpoint);
     }
     if (t->from != NULL && status_of(t) == 0 && t->sent >= t->size) {
-        curl_explain(t->curl, rc, endpoint, Q_UNKNOWN, e);
+        curl_explain(t->curl, (int)rc, endpoint, Q_UNKNOWN, e);
         return error_append(e, "; the outcome is unknown: it may or may not have been %s",
                             t->config->method != NULL ? "stored" : "loaded");
     }
-    curl_explain(t->curl, rc, endpoint, t->received > 0 ? Q_CORRUPT : Q_IO, e);
+    curl_explain(t->curl, (int)rc, endpoint, t->received > 0 ? Q_CORRUPT : Q_IO, e);
     return (int)e->code;
 }
 
@@ -248,7 +248,7 @@ static int transfer_ask(struct transfer *t, const char *endpoint, bool *ret_agai
     rc = curl_easy_perform(t->curl);
     if (rc == CURLE_COULDNT_CONNECT || rc == CURLE_COULDNT_RESOLVE_HOST || curl_handshake_failed((int)rc)) {
         *ret_again = true;
-        curl_explain(t->curl, rc, endpoint, Q_NO_LEADER, e);
+        curl_explain(t->curl, (int)rc, endpoint, Q_NO_LEADER, e);
         return Q_NO_LEADER;
     }
     bool is_refused = status_of(t) != 0 && status_of(t) != STATUS_OK;

@@ -10,7 +10,9 @@
 
 enum { SEGMENT_VERSION = 1, SEGMENT_BEGINS = 1, GROUP_HASHED = 64, RECORD_CHAINED = 24, RECORD_SUMMED = 36 };
 
-static const char segment_magic[8] = "QRTSEGMT", mark_magic[8] = "QRTMARK1", group_magic[4] = "QRTG";
+static const char segment_magic[8] = {'Q', 'R', 'T', 'S', 'E', 'G', 'M', 'T'};
+static const char mark_magic[8] = {'Q', 'R', 'T', 'M', 'A', 'R', 'K', '1'};
+static const char group_magic[4] = {'Q', 'R', 'T', 'G'};
 
 /* Encodes N u64 fields of STRUCT_, from OFFSET on. log_format.h declares them in the order of the disk. */
 static void put_u64s(uint8_t *to, const void *struct_, size_t offset, unsigned n)

@@ -16,7 +16,7 @@ enum { META_SLOTS = 2, META_SUM_AT = META_SLOT_BYTES - 4 };
 
 enum { FORMAT_NOW = 3, FLAG_FOUNDER = 1, FLAG_BEGUN = 2, FLAG_REMOVED = 4, FLAG_SUPERSEDED = 8, FLAGS = 15 };
 
-static const char magic[8] = "QRTMETA3"; /* the last byte is the format */
+static const char magic[8] = {'Q', 'R', 'T', 'M', 'E', 'T', 'A', '3'}; /* the last byte is the format */
 
 static_assert(META_SLOT_BYTES % ENV_BLOCK == 0, "slots are written past the page cache");
 static_assert(120 + META_CONFIGURATION_MAX + META_MARKS * 4 + META_PEERS_MAX * 52 + 92 + 4 <= META_SLOT_BYTES,

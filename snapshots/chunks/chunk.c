@@ -14,7 +14,7 @@
 
 #include "storage/sqlite/page_sum.h"
 
-static const char magic[4] = "QCK1";
+static const char magic[4] = {'Q', 'C', 'K', '1'};
 
 enum { KIND_PLAIN = 0, KIND_LZ4 = 1 };
 

@@ -7,7 +7,7 @@
 
 #include "storage/sqlite/page_sum.h"
 
-static const char magic[4] = "QCO1";
+static const char magic[4] = {'Q', 'C', 'O', '1'};
 
 static_assert(PAGE_BYTES < UINT16_MAX, "lengths of pages are 16 bits");
 

@@ -7,7 +7,7 @@
 
 #include "storage/sqlite/page_sum.h"
 
-static const char magic[4] = "QDL1";
+static const char magic[4] = {'Q', 'D', 'L', '1'};
 
 enum {
     PAGE_BLOCKS = PAGE_BYTES / DELTA_BLOCK_BYTES,

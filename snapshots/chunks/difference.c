@@ -5,7 +5,7 @@
 
 #include "snapshots/chunks/chunk_over.h"
 
-static const char magic[4] = "QCD1";
+static const char magic[4] = {'Q', 'C', 'D', '1'};
 
 enum {
     FILE_MAX = sizeof magic + CHUNK_OVER_MAX,

@@ -6,7 +6,7 @@
 
 #include "storage/sqlite/page_sum.h"
 
-static const char magic[8] = "QRTMANI1";
+static const char magic[8] = {'Q', 'R', 'T', 'M', 'A', 'N', 'I', '1'};
 
 enum { MAGIC_NAME = sizeof magic - 1 /* without the version */ };
 

@@ -150,8 +150,8 @@ static void expect_new_or_old(struct group_node *node, enum error_code code, con
     bool is_new = strcmp(client.a.shown, new) == 0;
     bool is_old = strcmp(client.a.shown, old) == 0;
     if ((code == Q_OK && !is_new) || (code != Q_OK && code != Q_UNKNOWN && !is_old) || (!is_new && !is_old)) {
-        fail_msg("after %s (%s) node %" PRIu64 " has \"%s\", not \"%s\" or \"%s\"", error_name(code), why,
-                 node->id, client.a.shown, new, old);
+        fail_msg("after %s (%s) node %" PRIu64 " has \"%s\", not \"%s\" or \"%s\"", error_name((int)code),
+                 why, node->id, client.a.shown, new, old);
     }
 }
 

@@ -290,7 +290,7 @@ struct clients *clients_start(const struct machines *ms, struct record *record, 
     for (unsigned i = 0; i < count; i++) {
         struct client *c = &all->client[i];
         c->all = all;
-        c->rest_ms = REST_MS << i % PACES;
+        c->rest_ms = (unsigned)REST_MS << i % PACES;
         rng_init(&c->rng, seed + i);
         for (unsigned j = 0; j < ms->count; j++) {
             http_client_init(&c->nodes[j], &ms->machine[j].http);

@@ -109,8 +109,8 @@ static void seeds(struct seeds *s, struct buf *b)
         "CREATE TABLE a (b REFERENCES \"quorate_kv\"); ALTER TABLE a RENAME TO quorate_x;",
         "SELECT x'0aF', 1.5e-3, 0x7f, 'open",
         "CREATE VIRTUAL TABLE f USING fts5 (a, tokenize = 'porter unicode61')",
-        "CREATE VIEW x AS WITH c AS (SELECT a FROM v, w), d (e) AS MATERIALIZED (SELECT a FROM c JOIN c AS "
-        "f) SELECT e FROM d",
+        ("CREATE VIEW x AS WITH c AS (SELECT a FROM v, w), d (e) AS MATERIALIZED (SELECT a FROM c JOIN c AS "
+         "f) SELECT e FROM d"),
         "%a_b%\\%c%\xc3\xa9_\nxaxbaab%xxC\xc3\xa9\xe2\x82\xac",
         "*a?b*[^a-c]*[]x]?\nzaxbaabdcx]\xc3\xa9",
     };

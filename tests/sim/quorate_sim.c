@@ -86,7 +86,7 @@ static void progress(void *ctx)
 {
     struct session *s = ctx;
     double seconds = seconds_since(&s->began);
-    if (seconds - s->told >= (isatty(STDOUT_FILENO) ? 0.5 : PROGRESS_S)) {
+    if (seconds - s->told >= (isatty(STDOUT_FILENO) ? 0.5 : (double)PROGRESS_S)) {
         s->told = seconds;
         totals_progress(&s->totals, seconds);
     }

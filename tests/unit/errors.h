@@ -9,7 +9,7 @@
 static inline void must(int rc, const struct error *e)
 {
     if (rc != 0) {
-        fail_msg("%s: %s", error_name(e->code), e->text);
+        fail_msg("%s: %s", error_name((int)e->code), e->text);
     }
 }
 

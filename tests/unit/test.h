@@ -13,6 +13,13 @@
 
 #include <cmocka.h>
 
+/* cmocka 2 deprecates this name, and cmocka 1 lacks assert_uint_in_range(), whose own casts draw warnings. */
+#ifdef assert_uint_in_range
+#undef assert_in_range
+#define assert_in_range(value, minimum, maximum)                                                             \
+    _assert_uint_in_range((uintmax_t)(value), (uintmax_t)(minimum), (uintmax_t)(maximum), __FILE__, __LINE__)
+#endif
+
 /* TEST_CASE(name) { ... } defines a test. TEST_CASE_WITH() runs set_up(&state) before it and
  * tear_down(&state) after it. unit/main.c runs all tests of the executable in the order of their lines; an
  * executable with a main() of its own lists its tests there. */
@@ -58,14 +65,16 @@
     }                                                                                                        \
     TEST_CASE_ON(name, type *object, name##_open, name##_close)
 
-/* Fails and shows both if TEXT does not contain WORDS. */
-#define assert_says(text, words)                                                                             \
-    do {                                                                                                     \
-        const char *text_ = (text), *words_ = (words);                                                       \
-        if (strstr(text_, words_) == NULL) {                                                                 \
-            fail_msg("\"%s\" does not say \"%s\"", text_, words_);                                           \
-        }                                                                                                    \
-    } while (0)
+/* Fails and shows both if TEXT does not contain WORDS. TEXT may be part of a temporary struct. */
+#define assert_says(text, words) assert_says_at(text, words, __FILE__, __LINE__)
+
+static inline void assert_says_at(const char *text, const char *words, const char *file, int line)
+{
+    if (strstr(text, words) == NULL) {
+        print_error("ERROR: \"%s\" does not say \"%s\"\n", text, words);
+        _fail(file, line);
+    }
+}
 
 /* The seeds of a test that plays GAMES games, from 1 on, unless the environment says SEED, the first, or
  * SEEDS, their number. */

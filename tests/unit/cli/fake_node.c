@@ -197,7 +197,7 @@ struct fake_node *fake_node_absent(void)
     return new_node(nowhere_port());
 }
 
-static void stop(struct fake_node *f)
+static void stop_serving(struct fake_node *f)
 {
     uint64_t one = 1;
 
@@ -225,7 +225,7 @@ void fake_node_free(struct fake_node *f)
         nodes[i] = nodes[i + 1];
     }
     if (f->count > 0) {
-        stop(f);
+        stop_serving(f);
     }
     free(f);
 }

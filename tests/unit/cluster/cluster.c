@@ -202,7 +202,7 @@ void expect_done(struct asker *a)
 {
     CLUSTER_UNTIL(a->done == 1);
     if (a->code != Q_OK) {
-        fail_msg("%s: %s", error_name(a->code), a->text);
+        fail_msg("%s: %s", error_name((int)a->code), a->text);
     }
 }
 
@@ -216,8 +216,8 @@ void expect_failed(struct asker *a, enum error_code code, const char *text)
 {
     CLUSTER_UNTIL(a->done == 1);
     if (a->code != code) {
-        fail_msg("%s (%s) instead of %s", error_name(a->code), a->code == Q_OK ? a->shown : a->text,
-                 error_name(code));
+        fail_msg("%s (%s) instead of %s", error_name((int)a->code), a->code == Q_OK ? a->shown : a->text,
+                 error_name((int)code));
     }
     assert_says(a->text, text != NULL ? text : "");
 }

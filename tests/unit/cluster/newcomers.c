@@ -321,7 +321,7 @@ const char *members_change(struct group_node *node, enum replica_verb verb, uint
         snprintf(change.address, sizeof change.address, "node%" PRIu64 ":7000", id);
     }
     struct error failed = change_member(node, change);
-    snprintf(text, sizeof text, failed.code == Q_OK ? "done" : "%s: %s", error_name(failed.code),
+    snprintf(text, sizeof text, failed.code == Q_OK ? "done" : "%s: %s", error_name((int)failed.code),
              failed.text);
     return text;
 }

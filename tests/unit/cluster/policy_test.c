@@ -104,7 +104,7 @@ static const char *check(struct scene *c, struct member_request member_request)
 
     member_request.address = member_request.address != NULL ? member_request.address : "";
     if (policy_check(&c->view, &member_request, &plan, &e) != 0) {
-        snprintf(c->shown, sizeof c->shown, "%s: %s", error_name(e.code), e.text);
+        snprintf(c->shown, sizeof c->shown, "%s: %s", error_name((int)e.code), e.text);
         return c->shown;
     }
     if (plan.count == 0) {

@@ -71,7 +71,7 @@ struct reply ask(struct api_world *w, const char *method, const char *target, co
     free(text);
     assert_memory_equal(r.head, "HTTP/1.1 ", 9);
     r.status = (int)strtol(r.head + 9, NULL, 10);
-    split = strstr(r.head, "\r\n\r\n");
+    split = (char *)strstr(r.head, "\r\n\r\n");
     assert_non_null(split);
     split[2] = '\0';
     r.body = split + 4;

@@ -33,7 +33,7 @@ static const char *render(const struct result_json_options *options)
     buf_clear(&out);
     js_init(&j, &out, false);
     if (result_json_write(&j, cursor_of(result.data, result.len), options, &e) != 0) {
-        return error_name(e.code);
+        return error_name((int)e.code);
     }
     buf_put_u8(&out, 0);
     return (const char *)out.data;

@@ -17,7 +17,7 @@ static const char *parse_bytes(const void *body, size_t n)
     buf_init(&b, 16 * 1024 * 1024);
     buf_init(&text, sizeof shown - 1);
     if (sql_json_parse(body, n, COMMAND_SQL_EXECUTE, 0, &b, &statements, &e) != 0) {
-        buf_printf(&text, "%s: %s", error_name(e.code), e.text);
+        buf_printf(&text, "%s: %s", error_name((int)e.code), e.text);
     } else if (statements == 0) {
         assert_int_equal(b.len, 0);
         buf_printf(&text, "nothing");

@@ -127,7 +127,7 @@ STARTED_TEST(execute_returns_the_rows_of_its_last_statement)
         "BEGIN; SELECT 1, 2; WITH c AS (SELECT x FROM t) SELECT x FROM c; COMMIT",
         "PRAGMA journal_mode = WAL; PRAGMA user_version = 7; PRAGMA main.user_version",
     };
-    static const char *const without_rows[] = {"SELECT 7; " INSERT, "PRAGMA cache_size",
+    static const char *const without_rows[] = {("SELECT 7; " INSERT), "PRAGMA cache_size",
                                                "PRAGMA main.\"page_count\""};
     embedded_execute(n, "CREATE TABLE t (x)");
 

@@ -75,7 +75,7 @@ static _Noreturn void play_in_child(promise_scene *scene, unsigned guards)
         signal(signals[i], SIG_DFL);
     }
     dup2(null, STDERR_FILENO);
-    _exit(play(scene, guards));
+    _exit((int)play(scene, guards));
 }
 
 static void needs_guard(promise_scene *scene, enum driver_guard guard, enum breakage breakage)

@@ -213,7 +213,7 @@ static void open_whatever_it_takes(struct run *run)
             break;
         }
         if (rc != 0 && rc != Q_CLOSED) {
-            fail_msg("%s: %s", error_name(r->error.code), r->error.text);
+            fail_msg("%s: %s", error_name((int)r->error.code), r->error.text);
         }
         rig_boot(r);
     }

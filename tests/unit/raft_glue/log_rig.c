@@ -66,7 +66,7 @@ void rig_open_ok(struct rig *r)
 {
     int rc = rig_open(r);
     if (rc != 0) {
-        fail_msg("log_open: %s: %s", error_name(r->error.code), r->error.text);
+        fail_msg("log_open: %s: %s", error_name((int)r->error.code), r->error.text);
     }
 }
 

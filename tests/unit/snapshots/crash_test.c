@@ -167,7 +167,7 @@ static bool try_to_stage(struct scene *s)
     stage_close(stage);
     buf_close(&encoded);
     if (rc != 0 && rc != Q_CLOSED) {
-        fail_msg("%s: %s", error_name(e.code), e.text);
+        fail_msg("%s: %s", error_name((int)e.code), e.text);
     }
     return rc == 0;
 }

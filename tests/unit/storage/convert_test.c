@@ -18,8 +18,8 @@ static const char *const history[] = {
     "CREATE VIRTUAL TABLE f USING fts5 (words)",
     "CREATE VIEW v AS SELECT x FROM gaps",
     "CREATE TRIGGER r AFTER INSERT ON t BEGIN INSERT INTO counted (x) VALUES (new.x); END",
-    "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT 300)"
-    " INSERT INTO gaps SELECT hex(randomblob(60)) FROM c",
+    ("WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT 300)"
+     " INSERT INTO gaps SELECT hex(randomblob(60)) FROM c"),
     "INSERT INTO t SELECT rowid, x FROM gaps",
     "DELETE FROM gaps WHERE rowid % 3 <> 0",
     "DELETE FROM counted WHERE id > 250",

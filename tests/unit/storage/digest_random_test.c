@@ -16,8 +16,8 @@ static const char *const schema[] = {
     "CREATE TABLE seen(a, b, c)",
     "CREATE TRIGGER t1 AFTER INSERT ON plain BEGIN INSERT INTO seen VALUES(new.a, 'i', new.c); END",
     "CREATE TRIGGER t2 AFTER DELETE ON ipk BEGIN DELETE FROM plain WHERE a = old.a; END",
-    "CREATE TRIGGER t3 BEFORE UPDATE ON made WHEN new.c > 50 BEGIN UPDATE seen SET c = c + 1 WHERE a = "
-    "old.a; END",
+    ("CREATE TRIGGER t3 BEFORE UPDATE ON made WHEN new.c > 50 BEGIN UPDATE seen SET c = c + 1 WHERE a = "
+     "old.a; END"),
     "CREATE VIRTUAL TABLE words USING fts5(a, b, c)",
     "CREATE INDEX i1 ON plain(b, c)",
     "CREATE INDEX i2 ON made(v)",

@@ -15,8 +15,8 @@ static const char *const schema[] = {
     "CREATE TRIGGER IF NOT EXISTS into_v INSTEAD OF INSERT ON v BEGIN INSERT INTO g (a) VALUES (NEW.a); END",
     "CREATE INDEX IF NOT EXISTS i ON t (b)",
     "CREATE INDEX IF NOT EXISTS by_more ON s (id) WHERE x < \"more\"", /* a column of that name breaks it */
-    "CREATE TRIGGER IF NOT EXISTS guard AFTER UPDATE ON t WHEN NEW.a % 7 = 0"
-    " BEGIN INSERT INTO s (x) VALUES (NEW.a); SELECT RAISE(ROLLBACK, 'seven'); END",
+    ("CREATE TRIGGER IF NOT EXISTS guard AFTER UPDATE ON t WHEN NEW.a % 7 = 0"
+     " BEGIN INSERT INTO s (x) VALUES (NEW.a); SELECT RAISE(ROLLBACK, 'seven'); END"),
     "CREATE TRIGGER IF NOT EXISTS copy AFTER INSERT ON t BEGIN INSERT INTO f VALUES ('row ' || NEW.id); END",
 };
 

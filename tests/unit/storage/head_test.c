@@ -870,8 +870,8 @@ SCENE_TEST(nothing_may_refer_to_the_inner_tables_of_an_rtree)
         "CREATE INDEX up ON box_parent (parentnode)",
         "CREATE VIRTUAL TABLE later USING rtree(id, x0, x1)",
         "ALTER TABLE box RENAME TO later",
-        "CREATE TABLE place (id REFERENCES box_rowid (id)); INSERT INTO log SELECT id FROM box; DROP TABLE "
-        "place",
+        ("CREATE TABLE place (id REFERENCES box_rowid (id)); INSERT INTO log SELECT id FROM box; DROP TABLE "
+         "place"),
     };
 
     RUN(&s->k, "CREATE VIRTUAL TABLE box USING rtree(id, x0, x1)",

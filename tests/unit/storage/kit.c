@@ -464,7 +464,7 @@ static const char *show(struct kit *k, const void *p, size_t n)
     }
     buf_init(&out, sizeof k->shown - 1);
     switch (kind) {
-    case RESULT_ERROR: buf_printf(&out, "failed %s: %s", error_name(why.code), why.text); break;
+    case RESULT_ERROR: buf_printf(&out, "failed %s: %s", error_name((int)why.code), why.text); break;
     case RESULT_SQL: show_sql(&out, &c); break;
     case RESULT_KV_PUT:
     case RESULT_KV_DELETE:

@@ -46,8 +46,8 @@ static const char nasty_sql[] =
 
 /* What is the same in a true copy: values with their types and rowids, the schema, what search finds. */
 static const char *const nasty_queries[] = {
-    "SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE tbl_name NOT LIKE 'quorate%' AND name NOT LIKE"
-    " 'sqlite_stat%' ORDER BY name",
+    ("SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE tbl_name NOT LIKE 'quorate%' AND name"
+     " NOT LIKE 'sqlite_stat%' ORDER BY name"),
     "SELECT id, typeof(t), hex(t), typeof(r), quote(r), typeof(b), hex(b) FROM plain",
     "SELECT rowid, typeof(a), quote(a), typeof(b), quote(b) FROM untyped",
     "SELECT rowid, * FROM \"we ird\"\"na,me\"",

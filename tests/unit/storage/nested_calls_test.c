@@ -260,8 +260,8 @@ KIT_TEST(nodes_agree_whatever_they_have_kept, set_up)
         "CALL outer(2)",
         "ALTER TABLE u ADD COLUMN b DEFAULT 7",
         "CALL outer(3)",
-        "UPDATE stored_procedures SET body = body || '; SELECT :a' WHERE name = 'inner'; CALL outer(4); CALL "
-        "no",
+        ("UPDATE stored_procedures SET body = body || '; SELECT :a' WHERE name = 'inner'; CALL outer(4); "
+         "CALL no"),
         "CALL outer(4)",
         "DROP TABLE u",
         "INSERT INTO t(a) VALUES(5); EXPLAIN CALL outer",

@@ -52,8 +52,8 @@ TEST_CASE(ranks_are_those_of_sqlite)
 {
     static const char *const asked[] = {
         "SELECT rowid, round(bm25(f), 9) FROM f WHERE f MATCH 'one' ORDER BY rank, rowid LIMIT 20",
-        "SELECT rowid, round(bm25(f, 10, 0.5), 9) FROM f WHERE f MATCH 'one OR \"three four\"' ORDER BY "
-        "bm25(f), rowid LIMIT 20",
+        ("SELECT rowid, round(bm25(f, 10, 0.5), 9) FROM f WHERE f MATCH 'one OR \"three four\"' ORDER BY "
+         "bm25(f), rowid LIMIT 20"),
         "SELECT rowid, round(rank, 9) FROM f('two NOT three') ORDER BY rank, rowid LIMIT 20",
         "SELECT count(*), round(sum(rank), 6) FROM f WHERE f MATCH 'b : 2* OR five'",
     };

@@ -212,8 +212,8 @@ PAIR_TEST(json_is_patched_as_by_sqlite)
     static const char *const asked[] = {
         "SELECT json_patch('{\"a\":1,\"b\":{\"c\":2}}', '{\"a\":null,\"b\":{\"d\":3},\"e\":{\"f\":null}}')",
         "SELECT json_patch('1', '[2]'), typeof(json_patch(NULL, '1')), json_patch('{}', '{\"a:\\\"\":1}')",
-        "SELECT json_array(json_patch('{}', '{}'), 1), json_object('a', json_patch('{\"b\":1}', "
-        "json_object('c', 2)))",
+        ("SELECT json_array(json_patch('{}', '{}'), 1), json_object('a', json_patch('{\"b\":1}', "
+         "json_object('c', 2)))"),
     };
     for (size_t i = 0; i < COUNT(asked); i++) {
         expect_same_answer(p->stores, p->sqlites, asked[i]);

@@ -314,7 +314,7 @@ KIT_TEST(only_plain_inserts_take_reserved_ids_except_in_old_entries, kit_open_fi
         "CREATE TABLE moved (id INTEGER PRIMARY KEY, a)",
         "CREATE TRIGGER m AFTER INSERT ON moved BEGIN UPDATE moved SET id = id + 1 WHERE id = new.id; END");
     for (int is_new = 0; is_new < 2; is_new++) {
-        k->command_version = is_new ? ABILITY_IDS_AS_SQLITE : COMMAND_VERSION_3;
+        k->command_version = is_new ? (uint8_t)ABILITY_IDS_AS_SQLITE : (uint8_t)COMMAND_VERSION_3;
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
             RUN(k, "DELETE FROM t", "DELETE FROM moved");
             expect_answer(k, insert_with_id(cases[i].sql, 7), is_new ? cases[i].now : cases[i].old);
@@ -452,8 +452,8 @@ KIT_TEST(a_schema_may_not_use_what_differs_between_nodes, kit_open_file)
         "CREATE TABLE d (b, a DEFAULT (sqlite_source_id()))",
         "CREATE TABLE d (b, a DEFAULT (fts5_source_id()))",
         "CREATE TABLE d (a CHECK (sqlite_compileoption_used('x')))",
-        "CREATE TRIGGER x AFTER INSERT ON t BEGIN INSERT INTO t SELECT page_count FROM pragma_page_count; "
-        "END",
+        ("CREATE TRIGGER x AFTER INSERT ON t BEGIN INSERT INTO t SELECT page_count FROM pragma_page_count; "
+         "END"),
         "CREATE INDEX i ON t (load_extension(a))",
     };
     kit_execute(k, "CREATE TABLE t (a)");
