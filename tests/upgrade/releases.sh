@@ -39,11 +39,18 @@ never_differed() { quorate verify && ! grep -E 'digests_differ|diverged|fenced' 
 
 # ---- what 4be7cd9 has added
 
-# with_file RELEASE SQL...: runs SQL on the link shop.db, with the library of "old" or of "quorate".
+# with_file RELEASE SQL...: runs SQL on the link shop.db, with the library of "old" or of "quorate". It uses Python, because
+# some distributions link the program sqlite3 statically, and `quorate run` does not reach such a program.
 with_file() {
     local runtime=()
     [ "$1" = old ] || runtime=(sanitized)
-    "${runtime[@]}" "$1" run -- sqlite3 -bail -cmd '.timeout 60000' shop.db "${@:2}"
+    "${runtime[@]}" "$1" run -- /usr/bin/python3 -c '
+import sqlite3, sys
+db = sqlite3.connect("shop.db", timeout=60, isolation_level=None)
+for sql in sys.argv[1:]:
+    for (value,) in db.execute(sql):
+        print(value)
+db.close()' "${@:2}"
 }
 
 # fill_fourth: behind fill; also fill_third. The concurrent transaction that is rolled back leaves a gap in the ids.
