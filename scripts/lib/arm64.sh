@@ -20,7 +20,7 @@ make_arm64_sysroot() (
     step "libraries for arm64"
     local root=$arm64_sysroot files file link
     # shellcheck disable=SC2046 # a list of names
-    files=$(fetch_packages arm64 $(library_packages) libcmocka-dev) || exit
+    files=$(fetch_packages arm64 $(apt_names $(library_packages)) libcmocka-dev) || exit
     [ "$files" != "$(cat "$root/packages" 2>/dev/null)" ] || exit 0
     rm -rf "$root" && mkdir -p "$root"/{usr/lib,dpkg/{info,updates}} && ln -s usr/lib "$root/lib" || exit
     while read -r file; do add_to_sysroot "$root" "$file" || exit; done <<<"$files"

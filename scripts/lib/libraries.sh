@@ -1,47 +1,80 @@
-# The Debian packages that Quorate needs, and whether this machine has them. Sourced.
+# The packages that Quorate needs, by their names in Debian, and whether this machine has them. Sourced.
 
 is_debian_12() { grep -qsx VERSION_CODENAME=bookworm /etc/os-release; }
 
 # library_packages: the libraries that a build links. It makes libraft itself, unless the system has it.
 library_packages() {
-    local parser=libllhttp-dev
-    ! is_debian_12 || parser=libhttp-parser-dev # llhttp's predecessor
     echo libsqlite3-dev libuv1-dev liburing-dev libxxhash-dev liblz4-dev libssl-dev libsodium-dev libcrypt-dev \
-        libjansson-dev zlib1g-dev libcurl4-openssl-dev libedit-dev libbson-dev libpcre2-dev $parser
+        libjansson-dev zlib1g-dev libcurl4-openssl-dev libedit-dev libbson-dev libpcre2-dev libllhttp-dev
 }
 
 has_header() { "${CC:-cc}" -E -include "$1" -x c /dev/null; }
+has_module() (cd / && /usr/bin/python3 -c "import $1") # in the checkout, build/ would count as a module
 
-# has_content PACKAGE: whether the machine has what that package would bring, from wherever.
-has_content() {
+# describe_package PACKAGE: sets `fedora` to its name in Fedora, or to nothing if only Debian has it. Sets `probe` to a command that
+# succeeds if the machine has what the package contains, from wherever.
+describe_package() {
     case $1 in
-    gcc) command -v "${CC:-cc}" ;;
-    ninja-build) command -v ninja ;;
-    golang-go) command -v go ;;
-    xz-utils) command -v xz ;;
-    iproute2) command -v ip ;;
-    dpkg-dev) command -v dpkg-shlibdeps ;;
-    systemd) command -v systemd-analyze ;;
-    locales) test -e /usr/share/i18n/locales/tr_TR ;;
-    fonts-dejavu-core) fc-list -q DejaVuSans ;;
-    ca-certificates) test -e /etc/ssl/certs/ca-certificates.crt ;;
-    tzdata) test -e /usr/share/zoneinfo/Europe ;;
-    python3) test -x /usr/bin/python3 ;;
-    python3-*) (cd / && /usr/bin/python3 -c "import ${1#python3-}") ;; # in the checkout, build/ would count as a module
-    libc6-dev) has_header stdio.h ;;
-    libllhttp-dev | libhttp-parser-dev) has_header llhttp.h || has_header http_parser.h ;;
-    libsqlite3-dev) pkg-config sqlite3 ;;
-    libuv1-dev) pkg-config libuv ;;
-    libcrypt-dev) pkg-config libxcrypt ;;
-    libjansson-dev) pkg-config jansson ;;
-    zlib1g-dev) pkg-config zlib ;;
-    libcurl4-openssl-dev) pkg-config libcurl ;;
-    libbson-dev) pkg-config libbson-1.0 ;;
-    libpcre2-dev) pkg-config libpcre2-8 ;;
-    libcmocka-dev) pkg-config cmocka ;;
-    lib*-dev) pkg-config "${1%-dev}" ;;
-    *) command -v "$1" ;;
+    gcc)                   fedora=gcc                    probe='command -v "${CC:-cc}"' ;;
+    g++)                   fedora=gcc-c++                probe='command -v g++' ;;
+    ninja-build)           fedora=ninja-build            probe='command -v ninja' ;;
+    pkg-config)            fedora=pkgconf-pkg-config     probe='command -v pkg-config' ;;
+    mawk)                  fedora=gawk                   probe='command -v awk' ;;
+    diffutils)             fedora=diffutils              probe='command -v cmp' ;;
+    findutils)             fedora=findutils              probe='command -v find' ;;
+    util-linux)            fedora=util-linux             probe='command -v flock' ;;
+    xz-utils)              fedora=xz                     probe='command -v xz' ;;
+    sqlite3)               fedora=sqlite                 probe='command -v sqlite3' ;;
+    iproute2)              fedora=iproute                probe='command -v ip' ;;
+    golang-go)             fedora=golang                 probe='command -v go' ;;
+    clang-tidy)            fedora=clang-tools-extra      probe='command -v clang-tidy' ;;
+    shellcheck)            fedora=ShellCheck             probe='command -v shellcheck' ;;
+    flake8 | mypy)         fedora=python3-$1             probe="command -v $1" ;;
+    dpkg-dev)              fedora=dpkg-dev               probe='command -v dpkg-shlibdeps' ;;
+    systemd)               fedora=systemd                probe='command -v systemd-analyze' ;;
+    locales)               fedora=glibc-locale-source    probe='test -e /usr/share/i18n/locales/tr_TR' ;;
+    fonts-dejavu-core)     fedora=dejavu-sans-fonts      probe='fc-list -q DejaVuSans' ;;
+    ca-certificates)       fedora=ca-certificates        probe='test -e /etc/ssl/certs/ca-certificates.crt' ;;
+    tzdata)                fedora=tzdata                 probe='test -e /usr/share/zoneinfo/Europe' ;;
+    python3)               fedora=python3                probe='test -x /usr/bin/python3' ;;
+    python3-yaml)          fedora=python3-pyyaml         probe='has_module yaml' ;;
+    python3-*)             fedora=$1                     probe="has_module ${1#python3-}" ;;
+    libc6-dev)             fedora=glibc-devel            probe='has_header stdio.h' ;;
+    libllhttp-dev)         fedora=llhttp-devel           probe='has_header llhttp.h || has_header http_parser.h' ;;
+    libsqlite3-dev)        fedora=sqlite-devel           probe='pkg-config sqlite3' ;;
+    libuv1-dev)            fedora=libuv-devel            probe='pkg-config libuv' ;;
+    libxxhash-dev)         fedora=xxhash-devel           probe='pkg-config libxxhash' ;;
+    liblz4-dev)            fedora=lz4-devel              probe='pkg-config liblz4' ;;
+    libssl-dev)            fedora=openssl-devel          probe='pkg-config libssl' ;;
+    libcrypt-dev)          fedora=libxcrypt-devel        probe='pkg-config libxcrypt' ;;
+    libjansson-dev)        fedora=jansson-devel          probe='pkg-config jansson' ;;
+    zlib1g-dev)            fedora=zlib-devel             probe='pkg-config zlib' ;;
+    libcurl4-openssl-dev)  fedora=libcurl-devel          probe='pkg-config libcurl' ;;
+    libbson-dev)           fedora=libbson-devel          probe='pkg-config bson2 || pkg-config libbson-1.0' ;;
+    libpcre2-dev)          fedora=pcre2-devel            probe='pkg-config libpcre2-8' ;;
+    libcmocka-dev)         fedora=libcmocka-devel        probe='pkg-config cmocka' ;;
+    libclang-rt-dev)       fedora=compiler-rt            probe='test -e "$(clang -print-file-name=libclang_rt.fuzzer.a)"' ;;
+    lib*-dev)              fedora=${1}el                 probe="pkg-config ${1%-dev}" ;;
+    adduser | clang-format-14 | lintian | promtool | *-arm64-cross)
+                           fedora=''                     probe="command -v $1" ;;
+    *)                     fedora=$1                     probe="command -v $1" ;;
     esac
-} >/dev/null 2>&1
+}
 
-has_package() { [[ $(dpkg-query -W -f='${db:Status-Abbrev}' "$1" 2>/dev/null) == ii* ]] || has_content "$1"; }
+has_package() {
+    # shellcheck disable=SC2034 # only install-deps reads fedora
+    local fedora probe
+    describe_package "$1"
+    [[ $(dpkg-query -W -f='${db:Status-Abbrev}' "$1" 2>/dev/null) == ii* ]] || eval "$probe" >/dev/null 2>&1
+}
+
+# apt_has PACKAGE: whether apt's lists have it.
+apt_has() { [[ $(apt-cache show "$1" 2>/dev/null) == Package:* ]]; }
+
+# apt_names PACKAGE...: their names for this machine's apt. Debian 12 and Ubuntu 24.04 have only llhttp's predecessor.
+apt_names() {
+    if [[ " $* " == *" libllhttp-dev "* ]] && ! apt_has libllhttp-dev && apt_has libhttp-parser-dev; then
+        set -- "${@/libllhttp-dev/libhttp-parser-dev}"
+    fi
+    echo "$*"
+}
