@@ -178,17 +178,26 @@ static int search(const struct regexp *r, const uint8_t *text, size_t n, struct 
     return regexp_report(w) ? rc : STOPPED;
 }
 
+static bool is_stable(uint32_t c, const struct authorizer *a)
+{
+    size_t i = 0;
+
+    if (a->knows_unicode_17 && (c == 0x88f || c == 0xc5c || c == 0xcdc)) { /* letters since that version */
+        return false;
+    }
+    while (i + 1 < sizeof stable / sizeof stable[0] && c > stable[i].to) {
+        i++;
+    }
+    return c >= stable[i].from && c <= stable[i].to;
+}
+
 /* False: the result is an error. */
 static bool check_stable(sqlite3_context *context, const uint8_t *text, size_t n)
 {
     for (const uint8_t *end = text + n; text < end;) {
         uint32_t c = *text < 0x80 ? *text++ : text_next(&text);
-        size_t i = 0;
 
-        while (i + 1 < sizeof stable / sizeof stable[0] && c > stable[i].to) {
-            i++;
-        }
-        if (c < stable[i].from || c > stable[i].to) {
+        if (!is_stable(c, sqlite3_user_data(context))) {
             return function_fail(
                 context,
                 "REGEXP with \\w, \\d, \\b or (?i) is not allowed in writes and schemas for a "

@@ -89,6 +89,17 @@ KIT_TEST(a_write_refuses_a_character_that_unicode_versions_disagree_on, kit_open
     expect_match(k, "'😀 नमस्ते 漢字'", "(?i)\\b\\w{2}$", "1");
 }
 
+KIT_TEST(a_write_refuses_the_letters_of_unicode_17_unless_its_entry_is_older, kit_open_file)
+{
+    k->command_version = COMMAND_VERSION_5;
+    expect_match(k, "char(0xcdc)", "\\d", "0");
+
+    k->command_version = COMMAND_VERSION_6;
+    expect_answer(k, REQUEST("SELECT char(0x88f) REGEXP '\\w'"), "error ...U+088F...");
+    expect_answer(k, REQUEST("SELECT char(0xc5c) REGEXP '\\b'"), "error ...U+0C5C...");
+    expect_answer(k, REQUEST("SELECT char(0xcdc) REGEXP '\\d'"), "error ...U+0CDC...");
+}
+
 /* The sums are those of Python 3.11, which has Unicode 14. */
 KIT_TEST(all_characters_that_writes_allow_have_the_classes_of_unicode_14, kit_open_file)
 {
@@ -98,7 +109,7 @@ KIT_TEST(all_characters_that_writes_allow_have_the_classes_of_unicode_14, kit_op
                 "0xa7ca THEN 0xa7f2 WHEN 0xd7ff THEN 0xe000 WHEN 0xffff THEN 0x1f000 ELSE c + 1 END FROM "
                 "c WHERE c < 0x1faff) SELECT sum(c * (char(c) REGEXP '\\w')) AS w, sum(c * (char(c) "
                 "REGEXP '\\d')) AS d FROM c WHERE c NOT IN (0x19b, 0x264, 0x390, 0x3b0, 0x1fd3, 0x1fe3, "
-                "0xfb05, 0xfb06)"),
+                "0xfb05, 0xfb06, 0x88f, 0xc5c, 0xcdc)"),
         "rows w,d | 1546887415,4915445");
 }
 
