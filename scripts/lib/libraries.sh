@@ -23,6 +23,7 @@ describe_package() {
     diffutils)             fedora=diffutils              probe='command -v cmp' ;;
     findutils)             fedora=findutils              probe='command -v find' ;;
     util-linux)            fedora=util-linux             probe='command -v flock' ;;
+    e2fsprogs)             fedora=e2fsprogs              probe='command -v mkfs.ext4' ;;
     xz-utils)              fedora=xz                     probe='command -v xz' ;;
     sqlite3)               fedora=sqlite                 probe='command -v sqlite3' ;;
     iproute2)              fedora=iproute                probe='command -v ip' ;;

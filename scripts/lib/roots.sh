@@ -6,7 +6,7 @@ prepare_for_roots() {
     command -v mmdebstrap >/dev/null || DEBIAN_FRONTEND=noninteractive apt-get -q install -y --no-install-recommends mmdebstrap
 }
 
-# make_root ROOT SUITE PACKAGE...: makes a minimal system with these packages, in which no package starts a service. ROOT gets its name
+# make_root ROOT SUITE OPTION...: makes a minimal system with these options of mmdebstrap. No package starts a service in it. ROOT gets its name
 # at the end, so an interrupted call leaves no incomplete root there.
 make_root() {
     local root=$1 suite=$2 source new options
@@ -17,8 +17,8 @@ make_root() {
     mkdir -p "$(dirname "$root")"
     new=$(mktemp -d "$root.XXXXXX")
     chmod 755 "$new"
-    unshare --mount --propagation private mmdebstrap --variant=apt --include="ca-certificates mount ${*:3}" ${options:+--aptopt="$options"} \
-        "$suite" "$new" - <<<"$source"
+    unshare --mount --propagation private mmdebstrap --variant=apt --include=ca-certificates,mount ${options:+--aptopt="$options"} \
+        "${@:3}" "$suite" "$new" - <<<"$source"
     install -m 755 /dev/stdin "$new/usr/sbin/policy-rc.d" <<<$'#!/bin/sh\nexit 101'
     mv "$new" "$root"
 }
