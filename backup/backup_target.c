@@ -14,7 +14,7 @@ int backup_target_init(struct backup_target *t, const struct backup_place_config
                        const char *mount_table, struct error *e)
 {
     t->files_env = config->env;
-    mount_watch_init(&t->mounts, backup_place_is_object_store(config->dir) ? NULL : mount_table);
+    TRY(mount_watch_init(&t->mounts, backup_place_is_object_store(config->dir) ? NULL : mount_table, e));
     TRY(copy_option(t->dir, config->dir, "backup-dir", e));
     TRY(copy_option(t->credentials_file, config->credentials_file, "backup-credentials", e));
     return copy_option(t->key_file, config->key_file, "backup-key-file", e);

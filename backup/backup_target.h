@@ -15,7 +15,7 @@ struct backup_target {
 };
 
 /* CONFIG->owner is not used. MOUNT_TABLE is kept for mount_watch_init(); NULL: no mounts are watched. Errors:
- * Q_TOO_BIG. */
+ * Q_TOO_BIG, Q_NOMEM. */
 int backup_target_init(struct backup_target *t, const struct backup_place_config *config,
                        const char *mount_table, struct error *e);
 /* As backup_place_open(). Errors: also those of mount_watch_check(). */

@@ -5,12 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/crc32c.h"
 
 enum { ON_PATH_MAX = 64 };
-
-/* The values of mount_watch.at_start. */
-enum { ABSENT, OWN, FOLLOWING };
 
 /* A line of the table. The strings point into it. */
 struct line {
@@ -25,7 +23,8 @@ struct mount {
     unsigned long id, parent;
     size_t point_bytes;
     bool follows, is_automount;
-    uint32_t location; /* a hash of the device, and of the path within its file system */
+    uint32_t identity; /* identity_of() */
+    uint32_t location; /* location_of() the path */
 };
 
 struct path_mounts {
@@ -95,48 +94,143 @@ static void read_table(const char *table, void (*each)(void *ctx, const struct l
     fclose(file);
 }
 
-static void note_at_start(void *ctx, const struct line *line)
-{
-    struct mount_watch *w = ctx;
-
-    if (line->id < MOUNT_WATCH_IDS) {
-        w->at_start[line->id] = line->follows ? FOLLOWING : OWN;
-    }
-}
-
-void mount_watch_init(struct mount_watch *w, const char *table)
-{
-    *w = (struct mount_watch){.table = table};
-    if (table != NULL) {
-        read_table(table, note_at_start, w);
-    }
-}
-
-/* ---- the mounts on a path ---- */
-
 /* The root counts as empty, so that the rest of a path always begins with a slash. */
 static size_t directory_bytes(const char *directory)
 {
     return strcmp(directory, "/") == 0 ? 0 : strlen(directory);
 }
 
+static bool is_on_path(const struct line *line, const char *path)
+{
+    size_t n = directory_bytes(line->point);
+
+    return strncmp(path, line->point, n) == 0 && (path[n] == '/' || path[n] == '\0');
+}
+
+/* Returns a hash of the device, and of the path that PATH has within that file system. */
+static uint32_t location_of(const struct line *line, const char *path)
+{
+    size_t n = directory_bytes(line->point);
+    uint32_t hash = crc32c(0, line->device, strlen(line->device) + 1);
+
+    hash = crc32c(hash, line->root, directory_bytes(line->root));
+    return crc32c(hash, path + n, directory_bytes(path) - n);
+}
+
+/* Returns a hash of the device, the root and the mount point. The kernel reuses ids, so an id names a mount
+ * only within one table. */
+static uint32_t identity_of(const struct line *line)
+{
+    return crc32c(location_of(line, line->point), line->point, strlen(line->point));
+}
+
+/* ---- the pins at the start ---- */
+
+/* A mount that follows one of the machine. */
+struct follower {
+    unsigned long id, parent;
+    uint32_t identity;
+    uint32_t placement; /* placement_of() */
+};
+
+/* Returns a hash of the device, and of the root and the mount point without their common end. A bind mount of
+ * a directory onto itself extends both by the same names, and so has the placement of its parent. */
+static uint32_t placement_of(const struct line *line)
+{
+    size_t root = directory_bytes(line->root), point = directory_bytes(line->point);
+
+    while (root > 0 && point > 0 && line->root[root - 1] == line->point[point - 1]) {
+        root--;
+        point--;
+    }
+    uint32_t hash = crc32c(0, line->device, strlen(line->device) + 1);
+    hash = crc32c(crc32c(hash, line->root, root), "", 1);
+    return crc32c(hash, line->point, point);
+}
+
+/* The context is a buffer of struct follower. */
+static void keep_if_following(void *ctx, const struct line *line)
+{
+    const struct follower follower = {.id = line->id,
+                                      .parent = line->parent,
+                                      .identity = identity_of(line),
+                                      .placement = placement_of(line)};
+
+    if (line->follows) {
+        buf_put_bytes(ctx, &follower, sizeof follower);
+    }
+}
+
+static bool is_bound_onto_itself(const struct follower *child, const struct follower *all, size_t count)
+{
+    for (const struct follower *f = all; f < all + count; f++) {
+        if (f != child && f->id == child->parent) {
+            return f->placement == child->placement;
+        }
+    }
+    return false;
+}
+
+static bool has_pin(const struct mount_watch *w, uint32_t identity)
+{
+    for (size_t i = 0; i < w->pin_count; i++) {
+        if (w->pin[i] == identity) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int record_pins(struct mount_watch *w, const struct buf *followers, struct error *e)
+{
+    const struct follower *all = (const void *)followers->data;
+    size_t count = followers->len / sizeof *all;
+
+    TRY(buf_check(followers, "the table of mounts", e));
+    for (size_t i = 0; i < count; i++) {
+        if (!is_bound_onto_itself(&all[i], all, count) || has_pin(w, all[i].identity)) {
+            continue;
+        }
+        if (w->pin_count == MOUNT_WATCH_PINS_MAX) {
+            return error_set(e, Q_TOO_BIG,
+                             "cannot watch the storage of backup-dir: %s has more than %d directories that "
+                             "are mounted onto themselves; hide some with InaccessiblePaths=",
+                             w->table, MOUNT_WATCH_PINS_MAX);
+        }
+        w->pin[w->pin_count++] = all[i].identity;
+    }
+    return 0;
+}
+
+int mount_watch_init(struct mount_watch *w, const char *table, struct error *e)
+{
+    struct buf followers = {.max = SIZE_MAX};
+
+    *w = (struct mount_watch){.table = table};
+    if (table != NULL) {
+        read_table(table, keep_if_following, &followers);
+    }
+    int rv = record_pins(w, &followers, e);
+    buf_close(&followers);
+    return rv;
+}
+
+/* ---- the mounts on a path ---- */
+
 static void note_if_on_path(void *ctx, const struct line *line)
 {
     struct path_mounts *on = ctx;
-    size_t n = directory_bytes(line->point);
 
-    if (strncmp(on->path, line->point, n) != 0 || (on->path[n] != '/' && on->path[n] != '\0') ||
-        on->count == ON_PATH_MAX) {
+    if (!is_on_path(line, on->path) || on->count == ON_PATH_MAX) {
         return;
     }
-    uint32_t location = crc32c(0, line->device, strlen(line->device));
-    location = crc32c(location, line->root, directory_bytes(line->root));
     on->mount[on->count++] = (struct mount){.id = line->id,
                                             .parent = line->parent,
-                                            .point_bytes = n,
+                                            .point_bytes = directory_bytes(line->point),
                                             .follows = line->follows,
                                             .is_automount = line->is_automount,
-                                            .location = crc32c(location, on->path + n, strlen(on->path + n))};
+                                            .identity = identity_of(line),
+                                            .location = location_of(line, on->path)};
 }
 
 static bool has_parent(const struct path_mounts *on, const struct mount *child)
@@ -190,14 +284,11 @@ static bool is_stale(const struct mount_watch *w, const struct path_mounts *on)
 {
     const struct mount *ours = serving_mount(on), *theirs = machine_mount(on);
 
-    /* An automount that has expired brings the same storage back at the next access. */
-    if (ours == NULL || theirs == NULL || theirs->is_automount || ours->location == theirs->location ||
-        ours->id >= MOUNT_WATCH_IDS || theirs->id >= MOUNT_WATCH_IDS) {
+    if (ours == NULL || theirs == NULL || !has_pin(w, ours->identity)) {
         return false;
     }
-    bool was_unmounted = w->at_start[ours->id] == FOLLOWING && !ours->follows;
-    bool hides_new_mount = w->at_start[ours->id] != ABSENT && w->at_start[theirs->id] == ABSENT;
-    return was_unmounted || hides_new_mount;
+    /* An automount that has expired brings the same storage back at the next access. */
+    return !theirs->is_automount && theirs->location != ours->location;
 }
 
 int mount_watch_check(const struct mount_watch *w, const char *path, struct error *e)
@@ -205,7 +296,7 @@ int mount_watch_check(const struct mount_watch *w, const char *path, struct erro
     char resolved[PATH_MAX];
     struct path_mounts on = {.path = resolved};
 
-    if (w->table == NULL || realpath(path, resolved) == NULL) {
+    if (w->pin_count == 0 || realpath(path, resolved) == NULL) {
         return 0;
     }
     read_table(w->table, note_if_on_path, &on);

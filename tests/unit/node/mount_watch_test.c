@@ -47,7 +47,7 @@ static void write_table(struct scene *s, const char *table)
 static int check_change(struct scene *s, const char *at_start, const char *now)
 {
     write_table(s, at_start);
-    mount_watch_init(&s->watch, s->table);
+    must(mount_watch_init(&s->watch, s->table, &s->e), &s->e);
     write_table(s, now);
     return mount_watch_check(&s->watch, scratch_path(&s->scratch, "link"), &s->e);
 }
@@ -66,6 +66,28 @@ SCENE_TEST(replaced_storage_is_refused_also_while_the_machine_has_it_at_another_
     int rv = check_change(s, ROOT PINNED("1", MOUNTED), ROOT PINNED("4", MOUNTED) NEW_MOUNT("0:61"));
 
     must_fail(rv, &s->e, Q_IO, "restart");
+}
+
+SCENE_TEST(replaced_storage_is_refused_also_if_the_new_mount_reuses_an_id)
+{
+#define LOGIN "4 1 0:61 / /run/user/1000 rw shared:55 master:8 - tmpfs tmpfs rw\n"
+    int rv = check_change(s, ROOT LOGIN PINNED("1", MOUNTED), ROOT PINNED("4", MOUNTED) NEW_MOUNT("0:61"));
+
+    must_fail(rv, &s->e, Q_IO, "restart");
+}
+
+SCENE_TEST(a_mount_with_a_high_id_is_watched)
+{
+#define HIGH(tag)                                                                                            \
+    "70002 1 0:60 /export @/my\\040backups ro shared:51" tag " - nfs4 old:/ rw\n"                            \
+    "70003 70002 0:60 /export/orders @/my\\040backups/orders rw shared:52" tag " - nfs4 old:/ rw\n"
+    must_fail(check_change(s, ROOT HIGH(MOUNTED), ROOT HIGH(UNMOUNTED)), &s->e, Q_IO, "restart");
+}
+
+SCENE_TEST(storage_that_the_process_has_at_another_path_may_be_mounted_again)
+{
+#define VOLUME(tag) "3 1 0:60 /orders @/my\\040backups/orders rw shared:52" tag " - nfs4 old:/export rw\n"
+    must(check_change(s, ROOT VOLUME(MOUNTED), ROOT VOLUME(UNMOUNTED)), &s->e);
 }
 
 SCENE_TEST(the_same_storage_may_be_mounted_again)
