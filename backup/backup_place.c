@@ -62,6 +62,10 @@ static int open_object_store(const struct backup_place_config *config, struct ba
     TRY(object_store_open(config->env, place->dir, config->credentials_file, &place->objects, e));
     assert(place->objects != NULL);
     place->env = place->objects;
+    /* A running cluster knows where its log ends. Other readers have only the listings. */
+    if (config->owner == NULL) {
+        object_store_check_listings(place->objects);
+    }
     for (size_t n = strlen(place->dir); place->dir[n - 1] == '/'; n--) {
         place->dir[n - 1] = '\0';
     }

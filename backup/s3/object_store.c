@@ -27,6 +27,7 @@ struct object_store {
     unsigned reading_count, expected_count;
     struct buf dirs; /* the keys of make_dir(), each ended by a NUL */
     enum s3_order order;
+    bool checks_ends;
 };
 
 struct object_file {
@@ -403,8 +404,13 @@ static int objects_list_between(struct env *env, const char *path, const char *a
 {
     struct object_store *s = store_of(env);
     char key[S3_KEY_MAX];
-    struct s3_listing l = {
-        .client = s->client, .prefix = key, .after = after, .before = before, .each = each, .ctx = ctx};
+    struct s3_listing l = {.client = s->client,
+                           .prefix = key,
+                           .after = after,
+                           .before = before,
+                           .each = each,
+                           .ctx = ctx,
+                           .checks_end = s->checks_ends};
 
     TRY(key_of(s, path, true, key, e));
     wait_for_changes(s);
@@ -490,6 +496,11 @@ int object_store_open(struct env *below, const char *name, const char *credentia
     }
     *ret_env = &s->layer.env;
     return 0;
+}
+
+void object_store_check_listings(struct env *env)
+{
+    store_of(env)->checks_ends = true;
 }
 
 bool object_store_keeps_versions(struct env *env)

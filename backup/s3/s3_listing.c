@@ -23,7 +23,7 @@ struct pager {
     unsigned pages;
     size_t names;
     bool is_unsorted;
-    char last[NAME_MAX + 1], token[S3_TOKEN_MAX];
+    char last[NAME_MAX + 1], greatest[NAME_MAX + 1], token[S3_TOKEN_MAX];
 };
 
 static void on_name(void *ctx, const char *name)
@@ -32,6 +32,9 @@ static void on_name(void *ctx, const char *name)
 
     p->is_unsorted = p->is_unsorted || strcmp(name, p->last) <= 0;
     snprintf(p->last, sizeof p->last, "%s", name);
+    if (strcmp(name, p->greatest) > 0) {
+        memcpy(p->greatest, p->last, sizeof p->greatest);
+    }
     p->names++;
     p->listing->names++;
     p->take(p, name);
@@ -52,7 +55,6 @@ static int parse_page(struct pager *p, const struct s3_request *r, struct error 
     return rv == 0 ? 0 : error_wrap(e, "object store %s", s3_client_bucket(p->listing->client)->host);
 }
 
-/* Some stores respond with NoSuchKey to an empty listing. */
 static int read_page(struct pager *p, struct error *e)
 {
     const struct s3_listing *l = p->listing;
@@ -82,10 +84,73 @@ static int read_page(struct pager *p, struct error *e)
         rv = parse_page(p, r, &why);
     }
     s3_request_free(l->client, r);
-    if (rv == 0 || (rv == Q_NOT_FOUND && p->token[0] == '\0')) {
+    if (rv == Q_NOT_FOUND) {
+        return error_set(e, Q_IO, "object store %s: it responds with NoSuchKey to the listing of %.200s",
+                         s3_client_bucket(l->client)->host, l->prefix);
+    }
+    if (rv == 0) {
         return 0;
     }
     return error_set(e, rv == Q_NOMEM ? Q_NOMEM : Q_IO, "%s", why.text);
+}
+
+static int read_pages(struct pager *p, struct error *e)
+{
+    while (has_page(p)) {
+        TRY(read_page(p, e));
+    }
+    return 0;
+}
+
+/* ---- the check of the end ---- */
+
+static void skip_name(UNUSED struct pager *p, UNUSED const char *name)
+{
+}
+
+/* The context is a name, which becomes the least one after the start of the listing. */
+static void keep_least_name(struct pager *p, const char *name)
+{
+    char *least = p->ctx;
+
+    if (strcmp(name, p->start_after) > 0 && (least[0] == '\0' || strcmp(name, least) < 0)) {
+        snprintf(least, NAME_MAX + 1, "%s", name);
+    }
+}
+
+/* Sets RET_NAME to a name of the store that is greater than all that ENDED has listed, or to "". */
+static int find_next_name(const struct pager *ended, char ret_name[NAME_MAX + 1], struct error *e)
+{
+    struct pager p = {
+        .listing = ended->listing, .start_after = ended->greatest, .take = keep_least_name, .ctx = ret_name};
+
+    ret_name[0] = '\0';
+    return read_page(&p, e);
+}
+
+/* ENDED has read its last page. A name after it may be new, so it counts only if it exists before and after a
+ * second listing that lacks it, too. */
+static int check_end(const struct pager *ended, struct error *e)
+{
+    struct s3_listing *l = ended->listing;
+    struct pager again = {.listing = l, .start_after = ended->start_after, .take = skip_name};
+    char missed[NAME_MAX + 1], missed_again[NAME_MAX + 1];
+
+    if (!l->checks_end || ended->names == 0) {
+        return 0;
+    }
+    TRY(find_next_name(ended, missed, e));
+    if (missed[0] == '\0') {
+        return 0;
+    }
+    TRY(read_pages(&again, e));
+    TRY(find_next_name(&again, missed_again, e));
+    if (strcmp(missed, missed_again) == 0) {
+        return error_set(e, Q_IO,
+                         "object store %s: its listing of %.200s claims to be complete, but lacks %.100s",
+                         s3_client_bucket(l->client)->host, l->prefix, missed);
+    }
+    return 0;
 }
 
 /* ---- all names, or a range ---- */
@@ -100,10 +165,8 @@ static int list_rest(struct pager *p, struct error *e)
 {
     p->take = pass_name;
     p->listing->is_whole = true;
-    while (has_page(p)) {
-        TRY(read_page(p, e));
-    }
-    return 0;
+    TRY(read_pages(p, e));
+    return check_end(p, e);
 }
 
 static bool is_past_range(const struct s3_listing *l, const char *name)
@@ -129,7 +192,7 @@ static int list_range(struct s3_listing *l, struct error *e)
                              s3_client_bucket(l->client)->host, l->prefix);
         }
     }
-    return 0;
+    return is_past_range(l, p.last) ? 0 : check_end(&p, e);
 }
 
 /* ---- the test of the order ---- */

@@ -10,6 +10,9 @@
  *
  * If the listing ends during step 1, or the store fails a step, the caller gets all names.
  *
+ * A store may also cut a listing, and yet call it complete. With CHECKS_END, one more request asks for the
+ * names after the last one.
+ *
  * Threads: those of the client; calls block. */
 #ifndef QUORATE_BACKUP_S3_S3_LISTING_H
 #define QUORATE_BACKUP_S3_S3_LISTING_H
@@ -25,12 +28,14 @@ struct s3_listing {
     const char *after, *before; /* the range lies between these names; "": no bound */
     void (*each)(void *ctx, const char *name);
     void *ctx;
+    bool checks_end;
     /* Results. */
     bool is_whole; /* true if EACH got all names, also those outside of the range */
     size_t names;  /* that the store has listed */
 };
 
-/* Errors: Q_IO, also if a store that has passed the test lists a range out of order; Q_NOMEM. */
+/* Errors: Q_IO, also if a store that has passed the test lists a range out of order, or if the check of the
+ * end fails; Q_NOMEM. */
 int s3_listing_run(struct s3_listing *l, enum s3_order *order, struct error *e);
 
 #endif

@@ -142,12 +142,12 @@ int s3_xml_listing(const void *p, size_t n, const char *prefix, void (*each)(voi
     }
     ret_token[0] = '\0';
     s3_xml_text(in, "IsTruncated", truncated, sizeof truncated);
-    /* Unless the store denies it, a token means that more names follow. */
-    bool may_continue = strcasecmp(truncated, "false") != 0;
-    bool has_token = may_continue && s3_xml_text(in, "NextContinuationToken", ret_token, S3_TOKEN_MAX) &&
-                     ret_token[0] != '\0';
-    if (may_continue && !has_token && (truncated[0] != '\0' || ret_token[0] != '\0')) {
-        return error_set(e, Q_IO, "its listing is cut and has no continuation token: it lacks ListObjectsV2");
+    /* A token means that more names may follow, whatever IsTruncated says. */
+    bool is_usable = s3_xml_text(in, "NextContinuationToken", ret_token, S3_TOKEN_MAX);
+    if (ret_token[0] != '\0' ? !is_usable : strcasecmp(truncated, "false") != 0) {
+        return error_set(e, Q_IO,
+                         "its listing has no continuation token, and does not say that it is complete: it "
+                         "lacks ListObjectsV2");
     }
     TRY(list_entries(in, "Contents", "Key", prefix, each, ctx, e));
     return list_entries(in, "CommonPrefixes", "Prefix", prefix, each, ctx, e);

@@ -320,6 +320,7 @@ static int list(const char *xml)
 }
 
 #define LISTING(content) "<ListBucketResult xmlns=\"s3\"><Prefix>p/</Prefix>" content "</ListBucketResult>"
+#define COMPLETE         "<IsTruncated>false</IsTruncated>"
 #define OBJECT(key)      "<Contents><Key>" key "</Key><Size>1</Size></Contents>"
 
 TEST_CASE(a_listing_gives_the_names_of_objects_and_folders_and_the_next_token)
@@ -338,11 +339,17 @@ TEST_CASE(a_listing_that_may_lack_names_is_refused)
 {
     must_fail(list("<ListBucketResult>" OBJECT("p/a")), &e, Q_IO, "no listing");
     must_fail(list(LISTING("<IsTruncated>true</IsTruncated>" OBJECT("p/a"))), &e, Q_IO, "ListObjectsV2");
-    must_fail(list(LISTING(OBJECT("q/a"))), &e, Q_IO, "outside");
-    must_fail(list(LISTING(OBJECT("p/folder/a"))), &e, Q_IO, "delimiter");
+    must_fail(list(LISTING(COMPLETE OBJECT("q/a"))), &e, Q_IO, "outside");
+    must_fail(list(LISTING(COMPLETE OBJECT("p/folder/a"))), &e, Q_IO, "delimiter");
 }
 
-TEST_CASE(a_token_continues_a_listing_unless_the_store_denies_that_it_is_cut)
+TEST_CASE(a_listing_that_does_not_say_that_it_is_complete_is_refused)
+{
+    must_fail(list(LISTING(OBJECT("p/a"))), &e, Q_IO, "complete");
+    must_fail(list(LISTING("<NextMarker>p/a</NextMarker>" OBJECT("p/a"))), &e, Q_IO, "complete");
+}
+
+TEST_CASE(any_token_continues_a_listing)
 {
     must(list(LISTING("<NextContinuationToken>a</NextContinuationToken>")), &e);
     assert_string_equal(token, "a");
@@ -353,5 +360,5 @@ TEST_CASE(a_token_continues_a_listing_unless_the_store_denies_that_it_is_cut)
 
     must(list(LISTING("<IsTruncated>false</IsTruncated><NextContinuationToken>c</NextContinuationToken>")),
          &e);
-    assert_string_equal(token, "");
+    assert_string_equal(token, "c");
 }
