@@ -144,6 +144,14 @@ void backup_place_folder_of(const char *dir, char ret_folder[BACKUP_PLACE_FOLDER
     }
 }
 
+bool backup_place_is_folder(const char *dir)
+{
+    char folder[FOLDER_BYTES];
+
+    backup_place_folder_of(dir, folder);
+    return history_folder_is_name(folder);
+}
+
 static void collect_folder(void *ctx, const char *name)
 {
     if (history_folder_is_name(name)) {

@@ -56,6 +56,8 @@ bool backup_place_is_object_store(const char *dir);
 bool backup_place_is_history(const char *name);
 /* Sets RET_FOLDER to the last part of DIR if that is a history's folder, and else to BACKUP_PLACE_TOP. */
 void backup_place_folder_of(const char *dir, char ret_folder[BACKUP_PLACE_FOLDER_MAX]);
+/* True if the last part of DIR is a history's folder. */
+bool backup_place_is_folder(const char *dir);
 /* Changes nothing. Errors: Q_INVALID DIR is a malformed name of an object store, or DIR does not exist and
  * has the syntax that other tools use for a remote location. */
 int backup_place_check_name(const char *dir, struct error *e);

@@ -1,6 +1,7 @@
 #include "backup/succession.h"
 
 #include <inttypes.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -63,13 +64,17 @@ static const struct place_history *last_begun(const struct place_history *all, s
     return last != NULL ? last : first;
 }
 
-static void describe(const struct place_history *h, struct error *e)
+static void describe(const char *dir, const struct place_history *h, struct error *e)
 {
+    char own[BACKUP_PLACE_FOLDER_MAX];
+
+    backup_place_folder_of(dir, own);
+    const char *name = strcmp(h->folder, BACKUP_PLACE_TOP) == 0 ? own : h->folder;
     if (h->is_readable) {
-        error_append(e, "--history %s (last write %s)", h->folder,
+        error_append(e, "--history %s (last write %s)", name,
                      h->last_write_ms != 0 ? time_text(h->last_write_ms).text : "none");
     } else {
-        error_append(e, "--history %s (not readable)", h->folder);
+        error_append(e, "--history %s (not readable)", name);
     }
 }
 
@@ -85,10 +90,10 @@ static int check_present(const char *dir, const struct place_history *last, cons
         if (rv == 0) {
             rv = error_set(e, Q_CONFLICT,
                            "%.150s has histories of which none succeeds the others: choose one with ", dir);
-            describe(last, e);
+            describe(dir, last, e);
         }
         error_append(e, " or ");
-        describe(h, e);
+        describe(dir, h, e);
     }
     return rv;
 }
@@ -120,7 +125,7 @@ static int check_index(const char *dir, const char *folder, const struct place_h
     for (const struct place_history *h = all; h < all + count; h++) {
         if (contains(h, target)) {
             error_append(e, "%s", separator);
-            describe(h, e);
+            describe(dir, h, e);
             separator = " or ";
         }
     }
@@ -146,4 +151,40 @@ int succession_choose(const struct backup_place_config *config, const struct res
     }
     free(all);
     return rv;
+}
+
+/* Sets RET_PARENT to the directory that contains the folder DIR. */
+static void parent_of(const char *dir, char ret_parent[WHOLE_FILE_PATH_MAX])
+{
+    char path[WHOLE_FILE_PATH_MAX];
+
+    snprintf(path, sizeof path, "%s", dir);
+    snprintf(ret_parent, WHOLE_FILE_PATH_MAX, "%s", dirname(path));
+}
+
+int succession_check_top(const struct backup_place_config *config, const struct restore_target *target,
+                         struct error *e)
+{
+    struct backup_place_config above = *config;
+    char folder[BACKUP_PLACE_FOLDER_MAX], parent[WHOLE_FILE_PATH_MAX];
+    struct place_history *all = NULL;
+    size_t count = 0;
+
+    if (!backup_place_is_folder(config->dir) || (target->index == 0 && target->before == 0)) {
+        return 0;
+    }
+    backup_place_folder_of(config->dir, folder);
+    parent_of(config->dir, parent);
+    above.dir = parent;
+    int rv = backup_place_list_histories(&above, target->index, target->term, &all, &count, e);
+    if (rv == 0 && count > 0 && strcmp(all->folder, BACKUP_PLACE_TOP) == 0 && contains(all, target)) {
+        rv =
+            error_set(e, Q_CONFLICT,
+                      "--history . is ambiguous, because it is also the name of the history in %.150s, which "
+                      "contains that index: for that history, give that directory",
+                      parent);
+    }
+    free(all);
+    return rv == 0 ? 0
+                   : error_append(e, "; for the history in %.150s, use --history %s", config->dir, folder);
 }

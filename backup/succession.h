@@ -22,5 +22,11 @@
  * the values for --history; those of backup_place_list_histories(). */
 int succession_choose(const struct backup_place_config *config, const struct restore_target *target,
                       char ret_folder[BACKUP_PLACE_FOLDER_MAX], struct error *e);
+/* Checks that BACKUP_PLACE_TOP may stand for CONFIG->dir itself. If that is a history's folder, the name
+ * belongs to the history in the directory above, and a printed index of that one must not select the folder.
+ * Errors: Q_CONFLICT the history above contains the index of TARGET; those of backup_place_list_histories().
+ */
+int succession_check_top(const struct backup_place_config *config, const struct restore_target *target,
+                         struct error *e);
 
 #endif

@@ -1,8 +1,10 @@
 #include "cli/backup/place.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/backup/whose.h"
@@ -167,10 +169,22 @@ int place_open_for(const struct args *a, struct env *env, const char *dir, const
     return 0;
 }
 
+/* Returns DIR, or its real path in BUFFER if only that shows DIR to be a history's folder, as for a symbolic
+ * link. So a history has the same name however the operator reaches it. */
+static const char *reveal_folder(const char *dir, char buffer[PATH_MAX])
+{
+    return !backup_place_is_folder(dir) && !backup_place_is_object_store(dir) &&
+                   realpath(dir, buffer) != NULL && backup_place_is_folder(buffer)
+               ? buffer
+               : dir;
+}
+
 int place_open(const struct args *a, struct env *env, const char *dir, enum backup_use use,
                struct backup_place **ret_place, struct error *e)
 {
-    return place_open_for(a, env, dir, NULL, use, ret_place, e);
+    char real[PATH_MAX];
+
+    return place_open_for(a, env, reveal_folder(dir, real), NULL, use, ret_place, e);
 }
 
 int place_check_history(const struct args *a, struct error *e)
@@ -198,7 +212,8 @@ static int choose_history(const struct args *a, struct env *env, const char *dir
         return succession_choose(&config, target, ret_folder, e);
     }
     snprintf(ret_folder, BACKUP_PLACE_FOLDER_MAX, "%s", args_text(a, "history"));
-    return place_check_history(a, e);
+    TRY(place_check_history(a, e));
+    return strcmp(ret_folder, BACKUP_PLACE_TOP) == 0 ? succession_check_top(&config, target, e) : 0;
 }
 
 int place_open_history(const struct args *a, struct env *env, const char *dir,
@@ -207,16 +222,19 @@ int place_open_history(const struct args *a, struct env *env, const char *dir,
                        struct error *e)
 {
     char folder[BACKUP_PLACE_FOLDER_MAX], own[BACKUP_PLACE_FOLDER_MAX], path[WHOLE_FILE_PATH_MAX];
-    size_t n = strlen(dir);
+    char real[PATH_MAX];
 
+    dir = reveal_folder(dir, real);
     TRY(choose_history(a, env, dir, target, folder, e));
-    if (ret_folder != NULL) {
-        memcpy(ret_folder, folder, sizeof folder);
-    }
     backup_place_folder_of(dir, own);
-    if (strcmp(folder, BACKUP_PLACE_TOP) == 0 || strcmp(folder, own) == 0) {
+    bool is_own = strcmp(folder, BACKUP_PLACE_TOP) == 0 || strcmp(folder, own) == 0;
+    if (ret_folder != NULL) {
+        memcpy(ret_folder, is_own ? own : folder, sizeof folder);
+    }
+    if (is_own) {
         return place_open(a, env, dir, use, ret_place, e);
     }
+    size_t n = strlen(dir);
     if (snprintf(path, sizeof path, "%s%s%s", dir, n > 0 && dir[n - 1] == '/' ? "" : "/", folder) >=
         (int)sizeof path) {
         return error_set(e, Q_TOO_BIG, "the name of the backup directory is longer than %d bytes",
