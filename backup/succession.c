@@ -129,6 +129,13 @@ static int check_index(const char *dir, const char *folder, const struct place_h
             separator = " or ";
         }
     }
+    for (const struct place_history *h = all; target->before != 0 && h < all + count; h++) {
+        if (strcmp(h->folder, folder) == 0 && !contains(h, target)) {
+            error_append(e, "; the present history ends earlier, at --before %" PRIu64 " ",
+                         h->last_index + 1);
+            describe(dir, h, e);
+        }
+    }
     return Q_CONFLICT;
 }
 
