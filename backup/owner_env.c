@@ -4,11 +4,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <linux/capability.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "backup/history_folder.h"
@@ -59,10 +61,11 @@ static bool find_owner(const char *dir, struct stat *ret_st)
 
 /* ---- the layer ---- */
 
-/* One call of a function, which is attempted as the owner and then as root. */
+/* One call of a function, which is attempted as the owner and then with the rights of root. */
 struct call {
     const struct owner_env *owner;
     struct env *below;
+    bool creates; /* true if it may create a file or a directory */
     unsigned attempts;
     int rv;
     struct error why;
@@ -75,6 +78,23 @@ static struct call call_of(struct env *env)
     return (struct call){.owner = owner, .below = owner->layer.below};
 }
 
+/* Gives the thread back the access to all files that setfsuid() has taken, if the process has that right. */
+static void override_permissions(void)
+{
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3] = {{0}};
+
+    if (syscall(SYS_capget, &header, sets) == 0) {
+        sets[0].effective |= sets[0].permitted & (1U << CAP_DAC_OVERRIDE);
+        syscall(SYS_capset, &header, sets);
+    }
+}
+
+static bool is_denied(const struct call *c)
+{
+    return c->rv != 0 && c->why.reason == REASON_ERRNO && c->why.number == EACCES;
+}
+
 /* Switches to the user of the next attempt. Returns false after the last one, and the thread is root again.
  */
 static bool next_attempt(struct call *c)
@@ -84,9 +104,14 @@ static bool next_attempt(struct call *c)
         setfsuid(c->owner->user);
         return true;
     }
+    bool retries = c->attempts == 2 && is_denied(c);
+    if (retries && c->creates) {
+        override_permissions();
+        return true;
+    }
     setfsuid(geteuid());
     setfsgid(getegid());
-    return c->attempts == 2 && c->rv != 0 && c->why.reason == REASON_ERRNO && c->why.number == EACCES;
+    return retries;
 }
 
 static int result_of(const struct call *c, struct error *e)
@@ -99,6 +124,7 @@ static int owner_open(struct env *env, const char *path, unsigned flags, struct 
 {
     struct call c = call_of(env);
 
+    c.creates = (flags & ENV_CREATE) != 0;
     while (next_attempt(&c)) {
         c.rv = env_open(c.below, path, flags, ret_file, &c.why);
     }
@@ -133,7 +159,13 @@ static int owner_unlink(struct env *env, const char *path, struct error *e)
 
 static int owner_make_dir(struct env *env, const char *path, struct error *e)
 {
-    return change_path(env, env_make_dir, path, e);
+    struct call c = call_of(env);
+
+    c.creates = true;
+    while (next_attempt(&c)) {
+        c.rv = env_make_dir(c.below, path, &c.why);
+    }
+    return result_of(&c, e);
 }
 
 static int owner_sync_dir(struct env *env, const char *path, struct error *e)
@@ -156,6 +188,7 @@ static int owner_lock(struct env *env, const char *path, struct env_file **ret_f
 {
     struct call c = call_of(env);
 
+    c.creates = true;
     while (next_attempt(&c)) {
         c.rv = env_lock(c.below, path, ret_file, &c.why);
     }

@@ -4,7 +4,8 @@
  * by default, gives root no access to them. And the nodes cannot use a file that root has added.
  *
  * The layer runs each function that takes a path with the owner's user and group. If the owner is denied, as
- * below /root, it runs the function again as root.
+ * below /root, it runs the function again as root. A function that creates a file gets only the permissions
+ * of root, so that the file still belongs to the owner.
  *
  * Threads: any thread; only the calling thread changes its user, and only during a call. */
 #ifndef QUORATE_BACKUP_OWNER_ENV_H
