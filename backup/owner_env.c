@@ -42,7 +42,7 @@ static bool find_nearest(const char *dir, struct stat *ret_st)
 }
 
 /* The owner of DIR itself does not count, because root may keep its own backups in another user's directory.
- * Returns false if DIR has no backups. */
+ * Returns false if DIR has no backups, or has those of root. */
 static bool find_owner(const char *dir, struct stat *ret_st)
 {
     DIR *listing = opendir(dir);
@@ -56,7 +56,7 @@ static bool find_owner(const char *dir, struct stat *ret_st)
             history_folder_is_name(entry->d_name) && fstatat(dirfd(listing), entry->d_name, ret_st, 0) == 0;
     }
     closedir(listing);
-    return found;
+    return found && ret_st->st_uid != 0;
 }
 
 /* ---- the layer ---- */
@@ -116,7 +116,15 @@ static bool next_attempt(struct call *c)
 
 static int result_of(const struct call *c, struct error *e)
 {
-    return c->rv == 0 ? 0 : error_copy(e, &c->why);
+    if (c->rv == 0) {
+        return 0;
+    }
+    error_copy(e, &c->why);
+    if (is_denied(c)) {
+        error_append(e, " for root and for user %u: run it as the owner of the backups",
+                     (unsigned)c->owner->user);
+    }
+    return c->rv;
 }
 
 static int owner_open(struct env *env, const char *path, unsigned flags, struct env_file **ret_file,
@@ -209,7 +217,7 @@ int owner_env_new(struct env *below, const char *dir, struct env **ret_env, stru
 {
     struct stat st;
 
-    if (geteuid() != 0 || !find_owner(dir, &st) || st.st_uid == 0) {
+    if (geteuid() != 0 || !find_owner(dir, &st)) {
         *ret_env = NULL;
         return 0;
     }
