@@ -201,6 +201,17 @@ static int check_is_database(const char *path, const struct stat *st, struct err
     return 0;
 }
 
+/* Where root is denied, it may still open backups as their owner, but no SQLite file. */
+static int open_denied_source(struct job *job, struct client *client, struct error *e)
+{
+    job->of_backups = true;
+    int rv = open_backups(job, client, e);
+
+    return rv != 0 && e->reason == REASON_ERRNO && e->number == ENOTDIR
+               ? error_errno(e, EACCES, "cannot read %s", job->from)
+               : rv;
+}
+
 /* Opens the backups that --from names. If it names an SQLite file instead, refuses the options that need
  * backups. CLIENT is connected to the cluster that gets the data, or NULL if no running cluster does. */
 static int open_source(struct job *job, struct client *client, struct error *e)
@@ -208,8 +219,10 @@ static int open_source(struct job *job, struct client *client, struct error *e)
     const struct args *a = job->args;
     struct stat st = {.st_mode = S_IFDIR};
 
-    /* Where root is denied, it may still open backups as their owner. */
-    if (!backup_place_is_object_store(job->from) && stat(job->from, &st) != 0 && errno != EACCES) {
+    if (!backup_place_is_object_store(job->from) && stat(job->from, &st) != 0) {
+        if (errno == EACCES) {
+            return open_denied_source(job, client, e);
+        }
         return errno == ENOENT ? error_set(e, Q_NOT_FOUND, "%s does not exist", job->from)
                                : error_errno(e, errno, "cannot read %s", job->from);
     }
