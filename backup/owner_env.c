@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "backup/history_folder.h"
+#include "backup/s3/bucket.h"
 #include "base/env_layer.h"
 #include "base/whole_file.h"
 
@@ -25,15 +26,15 @@ struct owner_env {
 
 /* ---- finding the owner ---- */
 
-/* For a directory that root may not list: takes it, or the nearest directory above it that root can see. */
-static bool find_nearest(const char *dir, struct stat *ret_st)
+/* Takes DIR, or the nearest directory above it for which stat() does not fail with the errno SKIPPED. */
+static bool find_nearest(const char *dir, int skipped, struct stat *ret_st)
 {
     char path[WHOLE_FILE_PATH_MAX];
     char *nearest = path;
 
     snprintf(path, sizeof path, "%s", dir);
     while (stat(nearest, ret_st) != 0) {
-        if (errno != EACCES || strcmp(nearest, ".") == 0) {
+        if (errno != skipped || strcmp(nearest, ".") == 0) {
             return false;
         }
         nearest = dirname(nearest);
@@ -41,14 +42,16 @@ static bool find_nearest(const char *dir, struct stat *ret_st)
     return true;
 }
 
+enum backups_found { FOUND_NONE, FOUND_OF_ROOT, FOUND_OF_USER };
+
 /* The owner of DIR itself does not count, because root may keep its own backups in another user's directory.
- * Returns false if DIR has no backups, or has those of root. */
-static bool find_owner(const char *dir, struct stat *ret_st)
+ * Only if root may not list DIR, it tries the owner of the nearest directory that it can see. */
+static enum backups_found find_owner(const char *dir, struct stat *ret_st)
 {
     DIR *listing = opendir(dir);
 
     if (listing == NULL) {
-        return errno == EACCES && find_nearest(dir, ret_st);
+        return errno == EACCES && find_nearest(dir, EACCES, ret_st) ? FOUND_OF_USER : FOUND_NONE;
     }
     bool found = fstatat(dirfd(listing), "chunks", ret_st, 0) == 0;
     for (const struct dirent *entry; !found && (entry = readdir(listing)) != NULL;) {
@@ -56,7 +59,26 @@ static bool find_owner(const char *dir, struct stat *ret_st)
             history_folder_is_name(entry->d_name) && fstatat(dirfd(listing), entry->d_name, ret_st, 0) == 0;
     }
     closedir(listing);
-    return found && ret_st->st_uid != 0;
+    if (!found) {
+        return FOUND_NONE;
+    }
+    return ret_st->st_uid == 0 ? FOUND_OF_ROOT : FOUND_OF_USER;
+}
+
+int owner_env_check_first_backup(const char *dir, struct error *e)
+{
+    struct stat st;
+
+    if (geteuid() != 0 || bucket_is_named(dir) || find_owner(dir, &st) != FOUND_NONE ||
+        !find_nearest(dir, ENOENT, &st) || st.st_uid == 0) {
+        return 0;
+    }
+    return error_set(
+        e, Q_DENIED,
+        "the first backup in %.120s will belong to root, in a directory of user %u, and nodes of "
+        "that user cannot back up there afterwards: if they should, run it as that user, or run "
+        "chown -R %u:%u %.120s",
+        dir, (unsigned)st.st_uid, (unsigned)st.st_uid, (unsigned)st.st_gid, dir);
 }
 
 /* ---- the layer ---- */
@@ -217,7 +239,7 @@ int owner_env_new(struct env *below, const char *dir, struct env **ret_env, stru
 {
     struct stat st;
 
-    if (geteuid() != 0 || !find_owner(dir, &st)) {
+    if (geteuid() != 0 || find_owner(dir, &st) != FOUND_OF_USER) {
         *ret_env = NULL;
         return 0;
     }

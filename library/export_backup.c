@@ -3,6 +3,8 @@
 #include <stdlib.h>
 
 #include "backup/backup_place.h"
+#include "backup/owner_env.h"
+#include "base/log_line.h"
 #include "cluster/replica/replica_snapshots.h"
 #include "library/export.h"
 #include "library/library.h"
@@ -174,6 +176,7 @@ static int write_backup(void *ctx, struct env *files, struct error *e)
     const struct options *options = node_options(job->node);
     struct backup_place *place = NULL;
     struct node_status status;
+    struct error warning;
     const struct backup_place_config config = {.env = files,
                                                .dir = job->dir,
                                                .credentials_file =
@@ -183,6 +186,9 @@ static int write_backup(void *ctx, struct env *files, struct error *e)
                                                .as_file_owner = true};
 
     TRY(call_status(job->node, &status, NULL, e));
+    if (owner_env_check_first_backup(job->dir, &warning) != 0) {
+        log_line(node_log, job->node, "backup_owned_by_root why=\"%s\"", warning.text);
+    }
     int rv = backup_place_open(&config, BACKUP_CREATE, &place, e);
     if (rv == 0) {
         rv = backup_open(place->env, place->dir, BACKUP_CREATE, &job->backup, e);

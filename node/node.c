@@ -165,6 +165,11 @@ static void on_log(void *ctx, const char *line)
     log_lines_put(node->lines, node->settings.replica.id, line, clock_ms());
 }
 
+void node_log(void *node, const char *line)
+{
+    on_log(node, line);
+}
+
 #define say(node, ...) log_line(on_log, (node), __VA_ARGS__)
 
 /* After a failed write the content of the disk is unknown. So the node retries nothing, and from now on it

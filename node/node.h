@@ -75,5 +75,7 @@ struct json_t *node_conditions(struct quorate *node);
 void node_explain(const struct quorate *node, struct error *e);
 /* Sets E to say that a child of fork() cannot use its parent's node, and returns Q_CLOSED. E may be NULL. */
 int node_explain_fork(struct error *e);
+/* Any thread. Writes LINE to the log of NODE, a struct quorate; a callback for log_line(). */
+void node_log(void *node, const char *line);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "backup/owner_env.h"
 #include "base/object.h"
 #include "base/pace.h"
 #include "cli/backup/place.h"
@@ -941,9 +942,14 @@ static void put_made(const struct copy *c, uint64_t started_us, struct backup_ma
  * process has locked. */
 static int copy_and_prune(struct copy *c, struct error *e)
 {
+    struct error warning;
+
     TRY(read_from(c->config->from, &c->only, e));
     TRY(backup_place_check_name(c->config->dir, e));
     TRY(try_often(c, choose_node, e));
+    if (!c->config->purges && owner_env_check_first_backup(c->config->dir, &warning) != 0) {
+        fprintf(stderr, "warning: %s\n", warning.text);
+    }
     TRY(open_directory(c, e));
     await_leader(c);
     TRY(try_often(c, copy_snapshot, e));
