@@ -654,9 +654,13 @@ static void print_json(const struct setup *s, const struct steps *t)
 /* A second machine that joins a single node stays a standby. */
 static void warn_of_two_voters(const struct setup *s)
 {
+    bool is_named = s->database[0] != '\0';
+
     if (s->count == 2 && ((s->state == SETUP_NEW && !s->node[1].joins) || s->removed > 0)) {
-        fprintf(stderr, "warning: two voters survive no failure, because each write needs both: add a third "
-                        "machine, or see \"Only two machines\" in docs/run/install.md\n");
+        fprintf(stderr,
+                "warning: %s%s%stwo voters survive no failure, because each write needs both: add a third "
+                "machine, or see \"Only two machines\" in docs/run/install.md\n",
+                is_named ? "database " : "", s->database, is_named ? ": " : "");
     }
 }
 
@@ -680,7 +684,9 @@ static int perform(struct run *r, struct steps *t, struct error *e)
         return drop(r, t, e);
     }
     TRY(only_prints ? choose_backups(r, t, e) : change(r, e));
-    warn_of_two_voters(r->chosen);
+    for (unsigned i = 0; i < r->changed_count; i++) {
+        warn_of_two_voters(r->changed[i]);
+    }
     if (args_flag(a, "json")) {
         print_json(r->chosen, t);
         return 0;
