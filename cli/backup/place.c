@@ -201,6 +201,39 @@ int place_check_history(const struct args *a, struct error *e)
     return 0;
 }
 
+struct namesake {
+    const char *name;
+    bool exists;
+};
+
+static void note_namesake(void *ctx, const char *dir, UNUSED const struct manifest *newest)
+{
+    struct namesake *namesake = ctx;
+    char folder[BACKUP_PLACE_FOLDER_MAX];
+
+    backup_place_folder_of(dir, folder);
+    namesake->exists = namesake->exists || strcmp(folder, namesake->name) == 0;
+}
+
+/* Fails if NAME is that of the directory itself, and also that of a folder in it. */
+static int check_no_namesake(const struct backup_place_config *config, const char *name, struct error *e)
+{
+    struct namesake namesake = {.name = name};
+    char own[BACKUP_PLACE_FOLDER_MAX];
+
+    backup_place_folder_of(config->dir, own);
+    if (strcmp(name, own) == 0) {
+        TRY(backup_place_list_folders(config, note_namesake, &namesake, e));
+    }
+    if (namesake.exists) {
+        return error_set(e, Q_CONFLICT,
+                         "--history %s is ambiguous, because %.150s has a folder of its own name: give that "
+                         "folder as the directory, or move it elsewhere",
+                         name, config->dir);
+    }
+    return 0;
+}
+
 static int choose_history(const struct args *a, struct env *env, const char *dir,
                           const struct restore_target *target, char ret_folder[BACKUP_PLACE_FOLDER_MAX],
                           struct error *e)
@@ -213,7 +246,8 @@ static int choose_history(const struct args *a, struct env *env, const char *dir
     }
     snprintf(ret_folder, BACKUP_PLACE_FOLDER_MAX, "%s", args_text(a, "history"));
     TRY(place_check_history(a, e));
-    return strcmp(ret_folder, BACKUP_PLACE_TOP) == 0 ? succession_check_top(&config, target, e) : 0;
+    return strcmp(ret_folder, BACKUP_PLACE_TOP) == 0 ? succession_check_top(&config, target, e)
+                                                     : check_no_namesake(&config, ret_folder, e);
 }
 
 int place_open_history(const struct args *a, struct env *env, const char *dir,
