@@ -55,6 +55,7 @@ static int parse_page(struct pager *p, const struct s3_request *r, struct error 
     return rv == 0 ? 0 : error_wrap(e, "object store %s", s3_client_bucket(p->listing->client)->host);
 }
 
+/* Some stores respond with NoSuchKey to an empty listing. */
 static int read_page(struct pager *p, struct error *e)
 {
     const struct s3_listing *l = p->listing;
@@ -84,11 +85,7 @@ static int read_page(struct pager *p, struct error *e)
         rv = parse_page(p, r, &why);
     }
     s3_request_free(l->client, r);
-    if (rv == Q_NOT_FOUND) {
-        return error_set(e, Q_IO, "object store %s: it responds with NoSuchKey to the listing of %.200s",
-                         s3_client_bucket(l->client)->host, l->prefix);
-    }
-    if (rv == 0) {
+    if (rv == 0 || (rv == Q_NOT_FOUND && p->token[0] == '\0')) {
         return 0;
     }
     return error_set(e, rv == Q_NOMEM ? Q_NOMEM : Q_IO, "%s", why.text);
