@@ -6,13 +6,13 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "cluster/streams/stream_request_body.h"
+#include "cluster/attempts/stream_request_body.h"
 #include "library/descriptions.h"
 #include "library/library.h"
 #include "library/repeat.h"
 #include "node/public_error.h"
 #include "storage/command/unknown_outcome.h"
-#include "storage/engine/stream_run.h"
+#include "storage/execute/stream_run.h"
 #include "storage/statement/sql_text.h"
 
 struct quorate_db {

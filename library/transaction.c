@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/streams/stream_request_body.h"
+#include "cluster/attempts/stream_request_body.h"
 #include "library/library.h"
 #include "library/stream_call.h"
 #include "storage/command/steps.h"

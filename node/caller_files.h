@@ -12,7 +12,7 @@
 #include "base/whole_file.h"
 #include "cluster/disk/spill_file.h"
 #include "cluster/replica/replica.h"
-#include "storage/engine/gate.h"
+#include "storage/execute/gate.h"
 
 /* The set of temporary files that a node shares with threads of the host program. All fields are private. */
 struct caller_files {

@@ -53,7 +53,7 @@
 #include "node/quorate.h"
 #include "node/reload.h"
 #include "node/version.h"
-#include "storage/engine/gate.h"
+#include "storage/execute/gate.h"
 #include "storage/sql/build.h"
 #include "storage/sqlite/memory_watch.h"
 #include "storage/sqlite/vfs_layer.h"

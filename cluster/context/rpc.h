@@ -48,7 +48,7 @@ enum rpc_kind {
      * waits, u64 milliseconds for each statement or 0, then a read-only command. Reply: its result. */
     RPC_QUERY = 10,
     /* For nodes with ABILITY_STREAMS: a request with an open transaction. Body and reply are described in
-     * cluster/streams/stream_request_body.h. */
+     * cluster/attempts/stream_request_body.h. */
     RPC_STREAM = 11,
     /* As RPC_COMMAND_WITHIN, for nodes with ABILITY_LONG_WRITES. The requester (requester.h) comes between
      * the milliseconds and the command. */

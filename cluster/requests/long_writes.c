@@ -5,7 +5,7 @@
 
 #include "cluster/context/command_version.h"
 #include "cluster/directory/members.h"
-#include "cluster/requests/turn.h"
+#include "cluster/requests/write_lock.h"
 #include "storage/engine/store.h"
 #include "storage/statement/sql_values.h"
 

@@ -742,7 +742,7 @@ static size_t part_bytes(const struct requests *rs)
     return whole_max(rs, rs->context->config->split_bytes) / 2;
 }
 
-/* True for a command that only takes a key (cluster/streams/attempt.h). In parts it would wait for the turn,
+/* True for a command that only takes a key (cluster/attempts/attempt.h). In parts it would wait for the turn,
  * which the transaction of its own request may have. */
 static bool only_takes_key(const struct command *command)
 {

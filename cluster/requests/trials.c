@@ -15,8 +15,8 @@
 #include "raft_glue/applier.h"
 #include "storage/command/instruction_limit.h"
 #include "storage/execute/idempotency.h"
-#include "storage/execute/row_ids.h"
 #include "storage/execute/uninterruptible.h"
+#include "storage/row_ids/row_ids.h"
 #include "storage/transfer/load.h"
 
 enum {

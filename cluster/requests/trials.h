@@ -8,10 +8,10 @@
  *               `──────  trial ── passes a limit ───────'
  *
  * At the head, a statement first gets TRIALS_SHORT_MS, and more if it brings much data. A write that needs
- * more is a long write (long_writes.h). It gives up the turn (turn.h), and is tried on a private snapshot, so
- * that it delays nobody if it is refused. Then it returns to the head with four times the time of its trial.
- * If other writes have made it larger than that, it is tried again. The run of an open transaction counts as
- * the trial of its COMMIT, but for its calls. A plain change of the schema needs none.
+ * more is a long write (long_writes.h). It gives up the turn (write_lock.h), and is tried on a private
+ * snapshot, so that it delays nobody if it is refused. Then it returns to the head with four times the time
+ * of its trial. If other writes have made it larger than that, it is tried again. The run of an open
+ * transaction counts as the trial of its COMMIT, but for its calls. A plain change of the schema needs none.
  *
  * A refusal waits for three times the time that the write has wasted at the head. So clients that repeat such
  * writes take at most a quarter of that time from the others.
@@ -38,7 +38,7 @@
 
 #include "cluster/context/context.h"
 #include "cluster/requests/long_writes.h"
-#include "cluster/requests/turn.h"
+#include "cluster/requests/write_lock.h"
 #include "raft_glue/batcher.h"
 #include "storage/engine/store.h"
 

@@ -7,7 +7,7 @@
 #include "cluster/disk/compactor.h"
 #include "cluster/integrity/fence.h"
 #include "cluster/integrity/repair.h"
-#include "cluster/requests/head_runs.h"
+#include "cluster/requests/speculative_runs.h"
 #include "cluster/requests/trials.h"
 
 enum { LEFT_OVER_MS = 30000 };

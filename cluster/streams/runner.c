@@ -1,7 +1,7 @@
 #include "cluster/streams/runner.h"
 
+#include "cluster/attempts/skip_record.h"
 #include "cluster/requests/requests.h"
-#include "cluster/streams/skip_record.h"
 
 enum { RENEWALS_MAX = 3 };
 

@@ -14,7 +14,7 @@
 #ifndef QUORATE_CLUSTER_STREAMS_RUNNER_H
 #define QUORATE_CLUSTER_STREAMS_RUNNER_H
 
-#include "cluster/streams/transactions.h"
+#include "cluster/transactions/transactions.h"
 
 /* Why an attempt has passed over a write. */
 enum runner_passed {

@@ -2,7 +2,7 @@
 #ifndef QUORATE_CLUSTER_STREAMS_STREAM_REQUEST_H
 #define QUORATE_CLUSTER_STREAMS_STREAM_REQUEST_H
 
-#include "cluster/streams/stream_request_body.h"
+#include "cluster/attempts/stream_request_body.h"
 
 /* The caller embeds a request, fills the first part, and does not touch it until DONE. DONE is called exactly
  * once, on the loop, and never inside replica_submit_stream(). */

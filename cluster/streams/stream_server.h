@@ -6,7 +6,7 @@
 #ifndef QUORATE_CLUSTER_STREAMS_STREAM_SERVER_H
 #define QUORATE_CLUSTER_STREAMS_STREAM_SERVER_H
 
-#include "cluster/streams/stream_request_body.h"
+#include "cluster/attempts/stream_request_body.h"
 
 /* The owner provides the memory and sets the first part; the rest starts zeroed. */
 struct stream_server {

@@ -11,7 +11,7 @@
 #include "cluster/requests/requests.h"
 #include "cluster/streams/runner.h"
 #include "cluster/streams/stream_server.h"
-#include "cluster/streams/transactions.h"
+#include "cluster/transactions/transactions.h"
 #include "storage/command/result_spill.h"
 
 /* A request waits for a leader for this many election timeouts. Then it fails: its client may know a better

@@ -11,8 +11,8 @@
 #define QUORATE_CLUSTER_STREAMS_STREAMS_H
 
 #include "cluster/replica/replica.h"
-#include "cluster/streams/conflict_stats.h"
 #include "cluster/streams/stream_request.h"
+#include "cluster/transactions/conflict_stats.h"
 
 /* As replica_attach(). Errors: Q_NOMEM. */
 int streams_attach(struct replica *r, struct error *e);

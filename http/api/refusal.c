@@ -3,7 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "cluster/requests/turn.h"
+#include "cluster/requests/write_lock.h"
 #include "http/api/api.h"
 #include "http/api/path_form.h"
 

@@ -105,7 +105,7 @@ struct store_shared {
     _Atomic enum which_sqlite sqlite;       /* of the writer; other connections follow it */
     struct touched touched;                 /* the tables that each entry changes */
     struct touched rewritten; /* clients' tables that it writes without a change of the digest */
-    struct row_ids *row_ids;  /* storage/execute/row_ids.h */
+    struct row_ids *row_ids;  /* storage/row_ids/row_ids.h */
 };
 
 /* Index of the last applied entry, its term, and the digest after it; 0 before the first. A read may return

@@ -5,7 +5,7 @@
 #ifndef QUORATE_STORAGE_ENGINE_PRIVATE_TRIAL_H
 #define QUORATE_STORAGE_ENGINE_PRIVATE_TRIAL_H
 
-#include "storage/engine/private_pool.h"
+#include "storage/transactions/private_pool.h"
 
 /* As store_try(). */
 int private_trial_run(struct private_pool *pool, const struct trial_limits *limits, const void *command,

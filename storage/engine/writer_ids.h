@@ -5,8 +5,8 @@
 #ifndef QUORATE_STORAGE_ENGINE_WRITER_IDS_H
 #define QUORATE_STORAGE_ENGINE_WRITER_IDS_H
 
-#include "storage/execute/row_ids.h"
 #include "storage/execute/sql.h"
+#include "storage/row_ids/row_ids.h"
 
 /* The caller owns the memory, and zeroes it first. */
 struct writer_ids {

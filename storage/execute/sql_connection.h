@@ -6,13 +6,13 @@
 
 #include "storage/command/abilities.h"
 #include "storage/command/store_types.h"
-#include "storage/execute/footprint_finder.h"
-#include "storage/execute/given_ids.h"
 #include "storage/execute/kept_statements.h"
 #include "storage/execute/reads.h"
 #include "storage/execute/stream_settings.h"
 #include "storage/execute/transaction.h"
 #include "storage/functions/determinism.h"
+#include "storage/row_ids/given_ids.h"
+#include "storage/rw_sets/rw_tracker.h"
 #include "storage/sqlite/budget.h"
 #include "storage/stores/procedures.h"
 

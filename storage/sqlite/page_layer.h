@@ -1,4 +1,4 @@
-/* page_layer: the pages that one transaction has written, outside of the database (head_vfs.h).
+/* page_layer: the pages that one transaction has written, outside of the database (speculative_vfs.h).
  *
  * While the transaction runs, the layer is an array of *slots*, one for each frame of the WAL. The first
  * slots are in memory, and the others in a temporary file, unless they are freed pages with only zeros. After

@@ -7,8 +7,8 @@
 
 #include "backup/restore_result.h"
 #include "base/crc32c.h"
+#include "cluster/attempts/stream_request_body.h"
 #include "cluster/directory/cluster_info.h"
-#include "cluster/streams/stream_request_body.h"
 #include "snapshots/catalog.h"
 #include "storage/sqlite/elf_symbols.h"
 #include "tests/fuzz/machine.h"

@@ -2,7 +2,7 @@
  * as a stream and its steps, which then run as far as they need no database, and as outcomes. */
 #include <string.h>
 
-#include "storage/engine/stream_run.h"
+#include "storage/execute/stream_run.h"
 #include "tests/fuzz/target.h"
 
 enum { OUTCOMES_MAX = 1024 * 1024 };

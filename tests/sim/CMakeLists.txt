@@ -12,7 +12,7 @@ target_link_libraries(quorate_judges PUBLIC quorate_cluster PRIVATE quorate_warn
 
 add_executable(quorate-sim
     administrator.c archivers.c backup_client.c backup_judge.c chain_counter.c clients.c coverage.c disk_keys.c fault.c fault_map.c invariants.c keeper.c life.c
-    head_judge.c liveness.c long_judge.c long_operator.c long_readers.c long_writers.c
+    speculation_oracle.c liveness.c long_judge.c long_operator.c long_readers.c long_writers.c
     mirror.c nemesis.c nemesis_core.c nemesis_disk.c nemesis_half_dead.c nemesis_net.c nemesis_power.c outages.c peek.c pool.c
     quorate_sim.c restores.c shrink.c sizes.c slow_statements.c stream_clients.c survey.c swarm.c thread_waits.c totals.c transaction.c
     transaction_oracle.c vacuums.c vault.c voters.c wide_client.c workers.c)
@@ -20,7 +20,7 @@ target_include_directories(quorate-sim PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(quorate-sim PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate-sim PRIVATE quorate_group quorate_judges quorate_node quorate_warnings PkgConfig::RAFT
     PkgConfig::SQLITE)
-# chain_counter.c, head_judge.c, slow_statements.c and thread_waits.c stand between the product and these functions.
+# chain_counter.c, speculation_oracle.c, slow_statements.c and thread_waits.c stand between the product and these functions.
 foreach(name sqlite3_step sqlite3_progress_handler dladdr1 clock_gettime nanosleep pthread_cond_timedwait pthread_cond_wait pthread_mutex_lock
     pthread_rwlock_rdlock pthread_rwlock_wrlock store_run_ahead consensus_submit chain_pass_on chain_leave)
     target_link_options(quorate-sim PRIVATE LINKER:--wrap=${name})

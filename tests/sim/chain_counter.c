@@ -1,6 +1,6 @@
 #include "tests/sim/chain_counter.h"
 
-#include "cluster/streams/chain.h"
+#include "cluster/transactions/chain.h"
 
 static struct coverage *counts;
 

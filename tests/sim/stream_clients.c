@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/attempts/stream_request_body.h"
 #include "cluster/streams/stream_request.h"
-#include "cluster/streams/stream_request_body.h"
 #include "cluster/streams/streams.h"
 #include "tests/sim/rush.h"
 #include "tests/sim/transaction_oracle.h"

@@ -29,10 +29,10 @@ quorate_move_to_nightly(cluster_membership_storm_test cluster_snapshot_crash_tes
 
 # These take 4 seconds or more under ASan. scripts/test runs them only without it, and scripts/nightly with it.
 set_property(TEST
-    cluster_bootstrap_test cluster_head_steps_test cluster_job_times_test cluster_jobs_test cluster_membership_storm_test cluster_recovery_test
+    cluster_bootstrap_test cluster_speculative_steps_test cluster_job_times_test cluster_jobs_test cluster_membership_storm_test cluster_recovery_test
     cluster_repair_test cluster_requests_test cluster_snapshot_crash_test cluster_snapshot_damage_test cluster_snapshot_test
     cluster_vacuum_test crypt_key_rotation_test node_archiver_test node_http_admission_test node_http_sql_json_test node_https_limits
     node_library_caller_reads node_library_host_test node_library_statements_test raft_glue_log_crash_test storage_load_test
     storage_pages_test storage_private_connection_test storage_queues_test storage_stores_test storage_temp_files_test
-    storage_large_writes_test storage_text_functions_test storage_head_test storage_head_random_test
+    storage_large_writes_test storage_text_functions_test storage_speculative_state_test storage_speculative_random_test
     APPEND PROPERTY LABELS heavy)

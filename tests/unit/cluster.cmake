@@ -31,13 +31,13 @@ foreach(test chain listing streams)
     quorate_test(cluster_${test}_test LABEL unit
         SOURCES cluster/${test}_test.c cluster/streamer.c cluster/cluster.c LINKS quorate_group storage_kit)
 endforeach()
-foreach(test dump head_steps snapshot snapshot_crash snapshot_damage vacuum)
+foreach(test dump speculative_steps snapshot snapshot_crash snapshot_damage vacuum)
     quorate_test(cluster_${test}_test LABEL unit
         SOURCES cluster/${test}_test.c cluster/snapshot_scene.c cluster/cluster.c cluster/log_damage.c LINKS quorate_group)
 endforeach()
 quorate_test(cluster_seed_test LABEL unit
     SOURCES cluster/seed_test.c LINKS quorate_cluster quorate_testlib storage_kit)
-foreach(test api_address compactor drain wal_flush divergence_vote snapshots members repair_ask forwarded rpc snapshot_sources snapshot_message snapshot_sender trials turn
+foreach(test api_address compactor drain wal_flush divergence_vote snapshots members repair_ask forwarded rpc snapshot_sources snapshot_message snapshot_sender trials write_lock
         snapshot_receiver)
     quorate_test(cluster_${test}_test LABEL unit SOURCES cluster/${test}_test.c LINKS quorate_cluster quorate_testlib)
 endforeach()
@@ -46,7 +46,7 @@ quorate_test(cluster_recovery_test LABEL unit
 quorate_test(cluster_repair_test LABEL unit
     SOURCES cluster/repair_test.c cluster/cluster.c cluster/log_damage.c LINKS quorate_group)
 quorate_test(cluster_read_locks_test LABEL unit SOURCES cluster/read_locks_test.c LINKS quorate_cluster)
-quorate_test(cluster_forecast_test LABEL unit SOURCES cluster/forecast_test.c LINKS quorate_cluster)
+quorate_test(cluster_predictor_test LABEL unit SOURCES cluster/predictor_test.c LINKS quorate_cluster)
 quorate_test(cluster_policy_test LABEL unit SOURCES cluster/policy_test.c LINKS quorate_cluster)
 foreach(test clock member_memory membership membership_storm moving history sqlite_versions)
     quorate_test(cluster_${test}_test LABEL unit

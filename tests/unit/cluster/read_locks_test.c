@@ -1,5 +1,5 @@
 /* How long a concurrent transaction waits for the lock of another. */
-#include "cluster/streams/read_locks.h"
+#include "cluster/transactions/read_locks.h"
 
 #include "storage/command/steps.h"
 #include "tests/unit/test.h"

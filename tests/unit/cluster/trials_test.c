@@ -7,7 +7,7 @@
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/disk_watch.h"
 #include "raft_glue/applier.h"
-#include "storage/execute/row_ids.h"
+#include "storage/row_ids/row_ids.h"
 #include "tests/unit/test.h"
 
 enum { WRITES = 4 };

@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "storage/engine/writer.h"
-#include "storage/execute/row_ids.h"
+#include "storage/row_ids/row_ids.h"
 #include "storage/sqlite/page_sum.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/storage/kit.h"

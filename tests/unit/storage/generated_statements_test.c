@@ -1,8 +1,8 @@
 /* Generated statements, with comments, quotes and odd spaces. SQLite compiles each, and is the judge of what
  * the product reads in its text: where it ends, its parameters, its verb, and the tables that it uses. */
 #include "base/rng.h"
-#include "storage/execute/footprint_finder.h"
 #include "storage/execute/table_use.h"
+#include "storage/rw_sets/rw_tracker.h"
 #include "storage/statement/sql_text.h"
 #include "storage/statement/sql_values.h"
 #include "tests/unit/test.h"

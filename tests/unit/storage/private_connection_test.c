@@ -2,8 +2,8 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "storage/engine/open_transaction.h"
-#include "storage/engine/private_run.h"
+#include "storage/transactions/open_transaction.h"
+#include "storage/transactions/private_run.h"
 #include "tests/unit/storage/kit.h"
 
 enum {

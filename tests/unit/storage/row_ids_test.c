@@ -1,5 +1,5 @@
 /* A transaction that many commits have passed loses its ids only if it depends on one of them. */
-#include "storage/execute/row_ids.h"
+#include "storage/row_ids/row_ids.h"
 
 #include "tests/unit/test.h"
 

@@ -1,8 +1,8 @@
 /* Runs small concurrent transactions in each interleaving. Those that commit must leave the rows of one of
  * their serial orders in plain SQLite. */
-#include "storage/engine/head.h"
-#include "storage/execute/given_ids.h"
-#include "storage/execute/row_ids.h"
+#include "storage/row_ids/given_ids.h"
+#include "storage/row_ids/row_ids.h"
+#include "storage/transactions/validator.h"
 #include "tests/unit/storage/kit.h"
 
 enum { CLIENTS = 3, LINES = 3, TEXT_MAX = 1024 };

@@ -1,6 +1,6 @@
 /* A store between the system's SQLite and the pinned one. The system's writes the real 0.1 + 0.2 into JSON
  * as 0.3, and the pinned one with all its digits. */
-#include "storage/engine/open_transaction.h"
+#include "storage/transactions/open_transaction.h"
 #include "storage/transfer/adopt.h"
 #include "storage/transfer/load_source.h"
 #include "tests/unit/storage/behind.h"

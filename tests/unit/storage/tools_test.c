@@ -1,7 +1,7 @@
 /* What programs written for SQLite ask before and beside their own statements. */
 #include <sqlite3.h>
 
-#include "storage/execute/given_ids.h"
+#include "storage/row_ids/given_ids.h"
 #include "tests/unit/storage/kit.h"
 
 KIT_TEST(a_reader_says_how_the_cluster_works, kit_open_file)

@@ -4,7 +4,7 @@
 #include <sqlite3.h>
 #include <string.h>
 
-#include "storage/engine/gate.h"
+#include "storage/execute/gate.h"
 #include "storage/sqlite/vfs_layer.h"
 #include "tests/unit/storage/kit.h"
 

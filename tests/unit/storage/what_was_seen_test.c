@@ -2,8 +2,8 @@
  * state that FTS5 keeps in a connection. */
 #include <inttypes.h>
 
-#include "storage/engine/open_transaction.h"
-#include "storage/engine/private_pool.h"
+#include "storage/transactions/open_transaction.h"
+#include "storage/transactions/private_pool.h"
 #include "tests/unit/storage/kit.h"
 
 #define COMMITTED "write ..."

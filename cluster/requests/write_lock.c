@@ -1,0 +1,479 @@
+#include "cluster/requests/write_lock.h"
+
+#include <assert.h>
+
+#include "base/transitions.h"
+#include "raft_glue/applier.h"
+#include "storage/stores/call_statement.h"
+#include "storage/stores/procedures.h"
+#include "storage/stores/stores.h"
+
+enum {
+    TURN_MS = 5000,         /* the default time limit of a turn */
+    LONG_SHARE = 5,         /* a wait counts as long from one fifth of that limit */
+    COMMITS_REST_US = 8000, /* the longest time for which COMMITs let single writes pass */
+};
+
+enum counter { G_WAITING, H_WAITED, C_PASSED };
+
+static const struct metric counter_table[TURN_COUNTERS] = {
+    [G_WAITING] = {METRIC_GAUGE, "quorate_turn_waiting", NULL,
+                   "Transactions and SQL writes that wait for their turn."},
+    [H_WAITED] = {METRIC_HISTOGRAM, "quorate_turn_wait_seconds", NULL, "Time that one of them has waited."},
+    [C_PASSED] = {METRIC_COUNTER, "quorate_turn_passed_on_total", NULL,
+                  "Transactions that got the turn while the COMMIT before them was still on its way."},
+};
+
+static const struct transitions transitions[TICKET_STATES] = {
+    TRANSITIONS_FROM("turn", TICKET_OUT, TICKET_WAITS, TICKET_HAS),
+    TRANSITIONS_FROM("turn", TICKET_WAITS, TICKET_HAS, TICKET_OUT),
+    TRANSITIONS_FROM("turn", TICKET_HAS, TICKET_PASSED, TICKET_OUT),
+    TRANSITIONS_FROM("turn", TICKET_PASSED, TICKET_OUT),
+};
+
+static void set_state(struct turn *t, struct turn_ticket *ticket, enum turn_ticket_state state)
+{
+    transitions_check(&transitions[ticket->state], state, &t->broken);
+    ticket->state = state;
+}
+
+static uint64_t now_us(const struct turn *t)
+{
+    return env_now_us(t->context->env);
+}
+
+uint64_t turn_limit_ms(const struct turn *t)
+{
+    uint64_t ms = t->context->config->transaction_turn_ms;
+
+    return ms > 0 ? ms : TURN_MS;
+}
+
+static uint64_t turn_us(const struct turn *t)
+{
+    return turn_limit_ms(t) * 1000;
+}
+
+static struct turn_ticket *ticket_of(const struct list *link)
+{
+    return CONTAINER_OF(link, struct turn_ticket, link);
+}
+
+/* ---- which commands need the turn ---- */
+
+static bool is_read_or_store_call(struct sql_text statement)
+{
+    struct stores_procedure procedure;
+    struct call_statement call;
+
+    return sql_text_is(statement, VERBS_QUERY | VERB_EXPLAIN | VERB_EXPLAIN_CALL) ||
+           (call_statement_read(statement, &call) && stores_find(call.name, call.name_len, &procedure));
+}
+
+/* True if each statement only reads, or calls a procedure of a store. */
+static bool is_for_stores(const struct command *command)
+{
+    struct cursor next = command->statement;
+
+    for (uint32_t i = 0; i < command->statements; i++) {
+        struct sql_text script = sql_text_in(command_statement(&next).sql), statement;
+
+        while (sql_text_next(&script, &statement)) {
+            if (!is_read_or_store_call(statement)) {
+                return false;
+            }
+        }
+    }
+    return command_is_sql(command->op);
+}
+
+/* Decides by the kind of command alone. A COMMIT needs no turn, because its transaction already has it. */
+static bool may_need_turn(const struct command *command)
+{
+    enum load_step step = command->load.step;
+
+    switch (command->op) {
+    case COMMAND_SQL_EXECUTE:
+    case COMMAND_SQL_REQUEST: return (command->flags & (COMMAND_DRY | COMMAND_RECORDED)) == 0;
+    case COMMAND_LOAD: return step == LOAD_FINISH || step == LOAD_ADD || step == LOAD_RUN;
+    default: return command->op == COMMAND_RECOUNT;
+    }
+}
+
+/* ---- taking and leaving ---- */
+
+static bool lets_writes_pass(const struct turn *t)
+{
+    return t->passing > 0 && now_us(t) < t->passing_until_us;
+}
+
+bool turn_is_resting(const struct turn *t, const struct turn_ticket *ticket)
+{
+    return ticket->of_commits ? lets_writes_pass(t) : ticket->not_before_us > now_us(t);
+}
+
+/* The transaction that has waited longest and does not rest, or NULL. */
+static struct turn_ticket *next_transaction(const struct turn *t)
+{
+    LIST_EACH (&t->transactions, link) {
+        if (!turn_is_resting(t, ticket_of(link))) {
+            return ticket_of(link);
+        }
+    }
+    return NULL;
+}
+
+static void count_waiting(struct turn *t, int more)
+{
+    assert(more > 0 || t->waiting > 0);
+    t->waiting += (uint64_t)(int64_t)more;
+    metric_set(&t->counters[G_WAITING], (int64_t)t->waiting);
+}
+
+static void join_queue(struct turn *t, struct turn_ticket *ticket)
+{
+    assert(ticket->state == TICKET_OUT);
+    set_state(t, ticket, TICKET_WAITS);
+    ticket->since_us = now_us(t);
+    list_push(ticket->is_exclusive ? &t->transactions : &t->writes, &ticket->link);
+    count_waiting(t, 1);
+}
+
+/* True if no transaction keeps single writes waiting. */
+static bool admits_writes(const struct turn *t)
+{
+    return t->holder == NULL && t->passed == 0 && t->barring == 0;
+}
+
+bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct command *command)
+{
+    if (!may_need_turn(command) && !ticket->is_required) {
+        return true;
+    }
+    if (admits_writes(t) && list_empty(&t->writes) && next_transaction(t) == NULL) {
+        set_state(t, ticket, TICKET_HAS); /* cheaper than parsing its statements */
+        t->writing++;
+        t->passing -= t->passing > 0;
+        return true;
+    }
+    if (!ticket->is_required && is_for_stores(command)) {
+        return true;
+    }
+    join_queue(t, ticket);
+    return false;
+}
+
+/* True if all earlier writes are applied. The log may end before INDEX: a new leader may have truncated
+ * it. */
+static bool is_settled(const struct turn *t)
+{
+    uint64_t applied = applier_position(t->context->applier)->index;
+
+    return t->writing == 0 && t->passed == 0 &&
+           (applied >= t->index || applied >= batcher_last_index(t->context->batcher));
+}
+
+static void find_rest(const struct turn *t, struct turn_ticket *ticket)
+{
+    for (unsigned i = 0; i < TURN_RESTS_MAX; i++) {
+        if (t->rest[i].party == ticket->party && t->rest[i].until_us > ticket->not_before_us) {
+            ticket->not_before_us = t->rest[i].until_us;
+        }
+    }
+}
+
+void turn_wait(struct turn *t, struct turn_ticket *ticket)
+{
+    find_rest(t, ticket);
+    join_queue(t, ticket);
+    env_timer_start(t->context->env, t->soon, 0);
+}
+
+bool turn_take(struct turn *t, struct turn_ticket *ticket)
+{
+    find_rest(t, ticket);
+    if (t->holder != NULL || t->waiting > 0 || turn_is_resting(t, ticket) || !is_settled(t) ||
+        !consensus_leads(t->context->consensus)) {
+        turn_wait(t, ticket);
+        return false;
+    }
+    assert(ticket->state == TICKET_OUT);
+    histogram_add(&t->waited, 0);
+    set_state(t, ticket, TICKET_HAS);
+    ticket->since_us = now_us(t);
+    t->holder = ticket;
+    return true;
+}
+
+void turn_share(struct turn *t, struct turn_ticket *ticket)
+{
+    assert(t->holder != NULL);
+    assert(ticket->state == TICKET_OUT);
+    *ticket = (struct turn_ticket){.is_exclusive = false};
+    set_state(t, ticket, TICKET_HAS);
+    t->writing++;
+}
+
+void turn_bar(struct turn *t, struct turn_ticket *ticket)
+{
+    assert(!ticket->is_exclusive);
+    if (ticket->state == TICKET_HAS && !ticket->bars) {
+        ticket->bars = true;
+        t->barring++;
+    }
+}
+
+/* When the oldest ticket in QUEUE began to wait; UINT64_MAX if there is none. Ignores patient tickets and,
+ * unless PARTY is 0, the tickets of PARTY. */
+static uint64_t wanted_since_us(const struct list *queue, uint64_t party)
+{
+    LIST_EACH (queue, link) {
+        const struct turn_ticket *ticket = ticket_of(link);
+
+        if (!ticket->patient && (party == 0 || ticket->party != party)) {
+            return ticket->since_us;
+        }
+    }
+    return UINT64_MAX;
+}
+
+static uint64_t others_wait_since_us(const struct turn *t, uint64_t party)
+{
+    uint64_t write = wanted_since_us(&t->writes, party),
+             transaction = wanted_since_us(&t->transactions, party);
+
+    return write < transaction ? write : transaction;
+}
+
+static void let_holder_rest(struct turn *t)
+{
+    uint64_t since = others_wait_since_us(t, t->holder->party), now = now_us(t);
+    unsigned oldest = 0;
+
+    since = since > t->holder->since_us ? since : t->holder->since_us;
+    if (t->holder->of_commits || t->holder->patient || since > now || now - since < turn_us(t) / LONG_SHARE) {
+        return;
+    }
+    for (unsigned i = 1; i < TURN_RESTS_MAX; i++) {
+        oldest = t->rest[i].until_us < t->rest[oldest].until_us ? i : oldest;
+    }
+    t->rest[oldest].party = t->holder->party;
+    t->rest[oldest].until_us = now + (now - since < turn_us(t) ? now - since : turn_us(t));
+    LIST_EACH (&t->transactions, link) {
+        find_rest(t, ticket_of(link));
+    }
+}
+
+/* Without this, each client that sends single writes would get only one write into the log between two rounds
+ * of COMMITs. */
+void turn_let_writes_pass(struct turn *t, uint64_t commits)
+{
+    uint64_t writes = 0;
+
+    LIST_EACH (&t->writes, link) {
+        writes++;
+    }
+    if (2 * writes > commits && writes > 1) {
+        t->passing = writes;
+        t->passing_until_us = now_us(t) + COMMITS_REST_US;
+    }
+}
+
+void turn_leave(struct turn *t, struct turn_ticket *ticket)
+{
+    if (ticket->state == TICKET_OUT) {
+        return;
+    }
+    if (ticket->state == TICKET_WAITS) {
+        list_remove(&ticket->link);
+        count_waiting(t, -1);
+    } else if (ticket->state == TICKET_PASSED) {
+        assert(t->passed > 0);
+        if (--t->passed == 0 && t->holder != NULL) {
+            t->holder->since_us = now_us(t);
+        }
+    } else if (ticket->is_exclusive) {
+        assert(t->holder == ticket);
+        let_holder_rest(t);
+        t->holder = NULL;
+        t->writes_first = true;
+    } else {
+        assert(t->writing > 0);
+        t->writing--;
+        t->barring -= ticket->bars;
+        t->writes_first = t->writes_first || ticket->bars;
+        ticket->bars = false;
+    }
+    set_state(t, ticket, TICKET_OUT);
+    if (t->waiting > 0 && t->holder == NULL) {
+        env_timer_start(t->context->env, t->soon, 0);
+    }
+}
+
+void turn_wait_for_log(struct turn *t)
+{
+    t->index = batcher_last_index(t->context->batcher);
+}
+
+uint64_t turn_held_ms(const struct turn *t)
+{
+    return t->holder != NULL && !t->holder->of_commits ? (now_us(t) - t->holder->since_us) / 1000
+                                                       : UINT64_MAX;
+}
+
+bool turn_is_held_long(const struct turn *t)
+{
+    uint64_t held_ms = turn_held_ms(t);
+
+    return held_ms != UINT64_MAX && held_ms >= turn_limit_ms(t) / LONG_SHARE;
+}
+
+bool turn_is_wanted(const struct turn *t)
+{
+    return others_wait_since_us(t, 0) != UINT64_MAX;
+}
+
+bool turn_is_over(const struct turn *t, uint64_t excused_ms)
+{
+    uint64_t limit_us = turn_us(t) + (t->context->config->transaction_turn_ms == 0 ? excused_ms * 1000 : 0);
+
+    return t->holder != NULL && t->passed == 0 && now_us(t) - t->holder->since_us >= limit_us &&
+           turn_is_wanted(t);
+}
+
+/* ---- granting the turn ---- */
+
+static void notify_ticket(struct turn *t, struct turn_ticket *ticket, bool has)
+{
+    assert(ticket->state == TICKET_WAITS);
+    list_remove(&ticket->link);
+    count_waiting(t, -1);
+    histogram_add(&t->waited, now_us(t) - ticket->since_us);
+    set_state(t, ticket, has ? TICKET_HAS : TICKET_OUT);
+    ticket->since_us = now_us(t);
+    if (has && ticket->is_exclusive) {
+        assert(t->holder == NULL);
+        t->holder = ticket;
+    } else if (has) {
+        t->writing++;
+    }
+    ticket->called(ticket, has);
+}
+
+/* Tickets that the callbacks add stay in the queue. */
+static void notify_queue(struct turn *t, struct list *queue, bool has)
+{
+    struct list pending;
+
+    list_take(&pending, queue);
+    while (!list_empty(&pending)) {
+        notify_ticket(t, ticket_of(pending.next), has);
+    }
+}
+
+static void pass_on_if_possible(struct turn *t)
+{
+    struct turn_ticket *holder = t->holder, *next = list_empty(&t->writes) ? next_transaction(t) : NULL;
+
+    if (holder->passes_on == NULL || next == NULL || next->of_commits || !holder->passes_on(holder, next)) {
+        return;
+    }
+    let_holder_rest(t);
+    set_state(t, holder, TICKET_PASSED);
+    t->holder = NULL;
+    t->passed++;
+    metric_add(&t->counters[C_PASSED], 1);
+    notify_ticket(t, next, true);
+}
+
+void turn_poll(struct turn *t)
+{
+    if (t->waiting == 0) {
+        t->writes_first = false;
+        return;
+    }
+    if (!consensus_leads(t->context->consensus)) {
+        notify_queue(t, &t->writes, false);
+        notify_queue(t, &t->transactions, false);
+        return;
+    }
+    if (admits_writes(t) && (t->writes_first || next_transaction(t) == NULL)) {
+        t->writes_first = false;
+        notify_queue(t, &t->writes, true);
+    }
+    if (t->holder != NULL) {
+        pass_on_if_possible(t);
+    } else if (is_settled(t) && next_transaction(t) != NULL) {
+        notify_ticket(t, next_transaction(t), true);
+    } else if (list_empty(&t->writes) && lets_writes_pass(t)) {
+        env_timer_start(t->context->env, t->soon, t->passing_until_us);
+    }
+}
+
+static void on_soon(void *owner)
+{
+    turn_poll(owner);
+}
+
+int turn_open(struct turn *t, struct error *e)
+{
+    list_init(&t->writes);
+    list_init(&t->transactions);
+    memcpy(t->counters, counter_table, sizeof counter_table);
+    t->counters[H_WAITED].histogram = &t->waited;
+    t->soon = env_timer_new(t->context->env, on_soon, t);
+    return t->soon != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for the turn");
+}
+
+void turn_close(struct turn *t)
+{
+    env_timer_free(t->context->env, t->soon);
+}
+
+/* ---- invariants ---- */
+
+const char *turn_check_state(const struct turn *t, uint64_t writes)
+{
+    const struct list *const queues[] = {&t->writes, &t->transactions};
+    uint64_t waiting = 0;
+
+    if (t->broken != NULL) {
+        return t->broken;
+    }
+    for (unsigned i = 0; i < sizeof queues / sizeof queues[0]; i++) {
+        LIST_EACH (queues[i], link) {
+            const struct turn_ticket *ticket = ticket_of(link);
+
+            if (ticket->state != TICKET_WAITS || ticket->is_exclusive != (queues[i] == &t->transactions)) {
+                return "turn: a ticket waits in the queue of its kind";
+            }
+            waiting++;
+        }
+    }
+    if (waiting != t->waiting) {
+        return "turn: the count of waiting tickets is that of the queues";
+    }
+    if ((t->holder != NULL || t->passed > 0) && t->writing > 0) {
+        return "turn: no single write has the turn beside an exclusive ticket";
+    }
+    /* The ticket of turn_share() stands for at least one COMMIT, which has no ticket of its own. */
+    return t->writing > writes ? "turn: a single write that has the turn is in a trial or in the batcher"
+                               : NULL;
+}
+
+const char *turn_check_exclusive(const struct turn *t, const struct turn_ticket *holder, uint64_t waiting,
+                                 uint64_t passed)
+{
+    uint64_t queued = 0;
+
+    if (holder != t->holder) {
+        return "turn: the holder is the ticket of an open transaction, or that of the COMMITs";
+    }
+    if (passed != t->passed) {
+        return "turn: each ticket that has passed the turn on is that of a pending COMMIT";
+    }
+    LIST_EACH (&t->transactions, link) {
+        queued++;
+    }
+    return queued != waiting ? "turn: each exclusive ticket in the queue has an owner that waits" : NULL;
+}

@@ -1,0 +1,21 @@
+/* large_commit: sends the COMMIT of an exclusive transaction that is too large for one entry in parts
+ * (cluster/requests/large.h). The transaction keeps the turn meanwhile.
+ *
+ * Threads: loop only. */
+#ifndef QUORATE_CLUSTER_TRANSACTIONS_LARGE_COMMIT_H
+#define QUORATE_CLUSTER_TRANSACTIONS_LARGE_COMMIT_H
+
+#include "cluster/requests/trials.h"
+
+struct large_commit;
+
+/* Replaces trials_push() for COMMIT, whose DONE is called in the same way. TIMEOUT_MS applies to each part.
+ * The caller must free() RET_LARGE, in DONE or later. Errors: Q_NOMEM. */
+int large_commit_send(struct context *context, struct trials_command *commit, uint64_t timeout_ms,
+                      struct large_commit **ret_large, struct error *e);
+/* The step that runs the COMMIT, while it is on its way into the log; else NULL. */
+struct trials_command *large_commit_last_step(struct large_commit *l);
+/* Makes the COMMIT fail when its parts are sent. Returns false if its last step has begun. */
+bool large_commit_cancel(struct large_commit *l);
+
+#endif

@@ -1,0 +1,73 @@
+#include "cluster/transactions/listing.h"
+
+#include "cluster/context/command_version.h"
+
+enum { LISTED_MS = 200 }; /* a younger migration or COMMIT is not listed */
+
+/* The command that runs the COMMIT; NULL if there is none now. */
+static struct trials_command *commit_of(const struct listing *l)
+{
+    return l->large != NULL ? large_commit_last_step(l->large) : l->commit;
+}
+
+static bool has_long_commit(const struct listing *l)
+{
+    const struct trials_command *commit = commit_of(l);
+
+    return commit != NULL && (trials_is_being_tried(commit) || commit->writing.is_long);
+}
+
+static enum long_write_stage stage_of(struct long_write *write)
+{
+    const struct listing *l = CONTAINER_OF(write, struct listing, write);
+
+    if (commit_of(l) != NULL) {
+        return trials_stage(commit_of(l));
+    }
+    return l->has_turn ? LONG_WRITE_TRANSACTION : LONG_WRITE_WAITING;
+}
+
+static bool end_for_operator(struct long_write *write)
+{
+    struct listing *l = CONTAINER_OF(write, struct listing, write);
+    bool is_known = command_version_has(command_version_next(l->context), ABILITY_LONG_WRITES);
+
+    if (commit_of(l) != NULL) {
+        return trials_end(commit_of(l));
+    }
+    if (l->large != NULL && !large_commit_cancel(l->large)) {
+        return false;
+    }
+    l->stop(l, is_known ? STREAM_ENDED : STREAM_LOST);
+    return true;
+}
+
+void listing_poll(struct listing *l, struct listing_state state)
+{
+    const struct context *c = l->context;
+    uint64_t now = env_now_ms(c->env);
+
+    l->turn_ms = l->has_turn ? l->turn_ms : now;
+    l->has_turn = state.has_turn;
+    if (!state.has_turn && !state.commits) { /* a deferred transaction may lose the turn, and read on */
+        long_writes_remove(&l->write);
+        return;
+    }
+    bool is_overdue = state.has_turn && now - l->turn_ms >= turn_limit_ms(c->turn);
+    bool is_long =
+        (open_transaction_migrates(state.open) || has_long_commit(l)) && now - state.since_ms >= LISTED_MS;
+    if (!long_write_is_listed(&l->write) && (is_overdue || is_long)) {
+        const char *first = state.commits ? "COMMIT" : "BEGIN";
+
+        l->write =
+            (struct long_write){.stage = stage_of, .end = end_for_operator, .since_ms = state.since_ms};
+        long_writes_add(c->long_writes, &l->write, cursor_of(l->account, strlen(l->account)));
+        long_write_set_sql(&l->write, cursor_of(first, strlen(first)));
+    }
+    const uint8_t *running = state.steps != NULL ? open_transaction_statement(state.open) : NULL;
+    if (long_write_is_listed(&l->write) && running != NULL) {
+        struct cursor statement = {.p = running, .end = state.steps->end};
+
+        long_write_set_sql(&l->write, command_statement(&statement).sql);
+    }
+}

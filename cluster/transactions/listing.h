@@ -1,0 +1,40 @@
+/* listing: shows a transaction among the long writes (long_writes.h), where an operator can end it. That is
+ * so if it has had the turn for longer than the limit (turn_limit_ms()), in any mode and state; and earlier
+ * if it is a migration, or if its COMMIT is long.
+ *
+ * Threads: loop only. */
+#ifndef QUORATE_CLUSTER_TRANSACTIONS_LISTING_H
+#define QUORATE_CLUSTER_TRANSACTIONS_LISTING_H
+
+#include "cluster/transactions/large_commit.h"
+#include "storage/transactions/open_transaction.h"
+
+/* The caller embeds one in each transaction, starts it zeroed, and sets the first part. */
+struct listing {
+    struct context *context;
+    /* Called if an operator ends the transaction while trials.h does not have its COMMIT. */
+    void (*stop)(struct listing *, enum stream_failure);
+    char account[LONG_WRITE_ACCOUNT_MAX];
+    struct trials_command *commit; /* from its push until its DONE; else NULL */
+    struct large_commit *large;    /* NULL unless COMMIT is sent in parts */
+
+    struct long_write write; /* the caller ends the listing with long_writes_remove() */
+
+    /* Private. */
+    bool has_turn;    /* at the last poll */
+    uint64_t turn_ms; /* with HAS_TURN: the first poll at which it had the turn */
+};
+
+/* The state of a transaction at a poll. */
+struct listing_state {
+    const struct open_transaction *open;
+    uint64_t since_ms;          /* when it began */
+    bool has_turn;              /* true if SQL writes wait for it */
+    bool commits;               /* true if its COMMIT has begun */
+    const struct cursor *steps; /* of its request while a thread runs that; else NULL */
+};
+
+/* Call about every 50 ms. The list keeps the last statement that was seen running. */
+void listing_poll(struct listing *l, struct listing_state state);
+
+#endif

@@ -1,0 +1,222 @@
+#include "cluster/transactions/predictor.h"
+
+#include <string.h>
+#include <xxhash.h>
+
+#include "cluster/transactions/read_locks.h"
+#include "storage/command/steps.h"
+#include "storage/statement/sql_values.h"
+
+enum {
+    HISTORY = 64, /* bits of read_record.writers */
+    GUARDED_MAX = 50 * FORECAST_GUARDED,
+    /* These bound the time on the loop. */
+    STEPS_LOOKED_AT = 128,
+    TEXT_LOOKED_AT = 16384,
+};
+
+/* ---- texts ---- */
+
+static struct cursor start_of(struct cursor sql)
+{
+    return cursor_left(&sql) > TEXT_LOOKED_AT ? cursor_of(sql.p, TEXT_LOOKED_AT) : sql;
+}
+
+static bool is_write(const struct step *step)
+{
+    return step_may_write(step) && step->kind != STEP_OTHER;
+}
+
+/* A ROLLBACK with a condition is usually for a failure. */
+static bool ends_transaction(const struct step *step)
+{
+    return step->kind == STEP_COMMIT || (step->kind == STEP_ROLLBACK && cursor_left(&step->condition) == 0);
+}
+
+bool forecast_sees_write(struct cursor steps)
+{
+    struct step step;
+
+    for (unsigned i = 0; i < STEPS_LOOKED_AT && steps_next(&steps, &step) && !ends_transaction(&step); i++) {
+        if (is_write(&step)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- records ---- */
+
+/* Finds or creates the record of KEY, and moves it to the front of its set. It is valid until the next call.
+ */
+static struct read_record *record_of(struct forecasts *f, uint64_t key)
+{
+    struct read_record *set = f->record[key % FORECAST_SETS];
+    unsigned way = 0;
+
+    while (way < FORECAST_WAYS - 1 && set[way].key != key) {
+        way++;
+    }
+    const struct read_record found = set[way].key == key ? set[way] : (struct read_record){.key = key};
+    memmove(set + 1, set, way * sizeof *set);
+    set[0] = found;
+    return set;
+}
+
+static unsigned readers_of(const struct read_record *r)
+{
+    return r->seen - (unsigned)__builtin_popcountll(r->writers);
+}
+
+static enum forecast judge_record(const struct read_record *r)
+{
+    if (r->guarded > 0) {
+        return readers_of(r) >= FORECAST_MIXED_READERS ? FORECAST_RISKY : FORECAST_WRITES;
+    }
+    if (r->writers != 0 || r->locked > 0) {
+        return readers_of(r) >= FORECAST_MIXED_READERS ? FORECAST_MIXED : FORECAST_WRITES;
+    }
+    return r->seen >= FORECAST_READERS ? FORECAST_READS : FORECAST_UNKNOWN;
+}
+
+static void count_transaction(struct forecasts *f, const struct forecast_trace *trace, bool has_written)
+{
+    for (unsigned i = 0; i < trace->reads; i++) {
+        struct read_record *r = record_of(f, trace->read[i].key);
+
+        r->writers = r->writers << 1 | has_written;
+        r->seen = (uint8_t)(r->seen + (r->seen < HISTORY));
+        r->guarded -= r->guarded > 0;
+        r->locked = (uint16_t)(r->locked - (r->locked > 0));
+    }
+}
+
+/* ---- requests ---- */
+
+static bool has_read(const struct forecast_trace *trace, uint64_t key)
+{
+    bool has = false;
+
+    for (unsigned i = 0; i < trace->reads; i++) {
+        has = has || trace->read[i].key == key;
+    }
+    return has;
+}
+
+static void add_read(struct forecasts *f, struct forecast_trace *trace, const struct step *step)
+{
+    const uint64_t shape = sql_values_shape(start_of(step->statement.sql)),
+                   parts[] = {trace->account, trace->last_shape, shape};
+    uint64_t key = XXH3_64bits(parts, sizeof parts);
+
+    trace->last_shape = shape;
+    if (!has_read(trace, key)) {
+        if (trace->reads == FORECAST_READS_EACH) {
+            return;
+        }
+        trace->read[trace->reads++] =
+            (struct traced_read){key, shape, read_locks_table_of(start_of(step->statement.sql))};
+        trace->keeps_turn = trace->keeps_turn || readers_of(record_of(f, key)) < FORECAST_READERS;
+    }
+    if (trace->nexts < FORECAST_READS_EACH) {
+        trace->next[trace->nexts].key = key;
+        trace->next[trace->nexts++].lock = read_locks_key_of(step->bytes);
+    }
+}
+
+static void add_write(struct forecasts *f, struct forecast_trace *trace, const struct step *step)
+{
+    uint32_t table = read_locks_table_of(start_of(step->statement.sql));
+
+    trace->will_write = true;
+    for (unsigned i = 0; table != 0 && i < trace->reads; i++) {
+        if (trace->read[i].table == table) {
+            record_of(f, trace->read[i].key)->locked = FORECAST_LOCKED;
+        }
+    }
+}
+
+void forecast_add_request(struct forecasts *f, struct forecast_trace *trace, struct cursor steps)
+{
+    bool may_write = false;
+    struct step step;
+
+    trace->nexts = 0;
+    for (unsigned i = 0; i < STEPS_LOOKED_AT && steps_next(&steps, &step); i++) {
+        if (ends_transaction(&step)) {
+            trace->nexts = may_write ? trace->nexts : 0; /* otherwise it is certain that it only reads */
+            return;
+        }
+        may_write = may_write || step_may_write(&step);
+        if (is_write(&step)) {
+            add_write(f, trace, &step);
+        } else if (step_is_statement(step.kind) && !trace->will_write) {
+            add_read(f, trace, &step);
+        }
+    }
+}
+
+enum forecast forecast_of(struct forecasts *f, const struct forecast_trace *trace)
+{
+    enum forecast highest = trace->keeps_turn || trace->nexts == 0 ? FORECAST_MIXED : FORECAST_READS;
+
+    for (unsigned i = 0; i < trace->nexts; i++) {
+        enum forecast next = judge_record(record_of(f, trace->next[i].key));
+
+        highest = next > highest ? next : highest;
+    }
+    return trace->will_write ? FORECAST_WRITES : highest;
+}
+
+unsigned forecast_locks(struct forecasts *f, const struct forecast_trace *trace, bool scouts,
+                        uint64_t ret_keys[FORECAST_READS_EACH])
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < trace->nexts; i++) {
+        const struct read_record *r = record_of(f, trace->next[i].key);
+
+        if (scouts && r->seen == 0) {
+            ret_keys[count++] = r->key;
+        } else if (r->locked > 0) {
+            ret_keys[count++] = trace->next[i].lock;
+        }
+    }
+    return count;
+}
+
+bool forecast_follows(const struct forecast_trace *trace, const struct forecast_trace *ahead)
+{
+    return !ahead->will_write && trace->reads > 0 && has_read(ahead, trace->read[trace->reads - 1].key);
+}
+
+/* ---- learning ---- */
+
+void forecast_learn_write(struct forecasts *f, struct forecast_trace *trace)
+{
+    trace->will_write = true;
+    count_transaction(f, trace, true);
+}
+
+void forecast_learn_reader(struct forecasts *f, const struct forecast_trace *trace, unsigned weight)
+{
+    for (; weight > 0; weight--) {
+        count_transaction(f, trace, false);
+    }
+}
+
+/* The later reads are guarded, too, so that none of them releases the turn. */
+void forecast_learn_conflict(struct forecasts *f, const struct forecast_trace *trace, struct cursor sql)
+{
+    uint64_t shape = sql_values_shape(start_of(sql));
+    unsigned first = 0;
+
+    while (first < trace->reads && trace->read[first].shape != shape) {
+        first++;
+    }
+    for (unsigned i = first < trace->reads ? first : 0; i < trace->reads; i++) {
+        struct read_record *r = record_of(f, trace->read[i].key);
+
+        r->guarded += r->guarded < GUARDED_MAX ? FORECAST_GUARDED : 0;
+    }
+}

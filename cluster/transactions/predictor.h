@@ -1,0 +1,84 @@
+/* forecast: learns which reads of deferred transactions lead to a write. A transaction that will write should
+ * have the turn before it reads, because it then cannot have a conflict. No result depends on a forecast: the
+ * first write checks the earlier reads (storage/transactions/open_transaction.h).
+ *
+ * A read is identified by its account, by its text without values, and by that of the read before it. So
+ * requests that all begin with the same reads are told apart where they branch off.
+ *
+ * Threads: loop only. */
+#ifndef QUORATE_CLUSTER_TRANSACTIONS_PREDICTOR_H
+#define QUORATE_CLUSTER_TRANSACTIONS_PREDICTOR_H
+
+#include "base/buf.h"
+
+enum {
+    FORECAST_READERS = 8,        /* transactions that must have only read before a new read counts as known */
+    FORECAST_MIXED_READERS = 16, /* the same, among the last 64, if some of those have written */
+    FORECAST_LOCKED = 1000,      /* transactions that lock a read after one has written to its table */
+    FORECAST_GUARDED = 20000, /* transactions that take the turn before a read, for each of its conflicts */
+    FORECAST_READS_EACH = 64, /* further different reads of a transaction have no forecast */
+    FORECAST_SETS = 4096,
+    FORECAST_WAYS = 4,
+};
+
+/* What the leader expects of a transaction. Of several reads, the highest value counts. */
+enum forecast {
+    FORECAST_READS,   /* it only reads, and releases the turn if it has it */
+    FORECAST_MIXED,   /* many like it only read: it neither takes nor releases the turn */
+    FORECAST_UNKNOWN, /* it takes the turn, unless it would wait for long */
+    FORECAST_RISKY,   /* MIXED with conflicts: it takes the turn, unless it would wait for a long statement */
+    FORECAST_WRITES,  /* it takes the turn */
+};
+
+/* Private. Starts zeroed. A new read replaces the least recently used one of its set. */
+struct forecasts {
+    struct read_record {
+        uint64_t key;
+        uint64_t writers; /* a bit for each of the last SEEN transactions: set if it has written */
+        uint32_t guarded; /* counts down FORECAST_GUARDED */
+        uint16_t locked;  /* counts down FORECAST_LOCKED */
+        uint8_t seen;
+    } record[FORECAST_SETS][FORECAST_WAYS];
+};
+
+/* The reads of one transaction before its first write. Starts zeroed, but for ACCOUNT. */
+struct forecast_trace {
+    uint64_t account;
+
+    /* Private. */
+    struct traced_read {
+        uint64_t key, shape; /* SHAPE: a hash of its text without values */
+        uint32_t table;
+    } read[FORECAST_READS_EACH];
+    struct {
+        uint64_t key, lock;
+    } next[FORECAST_READS_EACH]; /* the reads of the current request */
+    unsigned reads, nexts;
+    uint64_t last_shape;
+    bool will_write; /* true once a request has contained a write */
+    bool keeps_turn; /* true once it has run a read that no reading transaction is known to run */
+};
+
+/* True if STEPS (steps.h) have a write before their transaction ends. */
+bool forecast_sees_write(struct cursor steps);
+
+/* Call once for each request of the transaction, with its remaining STEPS. */
+void forecast_add_request(struct forecasts *f, struct forecast_trace *trace, struct cursor steps);
+/* The forecast for the current request. It can change while the request waits. */
+enum forecast forecast_of(struct forecasts *f, const struct forecast_trace *trace);
+/* Returns how many reads of the current request need a lock, and their keys (read_locks.h). With SCOUTS, a
+ * new read has one lock for all its values, so that the first transaction shows where it leads. */
+unsigned forecast_locks(struct forecasts *f, const struct forecast_trace *trace, bool scouts,
+                        uint64_t ret_keys[FORECAST_READS_EACH]);
+/* True if AHEAD has not written, and has run the last new read of TRACE: its end will tell about that read.
+ */
+bool forecast_follows(const struct forecast_trace *trace, const struct forecast_trace *ahead);
+
+/* Call at the first write of the transaction. */
+void forecast_learn_write(struct forecasts *f, struct forecast_trace *trace);
+/* Call when the client has ended a transaction that only read. It counts as WEIGHT transactions. */
+void forecast_learn_reader(struct forecasts *f, const struct forecast_trace *trace, unsigned weight);
+/* Call after a conflict. SQL is the read whose answer has changed, or empty if that is not known. */
+void forecast_learn_conflict(struct forecasts *f, const struct forecast_trace *trace, struct cursor sql);
+
+#endif

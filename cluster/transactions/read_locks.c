@@ -1,0 +1,315 @@
+#include "cluster/transactions/read_locks.h"
+
+#include <assert.h>
+#include <xxhash.h>
+
+#include "base/object.h"
+#include "storage/command/steps.h"
+#include "storage/row_ids/row_ids.h"
+#include "storage/statement/sql_text.h"
+
+enum { CREDIT_FULL = 255 };
+/* The loop reads only the start of a request and of each text. A missed lock can only cause a conflict. */
+enum { STEPS_LOOKED_AT = 64, TEXT_LOOKED_AT = 16 * 1024 };
+/* A rank credit above these values counts down the INSERTs without a rank until the table is no longer
+ * locked. */
+enum { RANKS_UNKNOWN, RANKS_NONE };
+
+void read_locks_init(struct read_locks *l)
+{
+    list_init(&l->waiting);
+}
+
+/* ---- which reads are locked ---- */
+
+uint64_t read_locks_key_of(struct cursor statement)
+{
+    return XXH3_64bits(statement.p, cursor_left(&statement));
+}
+
+uint32_t read_locks_table_of(struct cursor sql)
+{
+    const struct cursor table = sql_text_table(sql_text_in(sql));
+
+    return row_ids_hash((const char *)table.p, cursor_left(&table));
+}
+
+static bool counts_lower_rows(struct cursor sql)
+{
+    for (const uint8_t *at = sql.end - 1; at > sql.p; at--) {
+        if (at[-1] == '<' && *at != '>') {
+            return sql_text_has(sql_text_in(cursor_of(sql.p, (size_t)(at - sql.p))), "count");
+        }
+    }
+    return false;
+}
+
+static bool has_returning(struct cursor sql)
+{
+    return sql_text_is(sql_text_in(sql), VERB_UPDATE | VERB_DELETE) && text_holds(sql, "returning");
+}
+
+static const struct text_habit *habit_of(struct read_locks *l, const struct step *step)
+{
+    struct cursor sql = step->statement.sql;
+    uint64_t text = XXH3_64bits(sql.p, cursor_left(&sql));
+    struct text_habit *habit = &l->habit[text % READ_LOCKS_SLOTS];
+
+    if (habit->text != text) {
+        struct cursor start = cursor_left(&sql) > TEXT_LOOKED_AT ? cursor_of(sql.p, TEXT_LOOKED_AT) : sql;
+        uint32_t table = read_locks_table_of(start);
+
+        *habit = (struct text_habit){
+            .text = text,
+            .table = table,
+            .credit = step->kind == STEP_READ ? table != 0 : has_returning(sql),
+            .inserts = sql_text_is(sql_text_in(start), VERB_INSERT),
+            .sums = step->kind == STEP_READ &&
+                    sql_text_has_call(sql_text_in(start), "avg count max min sum total", false),
+            .ranks = step->kind == STEP_READ && counts_lower_rows(start)};
+    }
+    return habit;
+}
+
+static bool has_written(const struct lock_owner *owner, uint32_t table)
+{
+    bool has = false;
+
+    for (unsigned i = 0; i < owner->tables; i++) {
+        has = has || owner->written[i] == table;
+    }
+    return has;
+}
+
+static uint8_t *rank_credit_of(struct read_locks *l, uint32_t table)
+{
+    return &l->rank_credit[table % READ_LOCKS_SLOTS];
+}
+
+static void note_step(struct read_locks *l, struct lock_owner *owner, const struct step *step,
+                      const struct text_habit *habit)
+{
+    uint64_t table = row_ids_bit(habit->table);
+
+    owner->inserted |= habit->inserts ? table : 0;
+    if (habit->ranks && (owner->inserted & table) != 0 && has_written(owner, habit->table)) {
+        owner->ranked |= table;
+        *rank_credit_of(l, habit->table) = CREDIT_FULL;
+    }
+    if (step->kind == STEP_WRITE && owner->tables < READ_LOCKS_EACH && !has_written(owner, habit->table)) {
+        owner->written[owner->tables++] = habit->table;
+    }
+    if (step->kind == STEP_READ && owner->reads < READ_LOCKS_EACH &&
+        (owner->reads == 0 || owner->read[owner->reads - 1] != habit->text)) {
+        owner->read[owner->reads++] = habit->text;
+    }
+}
+
+static void learn(struct read_locks *l, const struct lock_owner *owner)
+{
+    for (unsigned i = 0; i < owner->reads; i++) {
+        struct text_habit *habit = &l->habit[owner->read[i] % READ_LOCKS_SLOTS];
+
+        if (habit->text == owner->read[i] && has_written(owner, habit->table)) {
+            habit->credit = CREDIT_FULL;
+        } else if (habit->text == owner->read[i] && habit->credit > 0) {
+            habit->credit--;
+        }
+    }
+    for (unsigned i = 0; i < owner->tables; i++) {
+        uint8_t *credit = rank_credit_of(l, owner->written[i]);
+
+        if ((owner->inserted & ~owner->ranked & row_ids_bit(owner->written[i])) != 0) {
+            *credit = *credit > RANKS_NONE ? *credit - 1 : RANKS_NONE;
+        }
+    }
+}
+
+/* ---- locks ---- */
+
+/* Where the lock of KEY is linked, or would be. */
+static struct read_lock **place_of(struct read_locks *l, uint64_t key)
+{
+    struct read_lock **place = &l->held[key % READ_LOCKS_SLOTS];
+
+    while (*place != NULL && (*place)->key != key) {
+        place = &(*place)->next;
+    }
+    return place;
+}
+
+static void unlock(struct read_locks *l, struct read_lock *lock)
+{
+    assert(lock->owner != NULL);
+    *place_of(l, lock->key) = lock->next;
+    lock->owner = NULL;
+}
+
+static void stop_waiting(struct lock_owner *owner)
+{
+    if (owner->waits_for != NULL) {
+        owner->waits_for = NULL;
+        list_remove(&owner->link);
+    }
+}
+
+bool read_locks_waits_for(const struct lock_owner *waiter, const struct lock_owner *owner)
+{
+    while (waiter != NULL && waiter != owner) {
+        waiter = waiter->waits_for;
+    }
+    return waiter == owner;
+}
+
+static bool is_patient(const struct lock_owner *owner)
+{
+    return owner->waits_longer || (owner->waits_at != NULL && *owner->waits_at > RANKS_NONE);
+}
+
+static uint64_t total_wait_ms(const struct lock_owner *owner)
+{
+    return is_patient(owner) ? READ_LOCKS_PATIENT_ALL_MS : READ_LOCKS_ALL_MS;
+}
+
+static bool passes(const struct lock_owner *owner, const struct lock_owner *holder)
+{
+    return holder->is_delayed && owner->tables == 0;
+}
+
+/* OVERDUE is an idle holder that loses the lock if it has it. Returns false if OWNER must wait. */
+static bool take_lock(struct read_locks *l, struct lock_owner *owner, uint64_t key,
+                      const struct lock_owner *overdue)
+{
+    struct read_lock *held = *place_of(l, key);
+
+    assert(owner->waits_for == NULL);
+    if (held != NULL && held->owner != overdue) {
+        if (read_locks_waits_for(held->owner, owner) || passes(owner, held->owner) ||
+            owner->waited_ms >= total_wait_ms(owner)) {
+            return true;
+        }
+        owner->waits_for = held->owner;
+        list_push(&l->waiting, &owner->link);
+        return false;
+    }
+    if (held != NULL) {
+        unlock(l, held);
+    }
+    if (owner->locks < READ_LOCKS_EACH) {
+        owner->lock[owner->locks] = (struct read_lock){.owner = owner, .key = key};
+        *place_of(l, key) = &owner->lock[owner->locks++];
+    }
+    return true;
+}
+
+/* Ends the wait of OWNER, or returns false if it must wait on. *RET_OVERDUE is for take_lock(). */
+static bool end_wait(struct lock_owner *owner, uint64_t now_ms, const struct lock_owner **ret_overdue)
+{
+    const struct lock_owner *overdue = owner->waits_for;
+    uint64_t waited_ms = owner->since_ms != 0 ? now_ms + 1 - owner->since_ms : 0;
+    uint64_t holder_ms = is_patient(owner) ? READ_LOCKS_PATIENT_HOLDER_MS : READ_LOCKS_HOLDER_MS;
+    bool is_holder_idle =
+        overdue != NULL && waited_ms >= holder_ms && now_ms - overdue->active_ms >= holder_ms;
+
+    owner->active_ms = now_ms;
+    if (overdue != NULL && !is_holder_idle && !passes(owner, overdue) &&
+        owner->waited_ms + waited_ms < total_wait_ms(owner)) {
+        return false;
+    }
+    *ret_overdue = is_holder_idle ? overdue : NULL;
+    stop_waiting(owner);
+    owner->waited_ms += waited_ms;
+    owner->since_ms = 0;
+    return true;
+}
+
+static void raise_needs(const struct read_locks *l, uint64_t key, uint64_t *needs)
+{
+    *needs = l->written_at[key % READ_LOCKS_SLOTS] > *needs ? l->written_at[key % READ_LOCKS_SLOTS] : *needs;
+}
+
+bool read_locks_take_keys(struct read_locks *l, struct lock_owner *owner, const uint64_t *keys,
+                          unsigned count, bool may_wait, uint64_t now_ms, uint64_t *needs)
+{
+    const struct lock_owner *overdue;
+
+    owner->waits_longer = true;
+    if (!may_wait) {
+        stop_waiting(owner);
+    }
+    if (!end_wait(owner, now_ms, &overdue)) {
+        return false;
+    }
+    for (unsigned i = 0; i < count; i++) {
+        if ((may_wait || *place_of(l, keys[i]) == NULL) && !take_lock(l, owner, keys[i], overdue)) {
+            owner->since_ms = now_ms + 1;
+            return false;
+        }
+        raise_needs(l, keys[i], needs);
+    }
+    return true;
+}
+
+bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct cursor steps, uint64_t now_ms,
+                     uint64_t *needs)
+{
+    const struct lock_owner *overdue;
+    struct step step;
+
+    if (!end_wait(owner, now_ms, &overdue)) {
+        return false;
+    }
+    for (unsigned i = 0; i < STEPS_LOOKED_AT && steps_next(&steps, &step); i++) {
+        if (step.kind != STEP_READ && step.kind != STEP_WRITE) {
+            continue;
+        }
+        const struct text_habit *habit = habit_of(l, &step);
+        note_step(l, owner, &step, habit);
+        bool locks_table = habit->inserts && *rank_credit_of(l, habit->table) != RANKS_NONE;
+        if (habit->credit == 0 && !locks_table) {
+            continue;
+        }
+        uint64_t key = locks_table ? habit->table : read_locks_key_of(step.bytes);
+        owner->waits_at = locks_table ? rank_credit_of(l, habit->table) : NULL;
+        owner->waits_longer = habit->sums && has_written(owner, habit->table);
+        if (!take_lock(l, owner, key, overdue)) {
+            owner->since_ms = now_ms + 1;
+            return false;
+        }
+        raise_needs(l, key, needs);
+    }
+    return true;
+}
+
+bool read_locks_release(struct read_locks *l, struct lock_owner *owner, bool committed, uint64_t index)
+{
+    bool was_awaited = false;
+
+    if (committed) {
+        learn(l, owner);
+    }
+    for (unsigned i = 0; owner->needs_order && i < owner->tables; i++) {
+        if ((owner->inserted & row_ids_bit(owner->written[i])) != 0) {
+            *rank_credit_of(l, owner->written[i]) = CREDIT_FULL;
+        }
+    }
+    for (struct read_lock *lock = owner->lock; lock < owner->lock + owner->locks; lock++) {
+        uint64_t *written_at = &l->written_at[lock->key % READ_LOCKS_SLOTS];
+
+        *written_at = index > *written_at ? index : *written_at;
+        if (lock->owner != NULL) {
+            unlock(l, lock);
+        }
+    }
+    stop_waiting(owner);
+    LIST_EACH_SAFE (&l->waiting, link) {
+        struct lock_owner *waiter = CONTAINER_OF(link, struct lock_owner, link);
+
+        if (waiter->waits_for == owner) {
+            stop_waiting(waiter);
+            was_awaited = true;
+        }
+    }
+    owner->locks = owner->reads = 0;
+    return was_awaited;
+}

@@ -1,0 +1,111 @@
+/* read_locks: makes conflicts between concurrent transactions rare. A transaction that reads a row in order
+ * to change it locks the read, that is, its text together with its values. A second transaction with the same
+ * read waits, and then sees what the first has committed. No result depends on a lock: the check of the
+ * COMMIT decides (validation_queue.h).
+ *
+ * A read is locked if its text is new, or if transactions with that text have recently written to its table.
+ * An UPDATE or a DELETE with RETURNING is locked, too. A transaction continues without the lock if waiting
+ * would deadlock, or if it has waited READ_LOCKS_ALL_MS in total. It takes the lock from a holder that has
+ * sent nothing for READ_LOCKS_HOLDER_MS of that wait.
+ *
+ * A read that aggregates a table to which its transaction has written waits longer: without the lock, a
+ * conflict is almost certain. Wagtail's search index has such a read.
+ *
+ * A transaction *ranks* a row if it inserts the row, and then counts the rows of that table with a `<`.
+ * Optuna numbers its trials this way. That needs row ids in the order of commits. So an INSERT locks its
+ * table if transactions have recently ranked rows there, and waits longer for that lock. An INSERT also locks
+ * a table until the first INSERT into it has committed. A transaction that NEEDS_ORDER counts as ranking in
+ * all tables into which it has inserted.
+ *
+ * A deferred transaction locks the reads that predictor.h names, and always waits longer.
+ *
+ * A transaction that has only read does not wait for a holder that a long statement delays.
+ *
+ * Threads: loop only. */
+#ifndef QUORATE_CLUSTER_TRANSACTIONS_READ_LOCKS_H
+#define QUORATE_CLUSTER_TRANSACTIONS_READ_LOCKS_H
+
+#include "base/buf.h"
+#include "base/list.h"
+
+enum {
+    READ_LOCKS_HOLDER_MS = 100,
+    READ_LOCKS_ALL_MS = 1000,
+    READ_LOCKS_PATIENT_HOLDER_MS = 1000,
+    READ_LOCKS_PATIENT_ALL_MS = 5000,
+    READ_LOCKS_EACH = 16, /* per transaction: its locks, and the reads and tables that are learned from */
+    READ_LOCKS_SLOTS = 2048,
+};
+
+struct read_lock {
+    struct read_lock *next; /* the next lock in the same slot */
+    struct lock_owner *owner;
+    uint64_t key;
+};
+
+/* The locks of one transaction. Starts zeroed. */
+struct lock_owner {
+    bool needs_order; /* set by the owner before the release: open_transaction_needs_order() */
+    bool is_delayed;  /* set by the owner: true while it runs a long statement, or waits for one */
+
+    /* Private. */
+    uint64_t ranked;         /* the tables in which it ranks rows, as a set (row_ids.h) */
+    uint64_t inserted;       /* the tables into which it inserts, as a set */
+    const uint8_t *waits_at; /* the rank credit of the table whose lock it waits for, or NULL */
+    bool waits_longer;
+    struct read_lock lock[READ_LOCKS_EACH];
+    uint64_t read[READ_LOCKS_EACH];    /* hashes of texts */
+    uint32_t written[READ_LOCKS_EACH]; /* hashes of tables */
+    unsigned locks, reads, tables;
+    struct lock_owner *waits_for;
+    struct list link; /* in the list of waiting owners */
+    uint64_t since_ms, waited_ms, active_ms;
+};
+
+/* Private. Starts zeroed. */
+struct read_locks {
+    struct read_lock *held[READ_LOCKS_SLOTS];
+    uint64_t written_at[READ_LOCKS_SLOTS]; /* the log index of the last holder that has committed */
+    struct text_habit {
+        uint64_t text;
+        uint32_t table;
+        uint8_t credit; /* the text stays locked for this many commits without a write to TABLE */
+        bool inserts, sums, ranks;
+    } habit[READ_LOCKS_SLOTS];
+    uint8_t rank_credit[READ_LOCKS_SLOTS]; /* for each table */
+    struct list waiting;
+};
+
+void read_locks_init(struct read_locks *l);
+/* Takes the locks of STEPS (steps.h), and raises *NEEDS to the index that the steps should see. Returns false
+ * if OWNER must wait. It then calls again with the same steps, after a release or when time has passed. */
+bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct cursor steps, uint64_t now_ms,
+                     uint64_t *needs);
+/* As read_locks_take(), for COUNT KEYS. Without MAY_WAIT, OWNER takes only the locks that are free. */
+bool read_locks_take_keys(struct read_locks *l, struct lock_owner *owner, const uint64_t *keys,
+                          unsigned count, bool may_wait, uint64_t now_ms, uint64_t *needs);
+/* The key of the lock of STATEMENT, which is encoded as in a command. */
+uint64_t read_locks_key_of(struct cursor statement);
+/* A case-insensitive hash of the first name after FROM, INTO or UPDATE; 0 if there is none. */
+uint32_t read_locks_table_of(struct cursor sql);
+/* Records that OWNER is not idle, although it takes no lock. */
+static inline void read_locks_keep(struct lock_owner *owner, uint64_t now_ms)
+{
+    owner->active_ms = now_ms;
+}
+/* True if WAITER waits for a lock of OWNER, directly or through others. */
+bool read_locks_waits_for(const struct lock_owner *waiter, const struct lock_owner *owner);
+static inline bool read_locks_is_waiting(const struct lock_owner *owner)
+{
+    return owner->waits_for != NULL;
+}
+/* True if OWNER has taken a lock since its last release. */
+static inline bool read_locks_has_taken(const struct lock_owner *owner)
+{
+    return owner->locks > 0;
+}
+/* Releases OWNER's locks; may be called twice. COMMITTED is true if the transaction has run to its end. INDEX
+ * is that of its entry, or 0 if it has none. Returns true if another transaction was waiting for OWNER. */
+bool read_locks_release(struct read_locks *l, struct lock_owner *owner, bool committed, uint64_t index);
+
+#endif

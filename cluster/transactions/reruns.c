@@ -1,0 +1,41 @@
+#include "cluster/transactions/reruns.h"
+
+#include "raft_glue/applier.h"
+
+void reruns_poll(struct reruns *r, const struct context *c)
+{
+    uint64_t now = env_now_ms(c->env), term = consensus_term(c->consensus);
+
+    if (term != r->term && consensus_leads(c->consensus)) {
+        bool had_streams =
+            command_version_has(applier_position(c->applier)->command_version, ABILITY_STREAMS);
+
+        *r = (struct reruns){
+            .term = term, .since_ms = now, .until_ms = had_streams ? now + RERUNS_WAIT_MS : 0};
+    }
+}
+
+void reruns_expect(struct reruns *r, const struct context *c, const uint8_t id[STREAM_ID_BYTES])
+{
+    uint64_t until = env_now_ms(c->env) + RERUNS_WAIT_MS;
+
+    reruns_poll(r, c);
+    if (until <= r->since_ms + RERUNS_WAIT_MAX_MS && r->count < RERUNS_STREAMS) {
+        memcpy(r->stream[r->count++], id, STREAM_ID_BYTES);
+        r->until_ms = until;
+    }
+}
+
+bool reruns_hold(struct reruns *r, const struct context *c, const uint8_t id[STREAM_ID_BYTES])
+{
+    reruns_poll(r, c);
+    if (env_now_ms(c->env) >= r->until_ms) {
+        return false;
+    }
+    for (unsigned i = 0; i < r->count; i++) {
+        if (memcmp(r->stream[i], id, STREAM_ID_BYTES) == 0) {
+            return false;
+        }
+    }
+    return true;
+}

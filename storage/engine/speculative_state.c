@@ -1,0 +1,253 @@
+#include "storage/engine/speculative_state.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "base/object.h"
+#include "storage/engine/writer.h"
+#include "storage/row_ids/row_ids.h"
+#include "storage/sqlite/speculative_vfs.h"
+
+struct pending {
+    struct list link;
+    XXH128_hash_t payload;
+    struct page_layer *layer;
+    struct buf results;
+    struct commit_news news;
+    uint64_t elapsed_ns;
+    struct row_ids_moment ids; /* when its run began */
+};
+
+struct ahead {
+    const struct store_config *config;
+    struct store_shared *shared;
+    struct commit_news stored; /* of the last entry that the database has */
+    struct page_writer *pages;
+    struct head_vfs *vfs;
+    struct connection_place place; /* on VFS */
+    struct writer *writer;         /* NULL until a run needs it */
+    struct list pending, layers;   /* both oldest first */
+};
+
+static struct pending *pending_of(const struct list *link)
+{
+    return CONTAINER_OF(link, struct pending, link);
+}
+
+static void free_pending(struct pending *p)
+{
+    list_remove(&p->link);
+    if (p->layer != NULL) {
+        list_remove(&p->layer->link);
+        page_layer_free(p->layer);
+    }
+    buf_close(&p->results);
+    free(p);
+}
+
+/* The writer has noted the row ids of pending entries, but no snapshot has their rows yet. */
+static void hold_ids_clock(const struct ahead *a)
+{
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): an entry leaves the list before it is freed */
+    struct pending *first = list_empty(&a->pending) ? NULL : pending_of(a->pending.next);
+
+    row_ids_hold_clock(a->shared->row_ids, first != NULL ? &first->ids : NULL);
+}
+
+/* Its caches and its digest are those of a state that is gone. */
+static void close_writer(struct ahead *a)
+{
+    writer_free(a->writer);
+    a->writer = NULL;
+}
+
+void ahead_drop(struct ahead *a, uint64_t index)
+{
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): an entry leaves the list before it is freed */
+    while (!list_empty(&a->pending) && pending_of(a->pending.prev)->news.position.index >= index) {
+        close_writer(a);
+        free_pending(pending_of(a->pending.prev));
+        hold_ids_clock(a);
+    }
+}
+
+int ahead_new(const struct store_config *config, const struct connection_place *place,
+              struct store_shared *shared, const struct store_position *position, struct ahead **ret_ahead,
+              struct error *e)
+{
+    struct ahead *a = malloc(sizeof *a);
+
+    if (a == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
+    *a = (struct ahead){.config = config, .shared = shared, .stored.position = *position, .place = *place};
+    list_init(&a->pending);
+    list_init(&a->layers);
+    if (page_writer_new(place, &a->pages, e) ||
+        head_vfs_new(place->vfs, a->pages, &a->layers, connection_cache_bytes(place, CONNECTION_PAGES),
+                     &a->vfs, e)) {
+        ahead_free(a);
+        return (int)e->code;
+    }
+    commit_news_watch_sizes(page_writer_connection(a->pages), shared);
+    a->place.vfs = head_vfs_name(a->vfs);
+    *ret_ahead = a;
+    return 0;
+}
+
+void ahead_free(struct ahead *a)
+{
+    if (a != NULL) {
+        ahead_drop(a, 0);
+        close_writer(a);
+        head_vfs_free(a->vfs);
+        page_writer_free(a->pages);
+        free(a);
+    }
+}
+
+void ahead_keep_wal(struct ahead *a)
+{
+    connection_keep_wal(page_writer_connection(a->pages));
+}
+
+const struct store_position *ahead_position(const struct ahead *a)
+{
+    return list_empty(&a->pending) ? &a->stored.position : &pending_of(a->pending.prev)->news.position;
+}
+
+/* ---- before the log ---- */
+
+/* The writer has committed ENTRY. Returns false if P cannot be kept. While a layer is stored, its temporary
+ * file and the WAL both have its pages. */
+static bool keep(struct ahead *a, struct pending *p, const struct store_entry *entry,
+                 const struct head_limits *limits, const struct write_cost *cost)
+{
+    p->layer = head_vfs_seal(a->vfs, writer_connection(a->writer));
+    if (p->layer == NULL ||
+        (p->layer->spilled_bytes > 0 && p->layer->spilled_bytes + cost->bytes > limits->room)) {
+        return false;
+    }
+    p->payload = XXH3_128bits(entry->p, entry->n);
+    p->news = *writer_news(a->writer);
+    p->elapsed_ns = cost->elapsed_ns;
+    list_push(&a->pending, &p->link);
+    hold_ids_clock(a);
+    return true;
+}
+
+static int run_pending(struct ahead *a, struct pending *p, const struct store_entry *entry,
+                       const struct head_limits *limits, struct head_outcome *outcome, struct error *e)
+{
+    if (a->writer == NULL) {
+        TRY(writer_new_beside(a->config, &a->place, a->shared, WRITER_AT_HEAD, &a->writer, e));
+    }
+    int rv = writer_run_ahead(a->writer, entry, limits, &p->results, outcome, e);
+    if (rv == 0 && outcome->end == HEAD_PASSED && keep(a, p, entry, limits, &outcome->cost)) {
+        outcome->end = HEAD_PENDING;
+    } else if (rv != 0 || outcome->end == HEAD_PASSED || writer_is_spoiled(a->writer)) {
+        close_writer(a);
+    } else {
+        head_vfs_drop_open(a->vfs);
+    }
+    return rv;
+}
+
+static size_t pending_result_bytes(const struct ahead *a)
+{
+    size_t bytes = 0;
+
+    LIST_EACH (&a->pending, link) {
+        bytes += pending_of(link)->results.len;
+    }
+    return bytes;
+}
+
+int ahead_run(struct ahead *a, const struct store_entry *entry, const struct head_limits *limits,
+              struct head_outcome *ret_outcome, struct error *e)
+{
+    assert(entry->index == ahead_position(a)->index + 1);
+    if (pending_result_bytes(a) > STORE_BUFFERED_RESULTS_MAX) {
+        ret_outcome->end = HEAD_TOO_EARLY;
+        return 0;
+    }
+    struct pending *p = malloc(sizeof *p);
+    if (p == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
+    list_init(&p->link);
+    buf_init(&p->results, SIZE_MAX / 2); /* each result has its own limit */
+    p->layer = NULL;
+    p->ids = row_ids_moment(a->shared->row_ids);
+    int rv = run_pending(a, p, entry, limits, ret_outcome, e);
+    page_writer_end_reads(a->pages);
+    if (list_empty(&p->link)) {
+        free_pending(p);
+    }
+    return rv;
+}
+
+/* ---- after the commit ---- */
+
+/* Index and term do not prove that an entry is the one that has run:
+ * 1. The leader runs a batch as entry 42.
+ * 2. It appends a change of the configuration as entry 42, in the same term.
+ * An entry whose new row ids went unnoted must be applied again, too, if a transaction now depends on them.
+ */
+static bool stands_for(const struct ahead *a, const struct pending *p, const struct store_entry *entry)
+{
+    return p->news.position.index == entry->index && p->news.position.term == entry->term &&
+           XXH128_isEqual(p->payload, XXH3_128bits(entry->p, entry->n)) &&
+           !(p->news.writes_clients_tables && row_ids_may_have_missed(a->shared->row_ids, &p->ids));
+}
+
+unsigned ahead_count(const struct ahead *a, const struct store_entry *entries, unsigned count)
+{
+    unsigned n = 0;
+
+    for (const struct list *link = a->pending.next;
+         n < count && link != &a->pending && stands_for(a, pending_of(link), &entries[n]);
+         link = link->next) {
+        n++;
+    }
+    return n;
+}
+
+static int copy_results(const struct ahead *a, struct store_entry *entries, unsigned count,
+                        struct buf *results, struct error *e)
+{
+    const struct list *link = a->pending.next;
+
+    for (struct store_entry *entry = entries; entry < entries + count; entry++, link = link->next) {
+        const struct pending *p = pending_of(link);
+
+        entry->results = results->len;
+        entry->results_len = p->results.len;
+        entry->after = p->news.position;
+        entry->elapsed_ns = p->elapsed_ns;
+        buf_put_bytes(results, p->results.data, p->results.len);
+    }
+    return buf_check(results, "the results of a batch", e);
+}
+
+int ahead_store(struct ahead *a, struct store_entry *entries, unsigned count, struct buf *results,
+                const struct commit_news **ret_news, struct error *e)
+{
+    size_t at = results->len;
+
+    if (copy_results(a, entries, count, results, e) || page_writer_store(a->pages, &a->layers, count, e)) {
+        results->len = at;
+        return (int)e->code;
+    }
+    for (; count > 0; count--) {
+        struct pending *p = pending_of(list_pop(&a->pending));
+
+        commit_news_publish(&p->news, a->shared);
+        a->stored = p->news;
+        free_pending(p);
+    }
+    hold_ids_clock(a);
+    *ret_news = &a->stored;
+    return 0;
+}

@@ -1,0 +1,175 @@
+#include "storage/rw_sets/rw_set.h"
+
+#include <stdlib.h>
+
+#include "base/buf.h"
+#include "storage/statement/token.h"
+
+#define KIND(name) (1U << ACCESS_##name)
+
+/* For each kind of access, the kinds of a later one that depend on it. An insert needs its keys to be free,
+ * but two inserts that have both succeeded have different keys. */
+static const unsigned depending[ACCESS_KINDS] = {
+    [ACCESS_READS] = KIND(INSERTS) | KIND(CHANGES),
+    [ACCESS_INSERTS] = KIND(READS) | KIND(CHANGES) | KIND(FINDS) | KIND(FREES),
+    [ACCESS_CHANGES] = KIND(READS) | KIND(INSERTS) | KIND(CHANGES),
+    [ACCESS_PASSES] = KIND(TAKES_ID),
+    [ACCESS_FINDS] = KIND(FREES),
+    [ACCESS_FREES] = KIND(INSERTS) | KIND(FINDS) | KIND(FREES),
+};
+
+uint64_t footprint_table(const char *name, size_t n)
+{
+    return token_hash_name(&(struct token){TOKEN_WORD, name, n});
+}
+
+void footprint_close(struct footprint *f)
+{
+    free(f->access);
+    *f = (struct footprint){.count = 0};
+}
+
+/* Returns 0 if A and B have an id in common, 1 if they are adjacent, and so on. */
+static uint64_t distance(const struct access *a, const struct access *b)
+{
+    if (a->last < b->first) {
+        return (uint64_t)b->first - (uint64_t)a->last;
+    }
+    return b->last < a->first ? (uint64_t)a->first - (uint64_t)b->last : 0;
+}
+
+static bool add_access(struct footprint *f, struct access added, size_t exact_max)
+{
+    struct access *nearest = NULL;
+
+    for (size_t i = 0; i < f->count; i++) {
+        struct access *a = &f->access[i];
+
+        if (a->table == added.table && a->kind == added.kind &&
+            (nearest == NULL || distance(a, &added) < distance(nearest, &added))) {
+            nearest = a;
+        }
+    }
+    if (nearest != NULL && (distance(nearest, &added) <= 1 || f->count >= exact_max)) {
+        nearest->first = added.first < nearest->first ? added.first : nearest->first;
+        nearest->last = added.last > nearest->last ? added.last : nearest->last;
+        return true;
+    }
+    if (!array_grow(&f->access, f->count, &f->cap, sizeof added)) {
+        f->is_unknown = true;
+        return false;
+    }
+    f->access[f->count++] = added;
+    return true;
+}
+
+bool footprint_add(struct footprint *f, uint64_t table, enum access_kind kind, int64_t first, int64_t last)
+{
+    return add_access(f, (struct access){table, kind, first, last}, FOOTPRINT_EXACT_MAX);
+}
+
+bool footprint_add_table(struct footprint *f, uint64_t table, enum access_kind kind)
+{
+    return footprint_add(f, table, kind, INT64_MIN, INT64_MAX);
+}
+
+bool footprint_add_all(struct footprint *f, const struct footprint *more, size_t exact_max)
+{
+    bool added = true;
+
+    f->is_unknown = f->is_unknown || more->is_unknown;
+    for (size_t i = 0; added && i < more->count; i++) {
+        added = add_access(f, more->access[i], exact_max);
+    }
+    return added;
+}
+
+void footprint_undo(struct footprint *f)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        if (f->access[i].kind == ACCESS_INSERTS) {
+            footprint_add_table(f, f->access[i].table, ACCESS_FREES);
+        }
+    }
+}
+
+/* True if B has an access of one of the KINDS to a row of A. */
+static bool meets(const struct access *a, const struct footprint *b, unsigned kinds)
+{
+    for (size_t i = 0; i < b->count; i++) {
+        const struct access *other = &b->access[i];
+
+        if (other->table == a->table && (kinds & 1U << other->kind) != 0 && distance(a, other) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_empty(const struct footprint *f)
+{
+    return !f->is_unknown && f->count == 0;
+}
+
+bool footprint_depends(const struct footprint *earlier, const struct footprint *later, uint64_t found_older)
+{
+    if (earlier->is_unknown || later->is_unknown) {
+        return !is_empty(earlier) && !is_empty(later);
+    }
+    for (size_t i = 0; i < earlier->count; i++) {
+        const struct access *a = &earlier->access[i];
+        bool was_not_found =
+            a->kind == ACCESS_INSERTS && (found_older >> a->table % FOOTPRINT_SLOTS & 1) != 0;
+
+        if (meets(a, later, depending[a->kind] & ~(was_not_found ? KIND(FINDS) : 0))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool footprint_meets(const struct footprint *a, enum access_kind kind, const struct footprint *b,
+                     enum access_kind other_kind)
+{
+    for (size_t i = 0; i < a->count; i++) {
+        if (a->access[i].kind == kind && meets(&a->access[i], b, 1U << other_kind)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool footprint_passes(const struct footprint *a, const struct footprint *b)
+{
+    for (size_t i = 0; i < a->count; i++) {
+        const struct access *own = &a->access[i];
+
+        if (own->kind == ACCESS_INSERTS && own->last > 1 &&
+            meets(&(struct access){own->table, own->kind, 1, own->last - 1}, b, KIND(INSERTS))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool footprint_only_inserts(const struct footprint *f)
+{
+    bool only = !f->is_unknown;
+
+    for (size_t i = 0; i < f->count; i++) {
+        only = only && (1U << f->access[i].kind & (KIND(READS) | KIND(CHANGES) | KIND(FREES))) == 0;
+    }
+    return only;
+}
+
+bool footprint_scans_own_table(const struct footprint *f)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        const struct access *a = &f->access[i];
+
+        if (a->kind == ACCESS_READS && a->first == INT64_MIN && meets(a, f, depending[ACCESS_READS])) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,533 @@
+#include "storage/rw_sets/rw_tracker.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "storage/sql/insert_form.h"
+#include "storage/sqlite/statement.h"
+#include "storage/statement/definition.h"
+#include "storage/statement/token.h"
+
+enum { DEPTH_MAX = 32, DIGITS_MAX = 18 };
+
+/* One fact about the table or view NAME. All names are hashes: footprint_table(). */
+struct schema_object {
+    uint64_t name;
+    enum object_kind {
+        OBJECT_TABLE,          /* OTHER: the name of its INTEGER PRIMARY KEY, or 0 */
+        OBJECT_VIEW,           /* with SQL */
+        OBJECT_VIRTUAL,        /* with SQL */
+        OBJECT_INSERT_TRIGGER, /* with SQL */
+        OBJECT_CHANGE_TRIGGER, /* with SQL */
+        OBJECT_UNIQUE,         /* it has another key than its rowid */
+        OBJECT_CLAUSE,         /* a constraint has ON CONFLICT */
+        OBJECT_PARENT,         /* it references OTHER */
+        OBJECT_CHILD,          /* OTHER references it, and a foreign key of OTHER has an action */
+        OBJECT_ID_SHADOW,      /* it has the ids of the virtual table OTHER */
+        OBJECT_SHADOW,         /* it is another part of a virtual table */
+    } kind;
+    uint64_t other;
+    char *sql;
+    uint64_t visited;
+};
+
+static uint64_t name_of(struct token t)
+{
+    return token_hash_name(&t);
+}
+
+/* Returns the words of SQL before the first one is read. */
+static struct words words_in(const char *sql)
+{
+    return (struct words){.at = sql, .end = sql + strlen(sql), .rules = TOKEN_AS_SQLITE};
+}
+
+/* ---- the schema ---- */
+
+/* Returns the position of the first object whose name is not below NAME. */
+static size_t first_of(const struct footprint_finder *f, uint64_t name)
+{
+    size_t from = 0, to = f->count;
+
+    while (from < to) {
+        size_t middle = (from + to) / 2;
+
+        if (f->object[middle].name < name) {
+            from = middle + 1;
+        } else {
+            to = middle;
+        }
+    }
+    return from;
+}
+
+static struct schema_object *find_object(const struct footprint_finder *f, uint64_t name,
+                                         enum object_kind kind)
+{
+    for (size_t i = first_of(f, name); i < f->count && f->object[i].name == name; i++) {
+        if (f->object[i].kind == kind) {
+            return &f->object[i];
+        }
+    }
+    return NULL;
+}
+
+/* SQL may be NULL, and is copied. */
+static int add_object(struct footprint_finder *f, uint64_t name, enum object_kind kind, uint64_t other,
+                      const char *sql, struct error *e)
+{
+    struct schema_object added = {name, kind, other, sql != NULL ? strdup(sql) : NULL, 0};
+    size_t place = first_of(f, name);
+
+    if ((sql != NULL && added.sql == NULL) || !array_grow(&f->object, f->count, &f->cap, sizeof added)) {
+        free(added.sql);
+        return error_set(e, Q_NOMEM, "out of memory for the schema");
+    }
+    memmove(&f->object[place + 1], &f->object[place], (f->count++ - place) * sizeof added);
+    f->object[place] = added;
+    return 0;
+}
+
+static int add_constraints(struct footprint_finder *f, uint64_t table, const char *sql, struct error *e)
+{
+    struct words w = words_in(sql);
+    bool has_action = sql_text_has(sql_text_whole(sql), "cascade set");
+
+    while (words_advance(&w)) {
+        if (token_is(&w.next, "conflict")) {
+            TRY(add_object(f, table, OBJECT_CLAUSE, 0, NULL, e));
+        } else if (token_is(&w.next, "references") && words_advance(&w)) {
+            TRY(add_object(f, table, OBJECT_PARENT, name_of(w.next), NULL, e));
+            TRY(has_action ? add_object(f, name_of(w.next), OBJECT_CHILD, table, NULL, e) : 0);
+        }
+    }
+    return 0;
+}
+
+/* The virtual tables are known already. */
+static int add_if_shadow(struct footprint_finder *f, const char *name, struct error *e)
+{
+    const char *bar = strrchr(name, '_');
+    const struct schema_object *owner =
+        bar != NULL ? find_object(f, footprint_table(name, (size_t)(bar - name)), OBJECT_VIRTUAL) : NULL;
+
+    if (owner == NULL) {
+        return 0;
+    }
+    const struct token suffix = {TOKEN_WORD, bar + 1, strlen(bar + 1)};
+    const char *of_ids = insert_form_id_shadow(cursor_of(owner->sql, strlen(owner->sql)));
+    bool has_ids = of_ids != NULL && token_is(&suffix, of_ids);
+    if (!has_ids && !token_is_one_of(&suffix, "config data docsize idx node parent segdir segments stat")) {
+        return 0;
+    }
+    return add_object(f, footprint_table(name, strlen(name)), has_ids ? OBJECT_ID_SHADOW : OBJECT_SHADOW,
+                      owner->name, NULL, e);
+}
+
+/* SQLite names a selected rowid after the INTEGER PRIMARY KEY, or else "rowid". */
+static int add_table(struct footprint_finder *f, sqlite3 *db, const char *name, const char *rowid,
+                     struct error *e)
+{
+    uint64_t table = footprint_table(name, strlen(name));
+    sqlite3_stmt *select = NULL;
+
+    if (rowid == NULL) {
+        TRY(add_object(f, table, OBJECT_UNIQUE, 0, NULL, e));
+        return add_object(f, table, OBJECT_TABLE, 0, NULL, e);
+    }
+    char *sql = sqlite3_mprintf("SELECT %s FROM main.\"%w\"", rowid, name);
+    int rv = sql != NULL ? statement_new(db, sql, &select, e) : error_set(e, Q_NOMEM, "out of memory");
+    const char *key = rv == 0 ? sqlite3_column_name(select, 0) : NULL;
+    key = key == NULL || sqlite3_stricmp(key, "rowid") == 0 ? rowid : key;
+    rv = rv != 0 ? rv : add_object(f, table, OBJECT_TABLE, footprint_table(key, strlen(key)), NULL, e);
+    sqlite3_finalize(select);
+    sqlite3_free(sql);
+    return rv;
+}
+
+static int add_schema_row(struct footprint_finder *f, sqlite3 *db, const struct digest *digest,
+                          sqlite3_stmt *row, struct error *e)
+{
+    const char *type = (const char *)sqlite3_column_text(row, 0);
+    const char *name = (const char *)sqlite3_column_text(row, 1);
+    const char *sql = (const char *)sqlite3_column_text(row, 2);
+
+    if (type == NULL || name == NULL || sql == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for the schema");
+    }
+    uint64_t table = footprint_table(name, strlen(name));
+    if (strcmp(type, "index") == 0) {
+        bool is_unique = sqlite3_strnicmp(sql, "CREATE INDEX", 12) != 0;
+
+        return is_unique ? add_object(f, table, OBJECT_UNIQUE, 0, NULL, e) : 0;
+    }
+    if (strcmp(type, "trigger") == 0) {
+        return add_object(f, table,
+                          definition_trigger(sql_text_whole(sql)) != TRIGGER_ON_CHANGE
+                              ? OBJECT_INSERT_TRIGGER
+                              : OBJECT_CHANGE_TRIGGER,
+                          0, sql, e);
+    }
+    if (sqlite3_column_int64(row, 3) == 0) {
+        return add_object(f, table, strcmp(type, "view") == 0 ? OBJECT_VIEW : OBJECT_VIRTUAL, 0, sql, e);
+    }
+    TRY(add_if_shadow(f, name, e));
+    TRY(add_constraints(f, table, sql, e));
+    return add_table(f, db, name, digest_table_rowid(digest, name), e);
+}
+
+void footprint_finder_close(struct footprint_finder *f)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        free(f->object[i].sql);
+    }
+    free(f->object);
+    f->object = NULL;
+    f->count = f->cap = 0;
+    f->knows_schema = false;
+}
+
+int footprint_finder_update(struct footprint_finder *f, sqlite3 *db, const struct digest *digest,
+                            struct error *e)
+{
+    sqlite3_stmt *rows = NULL;
+
+    if (f->knows_schema && f->schema == digest_schema_sum(digest)) {
+        return 0;
+    }
+    footprint_finder_close(f);
+    int rv = statement_new(
+        db, "SELECT type, tbl_name, ifnull(sql, ''), rootpage FROM main.sqlite_schema ORDER BY 4", &rows, e);
+    while (statement_next(rows, "reading the schema", &rv, e)) {
+        rv = add_schema_row(f, db, digest, rows, e);
+    }
+    sqlite3_finalize(rows);
+    f->knows_schema = rv == 0;
+    f->schema = digest_schema_sum(digest);
+    return rv != 0 && sql_error_is_node_failure((enum error_code)rv) ? rv : 0;
+}
+
+/* ---- reads ---- */
+
+static void add_text(struct footprint_finder *f, const char *sql, unsigned depth);
+
+/* True the first time that the current statement reaches O. A conflict clause also holds in the triggers of
+ * its statement, so they are read again after the first clause. */
+static bool visit(struct footprint_finder *f, struct schema_object *o, unsigned depth)
+{
+    uint64_t mark = 2 * f->statements + f->has_clause;
+    bool is_first = o->visited != mark;
+
+    o->visited = mark;
+    f->into->is_unknown = f->into->is_unknown || depth == DEPTH_MAX;
+    return is_first && depth < DEPTH_MAX;
+}
+
+/* Moves W from SET to the WHERE of that UPDATE. */
+static void skip_assignments(struct words *w)
+{
+    for (int depth = 0; words_advance(w) && (depth != 0 || !token_is(&w->next, "where"));) {
+        depth += token_is_byte(&w->next, '(') - token_is_byte(&w->next, ')');
+    }
+}
+
+/* True if no further row can satisfy a WHERE whose first term ends before W. */
+static bool ends_condition(struct words w)
+{
+    if (!words_advance(&w) || token_is_byte(&w.next, ')') ||
+        token_is_one_of(&w.next, "limit order returning")) {
+        return true;
+    }
+    bool narrows = token_is(&w.next, "and");
+    while (narrows && words_advance(&w)) {
+        narrows = !token_is(&w.next, "or");
+    }
+    return narrows;
+}
+
+/* W is at the name of TABLE, after FROM or UPDATE. True if the statement uses only its row *RET_ID. */
+static bool names_one_row(struct words w, const struct schema_object *table, int64_t *ret_id)
+{
+    if (words_advance(&w) && token_is(&w.next, "set")) {
+        skip_assignments(&w);
+    }
+    if (!token_is(&w.next, "where") || !words_advance(&w)) {
+        return false;
+    }
+    struct token column = w.next;
+    if (words_advance(&w) && token_is_byte(&w.next, '.') && name_of(column) == table->name &&
+        words_advance(&w)) {
+        column = w.next;
+        words_advance(&w);
+    }
+    if (name_of(column) != table->other || !token_is_byte(&w.next, '=') || !words_advance(&w) ||
+        w.next.n > DIGITS_MAX || strspn(w.next.p, "0123456789") != w.next.n) {
+        return false;
+    }
+    *ret_id = strtoll(w.next.p, NULL, 10);
+    return ends_condition(w);
+}
+
+static bool is_shadow(const struct footprint_finder *f, uint64_t name)
+{
+    return find_object(f, name, OBJECT_SHADOW) != NULL || find_object(f, name, OBJECT_ID_SHADOW) != NULL;
+}
+
+/* A virtual table reads each table that its definition names, such as that of content=. */
+static void read_whole(struct footprint_finder *f, uint64_t name, unsigned depth)
+{
+    struct schema_object *view = find_object(f, name, OBJECT_VIEW);
+    struct schema_object *module = find_object(f, name, OBJECT_VIRTUAL);
+
+    if (module != NULL || find_object(f, name, OBJECT_TABLE) != NULL) {
+        footprint_add_table(f->into, name, ACCESS_READS);
+    }
+    if (view != NULL && visit(f, view, depth)) {
+        add_text(f, view->sql, depth + 1);
+    }
+    if (module != NULL && visit(f, module, depth)) {
+        for (struct words w = words_in(module->sql); words_advance(&w);) {
+            read_whole(f, name_of(w.next), depth + 1);
+        }
+    }
+}
+
+/* W is at a word that may name a table. IS_FIRST is true if it follows FROM or UPDATE. */
+static void add_read(struct footprint_finder *f, const struct words *w, bool is_first, unsigned depth)
+{
+    uint64_t name = name_of(w->next);
+    const struct schema_object *table = find_object(f, name, OBJECT_TABLE);
+    int64_t id;
+
+    if (token_begins(&w->next, "sqlite_") || token_begins(&w->next, "pragma_") ||
+        token_names(&w->next, "dbstat") || is_shadow(f, name)) {
+        f->into->is_unknown = true;
+    } else if (table != NULL && is_first && names_one_row(*w, table, &id)) {
+        footprint_add(f->into, name, ACCESS_READS, id, id);
+    } else {
+        read_whole(f, name, depth);
+    }
+}
+
+/* ---- writes ---- */
+
+/* What the words of one statement say about its write. */
+struct write {
+    uint64_t table; /* 0: it does not write */
+    bool inserts;
+    unsigned clauses;   /* OR IGNORE, REPLACE, ON CONFLICT and the like */
+    bool has_condition; /* a WHERE follows ON CONFLICT */
+};
+
+/* Adds what the constraints and the triggers of W read. The hook shows nothing of a row that a conflict
+ * clause skips. In a client's INSERT with one clause, the count of changes shows it. */
+static void add_write(struct footprint_finder *f, struct write w, unsigned depth)
+{
+    struct footprint *into = f->into;
+    bool is_virtual = find_object(f, w.table, OBJECT_VIRTUAL) != NULL;
+
+    w.clauses += find_object(f, w.table, OBJECT_CLAUSE) != NULL;
+    f->has_clause = f->has_clause || w.clauses > 0;
+    into->is_unknown = into->is_unknown || is_shadow(f, w.table);
+    if (f->has_clause && (depth > 0 || !w.inserts || w.clauses > 1 || w.has_condition || is_virtual)) {
+        footprint_add_table(into, w.table, ACCESS_READS);
+        footprint_add_table(into, w.table, ACCESS_FREES);
+    } else if (f->has_clause) {
+        footprint_add_table(into, w.table, ACCESS_FINDS);
+    }
+    if (is_virtual) {
+        footprint_add(into, w.table, ACCESS_INSERTS, 0, 0); /* the hook does not show all virtual tables */
+    }
+    if (w.inserts && depth > 0) {
+        footprint_add_table(into, w.table, ACCESS_TAKES_ID);
+    }
+    bool changes = !w.inserts || f->has_clause;
+    f->inserts_into = depth == 0 && !changes ? w.table : 0;
+    for (size_t i = first_of(f, w.table); i < f->count && f->object[i].name == w.table; i++) {
+        struct schema_object *o = &f->object[i];
+        bool fires =
+            (o->kind == OBJECT_INSERT_TRIGGER && w.inserts) || (o->kind == OBJECT_CHANGE_TRIGGER && changes);
+
+        if (o->kind == OBJECT_PARENT) {
+            footprint_add_table(into, o->other, ACCESS_FINDS);
+        } else if (fires && visit(f, o, depth)) {
+            add_text(f, o->sql, depth + 1);
+        } else if (o->kind == OBJECT_CHILD && changes && visit(f, o, depth)) {
+            add_write(f, (struct write){.table = o->other}, depth + 1);
+        }
+    }
+}
+
+/* ---- statements ---- */
+
+static bool is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+/* Moves W to the next word that is not part of a qualified column, or of the OR of INSERT and UPDATE. */
+static bool next_plain_word(struct words *w, const struct token *before, struct write *write)
+{
+    while (words_advance(w)) {
+        struct words after = *w;
+
+        if (token_is(&w->next, "or") && token_is_one_of(before, "insert update")) {
+            write->clauses++;
+            words_advance(w);
+        } else if (w->next.kind != TOKEN_OTHER && !is_digit(*w->next.p) && words_advance(&after) &&
+                   token_is_byte(&after.next, '.') && !is_digit(*after.at)) {
+            bool is_schema = token_names(&w->next, "main");
+
+            *w = after;
+            if (!is_schema) {
+                words_advance(w);
+            }
+        } else {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Reads one statement of W. In a trigger, the first one includes the head. */
+static void add_statement(struct footprint_finder *f, struct words *w, unsigned depth)
+{
+    struct token before = {.kind = TOKEN_OTHER}, earlier = before;
+    struct write write = {.table = 0};
+    bool has_source = false, has_conflict = false;
+
+    for (; next_plain_word(w, &before, &write); earlier = before, before = w->next) {
+        bool is_first = token_is_one_of(&before, "from update");
+        bool is_listed = has_source && (token_is_byte(&before, ',') || token_is_byte(&before, '('));
+
+        if (w->next.kind == TOKEN_OTHER) {
+            continue;
+        }
+        if (token_is(&before, "into")) {
+            write = (struct write){name_of(w->next), true, write.clauses + token_is(&earlier, "replace"), 0};
+            continue;
+        }
+        if ((token_is(&before, "update") && !token_is(&w->next, "set")) ||
+            (token_is(&before, "from") && token_is(&earlier, "delete"))) {
+            write.table = name_of(w->next);
+        }
+        /* The name of a full-text table among its columns is a command. */
+        if (is_first || is_listed || token_is_one_of(&before, "join in") ||
+            (write.inserts && name_of(w->next) == write.table &&
+             find_object(f, write.table, OBJECT_VIRTUAL) != NULL)) {
+            add_read(f, w, is_first, depth);
+        }
+        bool is_clause = token_is(&w->next, "conflict") && token_is(&before, "on");
+        write.clauses += is_clause;
+        has_conflict = has_conflict || is_clause;
+        write.has_condition = write.has_condition || (has_conflict && token_is(&w->next, "where"));
+        has_source = has_source || token_is(&w->next, "from");
+    }
+    if (write.table != 0) {
+        add_write(f, write, depth);
+    }
+}
+
+static void add_text(struct footprint_finder *f, const char *sql, unsigned depth)
+{
+    for (struct words w = words_in(sql); w.at < w.end;) {
+        add_statement(f, &w, depth);
+    }
+}
+
+/* True if a parameter of SQL touches a word, as in ?FROM: its value or its number would be read as a part of
+ * that word. Sets *RET_SUBTRACTS if a parameter touches a minus: a negative value then begins a comment. */
+static bool has_joined_parameter(const char *sql, const char *end, bool *ret_subtracts)
+{
+    struct token before = {.kind = TOKEN_OTHER, .p = "", .n = 0}, t;
+
+    for (; token_read(&sql, end, TOKEN_AS_SQLITE, &t); before = t) {
+        bool is_parameter = t.kind == TOKEN_OTHER && strchr("?:@#$", *t.p) != NULL;
+
+        if (before.p + before.n != t.p) {
+            continue;
+        }
+        if ((is_parameter && before.kind == TOKEN_WORD) || (*before.p == '?' && t.kind == TOKEN_WORD)) {
+            return true;
+        }
+        *ret_subtracts = *ret_subtracts || (is_parameter && token_is_byte(&before, '-'));
+    }
+    return false;
+}
+
+void footprint_finder_statement(struct footprint_finder *f, sqlite3_stmt *statement)
+{
+    const char *sql = sqlite3_sql(statement), *end = sql + strlen(sql);
+    enum verb verb = sql_text_verb(sql_text_whole(sql));
+
+    f->inserts_into = 0;
+    if (f->into->is_unknown || ((verb & VERBS_CONTROL) != 0 && verb != VERB_ROLLBACK)) {
+        return;
+    }
+    bool has_parameters = sqlite3_bind_parameter_count(statement) > 0, subtracts = false;
+    if (!f->knows_schema || (verb & (VERBS_QUERY | VERBS_CHANGE | VERB_WITH)) == 0 ||
+        (has_parameters && has_joined_parameter(sql, end, &subtracts))) {
+        f->into->is_unknown = true;
+        return;
+    }
+    bool needs_values = has_parameters && verb != VERB_INSERT;
+    char *with_values = needs_values ? sqlite3_expanded_sql(statement) : NULL;
+    bool uses_values = with_values != NULL && !(subtracts && strstr(with_values, "--") != NULL);
+    f->statements++;
+    f->has_clause = false;
+    add_text(f, uses_values ? with_values : sql, 0);
+    sqlite3_free(with_values);
+}
+
+/* A statement that has met a duplicate also fails after further inserts. */
+void footprint_finder_failed(struct footprint_finder *f, int code)
+{
+    bool is_duplicate = code == SQLITE_CONSTRAINT_UNIQUE || code == SQLITE_CONSTRAINT_PRIMARYKEY;
+
+    f->has_failed = true;
+    if (is_duplicate && f->inserts_into != 0) {
+        footprint_add_table(f->into, f->inserts_into, ACCESS_FINDS);
+    } else {
+        f->into->is_unknown = true;
+    }
+}
+
+/* ---- rows ---- */
+
+static void add_row(const struct footprint_finder *f, struct access access)
+{
+    if (f->into != NULL) {
+        footprint_add(f->into, access.table, access.kind, access.first, access.last);
+    }
+    if (f->noted != NULL) {
+        f->noted(f->ctx, &access);
+    }
+}
+
+void footprint_finder_row(void *finder, const char *table, int operation, int64_t before, int64_t after)
+{
+    const struct footprint_finder *f = finder;
+
+    if (f->into == NULL && f->noted == NULL) {
+        return;
+    }
+    uint64_t name = footprint_table(table, strlen(table));
+    if (is_shadow(f, name)) {
+        const struct schema_object *of_ids = find_object(f, name, OBJECT_ID_SHADOW);
+
+        if (of_ids != NULL && operation == SQLITE_INSERT) {
+            add_row(f, (struct access){of_ids->other, ACCESS_INSERTS, after, after});
+        }
+        return;
+    }
+    if (operation != SQLITE_INSERT) {
+        add_row(f, (struct access){name, ACCESS_CHANGES, before, before});
+    }
+    if (operation == SQLITE_DELETE ||
+        (operation == SQLITE_UPDATE && (before != after || find_object(f, name, OBJECT_UNIQUE) != NULL))) {
+        add_row(f, (struct access){name, ACCESS_FREES, INT64_MIN, INT64_MAX});
+    }
+    if (operation == SQLITE_INSERT || (operation == SQLITE_UPDATE && before != after)) {
+        add_row(f, (struct access){name, ACCESS_INSERTS, after, after});
+    }
+}

@@ -1,0 +1,1366 @@
+#include "storage/transactions/open_transaction.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "storage/command/check_statement.h"
+#include "storage/execute/changes.h"
+#include "storage/row_ids/row_ids.h"
+#include "storage/sqlite/foreign_keys.h"
+#include "storage/sqlite/read_stop.h"
+#include "storage/sqlite/sql_error.h"
+#include "storage/sqlite/write_quota.h"
+#include "storage/statement/sql_text.h"
+#include "storage/transactions/commit_call.h"
+#include "storage/transactions/private_pool.h"
+#include "storage/transactions/private_run.h"
+
+enum {
+    MS = 1000000,
+    SAVEPOINTS_MAX = 10000,
+    RESULT_LEAST = 4096,       /* bytes: room for an error */
+    CALL_INSTRUCTIONS = 20000, /* expected cost of a call */
+    CHEAP_NS = 20 * MS,        /* up to this cost, a trail is replayed for a checkpoint, a lock or the head */
+    BRIEF_NS = 25 * MS,        /* time that a transaction without the turn may occupy a shared thread */
+    LONG_READ_NS = 2 * MS,     /* the tables of a longer read are recorded, so that a replay can skip it */
+    ANSWERS_FACTOR = 2, /* the limit of a trail that has all answers, in multiples of concurrent_bytes() */
+    DISK_COPIES = 3, /* of a changed page at the COMMIT: the statement journal, the WAL, the database file */
+    /* A connection is passed on while it has at most this part of the limit of a transaction's memory. */
+    INHERITED_SHARE = 16,
+    FULL_SHARES = 8, /* all open transactions together get this multiple of the limit of one */
+};
+
+/* The flags that may be true between two runs (open_transaction_check_state()):
+ *
+ *                                       reading   exclusive   became exclusive   concurrent   deferred
+ *     is_concurrent                                                              always
+ *     is_deferred                                                                             always
+ *     has_footprint                               may         may                always       may
+ *     has_written, writes_use_stores              may         may                may
+ *     is_long, is_interrupted           may                   may                may          may
+ *     is_behind, trail.has_answers                            may                may          may
+ *     was_checked                                             may                may
+ *
+ *     is_interrupted      only with is_long
+ *     writes_use_stores   only with has_written, and without base_covers
+ *     may_hold            not while a concurrent transaction has was_checked, nor while one that has become
+ *                         exclusive still has trail.has_answers
+ *     use_is_old          only if USE names the stores, the schema or the header; so does a false base_covers
+ *
+ * The flags defers_keys, has_violations, sees_higher_ids and has_lost_its_ids follow the data, and occur with
+ * all others.
+ */
+struct open_transaction {
+    struct open_transaction_config config;
+    struct private_lease lease;
+    struct private_run limits;
+    struct trail trail;
+    struct row_ids_holder ids;
+
+    uint64_t index, base; /* of the snapshot on which the trail last ran */
+    uint64_t needs;       /* open_transaction_need() */
+    uint32_t numbers;     /* statements that have run */
+    uint64_t elapsed_ns;  /* of all of them */
+    uint64_t memory;
+    uint64_t spilled;              /* the size of its connection's temporary file */
+    uint64_t written, freed;       /* bytes: to all temporary files; of the pages that it has freed */
+    _Atomic(const uint8_t *) runs; /* open_transaction_statement() */
+    bool is_concurrent, is_deferred;
+    bool may_hold, is_long, has_violations; /* as of the end of its last run */
+    bool has_written;                       /* even if the write was rolled back */
+    bool is_interrupted;                    /* SQLite may have rolled its connection back */
+    bool is_behind;                         /* a newer snapshot gave another answer */
+    bool defers_keys; /* a write had defer_foreign_keys, and end_deferral() has not followed */
+    bool was_checked;
+    bool can_return_turn; /* it was concurrent with all answers, and has run no statement with the turn */
+    bool has_footprint;   /* it began while ids were watched */
+    bool sees_higher_ids; /* its snapshot may have a commit that has passed it (row_ids.h) */
+    bool has_lost_its_ids;
+    struct cursor conflict;
+
+    /* Of a successor. OFFERED has the connection of its predecessor until its next statement. */
+    struct private_lease offered;
+    uint64_t offered_base;
+    bool has_offer, has_predecessor;
+    bool is_inherited;        /* its last connection came from a predecessor */
+    uint64_t inherited_bytes; /* of that connection's memory */
+    bool records_footprint;   /* also without HAS_FOOTPRINT, but only since it got the turn */
+
+    struct table_use use; /* by all its statements, including failed and rolled-back ones */
+    bool writes_use_stores;
+    bool has_commit_effects; /* as in struct store_names, at its last statement */
+    bool base_covers;        /* the base covers everything that its checked answers depend on */
+    bool use_is_old;         /* a table in USE has changed between USE_INDEX and its snapshot */
+    uint64_t use_index;      /* last snapshot that matches what its statements have seen */
+
+    /* Valid during one open_transaction_run(). */
+    struct stream_run *run;
+    uint64_t time_ms, began_ns, statement_ns;
+    bool awaits_predecessor;
+};
+
+/* ---- lifetime ---- */
+
+static struct row_ids *ids_of(const struct open_transaction *t)
+{
+    return t->limits.shared->row_ids;
+}
+
+int open_transaction_new(struct private_pool *pool, const struct open_transaction_config *config,
+                         struct open_transaction **ret_transaction, struct error *e)
+{
+    struct open_transaction *t = calloc(1, sizeof *t);
+
+    assert(config->concurrent + config->deferred <= config->writes);
+    if (t == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for a transaction");
+    }
+    t->config = *config;
+    t->limits = (struct private_run){.config = pool->config,
+                                     .shared = pool->shared,
+                                     .seed = t->config.seed,
+                                     .memory_max = config->memory_max,
+                                     .stopped = PRIVATE_NOT_STOPPED,
+                                     .has_turn = config->writes && !config->concurrent && !config->deferred};
+    t->is_concurrent = config->concurrent;
+    t->is_deferred = config->deferred;
+    t->trail.has_answers = config->concurrent || config->deferred;
+    t->trail.shares_texts = command_version_has(config->command_version, ABILITY_BULK);
+    t->base_covers = true;
+    t->has_footprint = config->concurrent || (config->writes && row_ids_watches(ids_of(t)));
+    private_lease_init(&t->lease, pool);
+    private_lease_init(&t->offered, pool);
+    table_use_init(&t->use);
+    *ret_transaction = t;
+    return 0;
+}
+
+void open_transaction_release_ids(struct open_transaction *t)
+{
+    row_ids_release(ids_of(t), &t->ids);
+}
+
+void open_transaction_free(struct open_transaction *t)
+{
+    if (t == NULL) {
+        return;
+    }
+    if (t->may_hold && t->spilled > 0) { /* deleting a large file takes long, so no lock may be held */
+        private_lease_enter(&t->lease);
+        private_lease_give_up(&t->lease, false);
+        private_lease_leave(&t->lease);
+    } else if (t->may_hold) {
+        private_lease_close(&t->lease);
+    }
+    if (t->has_offer) {
+        private_lease_close(&t->offered);
+    }
+    open_transaction_release_ids(t);
+    footprint_close(&t->ids.footprint);
+    trail_close(&t->trail);
+    free(t);
+}
+
+void open_transaction_stop(struct open_transaction *t, enum stream_failure failure)
+{
+    private_run_stop(&t->limits, failure);
+}
+
+bool open_transaction_migrates(const struct open_transaction *t)
+{
+    return atomic_load(&t->limits.migrates);
+}
+
+const uint8_t *open_transaction_statement(const struct open_transaction *t)
+{
+    return atomic_load(&t->runs);
+}
+
+static bool is_stopped(void *transaction)
+{
+    return private_run_is_stopped(&((struct open_transaction *)transaction)->limits);
+}
+
+/* True if a replay compares all that T has seen, and is worth its time. */
+static bool can_move(const struct open_transaction *t)
+{
+    return t->trail.has_answers && t->trail.unchecked == 0 && !t->is_behind &&
+           (t->is_deferred || (t->base_covers && t->elapsed_ns <= CHEAP_NS));
+}
+
+struct open_transaction_work open_transaction_work(const struct open_transaction *t)
+{
+    uint64_t memory = t->memory > t->inherited_bytes ? t->memory - t->inherited_bytes : 0;
+
+    return (struct open_transaction_work){.index = t->index,
+                                          .may_hold = t->may_hold || t->has_offer,
+                                          .has_run = t->numbers > 0,
+                                          .is_long = t->is_long,
+                                          .can_move = can_move(t),
+                                          .is_behind = t->is_behind,
+                                          .elapsed_ns = t->trail.cost.elapsed_ns,
+                                          .rows_affected = t->trail.cost.rows_affected,
+                                          .bytes = t->trail.kept_bytes,
+                                          .disk_bytes = DISK_COPIES * (memory + t->written + t->freed),
+                                          .conflict = t->conflict};
+}
+
+void open_transaction_put_commit(struct open_transaction *t, uint8_t command_version, struct cursor answer,
+                                 struct buf *command)
+{
+    bool checked = command_version_has(command_version, ABILITY_CHECKED_COMMIT);
+    struct command_recorded recorded = {
+        .answer = answer, .follows = checked ? t->base : t->index, .checked = checked};
+
+    memcpy(recorded.seed, t->config.seed, sizeof recorded.seed);
+    trail_put_commit(&t->trail, recorded, command);
+    if (t->has_footprint && !(t->is_concurrent && t->was_checked)) {
+        row_ids_note_commit(ids_of(t), &t->ids, t->config.seed);
+    }
+}
+
+static bool has_lost_ids(struct open_transaction *t)
+{
+    t->has_lost_its_ids = t->has_lost_its_ids || row_ids_are_lost(ids_of(t), &t->ids);
+    return t->has_lost_its_ids;
+}
+
+static bool knows_footprint(const struct open_transaction *t)
+{
+    return t->has_footprint || t->records_footprint;
+}
+
+/* Makes C add what it runs to the footprint of T, until stop_following(). */
+static int follow(struct open_transaction *t, struct private_connection *c, bool with_reads, struct error *e)
+{
+    return knows_footprint(t) ? private_connection_follow(c, &t->ids.footprint, with_reads, e) : 0;
+}
+
+static void stop_following(struct private_connection *c)
+{
+    private_connection_follow(c, NULL, false, NULL);
+}
+
+/* ---- snapshots ---- */
+
+static void begin_brief_time(struct open_transaction *t)
+{
+    t->limits.until_ns = !t->limits.has_turn && !t->is_long ? store_now_ns(t->limits.config) + BRIEF_NS : 0;
+}
+
+void open_transaction_need(struct open_transaction *t, uint64_t index)
+{
+    t->needs = index > t->needs ? index : t->needs;
+}
+
+void open_transaction_need_newest(struct open_transaction *t)
+{
+    t->needs = UINT64_MAX;
+}
+
+void open_transaction_take_turn(struct open_transaction *t)
+{
+    assert(t->is_deferred || (t->is_concurrent && !t->may_hold));
+    if (t->is_deferred && t->needs == 0) {
+        t->trail.has_answers = false; /* it has taken its snapshot with the turn */
+    } else {
+        open_transaction_need_newest(t);
+    }
+    t->can_return_turn = t->is_concurrent && t->trail.has_answers;
+    t->is_concurrent = t->is_deferred = false;
+    t->limits.has_turn = true;
+}
+
+bool open_transaction_return_turn(struct open_transaction *t)
+{
+    if (!t->can_return_turn || t->may_hold) {
+        return false;
+    }
+    t->is_concurrent = t->trail.has_answers = true;
+    t->limits.has_turn = false;
+    return true;
+}
+
+/* True if something that T has used, and that the base does not cover, may differ on C. The database header
+ * changes only with the turn. If the trail has all answers, its replay detects a difference anyway. */
+static bool has_use_changed(const struct open_transaction *t, const struct private_connection *c)
+{
+    const struct table_use *use = &t->use;
+    bool is_compared = t->trail.has_answers && t->trail.unchecked == 0;
+
+    return c->index != t->use_index && !is_compared &&
+           ((use->header && !t->limits.has_turn) ||
+            ((use->stores || use->schema) &&
+             touched_since(&t->limits.shared->touched, &use->tables, t->use_index)));
+}
+
+/* True if T is taking its first snapshot with the turn, on C, and has read too much to compare it. Any entry
+ * may have changed what a deferred transaction has read. A concurrent one does not check its reads of stores.
+ */
+static bool has_unverified_reads(const struct open_transaction *t, const struct private_connection *c)
+{
+    return t->needs > 0 && !t->trail.has_answers && c->index != t->use_index &&
+           (t->config.deferred || t->use.header);
+}
+
+/* Replays the trail on C, and adopts the new costs if the answers are the same. */
+static int replay_on(struct open_transaction *t, struct private_connection *c, struct trail_replay *replay,
+                     struct error *e)
+{
+    bool has_moved = t->numbers > 0 && c->base != t->base;
+
+    t->conflict = cursor_of(NULL, 0);
+    replay->is_same = false;
+    replay->compares = t->trail.has_answers && (has_moved || !t->base_covers);
+    if (has_moved && !replay->compares) {
+        return 0;
+    }
+    TRY(follow(t, c, false, e));
+    c->ids.is_below = false;
+    int rv = private_run_replay(&t->limits, c, &t->trail, replay, e);
+    stop_following(c);
+    TRY(rv);
+    /* Higher ids can also come without an insert: by a load, or by a change of the schema. */
+    t->has_lost_its_ids = t->has_lost_its_ids || (c->ids.is_below && !row_ids_are_passed(&t->ids));
+    if (replay->is_same) {
+        uint64_t effect = t->trail.cost.effect;
+
+        trail_adopt(&t->trail);
+        t->ids.may_find_newer = t->ids.may_find_newer || t->trail.cost.effect != effect;
+        t->base = c->base;
+    } else if (replay->compares) {
+        struct cursor statement = trail_statement(&t->trail, replay->differs);
+
+        t->conflict = command_statement(&statement).sql;
+    }
+    return 0;
+}
+
+/* Makes C, on which the trail has just given the same answers, the connection of T. */
+static void adopt_connection(struct open_transaction *t, struct private_connection *c, bool is_inherited)
+{
+    private_lease_keep(&t->lease, c);
+    t->is_inherited = is_inherited;
+    t->inherited_bytes = is_inherited ? private_connection_memory(c) : 0;
+    t->is_interrupted = false;
+    t->index = c->index;
+    t->ids.seen = c->pin->ids_clock;
+    t->ids.first_seen = t->numbers == 0 ? t->ids.seen : t->ids.first_seen;
+    t->sees_higher_ids = row_ids_are_passed(&t->ids);
+    t->ids.may_find_newer = t->ids.may_find_newer || (t->sees_higher_ids && t->has_violations);
+    bool has_old_reads = has_unverified_reads(t, c);
+    t->use_is_old = t->use_is_old || has_use_changed(t, c);
+    t->use_index = t->use_is_old ? t->use_index : c->index;
+    if (t->limits.has_turn && (has_old_reads || (t->trail.has_answers && has_lost_ids(t)))) {
+        open_transaction_stop(t, STREAM_CONFLICT);
+    }
+    t->needs = 0;
+    t->trail.has_answers = t->trail.has_answers && !t->limits.has_turn;
+}
+
+/* Moves T to the connection of its predecessor, if that is still there, and gives the same answers. Other
+ * answers are no conflict yet: the predecessor may be lost. */
+static int move_to_offered(struct open_transaction *t, struct error *e)
+{
+    struct trail_replay replay = {.has_savepoints = true};
+    struct private_connection *c = private_lease_borrow_from(&t->lease, &t->offered);
+
+    t->has_offer = false;
+    if (c == NULL) {
+        return 0;
+    }
+    c->base = t->offered_base;
+    begin_brief_time(t);
+    int rv = t->has_predecessor ? replay_on(t, c, &replay, e) : 0;
+    if (rv == 0 && replay.is_same) {
+        adopt_connection(t, c, true);
+    } else {
+        private_pool_give_back(t->lease.pool, c, rv == 0);
+    }
+    return rv;
+}
+
+/* Moves T to the newest snapshot. If that gives other answers, T keeps its snapshot, or is stopped if it has
+ * none. */
+static int move_to_newest(struct open_transaction *t, struct error *e)
+{
+    struct trail_replay replay = {.has_savepoints = true, .read_at = t->was_checked ? 0 : t->index};
+    struct private_connection *c;
+
+    TRY(private_lease_borrow(&t->lease, t->config.command_version, &c, e));
+    begin_brief_time(t);
+    int rv = replay_on(t, c, &replay, e);
+    if (rv != 0 || !replay.is_same) {
+        private_pool_give_back(t->lease.pool, c, rv == 0);
+        t->is_behind = !t->limits.is_late;
+        if (rv == 0 && t->is_behind && t->lease.connection == NULL) {
+            bool is_reader = !t->has_written && !t->limits.has_turn;
+            bool may_conflict = t->config.concurrent || t->config.deferred;
+
+            open_transaction_stop(t, may_conflict && !is_reader ? STREAM_CONFLICT : STREAM_CHANGED);
+        }
+        return rv;
+    }
+    adopt_connection(t, c, false);
+    return 0;
+}
+
+static int restart(struct open_transaction *t, struct error *e)
+{
+    struct trail_replay replay = {.has_savepoints = true};
+
+    assert(t->is_interrupted);
+    t->is_interrupted = false;
+    TRY(private_connection_restart(t->lease.connection, e));
+    TRY(private_run_replay(&t->limits, t->lease.connection, &t->trail, &replay, e));
+    if (!replay.is_same) {
+        open_transaction_stop(t, STREAM_CHANGED);
+    }
+    return 0;
+}
+
+/* True if the run of T must end before its next step. */
+static bool must_pause(struct open_transaction *t)
+{
+    return is_stopped(t) || t->limits.is_late || t->awaits_predecessor;
+}
+
+/* On success T must pause, or has a snapshot that contains all its changes. */
+static int need_snapshot(struct open_transaction *t, struct error *e)
+{
+    if (t->has_offer) {
+        TRY(move_to_offered(t, e));
+    }
+    t->needs = t->needs > t->index ? t->needs : 0;
+    /* A transaction that has read without the turn must not write on its old snapshot. Otherwise:
+     * 1. It reads a balance of 10, and another transaction commits 20.
+     * 2. It gets the turn, and stores 11.
+     * 3. Its COMMIT follows an old base and is refused, although its write has succeeded. */
+    if (t->needs > 0 && t->limits.has_turn) {
+        private_lease_give_up(&t->lease, true);
+    }
+    if (t->is_inherited && t->is_interrupted) { /* a restart would lose the changes of the predecessors */
+        private_lease_give_up(&t->lease, true);
+    }
+    if (t->lease.connection == NULL || (t->needs > 0 && can_move(t))) {
+        t->awaits_predecessor = t->has_predecessor; /* no snapshot has its changes yet */
+        if (!t->awaits_predecessor) {
+            TRY(move_to_newest(t, e));
+        }
+    }
+    if (t->limits.is_late || t->awaits_predecessor) {
+        return 0;
+    }
+    return t->lease.connection != NULL && t->is_interrupted ? restart(t, e) : 0;
+}
+
+/* ---- statements ---- */
+
+static uint64_t instructions_left(const struct open_transaction *t)
+{
+    uint64_t max = atomic_load(&t->limits.shared->instructions_max);
+
+    return max > t->trail.cost.instructions ? max - t->trail.cost.instructions : 0;
+}
+
+static struct trail_item new_item(struct open_transaction *t, const struct step *step, enum trail_kind kind)
+{
+    size_t room = stream_run_room(t->run);
+
+    t->can_return_turn = false;
+    room = room > RESULT_LEAST ? room : RESULT_LEAST;
+    return (struct trail_item){
+        .kind = kind,
+        .room = room < UINT32_MAX ? (uint32_t)room : UINT32_MAX,
+        .record = {.number = t->numbers++,
+                   .time_ms = t->time_ms + (store_now_ns(t->limits.config) - t->began_ns) / MS,
+                   .stream = stream_run_settings(t->run, step)},
+    };
+}
+
+/* The limit of the changed pages and kept statements of a concurrent transaction. */
+static uint64_t concurrent_bytes(const struct open_transaction *t)
+{
+    return t->lease.pool->config->concurrent_bytes;
+}
+
+/* Returns the bytes that each open transaction may take: MOST, or less if many are open. */
+static uint64_t share_of(const struct open_transaction *t, uint64_t most)
+{
+    uint64_t share = FULL_SHARES * most / (atomic_load(&t->lease.pool->leases) + 1);
+
+    return share < most ? share : most;
+}
+
+static int add_to_trail(struct open_transaction *t, const struct trail_item *item, struct cursor statement,
+                        struct error *e)
+{
+    size_t bytes = t->trail.kept_bytes + cursor_left(&statement) + COMMAND_RECORD_BYTES;
+    bool fits_entry = t->trail.kept < COMMAND_STATEMENTS_ENTRY_MAX;
+
+    if (item->kept && (bytes > t->config.bytes_max || (!fits_entry && !t->trail.shares_texts))) {
+        open_transaction_stop(t, STREAM_TOO_LARGE);
+        return 0;
+    }
+    if (trail_memory(&t->trail) > t->config.memory_max) {
+        open_transaction_stop(t, STREAM_TOO_MUCH_MEMORY);
+        return 0;
+    }
+    int rv = trail_add(&t->trail, item, statement, e);
+    if (trail_memory(&t->trail) > share_of(t, ANSWERS_FACTOR * concurrent_bytes(t))) {
+        t->trail.has_answers = false; /* it can now continue only while the base does not change */
+    }
+    return rv;
+}
+
+/* Records in ITEM, which is a read, what a replay may skip or need not compare. */
+static int classify_read(struct open_transaction *t, struct trail_item *item, const struct step *step,
+                         const struct table_use *use, const struct outcome *outcome, struct error *e)
+{
+    bool is_long = outcome->elapsed_ns > LONG_READ_NS;
+    struct table_use read;
+
+    if (outcome->end != OUTCOME_DONE || (!is_long && !use->stores)) {
+        return 0;
+    }
+    int rv = table_use_ask(t->lease.connection->db, step->statement.sql, &read, e);
+    if (rv != 0 || read.schema) { /* entries do not report each change of sqlite_schema */
+        return sql_error_is_node_failure((enum error_code)rv) ? rv : 0;
+    }
+    item->is_unchecked = t->is_concurrent && use->stores && !read.clients;
+    item->tables = is_long && !read.tables.any ? malloc(sizeof *item->tables) : NULL;
+    if (item->tables != NULL) {
+        *item->tables = read.tables;
+    }
+    return 0;
+}
+
+/* True if a bulk load can leave this write out of its COMMIT, because it changed no row. Django tries an
+ * UPDATE before each INSERT. */
+static bool is_needless(const struct open_transaction *t, const struct trail_item *item,
+                        const struct step *step, const struct stream_result *result)
+{
+    return t->trail.kept >= OPEN_TRANSACTION_BULK_ROWS && !t->trail.has_answers &&
+           result->status.counters.total_changes == item->record.stream.counters.total_changes &&
+           sql_text_is(sql_text_in(step->statement.sql), VERB_UPDATE | VERB_DELETE);
+}
+
+/* Stores in ITEM what a replay and the COMMIT need: its cost if it is kept, and the hash of its answer. */
+static int describe_item(struct open_transaction *t, struct trail_item *item, const struct step *step,
+                         const struct table_use *use, const struct stream_result *result, struct error *e)
+{
+    struct private_connection *c = t->lease.connection;
+
+    if (item->kept) {
+        TRY(private_run_cost(c, item, result, &item->cost, e));
+    }
+    if (!t->trail.has_answers) {
+        return 0;
+    }
+    TRY(private_run_hash(&t->limits, c, result, item->answer, e));
+    return item->kind == TRAIL_READ ? classify_read(t, item, step, use, &result->outcome, e) : 0;
+}
+
+/* Adds ITEM, which has run with RESULT, to the trail. The recorded statement names the ids that it has
+ * reserved, so that it gets the same ones again. */
+static int record_item(struct open_transaction *t, struct trail_item *item, const struct step *step,
+                       const struct table_use *use, const struct stream_result *result, struct error *e)
+{
+    struct private_connection *c = t->lease.connection;
+    int64_t first_id = item->kind == TRAIL_WRITE ? c->ids.reserved : 0;
+    struct buf with_ids = {.max = SIZE_MAX};
+
+    item->kept = item->kind == TRAIL_WRITE && result->outcome.end == OUTCOME_DONE &&
+                 !is_needless(t, item, step, result);
+    item->record.stream.flags |= item->kept && use->stores ? STREAM_USES_STORES : 0;
+    if (!item->kept && !t->trail.has_answers) {
+        return 0;
+    }
+    TRY(describe_item(t, item, step, use, result, e));
+    t->writes_use_stores = t->writes_use_stores || (item->kept && use->stores);
+    t->base_covers = t->base_covers && (item->is_unchecked || !(use->stores || use->schema || use->header));
+    if (first_id == 0) {
+        return add_to_trail(t, item, step->bytes, e);
+    }
+    row_ids_extend(ids_of(t), &t->ids, c->ids.next - 1);
+    given_ids_put_statement(&with_ids, step->bytes, GIVEN_IDS_EXACT, first_id);
+    int rv = buf_check(&with_ids, "the transaction", e);
+    if (rv == 0) {
+        rv = add_to_trail(t, item, cursor_of(with_ids.data, with_ids.len), e);
+    }
+    buf_close(&with_ids);
+    return rv;
+}
+
+static int64_t reserve_ids(void *ctx, const char *table, int64_t highest, uint32_t count)
+{
+    struct open_transaction *t = ctx;
+
+    return row_ids_reserve(ids_of(t), &t->ids, table, highest, count);
+}
+
+/* The pages that a write frees are not changed here, but the COMMIT overwrites them. */
+static int run_counting_freed(struct open_transaction *t, const struct trail_item *item,
+                              const struct step *step, struct stream_result *ret_result, struct error *e)
+{
+    struct private_connection *c = t->lease.connection;
+    uint64_t before = 0, after = 0;
+
+    TRY(private_connection_unused_bytes(c, &before, e));
+    TRY(private_run_once(&t->limits, c, item, step->bytes, instructions_left(t), ret_result, e));
+    if (!is_stopped(t) && !t->limits.is_late) {
+        TRY(private_connection_unused_bytes(c, &after, e));
+    }
+    t->freed += after > before ? after - before : 0;
+    return 0;
+}
+
+static int run_write(struct open_transaction *t, struct trail_item *item, const struct step *step,
+                     struct stream_result *ret_result, struct error *e)
+{
+    struct private_connection *c = t->lease.connection;
+
+    assert(t->config.writes);
+    item->kind = TRAIL_WRITE;
+    c->ids.reserve = t->config.concurrent ? reserve_ids : NULL;
+    c->ids.ctx = t;
+    c->ids.reserved = 0;
+    if (sql_text_is(sql_text_in(step->statement.sql), VERBS_SCHEMA)) {
+        atomic_store(&t->limits.migrates, true);
+    }
+    int rv = run_counting_freed(t, item, step, ret_result, e);
+    c->ids.reserve = NULL;
+    if (rv == 0 && budget_exceeded(&c->budget)) {
+        open_transaction_stop(t, STREAM_TOO_MANY_INSTRUCTIONS);
+    }
+    t->defers_keys = t->defers_keys || (item->record.stream.flags & STREAM_DEFER_FOREIGN_KEYS) != 0;
+    t->has_written = true;
+    t->ids.may_find_newer = t->ids.may_find_newer || t->sees_higher_ids;
+    t->memory = private_connection_memory(c);
+    t->has_violations = private_connection_has_violations(c);
+    return rv;
+}
+
+/* True if the statement has failed only because it was run as a read. */
+static bool needs_to_write(const struct outcome *outcome)
+{
+    return outcome->end == OUTCOME_FAILED &&
+           (outcome->code == SQLITE_READONLY || outcome->code == SQLITE_AUTH);
+}
+
+/* True if T would keep other COMMITs waiting for the head, or take more than its share of memory. That
+ * includes a transaction that has dropped its answers because they were too large. */
+static bool is_large(struct open_transaction *t, const struct step *next)
+{
+    uint64_t share = share_of(t, concurrent_bytes(t));
+
+    share = share > PRIVATE_IDLE_BYTES ? share : PRIVATE_IDLE_BYTES;
+    if (t->memory > share && t->lease.connection != NULL) {
+        private_connection_shrink(t->lease.connection);
+        t->memory = private_connection_memory(t->lease.connection);
+    }
+    return !t->trail.has_answers || t->trail.kept >= OPEN_TRANSACTION_BULK_ROWS ||
+           t->memory + t->trail.kept_bytes + cursor_left(&next->bytes) > share;
+}
+
+static bool write_needs_turn(struct open_transaction *t, const struct step *step)
+{
+    struct cursor rows;
+
+    if (t->is_deferred) {
+        return true;
+    }
+    return t->is_concurrent &&
+           (t->limits.needs_turn || !step_counts_changes(STEP_WRITE, step->statement.sql) ||
+            command_has_rows(&step->statement, COMMAND_MANY_PARAMETER, &rows) || is_large(t, step));
+}
+
+/* True if STEP, which has USE, needs nothing but the rows of the clients' tables. An inherited connection
+ * lacks what the entries of the predecessors write besides: the audit, recorded changes and kept answers. */
+static bool needs_only_rows(const struct step *step, const struct table_use *use)
+{
+    return !use->stores && !use->schema && !use->header &&
+           (step->kind == STEP_READ || step_counts_changes(step->kind, step->statement.sql));
+}
+
+/* Makes T take a snapshot of its own for its next step, which has USE. Without the turn, that snapshot may
+ * give other answers. T then keeps the inherited one, and fails if its predecessors may have written the
+ * tables of the stores that the step uses. Returns false if the step can run on the inherited snapshot. */
+static bool leave_inherited(struct open_transaction *t, const struct table_use *use)
+{
+    if (t->limits.has_turn) {
+        stop_following(t->lease.connection);
+        private_lease_give_up(&t->lease, true);
+    } else if (can_move(t)) {
+        open_transaction_need_newest(t);
+    } else if (use->stores && t->has_predecessor) {
+        t->awaits_predecessor = true;
+    } else if (use->stores && touched_since(&t->limits.shared->touched, &use->tables, t->index)) {
+        open_transaction_stop(t, STREAM_CHANGED);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+static int run_statement(struct open_transaction *t, const struct step *step,
+                         enum open_transaction_end *ret_end, struct error *e)
+{
+    struct private_connection *c = t->lease.connection;
+    bool may_write =
+        t->config.writes && stream_run_may_write(t->run) && (step->options & STEP_DESCRIBES) == 0;
+    bool writes = may_write && step->kind == STEP_WRITE;
+    struct stream_result result = {.outcome.end = OUTCOME_SKIPPED};
+    struct table_use use;
+
+    TRY(private_connection_find_use(c, step->statement.sql, may_write && step->kind != STEP_READ, &use, e));
+    t->has_commit_effects = c->names.has_commit_effects;
+    if (t->use_is_old && (use.stores || use.schema || use.header)) {
+        open_transaction_stop(t, STREAM_CHANGED);
+        return 0;
+    }
+    if (t->is_inherited && !needs_only_rows(step, &use) && leave_inherited(t, &use)) {
+        return 0; /* the step runs again */
+    }
+    struct trail_item item = new_item(t, step, TRAIL_READ);
+    table_use_add(&t->use, &use);
+    if (t->limits.has_turn && step->kind != STEP_WRITE && check_statement_is(step->statement.sql)) {
+        atomic_store(&t->limits.migrates, true); /* Django ends each migration with such a check */
+    }
+    if (!writes) {
+        TRY(private_run_once(&t->limits, c, &item, step->bytes, 0, &result, e));
+    }
+    writes = writes || (may_write && step->kind == STEP_OTHER && needs_to_write(&result.outcome));
+    if (writes && write_needs_turn(t, step)) {
+        *ret_end = OPEN_NEEDS_TURN;
+        return 0;
+    }
+    if (writes) {
+        TRY(run_write(t, &item, step, &result, e));
+    }
+    if (t->limits.is_late) {
+        t->is_interrupted = writes || transaction_lost(&c->transaction);
+        return 0;
+    }
+    bool lost = transaction_lost(&c->transaction);
+    t->elapsed_ns += store_now_ns(t->limits.config) - t->statement_ns;
+    if (!lost && !is_stopped(t)) {
+        TRY(record_item(t, &item, step, &use, &result, e));
+    }
+    if (is_stopped(t)) {
+        return 0;
+    }
+    if (lost && (result.outcome.code & OUTCOME_PRIMARY) == SQLITE_CONSTRAINT) {
+        stream_run_end_transaction(t->run); /* the client asked: OR ROLLBACK, RAISE(ROLLBACK) */
+    } else if (lost) {
+        stream_fail(&t->run->stream, STREAM_LOST);
+    }
+    stream_run_take(t->run, &result);
+    return 0;
+}
+
+/* Runs STEP as a write that gets no answer. */
+static int run_own_write(struct open_transaction *t, const struct step *step, struct error *e)
+{
+    const struct table_use use = {.stores = false};
+    struct trail_item item = new_item(t, step, TRAIL_WRITE);
+    struct stream_result result = {.outcome.end = OUTCOME_SKIPPED};
+
+    t->statement_ns = store_now_ns(t->limits.config);
+    TRY(run_write(t, &item, step, &result, e));
+    t->is_interrupted = t->limits.is_late;
+    return is_stopped(t) || t->limits.is_late ? 0 : record_item(t, &item, step, &use, &result, e);
+}
+
+/* SQLite forgets the deferred violations when defer_foreign_keys is turned off. A setting reaches SQLite only
+ * with a write, and none may follow. So the PRAGMA becomes a write of the trail. */
+static int end_deferral(struct open_transaction *t, struct error *e)
+{
+    static const char sql[] = "PRAGMA defer_foreign_keys = OFF";
+    struct buf bytes = {.max = SIZE_MAX};
+
+    if (!t->has_violations || t->trail.kept == 0) {
+        return 0;
+    }
+    TRY(need_snapshot(t, e));
+    if (must_pause(t)) {
+        return 0;
+    }
+    command_put_statement(&bytes, sql, sizeof sql - 1, 0);
+    int rv = buf_check(&bytes, "the transaction", e);
+    if (rv == 0) {
+        const struct step step = {.kind = STEP_WRITE,
+                                  .bytes = cursor_of(bytes.data, bytes.len),
+                                  .statement.sql = cursor_of(sql, sizeof sql - 1)};
+
+        rv = run_own_write(t, &step, e);
+    }
+    buf_close(&bytes);
+    return rv;
+}
+
+/* The call, with its arguments, runs only in the entry of the COMMIT. */
+static int add_call(struct open_transaction *t, const struct step *step, struct error *e)
+{
+    struct error why;
+
+    if (commit_call_check(step->statement.sql, t->lease.connection->command_version, &why)) {
+        stream_run_fail(t->run, SQLITE_ERROR, "%s", why.text);
+        return 0;
+    }
+    if (!t->config.writes ||
+        !(stream_run_may_write(t->run) || stream_run_may_call(t->run, t->run->left, 1))) {
+        stream_run_fail(t->run, SQLITE_READONLY, SQL_WRITE_REFUSED);
+        return 0;
+    }
+    struct trail_item item = new_item(t, step, TRAIL_CALL);
+    item.kept = t->has_written = true;
+    item.cost.instructions = CALL_INSTRUCTIONS;
+    t->ids.footprint.is_unknown =
+        t->ids.footprint.is_unknown || sql_text_has(sql_text_in(step->statement.sql), "select in");
+    TRY(add_to_trail(t, &item, step->bytes, e));
+    if (!is_stopped(t)) {
+        stream_run_succeed(t->run);
+    }
+    return 0;
+}
+
+/* ---- savepoints and the end ---- */
+
+/* True if T has a connection with the same savepoints as its trail. */
+static bool has_savepoints_in_sync(const struct open_transaction *t)
+{
+    return t->lease.connection != NULL && !t->is_interrupted;
+}
+
+static int add_savepoint(struct open_transaction *t, const struct step *step, struct error *e)
+{
+    if (t->trail.savepoints == SAVEPOINTS_MAX) {
+        stream_run_fail(t->run, SQLITE_TOOBIG,
+                        "a transaction has at most %d savepoints at once: RELEASE some", SAVEPOINTS_MAX);
+        return 0;
+    }
+    TRY(trail_save(&t->trail, step_savepoint_of(step->statement.sql).hash, e));
+    if (has_savepoints_in_sync(t)) {
+        TRY(transaction_save(&t->lease.connection->transaction, e));
+    }
+    stream_run_succeed(t->run);
+    return 0;
+}
+
+/* Releases the innermost savepoints, until LEFT remain. */
+static int release_savepoints(struct open_transaction *t, size_t left, struct error *e)
+{
+    assert(left <= t->trail.savepoints);
+    while (t->trail.savepoints > left) {
+        trail_release(&t->trail);
+        if (has_savepoints_in_sync(t)) {
+            TRY(transaction_release(&t->lease.connection->transaction, e));
+        }
+    }
+    return 0;
+}
+
+/* Rolls back to the savepoint at DEPTH, which stays open. */
+static int roll_back_to(struct open_transaction *t, size_t depth, struct error *e)
+{
+    TRY(release_savepoints(t, depth, e));
+    trail_undo(&t->trail);
+    footprint_undo(&t->ids.footprint);
+    t->has_violations = true; /* unknown, so assume that there are some */
+    if (!has_savepoints_in_sync(t)) {
+        return 0;
+    }
+    TRY(transaction_undo(&t->lease.connection->transaction, e));
+    return transaction_save(&t->lease.connection->transaction, e);
+}
+
+/* True if the COMMIT can be checked on the head. The head predicts only the clients' tables, and all other
+ * COMMITs wait during a check. */
+static bool fits_head(const struct open_transaction *t)
+{
+    return t->trail.has_answers && t->base_covers && t->elapsed_ns <= CHEAP_NS &&
+           t->memory <= concurrent_bytes(t) && t->trail.kept_bytes <= t->config.entry_bytes;
+}
+
+/* A long trail is first replayed without the turn, so that a transaction with a conflict delays no other. */
+static int ask_for_turn(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
+{
+    assert(t->is_concurrent);
+    if (t->elapsed_ns > CHEAP_NS && !t->is_long) {
+        t->limits.is_late = true;
+        return 0;
+    }
+    private_lease_give_up(&t->lease, true);
+    *ret_end = OPEN_NEEDS_TURN;
+    return t->elapsed_ns > CHEAP_NS ? move_to_newest(t, e) : 0;
+}
+
+/* True if T has written tables, and the account of RUN has lost that permission. The entry of the COMMIT
+ * checks the other permissions. */
+static bool has_lost_permission(const struct open_transaction *t, const struct stream_run *run)
+{
+    bool may_write = run->rights == NULL || rights_have(run->rights, RIGHT_EXECUTE);
+
+    for (uint32_t i = 0; !may_write && i < t->trail.count; i++) {
+        if (t->trail.item[i].kept && t->trail.item[i].kind == TRAIL_WRITE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* If a deferred foreign key is violated, the COMMIT fails, and the transaction stays open. */
+static int commit(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
+{
+    if (t->trail.kept == 0) {
+        stream_run_end_transaction(t->run);
+        stream_run_succeed(t->run);
+        *ret_end = OPEN_IS_DONE;
+        return 0;
+    }
+    if (has_lost_permission(t, t->run)) {
+        stream_run_end_transaction(t->run);
+        stream_run_fail(t->run, SQLITE_AUTH,
+                        "permission denied: the account no longer has the permission execute, so the "
+                        "transaction was rolled back");
+        return 0;
+    }
+    if (t->is_concurrent && !fits_head(t)) {
+        return ask_for_turn(t, ret_end, e);
+    }
+    TRY(need_snapshot(t, e));
+    if (must_pause(t)) {
+        return 0;
+    }
+    if (!t->is_concurrent && has_lost_ids(t)) {
+        open_transaction_stop(t, STREAM_CONFLICT);
+    } else if (!command_version_has(t->lease.connection->command_version, ABILITY_CHECKED_COMMIT) &&
+               t->writes_use_stores &&
+               touched_since(&t->limits.shared->touched, &t->use.tables, t->use_index)) {
+        open_transaction_stop(t, STREAM_CHANGED); /* its entry would not detect the change */
+    } else if (private_connection_has_violations(t->lease.connection)) {
+        stream_run_fail(t->run, SQLITE_CONSTRAINT_FOREIGNKEY, FOREIGN_KEYS_FAILED);
+    } else {
+        *ret_end = OPEN_COMMITS;
+    }
+    return 0;
+}
+
+static int end_savepoint(struct open_transaction *t, const struct step *step,
+                         enum open_transaction_end *ret_end, struct error *e)
+{
+    size_t depth = trail_find_savepoint(&t->trail, step_savepoint_of(step->statement.sql).hash);
+
+    if (depth == 0) {
+        stream_run_lack_savepoint(t->run, step);
+        return 0;
+    }
+    if (step->kind == STEP_RELEASE && depth == 1 && t->config.by_savepoint) {
+        stream_run_note_commit(t->run);
+        return commit(t, ret_end, e);
+    }
+    TRY(step->kind == STEP_RELEASE ? release_savepoints(t, depth - 1, e) : roll_back_to(t, depth, e));
+    stream_run_succeed(t->run);
+    return 0;
+}
+
+/* ---- requests ---- */
+
+/* True if STEP is the first write of a deferred transaction, as far as its keywords show. A check of the
+ * database counts if no read precedes it, so that it gets the time of a migration. */
+static bool is_first_write(const struct open_transaction *t, const struct stream_run *run,
+                           const struct step *step)
+{
+    if (t->is_deferred && t->numbers == 0 && step->kind == STEP_OTHER &&
+        check_statement_is(step->statement.sql)) {
+        return true;
+    }
+    return t->is_deferred && step_may_write(step) &&
+           (step->kind == STEP_CALL || (step->kind == STEP_WRITE && stream_run_may_write(run)));
+}
+
+/* Completes the step, unless the transaction is stopped or late, or *RET_END names what the step needs.
+ * Errors: failures of this node. */
+static int run_step(struct open_transaction *t, const struct step *step, enum open_transaction_end *ret_end,
+                    struct error *e)
+{
+    if (t->defers_keys && (t->run->stream.settings.flags & STREAM_DEFER_FOREIGN_KEYS) == 0 &&
+        step->kind != STEP_ROLLBACK) {
+        TRY(end_deferral(t, e));
+        if (must_pause(t)) {
+            return 0;
+        }
+        t->defers_keys = false;
+    }
+    switch (step->kind) {
+    case STEP_COMMIT: return commit(t, ret_end, e);
+    case STEP_ROLLBACK:
+        stream_run_end_transaction(t->run);
+        stream_run_succeed(t->run);
+        return 0;
+    case STEP_SAVEPOINT: return add_savepoint(t, step, e);
+    case STEP_RELEASE:
+    case STEP_ROLLBACK_TO: return end_savepoint(t, step, ret_end, e);
+    default: break;
+    }
+    if (is_first_write(t, t->run, step)) {
+        *ret_end = OPEN_NEEDS_TURN;
+        return 0;
+    }
+    TRY(need_snapshot(t, e));
+    if (must_pause(t)) {
+        return 0;
+    }
+    t->statement_ns = store_now_ns(t->limits.config);
+    if (step->kind == STEP_CALL) {
+        return add_call(t, step, e);
+    }
+    bool was_unknown = t->ids.footprint.is_unknown;
+    TRY(follow(t, t->lease.connection, true, e));
+    int rv = run_statement(t, step, ret_end, e);
+    if (t->lease.connection != NULL) {
+        stop_following(t->lease.connection);
+    }
+    if (t->limits.is_late && rv == 0) { /* it has not failed, and runs again */
+        t->ids.footprint.is_unknown = was_unknown;
+    }
+    return rv;
+}
+
+/* A migration can spend minutes in one instruction of SQLite. */
+static bool must_stop_reading(void *transaction)
+{
+    struct open_transaction *t = transaction;
+
+    return open_transaction_migrates(t) && t->lease.connection != NULL && is_stopped(t);
+}
+
+static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t disk_bytes)
+{
+    enum open_transaction_end end = OPEN_CONTINUES;
+    struct stream_run *run = t->run;
+    struct step step;
+    struct error e;
+
+    while (end == OPEN_CONTINUES && run->stream.phase == STREAM_OPEN && !is_stopped(t) &&
+           stream_run_next(run, &step)) {
+        uint64_t written, spilled = t->spilled;
+
+        atomic_store(&t->runs, step_is_statement(step.kind) ? step.bytes.p : NULL);
+        write_quota_begin(disk_bytes, is_stopped, t);
+        read_stop_begin(must_stop_reading, t);
+        int rv = run_step(t, &step, &end, &e);
+        read_stop_end();
+        if (write_quota_end(&written)) {
+            open_transaction_stop(t, STREAM_NO_ROOM);
+        }
+        atomic_store(&t->runs, NULL);
+        t->written += written;
+        t->spilled = t->lease.connection != NULL ? private_connection_spilled_bytes(t->lease.connection) : 0;
+        uint64_t kept = t->spilled > spilled ? t->spilled - spilled : 0; /* the other files are deleted */
+        disk_bytes -= kept < disk_bytes ? kept : disk_bytes;
+        if (rv != 0) {
+            private_lease_give_up(&t->lease, false);
+        }
+        if (rv != 0 && !is_stopped(t)) {
+            stream_fail(&run->stream, STREAM_LOST);
+            stream_run_refuse(run, &e);
+        }
+        if (end == OPEN_CONTINUES && cursor_left(&run->left) > 0) {
+            private_run_is_over(&t->limits); /* a short statement never checks the clock itself */
+        }
+        end = t->awaits_predecessor ? OPEN_NEEDS_PREDECESSOR : end;
+        end = t->limits.is_late ? OPEN_IS_LONG : end;
+    }
+    if (is_stopped(t) && run->stream.phase == STREAM_OPEN) {
+        stream_fail(&run->stream, (enum stream_failure)atomic_load(&t->limits.stopped));
+    }
+    return end != OPEN_IS_DONE && run->stream.phase != STREAM_OPEN ? OPEN_ENDED : end;
+}
+
+/* Decides whether T yields its snapshot to a checkpoint. A transaction that only reads cannot move to a later
+ * snapshot. */
+static enum lease_policy habit_of(const struct open_transaction *t)
+{
+    bool can_replay = t->limits.has_turn || (t->has_written && t->trail.has_answers);
+    uint64_t elapsed_ns = t->is_concurrent ? t->elapsed_ns : t->trail.cost.elapsed_ns;
+
+    if (can_replay && !t->use.stores && elapsed_ns <= CHEAP_NS) {
+        return LEASE_YIELDS;
+    }
+    if (open_transaction_migrates(t)) {
+        return LEASE_INSISTS; /* a replay would run its long statements once more */
+    }
+    return t->is_concurrent || t->is_deferred ? LEASE_KEEPS_BRIEFLY : LEASE_KEEPS;
+}
+
+/* The policy of a deferred transaction at its first write. It may have the turn already, and then continues
+ * on its snapshot. But it must not block a checkpoint while it waits. */
+static enum lease_policy habit_before_turn(const struct open_transaction *t)
+{
+    return t->use.stores ? LEASE_KEEPS_BRIEFLY : LEASE_YIELDS;
+}
+
+enum open_transaction_end open_transaction_run(struct open_transaction *t, struct stream_run *run,
+                                               uint64_t time_ms, uint64_t disk_bytes)
+{
+    t->run = run;
+    t->time_ms = time_ms;
+    t->began_ns = store_now_ns(t->limits.config);
+    t->limits.rights = run->rights;
+    private_lease_enter(&t->lease);
+    begin_brief_time(t);
+    enum open_transaction_end end = run_steps(t, disk_bytes);
+    t->is_long = t->is_long || t->limits.is_late;
+    t->limits.is_late = t->awaits_predecessor = false;
+    bool will_write = t->is_deferred && end == OPEN_NEEDS_TURN;
+    bool goes_on = end == OPEN_CONTINUES || end == OPEN_IS_LONG || end == OPEN_NEEDS_PREDECESSOR;
+    if (!goes_on && !will_write && !(end == OPEN_COMMITS && open_transaction_can_pass_on(t))) {
+        private_lease_give_up(&t->lease, true);
+    }
+    struct private_connection *c = t->lease.connection;
+    if (c != NULL && (t->is_concurrent || t->is_deferred) &&
+        private_connection_memory(c) > share_of(t, concurrent_bytes(t))) {
+        private_connection_shrink(c);
+    }
+    t->may_hold = c != NULL;
+    atomic_store(&t->lease.habit, (int)(will_write ? habit_before_turn(t) : habit_of(t)));
+    private_lease_leave(&t->lease);
+    private_run_close(&t->limits);
+    return end;
+}
+
+/* True if the COMMIT needs no thread. The snapshot then stays until the transaction is freed or checked, so
+ * it must be small. */
+static bool commits_at_once(struct open_transaction *t)
+{
+    return command_version_has(t->config.command_version, ABILITY_CHECKED_COMMIT) && !t->has_violations &&
+           t->memory <= concurrent_bytes(t) && t->spilled == 0 &&
+           (t->is_concurrent ? fits_head(t) : !t->trail.has_answers && !has_lost_ids(t));
+}
+
+bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run *run,
+                                  enum open_transaction_end *ret_end)
+{
+    struct step step;
+
+    if (is_stopped(t)) {
+        return false;
+    }
+    if (!stream_run_next(run, &step)) {
+        *ret_end = OPEN_CONTINUES;
+        return true;
+    }
+    if (is_first_write(t, run, &step)) {
+        atomic_store(&t->lease.habit, habit_before_turn(t));
+        *ret_end = OPEN_NEEDS_TURN;
+        return true;
+    }
+    bool commits = step.kind == STEP_COMMIT && t->trail.kept > 0;
+    if (commits ? !commits_at_once(t) || has_lost_permission(t, run)
+                : step.kind != STEP_COMMIT && step.kind != STEP_ROLLBACK) {
+        return false;
+    }
+    atomic_store(&t->lease.habit, LEASE_YIELDS);
+    if (commits) {
+        *ret_end = OPEN_COMMITS;
+        return true;
+    }
+    stream_run_end_transaction(run);
+    stream_run_succeed(run);
+    *ret_end = step.kind == STEP_COMMIT ? OPEN_IS_DONE : OPEN_ENDED;
+    return true;
+}
+
+/* ---- predecessor and successor ---- */
+
+void open_transaction_record_footprint(struct open_transaction *t)
+{
+    t->records_footprint = t->records_footprint || !t->has_written;
+}
+
+/* A call of a store's procedure runs only in the entry, and may write the clients' tables by a trigger. */
+bool open_transaction_has_calls(const struct open_transaction *t)
+{
+    for (uint32_t i = 0; i < t->trail.count; i++) {
+        if (t->trail.item[i].kept && t->trail.item[i].kind == TRAIL_CALL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool open_transaction_can_pass_on(const struct open_transaction *t)
+{
+    bool is_small = t->trail.cost.elapsed_ns <= CHEAP_NS && t->spilled == 0 &&
+                    t->memory <= concurrent_bytes(t) && t->memory <= t->config.memory_max / INHERITED_SHARE;
+
+    return command_version_has(t->config.command_version, ABILITY_CHAIN) && !t->config.concurrent &&
+           is_small && t->base_covers && !t->is_interrupted && t->trail.savepoints == 0 && !t->defers_keys &&
+           !open_transaction_migrates(t) && !open_transaction_has_calls(t) && !t->has_commit_effects;
+}
+
+/* True if a replay would show whether the connection of a predecessor gives T the same answers. */
+static bool can_succeed(const struct open_transaction *t)
+{
+    bool uses_only_rows = !t->use.stores && !t->use.schema && !t->use.header;
+
+    return !t->config.concurrent && !t->has_offer && !t->has_written && uses_only_rows &&
+           (t->numbers == 0 || (can_move(t) && t->elapsed_ns <= CHEAP_NS));
+}
+
+bool open_transaction_pass_on(struct open_transaction *t, struct open_transaction *successor)
+{
+    if (!open_transaction_can_pass_on(t) || !can_succeed(successor) ||
+        successor->config.command_version != t->config.command_version ||
+        !private_lease_pass_on(&t->lease, &successor->offered)) {
+        return false;
+    }
+    t->may_hold = false;
+    successor->offered_base = command_link(t->config.seed, t->base);
+    successor->has_offer = successor->has_predecessor = true;
+    return true;
+}
+
+void open_transaction_settle(struct open_transaction *t)
+{
+    t->has_predecessor = false;
+}
+
+bool open_transaction_depends_on(const struct open_transaction *t, const struct open_transaction *earlier)
+{
+    return !knows_footprint(t) || !knows_footprint(earlier) ||
+           footprint_depends(&earlier->ids.footprint, &t->ids.footprint, 0);
+}
+
+/* ---- the check of a concurrent COMMIT ---- */
+
+enum open_transaction_order open_transaction_order(struct open_transaction *t, struct open_transaction *other,
+                                                   enum open_transaction_state state)
+{
+    const struct footprint *own = &t->ids.footprint;
+
+    if (!row_ids_would_pass(ids_of(t), &t->ids, &other->ids, state == OPEN_WAITS_TO_COMMIT)) {
+        return ORDER_FREE;
+    }
+    if (state != OPEN_RUNS && has_lost_ids(other)) {
+        return ORDER_FREE;
+    }
+    if (state != OPEN_RUNS && footprint_depends(own, &other->ids.footprint, UINT64_MAX)) {
+        return ORDER_NEEDED;
+    }
+    return footprint_only_inserts(own) ? ORDER_FREE : ORDER_UNSURE;
+}
+
+bool open_transaction_needs_order(const struct open_transaction *t)
+{
+    return t->ids.reservations > 1 && (t->has_lost_its_ids || footprint_scans_own_table(&t->ids.footprint));
+}
+
+bool open_transaction_is_current(struct open_transaction *t, uint64_t index)
+{
+    return t->index == index && !t->was_checked && !has_lost_ids(t);
+}
+
+static void on_written(void *ctx, const struct access *write)
+{
+    struct open_transaction *t = ctx;
+
+    row_ids_note(ids_of(t), write, &t->ids);
+}
+
+enum open_transaction_check open_transaction_check(struct open_transaction *t, const struct rights *rights,
+                                                   struct private_connection *head)
+{
+    struct trail_replay replay = {.has_savepoints = false};
+    struct error ignored;
+
+    assert(t->is_concurrent && t->trail.has_answers);
+    if (t->may_hold) {
+        private_lease_close(&t->lease);
+        t->may_hold = false;
+    }
+    t->was_checked = true;
+    t->limits.rights = rights;
+    t->limits.until_ns = store_now_ns(t->limits.config) + 2 * (uint64_t)BRIEF_NS;
+    head->finder.noted = on_written;
+    head->finder.ctx = t;
+    int rv = replay_on(t, head, &replay, &ignored);
+    head->finder.noted = NULL;
+    private_run_close(&t->limits);
+    if (rv != 0 || is_stopped(t)) {
+        return CHECK_FAILED;
+    }
+    if (t->limits.is_late) {
+        t->limits.is_late = false;
+        return CHECK_NEEDS_TURN;
+    }
+    if (!replay.is_same || has_lost_ids(t) || private_connection_has_violations(head)) {
+        return CHECK_CONFLICT;
+    }
+    row_ids_note_commit(ids_of(t), &t->ids, t->config.seed);
+    head->base = command_link(t->config.seed, t->base);
+    return CHECK_PASSED;
+}
+
+/* ---- invariants ---- */
+
+static const char *check_kind(const struct open_transaction *t)
+{
+    if (!t->config.writes && (t->has_footprint || t->has_written)) {
+        return "open_transaction: a reading transaction has no footprint, and has not written";
+    }
+    if (t->config.concurrent) {
+        return t->has_footprint ? NULL
+                                : "open_transaction: a transaction that began as concurrent has a footprint";
+    }
+    if (t->is_concurrent || t->was_checked) {
+        return "open_transaction: only a transaction that began as concurrent is checked";
+    }
+    if (t->config.deferred) {
+        return t->has_written && (t->is_deferred || t->needs > 0)
+                   ? "open_transaction: a deferred transaction writes only on a snapshot that came with the "
+                     "turn"
+                   : NULL;
+    }
+    return (t->is_long && t->config.writes) || t->is_behind || t->trail.has_answers
+               ? "open_transaction: an exclusive transaction is never long; like a reading one, it is never "
+                 "behind, and has no answers"
+               : NULL;
+}
+
+static const char *check_use(const struct open_transaction *t)
+{
+    if (t->writes_use_stores && (!t->has_written || t->base_covers)) {
+        return "open_transaction: the base does not cover a write that uses the stores";
+    }
+    if ((t->use_is_old || !t->base_covers) && !(t->use.stores || t->use.schema || t->use.header)) {
+        return "open_transaction: the base covers all but the stores, the schema and the header";
+    }
+    return !t->use_is_old && t->use_index != t->index
+               ? "open_transaction: use_index follows the snapshot until the use is old"
+               : NULL;
+}
+
+const char *open_transaction_check_state(const struct open_transaction *t, bool is_concurrent)
+{
+    const char *broken = check_kind(t);
+
+    if (broken != NULL) {
+        return broken;
+    }
+    if (t->is_concurrent != is_concurrent) {
+        return "open_transaction: a transaction is concurrent until it gets the turn";
+    }
+    if (t->limits.is_late || (t->is_interrupted && !t->is_long)) {
+        return "open_transaction: a run that is late leaves a long transaction";
+    }
+    if (t->trail.kept > 0 && !t->has_written) {
+        return "open_transaction: only a transaction that has written keeps statements";
+    }
+    if (t->may_hold && (t->is_concurrent ? t->was_checked : t->limits.has_turn && t->trail.has_answers)) {
+        return "open_transaction: the check of a COMMIT and the turn end the snapshot";
+    }
+    return check_use(t);
+}

@@ -1,0 +1,44 @@
+/* pin: a read-only connection that holds one snapshot for the private connections (private_connection.h) that
+ * use it, so that no checkpoint changes what they read.
+ *
+ *     new ── take ── end ── take ── ...
+ *
+ * Threads: one at a time; between take and end, many may read the public fields. */
+#ifndef QUORATE_STORAGE_TRANSACTIONS_PIN_H
+#define QUORATE_STORAGE_TRANSACTIONS_PIN_H
+
+#include "base/list.h"
+#include "storage/command/foreign_keys_default.h"
+#include "storage/sqlite/connection.h"
+#include "storage/sqlite/dispatch.h"
+#include "storage/sqlite/wal_index.h"
+
+struct pin {
+    struct wal_index wal_index;
+    enum which_sqlite sqlite; /* the one that was selected at pin_new() */
+
+    /* Set and used by the owner. */
+    uint64_t index;                 /* applied index of the snapshot */
+    uint8_t command_version;        /* at that index */
+    enum foreign_keys_default keys; /* at that index */
+    uint64_t instructions_max;      /* at that index */
+    uint64_t changes;               /* the store's count of changes then (store_types.h) */
+    uint64_t ids_clock;             /* row_ids_clock() then */
+    unsigned users;
+    struct list link;
+
+    /* Private. */
+    sqlite3 *db;
+    sqlite3_stmt *read;
+};
+
+/* Errors, here and below, are failures of this node. After an error only pin_free() may be called. */
+int pin_new(const struct connection_place *place, struct pin **ret_pin, struct error *e);
+/* May be called in any state. Accepts NULL. */
+void pin_free(struct pin *pin);
+
+/* Takes the newest snapshot. The writer is stopped during the call, which takes microseconds. */
+int pin_take(struct pin *pin, struct error *e);
+void pin_end(struct pin *pin);
+
+#endif

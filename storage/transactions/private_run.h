@@ -1,0 +1,85 @@
+/* private_run: runs the statements of one transaction on a private connection, within the transaction's
+ * limits: each statement for the first time, and the whole trail (statement_log.h) in a replay.
+ *
+ * Errors are failures of this node, after which the connection cannot be used. Threads: one at a time; any
+ * thread may call private_run_stop(). */
+#ifndef QUORATE_STORAGE_TRANSACTIONS_PRIVATE_RUN_H
+#define QUORATE_STORAGE_TRANSACTIONS_PRIVATE_RUN_H
+
+#include "storage/execute/stream_run.h"
+#include "storage/sqlite/memory_watch.h"
+#include "storage/transactions/statement_log.h"
+
+enum {
+    PRIVATE_NOT_STOPPED = -1,
+    PRIVATE_MIGRATION_BYTES = 16 * 1024 * 1024, /* a write that reads more passes over a large table */
+};
+
+/* Memory of the caller, which sets the first group of fields. */
+struct private_run {
+    const struct store_config *config;
+    const struct store_shared *shared;
+    const uint8_t *seed;         /* COMMAND_SEED_BYTES; no client knows it */
+    uint64_t memory_max;         /* bytes */
+    const struct rights *rights; /* NULL for all permissions */
+    uint64_t until_ns;           /* deadline at which a statement is interrupted; 0 for none */
+    atomic_int stopped;          /* enum stream_failure, or PRIVATE_NOT_STOPPED */
+    bool has_turn;               /* true if the transaction is exclusive */
+    /* True if the transaction is a migration: the pages in its temporary file then do not count as memory. A
+     * write that passes over a large table sets it, too, if the transaction has the turn. */
+    atomic_bool migrates;
+
+    bool needs_turn; /* true if such a write has filled the memory without the turn; it is late, once */
+    bool is_late;    /* true if UNTIL_NS has interrupted a statement; the caller clears it */
+
+    /* Private. */
+    struct private_connection *connection;
+    struct memory_watch memory; /* of the statement that runs */
+    bool writes;                /* that statement */
+    struct buf result;
+};
+
+/* Frees the last result. */
+void private_run_close(struct private_run *r);
+/* Interrupts the running statement, and lets no further one run. Only the first FAILURE is recorded. */
+void private_run_stop(struct private_run *r, enum stream_failure failure);
+static inline bool private_run_is_stopped(const struct private_run *r)
+{
+    return atomic_load(&r->stopped) != PRIVATE_NOT_STOPPED;
+}
+
+/* Checks the deadline. Returns true if R is late or stopped. */
+bool private_run_is_over(struct private_run *r);
+
+/* Runs STATEMENT with the kind, the record and the room of ITEM. A write may take up to INSTRUCTIONS.
+ * *RET_RESULT is borrowed from R, and is meaningless if R is stopped or late. */
+int private_run_once(struct private_run *r, struct private_connection *c, const struct trail_item *item,
+                     struct cursor statement, uint64_t instructions, struct stream_result *ret_result,
+                     struct error *e);
+/* Returns the cost of ITEM, which is the write that ran last. */
+int private_run_cost(struct private_connection *c, const struct trail_item *item,
+                     const struct stream_result *result, struct trail_cost *ret_cost, struct error *e);
+/* Hashes everything that a client learns from RESULT. */
+int private_run_hash(const struct private_run *r, struct private_connection *c,
+                     const struct stream_result *result, uint8_t ret_hash[PRIVATE_HASH_BYTES],
+                     struct error *e);
+
+struct trail_replay {
+    /* True if the tables may have changed, so that all answers are compared. Otherwise only the kept writes
+     * run, and their effect is compared. */
+    bool compares;
+    bool has_savepoints; /* true to create the open savepoints again */
+    /* A long read before the first write is skipped if its tables have not changed since this index. With 0,
+     * none is skipped. */
+    uint64_t read_at;
+
+    /* Results. */
+    bool is_same;
+    uint32_t differs; /* with COMPARES, and unless IS_SAME: the item whose answer differs */
+};
+
+/* Replays TRAIL on C, which has not run it yet. If an answer differs, C is left with a part of the trail. */
+int private_run_replay(struct private_run *r, struct private_connection *c, struct trail *trail,
+                       struct trail_replay *replay, struct error *e);
+
+#endif

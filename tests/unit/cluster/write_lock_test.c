@@ -1,0 +1,287 @@
+/* Who gets the turn, and when. Consensus, the applier and the clock are played by the test. */
+#include "cluster/requests/write_lock.h"
+
+#include "raft_glue/applier.h"
+#include "tests/unit/test.h"
+
+enum { SECOND_US = 1000000, CLIENTS = 4 };
+
+struct consensus {
+    bool leads;
+    uint64_t last;
+};
+
+struct client {
+    struct turn_ticket ticket;
+    enum { NOT_CALLED, HAS_TURN, SENT_AWAY } state;
+};
+
+static struct {
+    struct env env;
+    struct consensus consensus;
+    struct store_position applied;
+    struct context context;
+    struct turn turn;
+    uint64_t now_us;
+    struct client client[CLIENTS];
+} scene;
+
+static uint64_t now_us(struct env *env)
+{
+    return scene.now_us;
+}
+
+static struct env_timer *timer_new(struct env *env, void (*fire)(void *owner), void *owner)
+{
+    return (struct env_timer *)(void *)&scene;
+}
+
+static void timer_start(struct env_timer *timer, uint64_t at_us)
+{
+}
+
+bool consensus_leads(const struct consensus *c)
+{
+    return c->leads;
+}
+
+uint64_t batcher_last_index(const struct batcher *b)
+{
+    return scene.consensus.last;
+}
+
+const struct store_position *applier_position(const struct applier *a)
+{
+    return &scene.applied;
+}
+
+static int set_up(void **state)
+{
+    static const struct env_ops ops = {.now_us = now_us, .timer_new = timer_new, .timer_start = timer_start};
+    static const struct replica_config config = {.transaction_turn_ms = 5000};
+
+    memset(&scene, 0, sizeof scene);
+    scene.env.ops = &ops;
+    scene.consensus.leads = true;
+    scene.context = (struct context){.config = &config, .env = &scene.env, .consensus = &scene.consensus};
+    scene.turn.context = &scene.context;
+    scene.now_us = SECOND_US;
+    return turn_open(&scene.turn, NULL);
+}
+
+#define TURN_TEST(name) TEST_CASE_WITH(name, set_up, NULL)
+
+static void on_called(struct turn_ticket *ticket, bool has)
+{
+    CONTAINER_OF(ticket, struct client, ticket)->state = has ? HAS_TURN : SENT_AWAY;
+}
+
+static void begin(unsigned i, uint64_t party)
+{
+    scene.client[i] = (struct client){.ticket = {.called = on_called, .is_exclusive = true, .party = party}};
+    turn_wait(&scene.turn, &scene.client[i].ticket);
+    turn_poll(&scene.turn);
+}
+
+/* Whether it may go on at once. */
+static bool send_write(unsigned i, const char *sql, bool patient)
+{
+    struct buf bytes = {.max = SIZE_MAX};
+    struct command command;
+
+    command_put_sql(&bytes, COMMAND_SQL_EXECUTE, 0, 1);
+    command_put_statement(&bytes, sql, strlen(sql), 0);
+    assert_int_equal(command_decode(bytes.data, bytes.len, &command, NULL), 0);
+    scene.client[i] = (struct client){.ticket = {.called = on_called, .patient = patient}};
+    bool goes_on = turn_take_for(&scene.turn, &scene.client[i].ticket, &command);
+    buf_close(&bytes);
+    return goes_on;
+}
+
+static void leave(unsigned i)
+{
+    turn_leave(&scene.turn, &scene.client[i].ticket);
+    turn_poll(&scene.turn);
+}
+
+static void pass(unsigned seconds)
+{
+    scene.now_us += (uint64_t)seconds * SECOND_US;
+    turn_poll(&scene.turn);
+}
+
+TURN_TEST(a_transaction_waits_until_the_writes_before_it_have_ended)
+{
+    assert_true(send_write(0, "DELETE FROM t", false));
+    begin(1, 1);
+    assert_false(send_write(2, "DELETE FROM t", false));
+    assert_int_equal(scene.client[1].state, NOT_CALLED);
+    leave(0);
+    assert_int_equal(scene.client[1].state, HAS_TURN);
+    assert_int_equal(scene.client[2].state, NOT_CALLED);
+}
+
+TURN_TEST(it_also_waits_for_a_write_that_was_given_up_in_the_log)
+{
+    assert_true(send_write(0, "DELETE FROM t", false));
+    scene.consensus.last = 7;
+    turn_wait_for_log(&scene.turn);
+    leave(0);
+    begin(1, 1);
+    assert_int_equal(scene.client[1].state, NOT_CALLED);
+    scene.applied.index = 7;
+    turn_poll(&scene.turn);
+    assert_int_equal(scene.client[1].state, HAS_TURN);
+}
+
+TURN_TEST(a_wrong_transition_is_reported_and_stops_nothing)
+{
+    struct command recount = {.op = COMMAND_RECOUNT};
+
+    assert_true(turn_take_for(&scene.turn, &scene.client[0].ticket, &recount));
+    assert_null(turn_check_state(&scene.turn, 1));
+
+    assert_true(turn_take_for(&scene.turn, &scene.client[0].ticket, &recount));
+
+    assert_non_null(strstr(turn_check_state(&scene.turn, 2), "TICKET_HAS is followed only by"));
+}
+
+TURN_TEST(single_writes_go_before_the_next_transaction)
+{
+    begin(0, 1);
+    begin(1, 2);
+    assert_false(send_write(2, "DELETE FROM t", false));
+    leave(0);
+    assert_int_equal(scene.client[2].state, HAS_TURN);
+    assert_int_equal(scene.client[1].state, NOT_CALLED);
+    leave(2);
+    assert_int_equal(scene.client[1].state, HAS_TURN);
+}
+
+TURN_TEST(reads_and_procedures_of_stores_need_no_turn)
+{
+    begin(0, 1);
+    assert_true(send_write(1, "CALL queue.put('q', 1); SELECT 1", false));
+    assert_true(send_write(1, "CALL \"log.append\"", false));
+    assert_false(send_write(1, "CALL queue.put('q', 1); DELETE FROM t", false));
+    assert_false(send_write(2, "CALL my_procedure()", false));
+}
+
+TURN_TEST(a_turn_is_over_after_its_time_if_more_than_a_job_waits)
+{
+    begin(0, 1);
+    assert_false(send_write(1, "CALL nightly_job()", true));
+    pass(4);
+    assert_false(send_write(2, "DELETE FROM t", false));
+    assert_false(turn_is_over(&scene.turn, 0));
+    pass(1);
+    assert_true(turn_is_over(&scene.turn, 0));
+    leave(2);
+    assert_false(turn_is_over(&scene.turn, 0));
+}
+
+TURN_TEST(a_party_rests_for_as_long_as_it_has_made_others_wait)
+{
+    begin(0, 1);
+    assert_false(send_write(1, "DELETE FROM t", false));
+    pass(3);
+    leave(0);
+    leave(1);
+    begin(0, 1);
+    assert_true(send_write(1, "DELETE FROM t", false));
+    leave(1);
+    begin(2, 2);
+    assert_int_equal(scene.client[2].state, HAS_TURN);
+    leave(2);
+    pass(2);
+    assert_int_equal(scene.client[0].state, NOT_CALLED);
+    pass(1);
+    assert_int_equal(scene.client[0].state, HAS_TURN);
+}
+
+TURN_TEST(its_transactions_that_already_wait_rest_too)
+{
+    begin(0, 1);
+    begin(1, 1);
+    begin(2, 2);
+    pass(5);
+    leave(0);
+    assert_int_equal(scene.client[2].state, HAS_TURN);
+    leave(2);
+    pass(5);
+    assert_int_equal(scene.client[1].state, HAS_TURN);
+}
+
+TURN_TEST(it_does_not_rest_for_its_own_transactions)
+{
+    begin(0, 1);
+    begin(1, 1);
+    pass(3);
+    leave(0);
+    leave(1);
+    begin(2, 1);
+    assert_int_equal(scene.client[2].state, HAS_TURN);
+}
+
+TURN_TEST(all_that_wait_are_sent_away_when_the_node_leads_no_longer)
+{
+    begin(0, 1);
+    begin(1, 2);
+    assert_false(send_write(2, "DELETE FROM t", false));
+    scene.consensus.leads = false;
+    turn_poll(&scene.turn);
+    assert_int_equal(scene.client[1].state, SENT_AWAY);
+    assert_int_equal(scene.client[2].state, SENT_AWAY);
+    assert_int_equal(turn_waiting(&scene.turn), 0);
+}
+
+static void ask_for_commits(void)
+{
+    scene.client[0] =
+        (struct client){.ticket = {.called = on_called, .is_exclusive = true, .of_commits = true}};
+    turn_wait(&scene.turn, &scene.client[0].ticket);
+    turn_poll(&scene.turn);
+}
+
+/* So many COMMITS leave the turn to two single writes. These end, and the next COMMITs ask for it. */
+static void alternate(uint64_t commits)
+{
+    ask_for_commits();
+    assert_false(send_write(1, "DELETE FROM t", false));
+    assert_false(send_write(2, "DELETE FROM t", false));
+    turn_let_writes_pass(&scene.turn, commits);
+    leave(0);
+    ask_for_commits();
+    leave(1);
+    leave(2);
+}
+
+TURN_TEST(many_single_writes_go_twice_between_two_rounds_of_commits)
+{
+    alternate(2);
+
+    assert_true(send_write(1, "DELETE FROM t", false));
+    assert_true(send_write(2, "DELETE FROM t", false));
+    assert_false(send_write(3, "DELETE FROM t", false));
+    leave(1);
+    leave(2);
+    assert_int_equal(scene.client[0].state, HAS_TURN);
+}
+
+TURN_TEST(commits_wait_only_briefly_for_single_writes_that_do_not_come)
+{
+    alternate(2);
+    assert_int_equal(scene.client[0].state, NOT_CALLED);
+
+    scene.now_us += SECOND_US / 100;
+    turn_poll(&scene.turn);
+
+    assert_int_equal(scene.client[0].state, HAS_TURN);
+}
+
+TURN_TEST(many_commits_do_not_wait_for_few_single_writes)
+{
+    alternate(8);
+
+    assert_int_equal(scene.client[0].state, HAS_TURN);
+}
