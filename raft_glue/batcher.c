@@ -639,12 +639,12 @@ void batcher_refuse_running(struct batcher *b, uint32_t position, const struct w
     if (b->running == NULL) {
         return;
     }
-    if (position == HEAD_NO_COMMAND && b->running->count > 1) {
+    if (position == SPECULATIVE_NO_COMMAND && b->running->count > 1) {
         b->count_max = b->running->count / 2;
         batcher_stop_run(b);
         return;
     }
-    refuse_at(b, position != HEAD_NO_COMMAND ? position : 0,
+    refuse_at(b, position != SPECULATIVE_NO_COMMAND ? position : 0,
               &(struct batcher_answer){.error = cost->why, .index = b->running->index, .over_limit = cost});
 }
 
@@ -658,7 +658,7 @@ static bool runs_at_end_of_log(const struct batcher *b)
 }
 
 /* The entry has passed its run. Returns true if it was appended. */
-static bool append_running(struct batcher *b, const struct head_outcome *outcome)
+static bool append_running(struct batcher *b, const struct speculative_outcome *outcome)
 {
     struct batcher_batch *sent = b->running;
     struct batcher_answer refused;
@@ -676,7 +676,7 @@ static bool append_running(struct batcher *b, const struct head_outcome *outcome
     add_batch(b, sent);
     metric_add(&b->counters[C_BATCHES], 1);
     metric_add(&b->counters[C_COMMANDS], sent->count);
-    b->pending_index = outcome->end == HEAD_PENDING ? sent->index : 0;
+    b->pending_index = outcome->end == SPECULATIVE_PENDING ? sent->index : 0;
     b->pending_term = sent->term;
     b->is_on_thread = true; /* a callback must not begin the next run in the payload */
     int rv = consensus_submit(b->config.consensus, LOG_COMMANDS, b->payload.data, (uint32_t)b->payload.len,
@@ -689,7 +689,7 @@ static bool append_running(struct batcher *b, const struct head_outcome *outcome
     return rv == 0;
 }
 
-bool batcher_ran(struct batcher *b, const struct head_outcome *outcome)
+bool batcher_ran(struct batcher *b, const struct speculative_outcome *outcome)
 {
     assert(b->is_on_thread);
     b->is_on_thread = false;
@@ -698,19 +698,19 @@ bool batcher_ran(struct batcher *b, const struct head_outcome *outcome)
         return false;
     }
     switch (outcome->end) {
-    case HEAD_PENDING:
-    case HEAD_PASSED: return append_running(b, outcome);
-    case HEAD_REFUSED: batcher_refuse_running(b, outcome->position, &outcome->cost); return false;
-    case HEAD_NOT_ALONE:
+    case SPECULATIVE_PENDING:
+    case SPECULATIVE_PASSED: return append_running(b, outcome);
+    case SPECULATIVE_REFUSED: batcher_refuse_running(b, outcome->position, &outcome->cost); return false;
+    case SPECULATIVE_NOT_ALONE:
         if (b->running->commands[outcome->position] != NULL) {
             b->running->commands[outcome->position]->alone = true;
         }
         break;
-    case HEAD_TOO_EARLY: b->pending_index = 0; break;
-    case HEAD_CHANGES_SQLITE: break;
+    case SPECULATIVE_TOO_EARLY: b->pending_index = 0; break;
+    case SPECULATIVE_CHANGES_SQLITE: break;
     }
     batcher_stop_run(b);
-    if (outcome->end == HEAD_CHANGES_SQLITE) {
+    if (outcome->end == SPECULATIVE_CHANGES_SQLITE) {
         batcher_write_header(b);
     }
     return false;
@@ -723,7 +723,7 @@ bool batcher_runs_alone(const struct batcher *b, const struct batcher_command *c
 
 uint64_t batcher_allowed_ms(const struct batcher *b, uint32_t position)
 {
-    return position != HEAD_NO_COMMAND ? b->allowed_ms[position] : UINT32_MAX;
+    return position != SPECULATIVE_NO_COMMAND ? b->allowed_ms[position] : UINT32_MAX;
 }
 
 uint64_t batcher_last_index(const struct batcher *b)

@@ -80,7 +80,7 @@ struct batcher_run {
     struct store_entry entry;
     bool is_long;         /* true if its command is, whatever the header can say */
     bool ignores_options; /* as its command */
-    /* As in struct head_limits. */
+    /* As in struct speculative_limits. */
     bool has_no_client;
     const uint64_t *command_ns;
     const atomic_bool *ends;
@@ -148,13 +148,13 @@ bool batcher_writes_header(const struct batcher *b);
 
 /* The run has ended with OUTCOME, which is NULL after a failure of this node. Returns true if its entry was
  * appended. The owner polls afterwards. */
-bool batcher_ran(struct batcher *b, const struct head_outcome *outcome);
+bool batcher_ran(struct batcher *b, const struct speculative_outcome *outcome);
 /* True if COMMAND is the only one of the entry that runs. NULL stands for one that was cancelled. */
 bool batcher_runs_alone(const struct batcher *b, const struct batcher_command *command);
 /* Stops the run, and puts its commands back into the queue. Returns false if there is none. */
 bool batcher_stop_run(struct batcher *b);
 /* The most time that the command at POSITION of the last run may get anywhere: its TIME_MS, or its ALLOWED_MS
- * if that is more. HEAD_NO_COMMAND has all time. */
+ * if that is more. SPECULATIVE_NO_COMMAND has all time. */
 uint64_t batcher_allowed_ms(const struct batcher *b, uint32_t position);
 /* Stops the run, if there is one, as if the command at POSITION had passed a limit with COST. */
 void batcher_refuse_running(struct batcher *b, uint32_t position, const struct write_cost *cost);

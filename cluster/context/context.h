@@ -72,10 +72,10 @@ struct context {
     struct compactor *compactor;
     struct drain *drain;
     struct trials *trials;
-    struct head_runs *head_runs;
+    struct speculative_runs *speculative_runs;
     struct long_writes *long_writes;
     struct long_entries *long_entries;
-    struct turn *turn;
+    struct write_lock *write_lock;
     struct handover *handover;
     struct repair *repair;
     struct membership *membership;

@@ -70,9 +70,9 @@ void drain_done(struct drain *d, const struct env_work *work)
     }
 }
 
-bool drain_enter(struct drain *d, bool has_turn)
+bool drain_enter(struct drain *d, bool has_lock)
 {
-    bool may = (d->waiting == NULL || has_turn) && d->running == NULL;
+    bool may = (d->waiting == NULL || has_lock) && d->running == NULL;
 
     d->open += may;
     return may;

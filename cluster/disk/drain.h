@@ -36,8 +36,8 @@ void drain_run(struct drain *d, struct env_work *work, bool is_forced);
 void drain_done(struct drain *d, const struct env_work *work);
 
 /* Call before the first statement of a transaction. Returns false if the transaction must wait. One that
- * HAS_TURN waits only for the checkpoint itself: the open ones may be waiting for it. */
-bool drain_enter(struct drain *d, bool has_turn);
+ * HAS_LOCK waits only for the checkpoint itself: the open ones may be waiting for it. */
+bool drain_enter(struct drain *d, bool has_lock);
 /* Call when a transaction that has entered no longer needs its snapshot. */
 void drain_leave(struct drain *d);
 

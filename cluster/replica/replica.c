@@ -180,7 +180,7 @@ void replica_on_changed(void *ctx)
     applier_pace(r->context.applier,
                  consensus_role(r->context.consensus) == CONSENSUS_FOLLOWER ? FOLLOWER_PACE_US : 0);
     applier_poll(r->context.applier);
-    turn_poll(&r->turn);
+    write_lock_poll(&r->write_lock);
     trials_poll(r->context.trials);
     batcher_poll(r->context.batcher);
 }
@@ -232,7 +232,7 @@ void replica_on_advanced(void *ctx)
     complete_waits(r, false);
     membership_applied(&r->membership);
     EACH_PART(r, applied);
-    turn_poll(&r->turn);
+    write_lock_poll(&r->write_lock);
     trials_poll(r->context.trials);
     batcher_poll(r->context.batcher);
     r->compactor.hurries = sqlite_versions_has_old_log(&r->sqlite_versions);
@@ -583,8 +583,9 @@ static bool snapshots_are_idle(const struct replica *r)
 static bool modules_are_idle(struct replica *r)
 {
     return applier_idle(r->context.applier) && trials_idle(r->context.trials) &&
-           head_runs_idle(&r->head_runs) && rpc_idle(r->context.rpc) && !r->space.busy && !r->check.busy &&
-           r->context.dumps == 0 && membership_idle(&r->membership) && snapshots_are_idle(r);
+           speculative_runs_idle(&r->speculative_runs) && rpc_idle(r->context.rpc) && !r->space.busy &&
+           !r->check.busy && r->context.dumps == 0 && membership_idle(&r->membership) &&
+           snapshots_are_idle(r);
 }
 
 static void close_peers(struct replica *r)
@@ -709,7 +710,7 @@ static void schedule_tick(struct replica *r)
         r->idle.since_us = now;
     }
     /* A wait for the turn must end before its client gives up. */
-    bool is_idle = now - r->idle.since_us >= IDLE_AFTER_US && turn_waiting(&r->turn) == 0;
+    bool is_idle = now - r->idle.since_us >= IDLE_AFTER_US && write_lock_waiters(&r->write_lock) == 0;
     r->idle.tick_us = is_idle ? now + UINT64_C(1000) * REPLICA_TICK_MS : 0;
     env_timer_start(
         r->config.env, r->tick,
@@ -762,9 +763,9 @@ void replica_on_tick(void *owner)
     fitness_tick(&r->fitness);
     requests_tick(&r->requests);
     EACH_PART(r, tick);
-    turn_poll(&r->turn);
+    write_lock_poll(&r->write_lock);
     entry_watch_tick(&r->entry_watch);
-    head_runs_tick(&r->head_runs);
+    speculative_runs_tick(&r->speculative_runs);
     trials_tick(r->context.trials);
     long_writes_tick(&r->long_writes);
     long_entries_tick(&r->long_entries);
@@ -844,7 +845,8 @@ const char *replica_check_state(struct replica *r)
         broken = check_parts(r);
     }
     if (broken == NULL) {
-        broken = turn_check_state(&r->turn, trials_commands(c->trials) + batcher_commands(c->batcher));
+        broken =
+            write_lock_check_state(&r->write_lock, trials_commands(c->trials) + batcher_commands(c->batcher));
     }
     if (broken == NULL) {
         broken = membership_check_state(&r->membership);

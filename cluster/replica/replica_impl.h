@@ -53,10 +53,10 @@ struct replica {
 
     struct env_file *lock;
     struct requests requests;
-    struct head_runs head_runs;
+    struct speculative_runs speculative_runs;
     struct long_writes long_writes;
     struct long_entries long_entries;
-    struct turn turn;
+    struct write_lock write_lock;
     struct drain drain;
     struct list parts; /* struct replica_part */
     struct key_clock key_clock;

@@ -679,7 +679,7 @@ static int open_batcher_and_applier(struct replica *r, struct error *e)
         .grace_ms = r->config.election_ms / 2,
         .refuses = replica_refuses,
         .renews_conditions = replica_before_entry,
-        .run = head_runs_start,
+        .run = speculative_runs_start,
         .time_ms = time_of_entry,
         .instructions_max = limit_of_entry,
         .ctx = r,
@@ -727,9 +727,9 @@ static void configure_modules(struct replica *r)
         .heard = confirmations_heard,
     };
     divergence_init(&r->divergence);
-    r->head_runs = (struct head_runs){
+    r->speculative_runs = (struct speculative_runs){
         .context = &r->context, .fatal = fence_apply_failed, .hangs = replica_on_write_hung};
-    r->context.head_runs = &r->head_runs;
+    r->context.speculative_runs = &r->speculative_runs;
     r->capacity = (struct capacity){.context = &r->context, .space = &r->space};
     disk_watch_init(&r->disk_watch);
 }
@@ -748,7 +748,7 @@ static int open_modules(struct replica *r, struct error *e)
     TRY(rpc_new(&r->context, &r->context.rpc, e));
     long_writes_init(&r->long_writes);
     TRY(trials_new(&r->context, fence_apply_failed, replica_on_write_hung, &r->context.trials, e));
-    TRY(turn_open(&r->turn, e));
+    TRY(write_lock_open(&r->write_lock, e));
     TRY(drain_open(&r->drain, e));
     TRY(requests_open(&r->requests, e));
     forwarded_serve(&r->context);
@@ -774,9 +774,9 @@ static void link_modules(struct replica *r, struct env *env)
     r->long_writes.context = &r->context;
     r->context.long_entries = &r->long_entries;
     r->long_entries.context = &r->context;
-    r->context.turn = &r->turn;
+    r->context.write_lock = &r->write_lock;
     r->context.handover = &r->handover;
-    r->turn.context = &r->context;
+    r->write_lock.context = &r->context;
     r->context.drain = &r->drain;
     r->drain = (struct drain){.context = &r->context};
     r->context.membership = &r->membership;
@@ -908,7 +908,7 @@ void replica_free(struct replica *r)
     applier_free(r->context.applier);
     trials_free(r->context.trials);
     batcher_free(r->context.batcher);
-    turn_close(&r->turn);
+    write_lock_close(&r->write_lock);
     drain_close(&r->drain);
     consensus_free(r->context.consensus);
     LIST_EACH_SAFE (&r->parts, link) {

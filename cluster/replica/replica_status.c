@@ -159,9 +159,9 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
                                           .last_copy = r->divergence.has_last_copy,
                                           .index = r->fence.dispute.index};
     s->dispute.count = divergence_against(&r->divergence, s->dispute.others);
-    s->transaction.ms = turn_held_ms(&r->turn);
+    s->transaction.ms = write_lock_held_ms(&r->write_lock);
     s->transaction.open = s->transaction.ms != UINT64_MAX;
-    s->transaction.waiting = turn_waiting(&r->turn);
+    s->transaction.waiting = write_lock_waiters(&r->write_lock);
     s->voters = r->config.voters;
     s->removed = consensus_removed(r->context.consensus);
     if (operator_log_waits_to_begin(r, &waits)) {
@@ -235,7 +235,7 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     batcher_metrics(r->context.batcher, metrics);
     trials_metrics(r->context.trials, metrics);
     long_writes_metrics(&r->long_writes, metrics);
-    metrics_register(metrics, r->turn.counters, TURN_COUNTERS);
+    metrics_register(metrics, r->write_lock.counters, WRITE_LOCK_COUNTERS);
     EACH_PART(r, register_metrics, metrics);
     applier_metrics(r->context.applier, metrics);
     store_metrics(r->context.store, metrics);

@@ -81,7 +81,7 @@ bool long_writes_has_first_of(const struct long_writes *l, const struct long_wri
     LIST_EACH (&l->own, link) {
         const struct long_write *other = CONTAINER_OF(link, struct long_write, link);
 
-        if (w->key != 0 && other != w && other->key == w->key && !other->is_repeat) {
+        if (w->key != 0 && other != w && other->key == w->key && !other->is_retry) {
             return true;
         }
     }
@@ -120,7 +120,7 @@ static unsigned list_own(const struct long_writes *l, struct long_write_view ret
         LIST_EACH (&l->own, link) {
             struct long_write *w = CONTAINER_OF(link, struct long_write, link);
 
-            if (count < LONG_WRITES_MAX && !w->is_repeat && w->stage(w) == stage) {
+            if (count < LONG_WRITES_MAX && !w->is_retry && w->stage(w) == stage) {
                 ret_writes[count++] = view_of(l, w);
             }
         }
@@ -195,9 +195,9 @@ static bool explain(const struct long_writes *l, enum long_write_stage least, ui
         return false;
     }
     error_set(ret_why, Q_BUSY,
-              TURN_LOCKED ": waited %.1f s for long write %" PRIu64
-                          "%s%s, which began %.1f s ago (%s): nothing "
-                          "was done",
+              WRITE_LOCK_BUSY ": waited %.1f s for long write %" PRIu64
+                              "%s%s, which began %.1f s ago (%s): nothing "
+                              "was done",
               (double)waited_ms / 1000, w->id, w->account[0] != '\0' ? " of account " : "", w->account,
               (double)w->age_ms / 1000, w->sql);
     return true;
@@ -317,7 +317,7 @@ static const struct error *end_own(const struct long_writes *l, uint64_t id)
     LIST_EACH (&l->own, link) {
         struct long_write *w = CONTAINER_OF(link, struct long_write, link);
 
-        if (w->id != id || w->is_repeat) {
+        if (w->id != id || w->is_retry) {
             continue;
         }
         uint64_t age_ms = env_now_ms(l->context->env) - w->since_ms;

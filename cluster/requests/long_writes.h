@@ -49,7 +49,7 @@ struct long_write {
     uint64_t since_ms;
     uint64_t from, call; /* the node and the request that forwarded it; else 0 */
     uint64_t key;        /* a hash of its idempotency key and its request; 0 if it has no key */
-    bool is_repeat;      /* true if it waits for the write with its key; it is not shown */
+    bool is_retry;       /* true if it waits for the write with its key; it is not shown */
     bool is_inherited;   /* as in struct long_write_view */
 
     /* Private. */

@@ -1,5 +1,5 @@
-/* head_runs: runs each entry of the batcher at the head, before the batcher appends it. This module chooses
- * the limits of memory and disk, and notices a run that cannot be stopped.
+/* speculative_runs: runs each entry of the batcher at the head, before the batcher appends it. This module
+ * chooses the limits of memory and disk, and notices a run that cannot be stopped.
  *
  * Threads: loop only; the entries run on the apply thread. */
 #ifndef QUORATE_CLUSTER_REQUESTS_SPECULATIVE_RUNS_H
@@ -8,10 +8,12 @@
 #include "cluster/context/context.h"
 #include "raft_glue/batcher.h"
 
-enum { HEAD_RUNS_HANG_MS = 1000 }; /* a write hangs if it exceeds all the time that it may get by this much */
+enum {
+    SPECULATIVE_RUNS_HANG_MS = 1000
+}; /* a write hangs if it exceeds all the time that it may get by this much */
 
 /* The owner provides the memory and sets the first part; the rest starts zeroed. */
-struct head_runs {
+struct speculative_runs {
     struct context *context;
     void (*fatal)(void *ctx, const struct error *why); /* the disk or the database has failed */
     /* Called at most once a second while a run hangs and other writes wait: another node should lead. */
@@ -22,8 +24,8 @@ struct head_runs {
     bool is_running, is_dropping;
     struct store_entry entry;
     uint64_t dropped_index;
-    struct head_limits limits;
-    struct head_outcome outcome;
+    struct speculative_limits limits;
+    struct speculative_outcome outcome;
     int rv;
     struct error error;
     atomic_uint position;
@@ -32,11 +34,11 @@ struct head_runs {
 };
 
 /* The run() of struct batcher_config. CTX is the context. */
-void head_runs_start(void *ctx, const struct batcher_run *run);
+void speculative_runs_start(void *ctx, const struct batcher_run *run);
 /* Call about every 50 ms. */
-void head_runs_tick(struct head_runs *h);
+void speculative_runs_tick(struct speculative_runs *h);
 /* True if nothing is on the apply thread. */
-static inline bool head_runs_idle(const struct head_runs *h)
+static inline bool speculative_runs_idle(const struct speculative_runs *h)
 {
     return !h->is_running && !h->is_dropping;
 }

@@ -92,7 +92,7 @@ struct trials {
     void (*hangs)(void *ctx);
     struct list waiting, dry;  /* struct trials_command */
     uint64_t count;            /* the commands in both lists */
-    struct list repeats;       /* they wait for the long write with their key */
+    struct list retries;       /* they wait for the long write with their key */
     struct list passed;        /* long writes between their trial and their result */
     struct list refused;       /* struct trials_refusal */
     uint64_t paused_until_us;  /* the end of the last such pause */
@@ -123,20 +123,20 @@ static void end_ids(const struct trials *t, struct trials_command *c)
 }
 
 /* Afterwards C belongs to the caller again. */
-static void trials_complete(struct trials *t, struct trials_command *c, const struct batcher_answer *answer)
+static void trials_complete(struct trials *t, struct trials_command *c, const struct batcher_answer *response)
 {
     list_remove(&c->link);
     long_writes_remove(&c->listed);
-    turn_leave(t->context->turn, &c->ticket);
+    write_lock_release(t->context->write_lock, &c->ticket);
     end_ids(t, c);
-    c->done(c, answer);
+    c->done(c, response);
 }
 
 static void trials_fail(struct trials *t, struct trials_command *c, const struct error *why)
 {
-    const struct batcher_answer answer = {.error = *why};
+    const struct batcher_answer response = {.error = *why};
 
-    trials_complete(t, c, &answer);
+    trials_complete(t, c, &response);
 }
 
 static uint64_t at_most(uint64_t n, uint64_t max)
@@ -156,7 +156,7 @@ enum long_write_stage trials_stage(const struct trials_command *c)
     if (trials_has_begun(c)) {
         return LONG_WRITE_APPLYING;
     }
-    if (c->keeps_turn && c->stage != TRIALS_BEFORE_TURN) {
+    if (c->keeps_lock && c->stage != TRIALS_BEFORE_LOCK) {
         return LONG_WRITE_TRANSACTION;
     }
     return c->stage == TRIALS_RUNNING ? LONG_WRITE_TRIAL : LONG_WRITE_WAITING;
@@ -224,7 +224,7 @@ static void list_statement(struct trials_command *c, unsigned position)
 /* A COMMIT is listed by its transaction. */
 static void list_as_long(const struct trials *t, struct trials_command *c)
 {
-    c->listed.is_repeat = false;
+    c->listed.is_retry = false;
     if (c->kind == TRIALS_COMMIT || trials_is_long(c)) {
         return;
     }
@@ -251,23 +251,23 @@ static void list_running_statement(const struct trials *t, struct trials_run *ru
 }
 
 /* Returns true if C repeats a long write, and now waits for it. */
-static bool waits_as_repeat(struct trials *t, struct trials_command *c)
+static bool waits_as_retry(struct trials *t, struct trials_command *c)
 {
     if (c->listed.key == 0 || !long_writes_has_first_of(t->context->long_writes, &c->listed)) {
         return false;
     }
-    turn_leave(t->context->turn, &c->ticket);
+    write_lock_release(t->context->write_lock, &c->ticket);
     list_as_long(t, c);
-    c->listed.is_repeat = true;
-    c->stage = TRIALS_REPEATING;
-    list_push(&t->repeats, &c->link);
+    c->listed.is_retry = true;
+    c->stage = TRIALS_RETRYING;
+    list_push(&t->retries, &c->link);
     return true;
 }
 
 /* ---- Time limits ---- */
 
 /* True if nobody has chosen a time limit for C. */
-static bool is_patient(const struct trials_command *c)
+static bool has_default_limit(const struct trials_command *c)
 {
     return c->requester.is_patient && c->time_max_ms == UINT64_MAX;
 }
@@ -359,7 +359,7 @@ static void refuse(struct trials *t, struct trials_command *c, const struct writ
     } else if (why.code == Q_NO_SPACE && capacity_hands_over(t->context->capacity)) {
         error_set(&why, Q_NOT_LEADER, "the disk of this node is full, and another node is about to lead");
     }
-    bool pauses = (c->kind != TRIALS_COMMIT || c->has_released_turn) && c->wasted_us > 0 &&
+    bool pauses = (c->kind != TRIALS_COMMIT || c->has_released_lock) && c->wasted_us > 0 &&
                   (until_us > now || index != 0);
     if (!pauses || (c->refusal = malloc(sizeof *c->refusal)) == NULL) {
         trials_fail(t, c, &why);
@@ -372,11 +372,11 @@ static void refuse(struct trials *t, struct trials_command *c, const struct writ
     c->stage = TRIALS_REFUSED;
     list_remove(&c->link);
     long_writes_remove(&c->listed);
-    turn_leave(t->context->turn, &c->ticket);
+    write_lock_release(t->context->write_lock, &c->ticket);
 }
 
 /* Returns true if C has lacked room, and gets another run with BATCH_SAVES. */
-static bool may_save_room(struct trials_command *c, const struct write_cost *cost)
+static bool may_save_space(struct trials_command *c, const struct write_cost *cost)
 {
     bool may = cost->why.code == Q_NO_SPACE && !c->writing.saves && !c->can_be_smaller;
 
@@ -398,7 +398,7 @@ static struct list *behind_keepers(struct trials *t)
 {
     struct list *link = t->waiting.next;
 
-    while (link != &t->waiting && command_of(link)->keeps_turn) {
+    while (link != &t->waiting && command_of(link)->keeps_lock) {
         link = link->next;
     }
     return link;
@@ -421,10 +421,10 @@ static void wait_for_trial(struct trials *t, struct trials_command *c)
         return;
     }
     list_as_long(t, c);
-    if (!c->keeps_turn) {
-        turn_leave(t->context->turn, &c->ticket);
+    if (!c->keeps_lock) {
+        write_lock_release(t->context->write_lock, &c->ticket);
     }
-    wait_before(t, c->keeps_turn ? behind_keepers(t) : &t->waiting, c);
+    wait_before(t, c->keeps_lock ? behind_keepers(t) : &t->waiting, c);
 }
 
 /* While concurrent transactions are open, a single write must not use a row id that they have reserved. */
@@ -453,7 +453,7 @@ static int write(struct trials *t, struct trials_command *c, struct error *e)
         take_ids(t, c);
     }
     c->began_ms = env_now_ms(t->context->env);
-    c->writing.time_ms = at_most(c->head_ms, c->time_max_ms);
+    c->writing.time_ms = at_most(c->speculative_ms, c->time_max_ms);
     c->writing.allowed_ms = at_least(time_for(t, c), c->writing.time_ms);
     if (batcher_push(t->context->batcher, &c->writing, e) != 0) {
         end_ids(t, c);
@@ -471,16 +471,16 @@ static int write(struct trials *t, struct trials_command *c, struct error *e)
 /* Queues C for a trial run, because it has exceeded the time limit of an ordinary write. */
 static void move_to_trial(struct trials *t, struct trials_command *c)
 {
-    bool releases = c->release_turn != NULL && !c->has_released_turn;
+    bool releases = c->release_lock != NULL && !c->has_released_lock;
 
     c->has_outgrown = c->run != NULL;
-    c->keeps_turn = c->kind == TRIALS_COMMIT && c->release_turn == NULL;
+    c->keeps_lock = c->kind == TRIALS_COMMIT && c->release_lock == NULL;
     metric_add(&t->counters[C_AGAIN], c->has_outgrown);
     wait_for_trial(t, c);
     if (releases) {
-        c->has_released_turn = c->ticket.is_required = true;
+        c->has_released_lock = c->ticket.is_required = true;
         c->writing.is_chained = false;
-        c->release_turn(c);
+        c->release_lock(c);
     }
 }
 
@@ -495,29 +495,29 @@ static void settle_run(struct trials *t, struct trials_command *c, const struct 
     end_ids(t, c);
     c->wasted_us += cost->elapsed_ns / 1000 + 1;
     c->wasted_until_us = env_now_us(t->context->env);
-    if (may_save_room(c, cost)) {
+    if (may_save_space(c, cost)) {
         if (write(t, c, &e) != 0) {
             trials_fail(t, c, &e);
         }
     } else if (!cost->too_long || spent_ms >= c->writing.allowed_ms) {
         refuse(t, c, cost, index - 1);
-    } else if (!waits_as_repeat(t, c)) {
+    } else if (!waits_as_retry(t, c)) {
         move_to_trial(t, c);
     }
 }
 
-static void on_written(struct batcher_command *writing, const struct batcher_answer *answer)
+static void on_written(struct batcher_command *writing, const struct batcher_answer *response)
 {
     struct trials_command *c = CONTAINER_OF(writing, struct trials_command, writing);
     struct trials *t = CAST(struct trials, c->owner, TRIALS_MAGIC);
 
     assert(c->stage == TRIALS_WRITING);
-    if (answer->over_limit != NULL) {
-        settle_run(t, c, answer->over_limit, answer->index);
+    if (response->over_limit != NULL) {
+        settle_run(t, c, response->over_limit, response->index);
     } else {
         metric_add(&t->counters[C_UNTRIED],
-                   c->kind == TRIALS_STATEMENTS && c->run == NULL && answer->error.code == Q_OK);
-        trials_complete(t, c, answer);
+                   c->kind == TRIALS_STATEMENTS && c->run == NULL && response->error.code == Q_OK);
+        trials_complete(t, c, response);
     }
     trials_poll(t);
 }
@@ -536,13 +536,13 @@ static int admit(struct trials *t, struct trials_command *c, struct error *e)
     return 0;
 }
 
-static void on_turn(struct turn_ticket *ticket, bool has)
+static void on_lock(struct write_lock_ticket *ticket, bool has)
 {
     struct trials_command *c = CONTAINER_OF(ticket, struct trials_command, ticket);
     struct trials *t = CAST(struct trials, c->owner, TRIALS_MAGIC);
     struct error e = not_leader;
 
-    assert(c->stage == TRIALS_BEFORE_TURN);
+    assert(c->stage == TRIALS_BEFORE_LOCK);
     if (!has || admit(t, c, &e) != 0) {
         trials_fail(t, c, &e);
     }
@@ -552,22 +552,22 @@ static void on_turn(struct turn_ticket *ticket, bool has)
 static int admit_or_queue(struct trials *t, struct trials_command *c, const struct command *decoded,
                           struct error *e)
 {
-    struct turn *turn = t->context->turn;
+    struct write_lock *write_lock = t->context->write_lock;
 
-    c->stage = TRIALS_BEFORE_TURN;
-    if ((c->runs_commit && !c->has_released_turn) || turn_is_granted(&c->ticket) ||
-        turn_take_for(turn, &c->ticket, decoded)) {
+    c->stage = TRIALS_BEFORE_LOCK;
+    if ((c->runs_commit && !c->has_released_lock) || write_lock_is_granted(&c->ticket) ||
+        write_lock_take_for(write_lock, &c->ticket, decoded)) {
         return admit(t, c, e);
     }
-    if (turn_waiting(turn) > t->context->config->queue_commands) {
+    if (write_lock_waiters(write_lock) > t->context->config->queue_commands) {
         return error_set(e, Q_BUSY,
-                         TURN_LOCKED ": too many writes wait for an open transaction: try again later");
+                         WRITE_LOCK_BUSY ": too many writes wait for an open transaction: try again later");
     }
     return batcher_check(t->context->batcher, &c->writing, e);
 }
 
 /* C has been here before. */
-static void ask_for_turn_again(struct trials *t, struct trials_command *c)
+static void request_lock_again(struct trials *t, struct trials_command *c)
 {
     struct command decoded;
     struct error e;
@@ -577,24 +577,24 @@ static void ask_for_turn_again(struct trials *t, struct trials_command *c)
     }
 }
 
-static int take_turn(struct trials *t, struct trials_command *c, const struct command *decoded,
+static int take_lock(struct trials *t, struct trials_command *c, const struct command *decoded,
                      struct error *e)
 {
     bool is_from_leader = (decoded->flags & COMMAND_SENT) != 0 && cursor_left(&decoded->sender) == 0;
 
-    c->ticket = (struct turn_ticket){.called = on_turn, .patient = is_from_leader};
+    c->ticket = (struct write_lock_ticket){.notify = on_lock, .is_low_priority = is_from_leader};
     bool has_key = (decoded->flags & COMMAND_KEYED) != 0 && c->kind == TRIALS_STATEMENTS && !is_from_leader;
     c->listed.key = has_key ? (get_le64(decoded->key.name) ^ get_le64(decoded->key.request)) | 1 : 0;
     if (was_ended(t, c->listed.key)) {
         *e = ended;
         return (int)e->code;
     }
-    if (waits_as_repeat(t, c)) {
+    if (waits_as_retry(t, c)) {
         return 0;
     }
     int rv = admit_or_queue(t, c, decoded, e);
     if (rv != 0) {
-        turn_leave(t->context->turn, &c->ticket);
+        write_lock_release(t->context->write_lock, &c->ticket);
     }
     return rv;
 }
@@ -618,10 +618,10 @@ static void plan_first_run(const struct trials *t, struct trials_command *c, con
 
     c->writing.ignores_options = works_on_whole_tables(decoded) || (c->is_own_work && !c->can_be_smaller);
     c->time_max_ms = max_ms > 0 && !c->writing.ignores_options ? max_ms : UINT64_MAX;
-    c->head_ms = TRIALS_SHORT_MS + data_ms;
+    c->speculative_ms = TRIALS_SHORT_MS + data_ms;
     /* A write that may keep the turn beyond its limit must be in the list of long writes. */
-    c->writing.is_long =
-        is_sql && (decoded->statements >= LONG_STATEMENTS || data_ms >= turn_limit_ms(t->context->turn));
+    c->writing.is_long = is_sql && (decoded->statements >= LONG_STATEMENTS ||
+                                    data_ms >= write_lock_limit_ms(t->context->write_lock));
     c->kind = is_sql ? TRIALS_STATEMENTS : TRIALS_OTHER;
     if ((decoded->flags & COMMAND_DRY) != 0) {
         c->kind = TRIALS_DRY;
@@ -629,16 +629,16 @@ static void plan_first_run(const struct trials *t, struct trials_command *c, con
         uint64_t least_ms = c->ran.lacks_calls ? TRIALS_SHORT_MS : TRIALS_LEAST_MS;
 
         c->kind = TRIALS_COMMIT;
-        c->head_ms = at_least(TRIAL_TIMES * c->ran.elapsed_ns / MS, least_ms) + data_ms +
-                     c->ran.disk_bytes / DISK_BYTES_PER_MS;
+        c->speculative_ms = at_least(TRIAL_TIMES * c->ran.elapsed_ns / MS, least_ms) + data_ms +
+                            c->ran.disk_bytes / DISK_BYTES_PER_MS;
         c->writing.is_long = c->ran.elapsed_ns / 1000 >= LONG_US || c->ran.disk_bytes / 4 >= LARGE_BYTES;
     } else if (works_on_whole_tables(decoded)) {
-        c->head_ms = long_writes_patience_ms(t->context);
+        c->speculative_ms = long_writes_patience_ms(t->context);
         c->writing.is_long = true;
     } else if (!is_sql && (decoded->op != COMMAND_LOAD || decoded->load.step != LOAD_RUN)) {
-        c->head_ms = TRIALS_LEAST_MS + data_ms;
+        c->speculative_ms = TRIALS_LEAST_MS + data_ms;
     }
-    c->keeps_turn = c->kind == TRIALS_COMMIT;
+    c->keeps_lock = c->kind == TRIALS_COMMIT;
     c->needs_trial =
         c->kind == TRIALS_DRY || (c->kind == TRIALS_STATEMENTS && uninterruptible_compile(decoded));
 }
@@ -647,7 +647,7 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
 {
     c->owner = t;
     c->run = NULL;
-    c->is_large = c->has_outgrown = c->has_released_turn = false;
+    c->is_large = c->has_outgrown = c->has_released_lock = false;
     c->tried_ns = c->wasted_us = c->wasted_until_us = 0;
     c->ids = NULL;
     c->since_us = env_now_us(t->context->env);
@@ -676,7 +676,7 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
         error_because(e, REASON_OLD_MEMBER, 0);
         return Q_BUSY;
     }
-    return take_turn(t, c, decoded, e);
+    return take_lock(t, c, decoded, e);
 }
 
 /* ---- Trying ---- */
@@ -690,17 +690,17 @@ static void run_on_thread(struct env_work *work)
 }
 
 /* Answers a dry run with the result of its trial. */
-static void answer_dry(struct trials *t, struct trials_command *c)
+static void complete_dry_run(struct trials *t, struct trials_command *c)
 {
     const struct buf *result = &c->run->results;
-    struct batcher_answer answer = {.len = result->len,
-                                    .index = applier_position(t->context->applier)->index};
+    struct batcher_answer response = {.len = result->len,
+                                      .index = applier_position(t->context->applier)->index};
 
-    if (buf_check(result, "the answer of a dry run", &answer.error) == 0) {
-        answer.error.code = Q_OK;
-        answer.result = result->data;
+    if (buf_check(result, "the answer of a dry run", &response.error) == 0) {
+        response.error.code = Q_OK;
+        response.result = result->data;
     }
-    trials_complete(t, c, &answer);
+    trials_complete(t, c, &response);
 }
 
 /* C has passed its trial, and returns to the head. */
@@ -708,17 +708,17 @@ static void pass(struct trials *t, struct trials_command *c, const struct trial 
 {
     if (trial->end == TRIAL_SKIPPED) {
         metric_add(&t->counters[C_UNTRIED], 1);
-        c->head_ms = c->writing.allowed_ms;
+        c->speculative_ms = c->writing.allowed_ms;
     } else {
         metric_add(&t->counters[C_TRIED], 1);
         c->tried_ns = at_least(trial->cost.elapsed_ns, 1);
         histogram_add(&t->time, trial->cost.elapsed_ns / 1000);
-        c->head_ms = at_least(TRIAL_TIMES * trial->cost.elapsed_ns / MS, TRIALS_LEAST_MS);
+        c->speculative_ms = at_least(TRIAL_TIMES * trial->cost.elapsed_ns / MS, TRIALS_LEAST_MS);
     }
     c->needs_trial = false;
     c->writing.is_long = true;
     list_push(&t->passed, &c->link);
-    ask_for_turn_again(t, c);
+    request_lock_again(t, c);
 }
 
 /* After its trial, C goes to the head, waits for another trial, or is answered. */
@@ -731,12 +731,12 @@ static void settle_trial(struct trials *t, struct trials_command *c, const struc
         (cost->why.code == Q_NO_SPACE || (cost->too_long && c->writing.allowed_ms > TRIALS_SIDE_MS))) {
         c->is_large = true;
         wait_for_trial(t, c);
-    } else if (may_save_room(c, cost)) {
+    } else if (may_save_space(c, cost)) {
         wait_for_trial(t, c);
     } else if (trial->end == TRIAL_REFUSED) {
         refuse(t, c, cost, 0);
     } else if (c->kind == TRIALS_DRY) {
-        answer_dry(t, c);
+        complete_dry_run(t, c);
     } else {
         pass(t, c, trial);
     }
@@ -789,7 +789,7 @@ static void set_limits(struct trials *t, struct trials_run *run, const struct tr
         .time_ms = clocks_time_ms(t->context->clocks),
         .instructions = store_instructions_max(t->context->store),
         /* A write that will probably pass a limit should do so here, where it delays nobody. */
-        .may_skip = is_patient(c) && !is_exact && !c->has_outgrown && c->kind != TRIALS_DRY,
+        .may_skip = has_default_limit(c) && !is_exact && !c->has_outgrown && c->kind != TRIALS_DRY,
         .exact = is_exact,
         .saves = c->writing.saves,
         .results = c->kind == TRIALS_DRY ? &run->results : NULL};
@@ -875,10 +875,10 @@ static void watch_wal(struct trials *t)
         return;
     }
     struct trials_command *c = take_from_run(run);
-    if (!c->keeps_turn && c->kind != TRIALS_DRY && !c->ran.only_calls) {
+    if (!c->keeps_lock && c->kind != TRIALS_DRY && !c->ran.only_calls) {
         metric_add(&t->counters[C_AGAIN], 1);
-        c->needs_trial = c->keeps_turn = c->is_large = true;
-        ask_for_turn_again(t, c);
+        c->needs_trial = c->keeps_lock = c->is_large = true;
+        request_lock_again(t, c);
         return;
     }
     metric_add(&t->counters[C_REFUSED], 1);
@@ -942,20 +942,20 @@ static void update_left(struct trials *t)
 
 /* A repeat goes on when its first write has ended, and finds that one's result by the key. Callbacks may
  * withdraw other commands. */
-static void resume_repeats(struct trials *t)
+static void resume_retries(struct trials *t)
 {
     struct list pending, *link;
     struct command decoded;
     struct error e;
 
-    list_take(&pending, &t->repeats);
+    list_take(&pending, &t->retries);
     while ((link = list_pop(&pending)) != NULL) {
         struct trials_command *c = command_of(link);
 
         if (long_writes_has_first_of(t->context->long_writes, &c->listed)) {
-            list_push(&t->repeats, link);
+            list_push(&t->retries, link);
         } else if (command_decode(c->bytes, c->len, &decoded, &e) != 0 ||
-                   take_turn(t, c, &decoded, &e) != 0) {
+                   take_lock(t, c, &decoded, &e) != 0) {
             trials_fail(t, c, &e);
         }
     }
@@ -970,7 +970,7 @@ void trials_tick(struct trials *t)
     watch_run(t, &t->long_run);
     watch_run(t, &t->side_run);
     watch_wal(t);
-    resume_repeats(t);
+    resume_retries(t);
     list_running_statement(t, &t->long_run);
     list_running_statement(t, &t->side_run);
     trials_poll(t);
@@ -1021,10 +1021,10 @@ static bool bar_writes(struct trials *t)
     uint64_t keepers = 0;
 
     for (struct list *link = t->waiting.next; link != end; link = link->next, keepers++) {
-        turn_bar(t->context->turn, &command_of(link)->ticket);
+        write_lock_block_writes(t->context->write_lock, &command_of(link)->ticket);
     }
-    return !turn_is_granted(&command_of(t->waiting.next)->ticket) ||
-           turn_writing(t->context->turn) <= keepers;
+    return !write_lock_is_granted(&command_of(t->waiting.next)->ticket) ||
+           write_lock_writers(t->context->write_lock) <= keepers;
 }
 
 /* The command that gets the next side trial, or NULL. None passes a command that keeps the turn. */
@@ -1033,7 +1033,7 @@ static struct trials_command *next_for_side(const struct trials *t)
     LIST_EACH (&t->waiting, link) {
         struct trials_command *c = command_of(link);
 
-        if (!c->is_large || c->keeps_turn) {
+        if (!c->is_large || c->keeps_lock) {
             return c->is_large ? NULL : c;
         }
     }
@@ -1044,10 +1044,10 @@ static struct trials_command *next_for_side(const struct trials *t)
  * not, nor for its pause. */
 static void poll_run(struct trials *t, struct trials_run *run, struct trials_command *c)
 {
-    bool is_urgent = c->keeps_turn;
+    bool is_urgent = c->keeps_lock;
 
     if (run->on_thread) {
-        if (is_urgent && run->command != NULL && !run->command->keeps_turn) {
+        if (is_urgent && run->command != NULL && !run->command->keeps_lock) {
             wait_before(t, behind_keepers(t), take_from_run(run));
         }
     } else if (is_urgent && !bar_writes(t)) {
@@ -1064,7 +1064,7 @@ static void poll_long(struct trials *t)
     struct trials_command *side = t->long_run.on_thread ? next_for_side(t) : NULL;
     uint64_t side_ms = t->long_run.began_ms + SIDE_AFTER_MS;
 
-    if (side != NULL && (side->keeps_turn || env_now_ms(t->context->env) >= side_ms)) {
+    if (side != NULL && (side->keeps_lock || env_now_ms(t->context->env) >= side_ms)) {
         poll_run(t, &t->side_run, side);
     } else if (side != NULL) {
         env_timer_start(t->context->env, t->timer, side_ms * 1000);
@@ -1116,16 +1116,16 @@ static void keep_listed(struct trials *t, struct trials_command *c)
 static int leave_stage(struct trials *t, struct trials_command *c, double waited, struct error *e)
 {
     switch (c->stage) {
-    case TRIALS_REPEATING:
+    case TRIALS_RETRYING:
         return error_set(e, Q_UNKNOWN,
                          "an earlier attempt at this write is still running: the outcome is unknown, and a "
                          "longer timeout waits for it");
-    case TRIALS_BEFORE_TURN:
-        return error_set(e, Q_BUSY,
-                         TURN_LOCKED ": the write waited %.1f s for an open transaction: nothing was done",
-                         waited);
+    case TRIALS_BEFORE_LOCK:
+        return error_set(
+            e, Q_BUSY, WRITE_LOCK_BUSY ": the write waited %.1f s for an open transaction: nothing was done",
+            waited);
     case TRIALS_WRITING: {
-        turn_wait_for_log(t->context->turn);
+        write_lock_wait_for_log(t->context->write_lock);
         int rv = batcher_cancel(t->context->batcher, &c->writing, e);
         end_ids(t, c);
         return rv;
@@ -1150,13 +1150,13 @@ int trials_withdraw(struct trials_command *c, struct error *e)
     uint64_t waited_us = env_now_us(t->context->env) - c->since_us;
 
     list_remove(&c->link);
-    turn_leave(t->context->turn, &c->ticket);
-    if (trials_is_long(c) && !c->listed.is_repeat && trials_has_begun(c)) {
+    write_lock_release(t->context->write_lock, &c->ticket);
+    if (trials_is_long(c) && !c->listed.is_retry && trials_has_begun(c)) {
         keep_listed(t, c);
     }
     long_writes_remove(&c->listed);
     if (leave_stage(t, c, (double)waited_us / 1e6, e) != Q_UNKNOWN && c->stage != TRIALS_REFUSED &&
-        (c->stage == TRIALS_BEFORE_TURN || long_writes_block_log(t->context->long_writes))) {
+        (c->stage == TRIALS_BEFORE_LOCK || long_writes_block_log(t->context->long_writes))) {
         long_writes_explain_wait(t->context->long_writes, waited_us / 1000, e);
     } else if (c->stage == TRIALS_WAITING) {
         long_writes_explain_trial(t->context->long_writes, waited_us / 1000, e);
@@ -1209,7 +1209,7 @@ int trials_new(struct context *context, void (*fatal)(void *ctx, const struct er
     list_init(&t->dry);
     list_init(&t->refused);
     list_init(&t->passed);
-    list_init(&t->repeats);
+    list_init(&t->retries);
     init_run(t, &t->long_run, ENV_TRIAL);
     init_run(t, &t->side_run, ENV_SIDE_TRIAL);
     memcpy(t->counters, counter_table, sizeof counter_table);
@@ -1276,7 +1276,7 @@ const char *trials_check_state(const struct trials *t)
     LIST_EACH (&t->passed, item) {
         const struct trials_command *c = CONTAINER_OF(item, struct trials_command, link);
 
-        if (c->stage != TRIALS_WRITING && (c->stage != TRIALS_BEFORE_TURN || c->needs_trial)) {
+        if (c->stage != TRIALS_WRITING && (c->stage != TRIALS_BEFORE_LOCK || c->needs_trial)) {
             return "trials: a long write that has passed waits for the turn, or is in the batcher";
         }
     }

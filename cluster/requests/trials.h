@@ -20,7 +20,7 @@
  * table can always be dropped.
  *
  * Long writes are tried one at a time. After each that passes, the next waits for the same length of time, up
- * to TRIALS_SIDE_MS. A COMMIT without RELEASE_TURN, and a write beside which the WAL has filled up, keep the
+ * to TRIALS_SIDE_MS. A COMMIT without RELEASE_LOCK, and a write beside which the WAL has filled up, keep the
  * turn. So they go first, and a trial that is in their way begins again. A new leader starts no trial before
  * it has applied the entries that were in its log.
  *
@@ -81,15 +81,15 @@ struct trials_command {
     /* For a COMMIT; may be NULL. Called at most once, if it needs a trial: its transaction must then release
      * the turn. After the trial, the COMMIT asks for the turn as a single write, and is refused with
      * Q_CONFLICT if its base has changed. */
-    void (*release_turn)(struct trials_command *);
+    void (*release_lock)(struct trials_command *);
     uint64_t tried_ns; /* read-only: the time of the last trial that it has passed, or 0 */
     /* Private. */
     struct trials *owner;
     struct list link;
-    struct turn_ticket ticket;
+    struct write_lock_ticket ticket;
     enum {                     /* one function enters each stage: */
-           TRIALS_REPEATING,   /* waits_as_repeat() */
-           TRIALS_BEFORE_TURN, /* admit_or_queue() */
+           TRIALS_RETRYING,    /* waits_as_retry() */
+           TRIALS_BEFORE_LOCK, /* admit_or_queue() */
            TRIALS_WAITING,     /* wait_before() */
            TRIALS_RUNNING,     /* start_run() */
            TRIALS_WRITING,     /* write() */
@@ -98,11 +98,11 @@ struct trials_command {
     enum { TRIALS_STATEMENTS, TRIALS_COMMIT, TRIALS_DRY, TRIALS_OTHER } kind;
     struct trials_run *run;      /* of its last trial */
     bool needs_trial;            /* true if it is tried when it has the turn */
-    bool keeps_turn;             /* true if other writes wait during its trial */
-    bool has_released_turn;      /* true after RELEASE_TURN */
+    bool keeps_lock;             /* true if other writes wait during its trial */
+    bool has_released_lock;      /* true after RELEASE_LOCK */
     bool is_large;               /* true if it needs more than a side trial */
     bool has_outgrown;           /* true if it has needed far more time at the head than in its trial */
-    uint64_t head_ms;            /* the time that it needs at the head */
+    uint64_t speculative_ms;     /* the time that it needs at the head */
     uint64_t time_max_ms;        /* the limit that the operator has set for it; UINT64_MAX: none */
     uint64_t since_us, began_ms; /* when it arrived; when its last run or trial began */
     uint64_t wasted_us, wasted_until_us; /* at the head */

@@ -9,14 +9,14 @@
 #include "storage/stores/stores.h"
 
 enum {
-    TURN_MS = 5000,         /* the default time limit of a turn */
-    LONG_SHARE = 5,         /* a wait counts as long from one fifth of that limit */
-    COMMITS_REST_US = 8000, /* the longest time for which COMMITs let single writes pass */
+    LIMIT_MS = 5000, /* the default time limit of a turn */
+    LONG_SHARE = 5,  /* a wait counts as long from one fifth of that limit */
+    YIELD_US = 8000, /* the longest time for which COMMITs let single writes pass */
 };
 
 enum counter { G_WAITING, H_WAITED, C_PASSED };
 
-static const struct metric counter_table[TURN_COUNTERS] = {
+static const struct metric counter_table[WRITE_LOCK_COUNTERS] = {
     [G_WAITING] = {METRIC_GAUGE, "quorate_turn_waiting", NULL,
                    "Transactions and SQL writes that wait for their turn."},
     [H_WAITED] = {METRIC_HISTOGRAM, "quorate_turn_wait_seconds", NULL, "Time that one of them has waited."},
@@ -25,38 +25,39 @@ static const struct metric counter_table[TURN_COUNTERS] = {
 };
 
 static const struct transitions transitions[TICKET_STATES] = {
-    TRANSITIONS_FROM("turn", TICKET_OUT, TICKET_WAITS, TICKET_HAS),
-    TRANSITIONS_FROM("turn", TICKET_WAITS, TICKET_HAS, TICKET_OUT),
-    TRANSITIONS_FROM("turn", TICKET_HAS, TICKET_PASSED, TICKET_OUT),
-    TRANSITIONS_FROM("turn", TICKET_PASSED, TICKET_OUT),
+    TRANSITIONS_FROM("turn", TICKET_OUT, TICKET_WAITING, TICKET_GRANTED),
+    TRANSITIONS_FROM("turn", TICKET_WAITING, TICKET_GRANTED, TICKET_OUT),
+    TRANSITIONS_FROM("turn", TICKET_GRANTED, TICKET_PASSED_ON, TICKET_OUT),
+    TRANSITIONS_FROM("turn", TICKET_PASSED_ON, TICKET_OUT),
 };
 
-static void set_state(struct turn *t, struct turn_ticket *ticket, enum turn_ticket_state state)
+static void set_state(struct write_lock *t, struct write_lock_ticket *ticket,
+                      enum write_lock_ticket_state state)
 {
     transitions_check(&transitions[ticket->state], state, &t->broken);
     ticket->state = state;
 }
 
-static uint64_t now_us(const struct turn *t)
+static uint64_t now_us(const struct write_lock *t)
 {
     return env_now_us(t->context->env);
 }
 
-uint64_t turn_limit_ms(const struct turn *t)
+uint64_t write_lock_limit_ms(const struct write_lock *t)
 {
     uint64_t ms = t->context->config->transaction_turn_ms;
 
-    return ms > 0 ? ms : TURN_MS;
+    return ms > 0 ? ms : LIMIT_MS;
 }
 
-static uint64_t turn_us(const struct turn *t)
+static uint64_t limit_us(const struct write_lock *t)
 {
-    return turn_limit_ms(t) * 1000;
+    return write_lock_limit_ms(t) * 1000;
 }
 
-static struct turn_ticket *ticket_of(const struct list *link)
+static struct write_lock_ticket *ticket_of(const struct list *link)
 {
-    return CONTAINER_OF(link, struct turn_ticket, link);
+    return CONTAINER_OF(link, struct write_lock_ticket, link);
 }
 
 /* ---- which commands need the turn ---- */
@@ -88,7 +89,7 @@ static bool is_for_stores(const struct command *command)
 }
 
 /* Decides by the kind of command alone. A COMMIT needs no turn, because its transaction already has it. */
-static bool may_need_turn(const struct command *command)
+static bool may_need_lock(const struct command *command)
 {
     enum load_step step = command->load.step;
 
@@ -102,58 +103,59 @@ static bool may_need_turn(const struct command *command)
 
 /* ---- taking and leaving ---- */
 
-static bool lets_writes_pass(const struct turn *t)
+static bool yields_to_writes(const struct write_lock *t)
 {
-    return t->passing > 0 && now_us(t) < t->passing_until_us;
+    return t->yielded > 0 && now_us(t) < t->yield_until_us;
 }
 
-bool turn_is_resting(const struct turn *t, const struct turn_ticket *ticket)
+bool write_lock_is_backing_off(const struct write_lock *t, const struct write_lock_ticket *ticket)
 {
-    return ticket->of_commits ? lets_writes_pass(t) : ticket->not_before_us > now_us(t);
+    return ticket->is_for_validation ? yields_to_writes(t) : ticket->not_before_us > now_us(t);
 }
 
 /* The transaction that has waited longest and does not rest, or NULL. */
-static struct turn_ticket *next_transaction(const struct turn *t)
+static struct write_lock_ticket *next_transaction(const struct write_lock *t)
 {
     LIST_EACH (&t->transactions, link) {
-        if (!turn_is_resting(t, ticket_of(link))) {
+        if (!write_lock_is_backing_off(t, ticket_of(link))) {
             return ticket_of(link);
         }
     }
     return NULL;
 }
 
-static void count_waiting(struct turn *t, int more)
+static void count_waiting(struct write_lock *t, int more)
 {
     assert(more > 0 || t->waiting > 0);
     t->waiting += (uint64_t)(int64_t)more;
     metric_set(&t->counters[G_WAITING], (int64_t)t->waiting);
 }
 
-static void join_queue(struct turn *t, struct turn_ticket *ticket)
+static void join_queue(struct write_lock *t, struct write_lock_ticket *ticket)
 {
     assert(ticket->state == TICKET_OUT);
-    set_state(t, ticket, TICKET_WAITS);
+    set_state(t, ticket, TICKET_WAITING);
     ticket->since_us = now_us(t);
     list_push(ticket->is_exclusive ? &t->transactions : &t->writes, &ticket->link);
     count_waiting(t, 1);
 }
 
 /* True if no transaction keeps single writes waiting. */
-static bool admits_writes(const struct turn *t)
+static bool admits_writes(const struct write_lock *t)
 {
-    return t->holder == NULL && t->passed == 0 && t->barring == 0;
+    return t->holder == NULL && t->passed == 0 && t->blockers == 0;
 }
 
-bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct command *command)
+bool write_lock_take_for(struct write_lock *t, struct write_lock_ticket *ticket,
+                         const struct command *command)
 {
-    if (!may_need_turn(command) && !ticket->is_required) {
+    if (!may_need_lock(command) && !ticket->is_required) {
         return true;
     }
     if (admits_writes(t) && list_empty(&t->writes) && next_transaction(t) == NULL) {
-        set_state(t, ticket, TICKET_HAS); /* cheaper than parsing its statements */
+        set_state(t, ticket, TICKET_GRANTED); /* cheaper than parsing its statements */
         t->writing++;
-        t->passing -= t->passing > 0;
+        t->yielded -= t->yielded > 0;
         return true;
     }
     if (!ticket->is_required && is_for_stores(command)) {
@@ -165,7 +167,7 @@ bool turn_take_for(struct turn *t, struct turn_ticket *ticket, const struct comm
 
 /* True if all earlier writes are applied. The log may end before INDEX: a new leader may have truncated
  * it. */
-static bool is_settled(const struct turn *t)
+static bool is_settled(const struct write_lock *t)
 {
     uint64_t applied = applier_position(t->context->applier)->index;
 
@@ -173,100 +175,101 @@ static bool is_settled(const struct turn *t)
            (applied >= t->index || applied >= batcher_last_index(t->context->batcher));
 }
 
-static void find_rest(const struct turn *t, struct turn_ticket *ticket)
+static void find_backoff(const struct write_lock *t, struct write_lock_ticket *ticket)
 {
-    for (unsigned i = 0; i < TURN_RESTS_MAX; i++) {
-        if (t->rest[i].party == ticket->party && t->rest[i].until_us > ticket->not_before_us) {
-            ticket->not_before_us = t->rest[i].until_us;
+    for (unsigned i = 0; i < WRITE_LOCK_BACKOFFS_MAX; i++) {
+        if (t->backoff[i].client == ticket->client && t->backoff[i].until_us > ticket->not_before_us) {
+            ticket->not_before_us = t->backoff[i].until_us;
         }
     }
 }
 
-void turn_wait(struct turn *t, struct turn_ticket *ticket)
+void write_lock_wait(struct write_lock *t, struct write_lock_ticket *ticket)
 {
-    find_rest(t, ticket);
+    find_backoff(t, ticket);
     join_queue(t, ticket);
     env_timer_start(t->context->env, t->soon, 0);
 }
 
-bool turn_take(struct turn *t, struct turn_ticket *ticket)
+bool write_lock_take(struct write_lock *t, struct write_lock_ticket *ticket)
 {
-    find_rest(t, ticket);
-    if (t->holder != NULL || t->waiting > 0 || turn_is_resting(t, ticket) || !is_settled(t) ||
+    find_backoff(t, ticket);
+    if (t->holder != NULL || t->waiting > 0 || write_lock_is_backing_off(t, ticket) || !is_settled(t) ||
         !consensus_leads(t->context->consensus)) {
-        turn_wait(t, ticket);
+        write_lock_wait(t, ticket);
         return false;
     }
     assert(ticket->state == TICKET_OUT);
     histogram_add(&t->waited, 0);
-    set_state(t, ticket, TICKET_HAS);
+    set_state(t, ticket, TICKET_GRANTED);
     ticket->since_us = now_us(t);
     t->holder = ticket;
     return true;
 }
 
-void turn_share(struct turn *t, struct turn_ticket *ticket)
+void write_lock_share(struct write_lock *t, struct write_lock_ticket *ticket)
 {
     assert(t->holder != NULL);
     assert(ticket->state == TICKET_OUT);
-    *ticket = (struct turn_ticket){.is_exclusive = false};
-    set_state(t, ticket, TICKET_HAS);
+    *ticket = (struct write_lock_ticket){.is_exclusive = false};
+    set_state(t, ticket, TICKET_GRANTED);
     t->writing++;
 }
 
-void turn_bar(struct turn *t, struct turn_ticket *ticket)
+void write_lock_block_writes(struct write_lock *t, struct write_lock_ticket *ticket)
 {
     assert(!ticket->is_exclusive);
-    if (ticket->state == TICKET_HAS && !ticket->bars) {
-        ticket->bars = true;
-        t->barring++;
+    if (ticket->state == TICKET_GRANTED && !ticket->blocks_writes) {
+        ticket->blocks_writes = true;
+        t->blockers++;
     }
 }
 
 /* When the oldest ticket in QUEUE began to wait; UINT64_MAX if there is none. Ignores patient tickets and,
- * unless PARTY is 0, the tickets of PARTY. */
-static uint64_t wanted_since_us(const struct list *queue, uint64_t party)
+ * unless CLIENT is 0, the tickets of CLIENT. */
+static uint64_t wanted_since_us(const struct list *queue, uint64_t client)
 {
     LIST_EACH (queue, link) {
-        const struct turn_ticket *ticket = ticket_of(link);
+        const struct write_lock_ticket *ticket = ticket_of(link);
 
-        if (!ticket->patient && (party == 0 || ticket->party != party)) {
+        if (!ticket->is_low_priority && (client == 0 || ticket->client != client)) {
             return ticket->since_us;
         }
     }
     return UINT64_MAX;
 }
 
-static uint64_t others_wait_since_us(const struct turn *t, uint64_t party)
+static uint64_t others_wait_since_us(const struct write_lock *t, uint64_t client)
 {
-    uint64_t write = wanted_since_us(&t->writes, party),
-             transaction = wanted_since_us(&t->transactions, party);
+    uint64_t write = wanted_since_us(&t->writes, client),
+             transaction = wanted_since_us(&t->transactions, client);
 
     return write < transaction ? write : transaction;
 }
 
-static void let_holder_rest(struct turn *t)
+static void back_off_holder(struct write_lock *t)
 {
-    uint64_t since = others_wait_since_us(t, t->holder->party), now = now_us(t);
+    uint64_t since = others_wait_since_us(t, t->holder->client), now = now_us(t);
     unsigned oldest = 0;
 
     since = since > t->holder->since_us ? since : t->holder->since_us;
-    if (t->holder->of_commits || t->holder->patient || since > now || now - since < turn_us(t) / LONG_SHARE) {
+    if (t->holder->is_for_validation || t->holder->is_low_priority || since > now ||
+        now - since < limit_us(t) / LONG_SHARE) {
         return;
     }
-    for (unsigned i = 1; i < TURN_RESTS_MAX; i++) {
-        oldest = t->rest[i].until_us < t->rest[oldest].until_us ? i : oldest;
+    for (unsigned i = 1; i < WRITE_LOCK_BACKOFFS_MAX; i++) {
+        oldest = t->backoff[i].until_us < t->backoff[oldest].until_us ? i : oldest;
     }
-    t->rest[oldest].party = t->holder->party;
-    t->rest[oldest].until_us = now + (now - since < turn_us(t) ? now - since : turn_us(t));
+    t->backoff[oldest].client = t->holder->client;
+    t->backoff[oldest].until_us = now + (now - since < limit_us(t) ? now - since : limit_us(t));
     LIST_EACH (&t->transactions, link) {
-        find_rest(t, ticket_of(link));
+        find_backoff(t, ticket_of(link));
     }
 }
 
 /* Without this, each client that sends single writes would get only one write into the log between two rounds
  * of COMMITs. */
-void turn_let_writes_pass(struct turn *t, uint64_t commits)
+void write_lock_yield_to_writes(struct write_lock *t, uint64_t commits)
 {
     uint64_t writes = 0;
 
@@ -274,35 +277,35 @@ void turn_let_writes_pass(struct turn *t, uint64_t commits)
         writes++;
     }
     if (2 * writes > commits && writes > 1) {
-        t->passing = writes;
-        t->passing_until_us = now_us(t) + COMMITS_REST_US;
+        t->yielded = writes;
+        t->yield_until_us = now_us(t) + YIELD_US;
     }
 }
 
-void turn_leave(struct turn *t, struct turn_ticket *ticket)
+void write_lock_release(struct write_lock *t, struct write_lock_ticket *ticket)
 {
     if (ticket->state == TICKET_OUT) {
         return;
     }
-    if (ticket->state == TICKET_WAITS) {
+    if (ticket->state == TICKET_WAITING) {
         list_remove(&ticket->link);
         count_waiting(t, -1);
-    } else if (ticket->state == TICKET_PASSED) {
+    } else if (ticket->state == TICKET_PASSED_ON) {
         assert(t->passed > 0);
         if (--t->passed == 0 && t->holder != NULL) {
             t->holder->since_us = now_us(t);
         }
     } else if (ticket->is_exclusive) {
         assert(t->holder == ticket);
-        let_holder_rest(t);
+        back_off_holder(t);
         t->holder = NULL;
         t->writes_first = true;
     } else {
         assert(t->writing > 0);
         t->writing--;
-        t->barring -= ticket->bars;
-        t->writes_first = t->writes_first || ticket->bars;
-        ticket->bars = false;
+        t->blockers -= ticket->blocks_writes;
+        t->writes_first = t->writes_first || ticket->blocks_writes;
+        ticket->blocks_writes = false;
     }
     set_state(t, ticket, TICKET_OUT);
     if (t->waiting > 0 && t->holder == NULL) {
@@ -310,83 +313,84 @@ void turn_leave(struct turn *t, struct turn_ticket *ticket)
     }
 }
 
-void turn_wait_for_log(struct turn *t)
+void write_lock_wait_for_log(struct write_lock *t)
 {
     t->index = batcher_last_index(t->context->batcher);
 }
 
-uint64_t turn_held_ms(const struct turn *t)
+uint64_t write_lock_held_ms(const struct write_lock *t)
 {
-    return t->holder != NULL && !t->holder->of_commits ? (now_us(t) - t->holder->since_us) / 1000
-                                                       : UINT64_MAX;
+    return t->holder != NULL && !t->holder->is_for_validation ? (now_us(t) - t->holder->since_us) / 1000
+                                                              : UINT64_MAX;
 }
 
-bool turn_is_held_long(const struct turn *t)
+bool write_lock_is_held_long(const struct write_lock *t)
 {
-    uint64_t held_ms = turn_held_ms(t);
+    uint64_t held_ms = write_lock_held_ms(t);
 
-    return held_ms != UINT64_MAX && held_ms >= turn_limit_ms(t) / LONG_SHARE;
+    return held_ms != UINT64_MAX && held_ms >= write_lock_limit_ms(t) / LONG_SHARE;
 }
 
-bool turn_is_wanted(const struct turn *t)
+bool write_lock_is_wanted(const struct write_lock *t)
 {
     return others_wait_since_us(t, 0) != UINT64_MAX;
 }
 
-bool turn_is_over(const struct turn *t, uint64_t excused_ms)
+bool write_lock_is_overdue(const struct write_lock *t, uint64_t excused_ms)
 {
-    uint64_t limit_us = turn_us(t) + (t->context->config->transaction_turn_ms == 0 ? excused_ms * 1000 : 0);
+    uint64_t max_us = limit_us(t) + (t->context->config->transaction_turn_ms == 0 ? excused_ms * 1000 : 0);
 
-    return t->holder != NULL && t->passed == 0 && now_us(t) - t->holder->since_us >= limit_us &&
-           turn_is_wanted(t);
+    return t->holder != NULL && t->passed == 0 && now_us(t) - t->holder->since_us >= max_us &&
+           write_lock_is_wanted(t);
 }
 
 /* ---- granting the turn ---- */
 
-static void notify_ticket(struct turn *t, struct turn_ticket *ticket, bool has)
+static void notify_ticket(struct write_lock *t, struct write_lock_ticket *ticket, bool is_granted)
 {
-    assert(ticket->state == TICKET_WAITS);
+    assert(ticket->state == TICKET_WAITING);
     list_remove(&ticket->link);
     count_waiting(t, -1);
     histogram_add(&t->waited, now_us(t) - ticket->since_us);
-    set_state(t, ticket, has ? TICKET_HAS : TICKET_OUT);
+    set_state(t, ticket, is_granted ? TICKET_GRANTED : TICKET_OUT);
     ticket->since_us = now_us(t);
-    if (has && ticket->is_exclusive) {
+    if (is_granted && ticket->is_exclusive) {
         assert(t->holder == NULL);
         t->holder = ticket;
-    } else if (has) {
+    } else if (is_granted) {
         t->writing++;
     }
-    ticket->called(ticket, has);
+    ticket->notify(ticket, is_granted);
 }
 
 /* Tickets that the callbacks add stay in the queue. */
-static void notify_queue(struct turn *t, struct list *queue, bool has)
+static void notify_queue(struct write_lock *t, struct list *queue, bool is_granted)
 {
     struct list pending;
 
     list_take(&pending, queue);
     while (!list_empty(&pending)) {
-        notify_ticket(t, ticket_of(pending.next), has);
+        notify_ticket(t, ticket_of(pending.next), is_granted);
     }
 }
 
-static void pass_on_if_possible(struct turn *t)
+static void pass_on_if_possible(struct write_lock *t)
 {
-    struct turn_ticket *holder = t->holder, *next = list_empty(&t->writes) ? next_transaction(t) : NULL;
+    struct write_lock_ticket *holder = t->holder, *next = list_empty(&t->writes) ? next_transaction(t) : NULL;
 
-    if (holder->passes_on == NULL || next == NULL || next->of_commits || !holder->passes_on(holder, next)) {
+    if (holder->passes_on == NULL || next == NULL || next->is_for_validation ||
+        !holder->passes_on(holder, next)) {
         return;
     }
-    let_holder_rest(t);
-    set_state(t, holder, TICKET_PASSED);
+    back_off_holder(t);
+    set_state(t, holder, TICKET_PASSED_ON);
     t->holder = NULL;
     t->passed++;
     metric_add(&t->counters[C_PASSED], 1);
     notify_ticket(t, next, true);
 }
 
-void turn_poll(struct turn *t)
+void write_lock_poll(struct write_lock *t)
 {
     if (t->waiting == 0) {
         t->writes_first = false;
@@ -405,17 +409,17 @@ void turn_poll(struct turn *t)
         pass_on_if_possible(t);
     } else if (is_settled(t) && next_transaction(t) != NULL) {
         notify_ticket(t, next_transaction(t), true);
-    } else if (list_empty(&t->writes) && lets_writes_pass(t)) {
-        env_timer_start(t->context->env, t->soon, t->passing_until_us);
+    } else if (list_empty(&t->writes) && yields_to_writes(t)) {
+        env_timer_start(t->context->env, t->soon, t->yield_until_us);
     }
 }
 
 static void on_soon(void *owner)
 {
-    turn_poll(owner);
+    write_lock_poll(owner);
 }
 
-int turn_open(struct turn *t, struct error *e)
+int write_lock_open(struct write_lock *t, struct error *e)
 {
     list_init(&t->writes);
     list_init(&t->transactions);
@@ -425,14 +429,14 @@ int turn_open(struct turn *t, struct error *e)
     return t->soon != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for the turn");
 }
 
-void turn_close(struct turn *t)
+void write_lock_close(struct write_lock *t)
 {
     env_timer_free(t->context->env, t->soon);
 }
 
 /* ---- invariants ---- */
 
-const char *turn_check_state(const struct turn *t, uint64_t writes)
+const char *write_lock_check_state(const struct write_lock *t, uint64_t writes)
 {
     const struct list *const queues[] = {&t->writes, &t->transactions};
     uint64_t waiting = 0;
@@ -442,9 +446,9 @@ const char *turn_check_state(const struct turn *t, uint64_t writes)
     }
     for (unsigned i = 0; i < sizeof queues / sizeof queues[0]; i++) {
         LIST_EACH (queues[i], link) {
-            const struct turn_ticket *ticket = ticket_of(link);
+            const struct write_lock_ticket *ticket = ticket_of(link);
 
-            if (ticket->state != TICKET_WAITS || ticket->is_exclusive != (queues[i] == &t->transactions)) {
+            if (ticket->state != TICKET_WAITING || ticket->is_exclusive != (queues[i] == &t->transactions)) {
                 return "turn: a ticket waits in the queue of its kind";
             }
             waiting++;
@@ -456,13 +460,13 @@ const char *turn_check_state(const struct turn *t, uint64_t writes)
     if ((t->holder != NULL || t->passed > 0) && t->writing > 0) {
         return "turn: no single write has the turn beside an exclusive ticket";
     }
-    /* The ticket of turn_share() stands for at least one COMMIT, which has no ticket of its own. */
+    /* The ticket of write_lock_share() stands for at least one COMMIT, which has no ticket of its own. */
     return t->writing > writes ? "turn: a single write that has the turn is in a trial or in the batcher"
                                : NULL;
 }
 
-const char *turn_check_exclusive(const struct turn *t, const struct turn_ticket *holder, uint64_t waiting,
-                                 uint64_t passed)
+const char *write_lock_check_exclusive(const struct write_lock *t, const struct write_lock_ticket *holder,
+                                       uint64_t waiting, uint64_t passed)
 {
     uint64_t queued = 0;
 

@@ -293,8 +293,8 @@ static void try_swap(struct installer *i)
 {
     const struct context *c = i->context;
 
-    if (!i->swapping && applier_idle(c->applier) && trials_idle(c->trials) && head_runs_idle(c->head_runs) &&
-        !snapshots_taking(c->snapshots)) {
+    if (!i->swapping && applier_idle(c->applier) && trials_idle(c->trials) &&
+        speculative_runs_idle(c->speculative_runs) && !snapshots_taking(c->snapshots)) {
         i->swapping = true;
         i->work = (struct env_work){.run = i->reopens ? reopen_on_thread : swap_on_thread,
                                     .done = i->reopens ? reopen_done : swap_done,

@@ -264,7 +264,7 @@ static void send_to_leader(struct routed_request *q, uint64_t leader)
 
 /* The leader may still have a transaction that only its client considers FAILED. The request then goes to the
  * leader once, if one is known, so that the transaction releases the turn. */
-static bool frees_turn(const struct routed_request *q, uint64_t leader)
+static bool frees_write_lock(const struct routed_request *q, uint64_t leader)
 {
     const struct stream *stream = &q->request->body.stream;
 
@@ -311,7 +311,7 @@ static void route(struct routed_request *q)
     }
     /* The answer to a lone OFF depends on a setting, whose last change only the leader surely has. */
     if (q->summary.opens || q->summary.is_lone_off || q->request->body.stream.phase == STREAM_OPEN ||
-        frees_turn(q, leader)) {
+        frees_write_lock(q, leader)) {
         send_to_leader(q, leader);
     } else {
         run_here(q);

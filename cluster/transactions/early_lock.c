@@ -2,63 +2,65 @@
 
 #include "cluster/requests/long_writes.h"
 
-bool early_turn_is_delayed(const struct context *c, struct early_turn_holder holder)
+bool early_lock_is_delayed(const struct context *c, struct early_lock_holder holder)
 {
     return holder.runs_long || long_writes_delay_others(c->long_writes);
 }
 
-static enum forecast update_forecast(struct early_turn *e)
+static enum prediction update_prediction(struct early_lock *e)
 {
-    enum forecast forecast = forecast_of(e->forecasts, &e->trace);
+    enum prediction prediction = predictor_predict(e->predictor, &e->trace);
 
-    e->ticket->patient = e->ticket->patient && forecast <= FORECAST_UNKNOWN;
-    return forecast;
+    e->ticket->is_low_priority = e->ticket->is_low_priority && prediction <= PREDICT_UNKNOWN;
+    return prediction;
 }
 
 /* Transactions with the same unknown read wait for the first of them, even if that is slow: they may all be
  * about to write. */
-bool early_turn_is_wanted(struct early_turn *e, struct early_turn_holder holder)
+bool early_lock_is_wanted(struct early_lock *e, struct early_lock_holder holder)
 {
-    const struct turn *turn = e->context->turn;
-    enum forecast forecast = update_forecast(e);
+    const struct write_lock *write_lock = e->context->write_lock;
+    enum prediction prediction = update_prediction(e);
 
-    if (e->reads_on || forecast < FORECAST_UNKNOWN || !open_transaction_work(e->open).can_move) {
+    if (e->skips_locks || prediction < PREDICT_UNKNOWN || !open_transaction_work(e->open).can_move) {
         return false;
     }
-    if (forecast > FORECAST_UNKNOWN) {
-        return forecast == FORECAST_WRITES || !early_turn_is_delayed(e->context, holder);
+    if (prediction > PREDICT_UNKNOWN) {
+        return prediction == PREDICT_WRITES || !early_lock_is_delayed(e->context, holder);
     }
-    if (holder.early != NULL && forecast_follows(&e->trace, &holder.early->trace)) {
-        return turn_held_ms(turn) < turn_limit_ms(turn);
+    if (holder.early != NULL && predictor_follows(&e->trace, &holder.early->trace)) {
+        return write_lock_held_ms(write_lock) < write_lock_limit_ms(write_lock);
     }
-    return !early_turn_is_delayed(e->context, holder) && !turn_is_held_long(turn) &&
-           !turn_is_resting(turn, e->ticket);
+    return !early_lock_is_delayed(e->context, holder) && !write_lock_is_held_long(write_lock) &&
+           !write_lock_is_backing_off(write_lock, e->ticket);
 }
 
 /* A transaction with the turn waits for no lock, because the lock's holder may wait for the turn. */
-enum early_turn_next early_turn_before_read(struct early_turn *e, struct early_turn_holder holder,
+enum early_lock_next early_lock_before_read(struct early_lock *e, struct early_lock_holder holder,
                                             struct read_locks *locks, struct lock_owner *owner)
 {
-    bool has_turn = turn_is_granted(e->ticket), wants_turn = !has_turn && early_turn_is_wanted(e, holder);
-    uint64_t keys[FORECAST_READS_EACH], needs = 0;
-    unsigned count = forecast_locks(e->forecasts, &e->trace, !has_turn && !wants_turn, keys);
+    bool has_lock = write_lock_is_granted(e->ticket),
+         wants_lock = !has_lock && early_lock_is_wanted(e, holder);
+    uint64_t keys[PREDICTOR_READS_EACH], needs = 0;
+    unsigned count = predictor_locks(e->predictor, &e->trace, !has_lock && !wants_lock, keys);
 
-    if (!read_locks_take_keys(locks, owner, keys, count, !has_turn && !e->reads_on,
+    if (!read_locks_take_keys(locks, owner, keys, count, !has_lock && !e->skips_locks,
                               env_now_ms(e->context->env), &needs)) {
-        return EARLY_TURN_WAIT_FOR_LOCK;
+        return EARLY_LOCK_WAIT_FOR_READ_LOCK;
     }
     open_transaction_need(e->open, needs);
-    if (has_turn && update_forecast(e) == FORECAST_READS) {
-        turn_leave(e->context->turn, e->ticket);
+    if (has_lock && update_prediction(e) == PREDICT_READS) {
+        write_lock_release(e->context->write_lock, e->ticket);
     }
-    return wants_turn ? EARLY_TURN_ASK : EARLY_TURN_READ;
+    return wants_lock ? EARLY_LOCK_ASK : EARLY_LOCK_READ;
 }
 
-bool early_turn_is_over(struct early_turn *e)
+bool early_lock_is_overdue(struct early_lock *e)
 {
-    const struct turn *turn = e->context->turn;
-    bool is_long = turn_is_held_long(turn);
+    const struct write_lock *write_lock = e->context->write_lock;
+    bool is_long = write_lock_is_held_long(write_lock);
 
     e->is_report = e->is_report || is_long;
-    return e->ticket->patient ? is_long && turn_is_wanted(turn) : turn_is_over(turn, 0);
+    return e->ticket->is_low_priority ? is_long && write_lock_is_wanted(write_lock)
+                                      : write_lock_is_overdue(write_lock, 0);
 }

@@ -26,23 +26,23 @@ static bool is_in_its_term(const struct large_commit *l)
     return consensus_leads(l->context->consensus) && consensus_term(l->context->consensus) == l->term;
 }
 
-static void on_run(struct trials_command *run, const struct batcher_answer *answer)
+static void on_run(struct trials_command *run, const struct batcher_answer *response)
 {
     struct large_commit *l = CONTAINER_OF(run, struct large_commit, run);
     struct replica_request *step = l->last_step;
 
     l->has_run = true;
-    step->done(step, &(struct replica_answer){.error = answer->error,
-                                              .result = answer->result,
-                                              .len = answer->len,
-                                              .index = answer->index});
+    step->done(step, &(struct replica_answer){.error = response->error,
+                                              .result = response->result,
+                                              .len = response->len,
+                                              .index = response->index});
 }
 
-static void release_turn(struct trials_command *run)
+static void release_lock(struct trials_command *run)
 {
     struct trials_command *commit = CONTAINER_OF(run, struct large_commit, run)->commit;
 
-    commit->release_turn(commit);
+    commit->release_lock(commit);
 }
 
 /* The step that runs the COMMIT goes into the log in the term of its transaction, or never:
@@ -63,7 +63,7 @@ static void submit_last_step(struct replica_request *whole, struct replica_reque
                                      .runs_commit = true,
                                      .ran = l->commit->ran,
                                      .requester = l->commit->requester,
-                                     .release_turn = l->commit->release_turn != NULL ? release_turn : NULL,
+                                     .release_lock = l->commit->release_lock != NULL ? release_lock : NULL,
                                      .done = on_run};
     if (l->is_cancelled) {
         error_set(&refused.error, Q_SQL, "%s", stream_failure_text(STREAM_ENDED));
@@ -76,11 +76,11 @@ static void submit_last_step(struct replica_request *whole, struct replica_reque
     }
 }
 
-static void on_done(struct replica_request *whole, const struct replica_answer *answer)
+static void on_done(struct replica_request *whole, const struct replica_answer *response)
 {
     const struct large_commit *l = CONTAINER_OF(whole, struct large_commit, whole);
     struct batcher_answer reply = {
-        .error = answer->error, .result = answer->result, .len = answer->len, .index = answer->index};
+        .error = response->error, .result = response->result, .len = response->len, .index = response->index};
 
     if (l->last_step == NULL && !is_in_its_term(l)) {
         reply.error = not_leader;

@@ -29,16 +29,16 @@ bool leader_check_has_entry(const struct leader_check *l, const struct leader_mo
 
 static void begin_round(struct leader_check *l);
 
-static void on_round(struct replica_request *request, const struct replica_answer *answer)
+static void on_round(struct replica_request *request, const struct replica_answer *response)
 {
     struct leader_check *l = CONTAINER_OF(request, struct leader_check, request);
 
     assert(l->is_pending);
     l->is_pending = false;
-    if (answer->error.code == Q_OK) {
+    if (response->error.code == Q_OK) {
         l->confirmed = l->begun;
         begin_round(l);
-        l->answered(l);
+        l->confirmed_round(l);
     }
 }
 

@@ -11,7 +11,7 @@
 /* The owner provides the memory and sets the first part; the rest starts zeroed. */
 struct leader_check {
     struct context *context;
-    void (*answered)(struct leader_check *); /* called when a round has succeeded */
+    void (*confirmed_round)(struct leader_check *); /* called when a round has succeeded */
 
     /* Private. */
     uint64_t begun, confirmed, wanted; /* numbers of rounds */

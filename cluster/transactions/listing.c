@@ -24,7 +24,7 @@ static enum long_write_stage stage_of(struct long_write *write)
     if (commit_of(l) != NULL) {
         return trials_stage(commit_of(l));
     }
-    return l->has_turn ? LONG_WRITE_TRANSACTION : LONG_WRITE_WAITING;
+    return l->has_lock ? LONG_WRITE_TRANSACTION : LONG_WRITE_WAITING;
 }
 
 static bool end_for_operator(struct long_write *write)
@@ -47,13 +47,13 @@ void listing_poll(struct listing *l, struct listing_state state)
     const struct context *c = l->context;
     uint64_t now = env_now_ms(c->env);
 
-    l->turn_ms = l->has_turn ? l->turn_ms : now;
-    l->has_turn = state.has_turn;
-    if (!state.has_turn && !state.commits) { /* a deferred transaction may lose the turn, and read on */
+    l->locked_ms = l->has_lock ? l->locked_ms : now;
+    l->has_lock = state.has_lock;
+    if (!state.has_lock && !state.commits) { /* a deferred transaction may lose the turn, and read on */
         long_writes_remove(&l->write);
         return;
     }
-    bool is_overdue = state.has_turn && now - l->turn_ms >= turn_limit_ms(c->turn);
+    bool is_overdue = state.has_lock && now - l->locked_ms >= write_lock_limit_ms(c->write_lock);
     bool is_long =
         (open_transaction_migrates(state.open) || has_long_commit(l)) && now - state.since_ms >= LISTED_MS;
     if (!long_write_is_listed(&l->write) && (is_overdue || is_long)) {

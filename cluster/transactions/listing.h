@@ -1,6 +1,6 @@
 /* listing: shows a transaction among the long writes (long_writes.h), where an operator can end it. That is
- * so if it has had the turn for longer than the limit (turn_limit_ms()), in any mode and state; and earlier
- * if it is a migration, or if its COMMIT is long.
+ * so if it has had the turn for longer than the limit (write_lock_limit_ms()), in any mode and state; and
+ * earlier if it is a migration, or if its COMMIT is long.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_LISTING_H
@@ -21,15 +21,15 @@ struct listing {
     struct long_write write; /* the caller ends the listing with long_writes_remove() */
 
     /* Private. */
-    bool has_turn;    /* at the last poll */
-    uint64_t turn_ms; /* with HAS_TURN: the first poll at which it had the turn */
+    bool has_lock;      /* at the last poll */
+    uint64_t locked_ms; /* with HAS_LOCK: the first poll at which it had the turn */
 };
 
 /* The state of a transaction at a poll. */
 struct listing_state {
     const struct open_transaction *open;
     uint64_t since_ms;          /* when it began */
-    bool has_turn;              /* true if SQL writes wait for it */
+    bool has_lock;              /* true if SQL writes wait for it */
     bool commits;               /* true if its COMMIT has begun */
     const struct cursor *steps; /* of its request while a thread runs that; else NULL */
 };

@@ -9,17 +9,17 @@
 
 enum {
     HISTORY = 64, /* bits of read_record.writers */
-    GUARDED_MAX = 50 * FORECAST_GUARDED,
+    GUARDED_MAX = 50 * PREDICTOR_GUARDED,
     /* These bound the time on the loop. */
-    STEPS_LOOKED_AT = 128,
-    TEXT_LOOKED_AT = 16384,
+    STEPS_EXAMINED = 128,
+    TEXT_EXAMINED = 16384,
 };
 
 /* ---- texts ---- */
 
 static struct cursor start_of(struct cursor sql)
 {
-    return cursor_left(&sql) > TEXT_LOOKED_AT ? cursor_of(sql.p, TEXT_LOOKED_AT) : sql;
+    return cursor_left(&sql) > TEXT_EXAMINED ? cursor_of(sql.p, TEXT_EXAMINED) : sql;
 }
 
 static bool is_write(const struct step *step)
@@ -33,11 +33,11 @@ static bool ends_transaction(const struct step *step)
     return step->kind == STEP_COMMIT || (step->kind == STEP_ROLLBACK && cursor_left(&step->condition) == 0);
 }
 
-bool forecast_sees_write(struct cursor steps)
+bool predictor_sees_write(struct cursor steps)
 {
     struct step step;
 
-    for (unsigned i = 0; i < STEPS_LOOKED_AT && steps_next(&steps, &step) && !ends_transaction(&step); i++) {
+    for (unsigned i = 0; i < STEPS_EXAMINED && steps_next(&steps, &step) && !ends_transaction(&step); i++) {
         if (is_write(&step)) {
             return true;
         }
@@ -49,12 +49,12 @@ bool forecast_sees_write(struct cursor steps)
 
 /* Finds or creates the record of KEY, and moves it to the front of its set. It is valid until the next call.
  */
-static struct read_record *record_of(struct forecasts *f, uint64_t key)
+static struct read_record *record_of(struct predictor *f, uint64_t key)
 {
-    struct read_record *set = f->record[key % FORECAST_SETS];
+    struct read_record *set = f->record[key % PREDICTOR_SETS];
     unsigned way = 0;
 
-    while (way < FORECAST_WAYS - 1 && set[way].key != key) {
+    while (way < PREDICTOR_WAYS - 1 && set[way].key != key) {
         way++;
     }
     const struct read_record found = set[way].key == key ? set[way] : (struct read_record){.key = key};
@@ -68,18 +68,18 @@ static unsigned readers_of(const struct read_record *r)
     return r->seen - (unsigned)__builtin_popcountll(r->writers);
 }
 
-static enum forecast judge_record(const struct read_record *r)
+static enum prediction judge_record(const struct read_record *r)
 {
     if (r->guarded > 0) {
-        return readers_of(r) >= FORECAST_MIXED_READERS ? FORECAST_RISKY : FORECAST_WRITES;
+        return readers_of(r) >= PREDICTOR_MIXED_READERS ? PREDICT_RISKY : PREDICT_WRITES;
     }
     if (r->writers != 0 || r->locked > 0) {
-        return readers_of(r) >= FORECAST_MIXED_READERS ? FORECAST_MIXED : FORECAST_WRITES;
+        return readers_of(r) >= PREDICTOR_MIXED_READERS ? PREDICT_MIXED : PREDICT_WRITES;
     }
-    return r->seen >= FORECAST_READERS ? FORECAST_READS : FORECAST_UNKNOWN;
+    return r->seen >= PREDICTOR_READERS ? PREDICT_READS : PREDICT_UNKNOWN;
 }
 
-static void count_transaction(struct forecasts *f, const struct forecast_trace *trace, bool has_written)
+static void count_transaction(struct predictor *f, const struct predictor_trace *trace, bool has_written)
 {
     for (unsigned i = 0; i < trace->reads; i++) {
         struct read_record *r = record_of(f, trace->read[i].key);
@@ -93,7 +93,7 @@ static void count_transaction(struct forecasts *f, const struct forecast_trace *
 
 /* ---- requests ---- */
 
-static bool has_read(const struct forecast_trace *trace, uint64_t key)
+static bool has_read(const struct predictor_trace *trace, uint64_t key)
 {
     bool has = false;
 
@@ -103,7 +103,7 @@ static bool has_read(const struct forecast_trace *trace, uint64_t key)
     return has;
 }
 
-static void add_read(struct forecasts *f, struct forecast_trace *trace, const struct step *step)
+static void add_read(struct predictor *f, struct predictor_trace *trace, const struct step *step)
 {
     const uint64_t shape = sql_values_shape(start_of(step->statement.sql)),
                    parts[] = {trace->account, trace->last_shape, shape};
@@ -111,38 +111,38 @@ static void add_read(struct forecasts *f, struct forecast_trace *trace, const st
 
     trace->last_shape = shape;
     if (!has_read(trace, key)) {
-        if (trace->reads == FORECAST_READS_EACH) {
+        if (trace->reads == PREDICTOR_READS_EACH) {
             return;
         }
         trace->read[trace->reads++] =
             (struct traced_read){key, shape, read_locks_table_of(start_of(step->statement.sql))};
-        trace->keeps_turn = trace->keeps_turn || readers_of(record_of(f, key)) < FORECAST_READERS;
+        trace->keeps_lock = trace->keeps_lock || readers_of(record_of(f, key)) < PREDICTOR_READERS;
     }
-    if (trace->nexts < FORECAST_READS_EACH) {
+    if (trace->nexts < PREDICTOR_READS_EACH) {
         trace->next[trace->nexts].key = key;
         trace->next[trace->nexts++].lock = read_locks_key_of(step->bytes);
     }
 }
 
-static void add_write(struct forecasts *f, struct forecast_trace *trace, const struct step *step)
+static void add_write(struct predictor *f, struct predictor_trace *trace, const struct step *step)
 {
     uint32_t table = read_locks_table_of(start_of(step->statement.sql));
 
     trace->will_write = true;
     for (unsigned i = 0; table != 0 && i < trace->reads; i++) {
         if (trace->read[i].table == table) {
-            record_of(f, trace->read[i].key)->locked = FORECAST_LOCKED;
+            record_of(f, trace->read[i].key)->locked = PREDICTOR_LOCKED;
         }
     }
 }
 
-void forecast_add_request(struct forecasts *f, struct forecast_trace *trace, struct cursor steps)
+void predictor_add_request(struct predictor *f, struct predictor_trace *trace, struct cursor steps)
 {
     bool may_write = false;
     struct step step;
 
     trace->nexts = 0;
-    for (unsigned i = 0; i < STEPS_LOOKED_AT && steps_next(&steps, &step); i++) {
+    for (unsigned i = 0; i < STEPS_EXAMINED && steps_next(&steps, &step); i++) {
         if (ends_transaction(&step)) {
             trace->nexts = may_write ? trace->nexts : 0; /* otherwise it is certain that it only reads */
             return;
@@ -156,20 +156,20 @@ void forecast_add_request(struct forecasts *f, struct forecast_trace *trace, str
     }
 }
 
-enum forecast forecast_of(struct forecasts *f, const struct forecast_trace *trace)
+enum prediction predictor_predict(struct predictor *f, const struct predictor_trace *trace)
 {
-    enum forecast highest = trace->keeps_turn || trace->nexts == 0 ? FORECAST_MIXED : FORECAST_READS;
+    enum prediction highest = trace->keeps_lock || trace->nexts == 0 ? PREDICT_MIXED : PREDICT_READS;
 
     for (unsigned i = 0; i < trace->nexts; i++) {
-        enum forecast next = judge_record(record_of(f, trace->next[i].key));
+        enum prediction next = judge_record(record_of(f, trace->next[i].key));
 
         highest = next > highest ? next : highest;
     }
-    return trace->will_write ? FORECAST_WRITES : highest;
+    return trace->will_write ? PREDICT_WRITES : highest;
 }
 
-unsigned forecast_locks(struct forecasts *f, const struct forecast_trace *trace, bool scouts,
-                        uint64_t ret_keys[FORECAST_READS_EACH])
+unsigned predictor_locks(struct predictor *f, const struct predictor_trace *trace, bool scouts,
+                         uint64_t ret_keys[PREDICTOR_READS_EACH])
 {
     unsigned count = 0;
 
@@ -185,20 +185,20 @@ unsigned forecast_locks(struct forecasts *f, const struct forecast_trace *trace,
     return count;
 }
 
-bool forecast_follows(const struct forecast_trace *trace, const struct forecast_trace *ahead)
+bool predictor_follows(const struct predictor_trace *trace, const struct predictor_trace *earlier)
 {
-    return !ahead->will_write && trace->reads > 0 && has_read(ahead, trace->read[trace->reads - 1].key);
+    return !earlier->will_write && trace->reads > 0 && has_read(earlier, trace->read[trace->reads - 1].key);
 }
 
 /* ---- learning ---- */
 
-void forecast_learn_write(struct forecasts *f, struct forecast_trace *trace)
+void predictor_learn_write(struct predictor *f, struct predictor_trace *trace)
 {
     trace->will_write = true;
     count_transaction(f, trace, true);
 }
 
-void forecast_learn_reader(struct forecasts *f, const struct forecast_trace *trace, unsigned weight)
+void predictor_learn_reader(struct predictor *f, const struct predictor_trace *trace, unsigned weight)
 {
     for (; weight > 0; weight--) {
         count_transaction(f, trace, false);
@@ -206,7 +206,7 @@ void forecast_learn_reader(struct forecasts *f, const struct forecast_trace *tra
 }
 
 /* The later reads are guarded, too, so that none of them releases the turn. */
-void forecast_learn_conflict(struct forecasts *f, const struct forecast_trace *trace, struct cursor sql)
+void predictor_learn_conflict(struct predictor *f, const struct predictor_trace *trace, struct cursor sql)
 {
     uint64_t shape = sql_values_shape(start_of(sql));
     unsigned first = 0;
@@ -217,6 +217,6 @@ void forecast_learn_conflict(struct forecasts *f, const struct forecast_trace *t
     for (unsigned i = first < trace->reads ? first : 0; i < trace->reads; i++) {
         struct read_record *r = record_of(f, trace->read[i].key);
 
-        r->guarded += r->guarded < GUARDED_MAX ? FORECAST_GUARDED : 0;
+        r->guarded += r->guarded < GUARDED_MAX ? PREDICTOR_GUARDED : 0;
     }
 }

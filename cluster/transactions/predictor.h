@@ -12,73 +12,73 @@
 #include "base/buf.h"
 
 enum {
-    FORECAST_READERS = 8,        /* transactions that must have only read before a new read counts as known */
-    FORECAST_MIXED_READERS = 16, /* the same, among the last 64, if some of those have written */
-    FORECAST_LOCKED = 1000,      /* transactions that lock a read after one has written to its table */
-    FORECAST_GUARDED = 20000, /* transactions that take the turn before a read, for each of its conflicts */
-    FORECAST_READS_EACH = 64, /* further different reads of a transaction have no forecast */
-    FORECAST_SETS = 4096,
-    FORECAST_WAYS = 4,
+    PREDICTOR_READERS = 8, /* transactions that must have only read before a new read counts as known */
+    PREDICTOR_MIXED_READERS = 16, /* the same, among the last 64, if some of those have written */
+    PREDICTOR_LOCKED = 1000,      /* transactions that lock a read after one has written to its table */
+    PREDICTOR_GUARDED = 20000, /* transactions that take the turn before a read, for each of its conflicts */
+    PREDICTOR_READS_EACH = 64, /* further different reads of a transaction have no forecast */
+    PREDICTOR_SETS = 4096,
+    PREDICTOR_WAYS = 4,
 };
 
 /* What the leader expects of a transaction. Of several reads, the highest value counts. */
-enum forecast {
-    FORECAST_READS,   /* it only reads, and releases the turn if it has it */
-    FORECAST_MIXED,   /* many like it only read: it neither takes nor releases the turn */
-    FORECAST_UNKNOWN, /* it takes the turn, unless it would wait for long */
-    FORECAST_RISKY,   /* MIXED with conflicts: it takes the turn, unless it would wait for a long statement */
-    FORECAST_WRITES,  /* it takes the turn */
+enum prediction {
+    PREDICT_READS,   /* it only reads, and releases the turn if it has it */
+    PREDICT_MIXED,   /* many like it only read: it neither takes nor releases the turn */
+    PREDICT_UNKNOWN, /* it takes the turn, unless it would wait for long */
+    PREDICT_RISKY,   /* MIXED with conflicts: it takes the turn, unless it would wait for a long statement */
+    PREDICT_WRITES,  /* it takes the turn */
 };
 
 /* Private. Starts zeroed. A new read replaces the least recently used one of its set. */
-struct forecasts {
+struct predictor {
     struct read_record {
         uint64_t key;
         uint64_t writers; /* a bit for each of the last SEEN transactions: set if it has written */
-        uint32_t guarded; /* counts down FORECAST_GUARDED */
-        uint16_t locked;  /* counts down FORECAST_LOCKED */
+        uint32_t guarded; /* counts down PREDICTOR_GUARDED */
+        uint16_t locked;  /* counts down PREDICTOR_LOCKED */
         uint8_t seen;
-    } record[FORECAST_SETS][FORECAST_WAYS];
+    } record[PREDICTOR_SETS][PREDICTOR_WAYS];
 };
 
 /* The reads of one transaction before its first write. Starts zeroed, but for ACCOUNT. */
-struct forecast_trace {
+struct predictor_trace {
     uint64_t account;
 
     /* Private. */
     struct traced_read {
         uint64_t key, shape; /* SHAPE: a hash of its text without values */
         uint32_t table;
-    } read[FORECAST_READS_EACH];
+    } read[PREDICTOR_READS_EACH];
     struct {
         uint64_t key, lock;
-    } next[FORECAST_READS_EACH]; /* the reads of the current request */
+    } next[PREDICTOR_READS_EACH]; /* the reads of the current request */
     unsigned reads, nexts;
     uint64_t last_shape;
     bool will_write; /* true once a request has contained a write */
-    bool keeps_turn; /* true once it has run a read that no reading transaction is known to run */
+    bool keeps_lock; /* true once it has run a read that no reading transaction is known to run */
 };
 
 /* True if STEPS (steps.h) have a write before their transaction ends. */
-bool forecast_sees_write(struct cursor steps);
+bool predictor_sees_write(struct cursor steps);
 
 /* Call once for each request of the transaction, with its remaining STEPS. */
-void forecast_add_request(struct forecasts *f, struct forecast_trace *trace, struct cursor steps);
+void predictor_add_request(struct predictor *f, struct predictor_trace *trace, struct cursor steps);
 /* The forecast for the current request. It can change while the request waits. */
-enum forecast forecast_of(struct forecasts *f, const struct forecast_trace *trace);
+enum prediction predictor_predict(struct predictor *f, const struct predictor_trace *trace);
 /* Returns how many reads of the current request need a lock, and their keys (read_locks.h). With SCOUTS, a
  * new read has one lock for all its values, so that the first transaction shows where it leads. */
-unsigned forecast_locks(struct forecasts *f, const struct forecast_trace *trace, bool scouts,
-                        uint64_t ret_keys[FORECAST_READS_EACH]);
-/* True if AHEAD has not written, and has run the last new read of TRACE: its end will tell about that read.
+unsigned predictor_locks(struct predictor *f, const struct predictor_trace *trace, bool scouts,
+                         uint64_t ret_keys[PREDICTOR_READS_EACH]);
+/* True if EARLIER has not written, and has run the last new read of TRACE: its end will tell about that read.
  */
-bool forecast_follows(const struct forecast_trace *trace, const struct forecast_trace *ahead);
+bool predictor_follows(const struct predictor_trace *trace, const struct predictor_trace *earlier);
 
 /* Call at the first write of the transaction. */
-void forecast_learn_write(struct forecasts *f, struct forecast_trace *trace);
+void predictor_learn_write(struct predictor *f, struct predictor_trace *trace);
 /* Call when the client has ended a transaction that only read. It counts as WEIGHT transactions. */
-void forecast_learn_reader(struct forecasts *f, const struct forecast_trace *trace, unsigned weight);
+void predictor_learn_reader(struct predictor *f, const struct predictor_trace *trace, unsigned weight);
 /* Call after a conflict. SQL is the read whose answer has changed, or empty if that is not known. */
-void forecast_learn_conflict(struct forecasts *f, const struct forecast_trace *trace, struct cursor sql);
+void predictor_learn_conflict(struct predictor *f, const struct predictor_trace *trace, struct cursor sql);
 
 #endif

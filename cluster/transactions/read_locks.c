@@ -10,7 +10,7 @@
 
 enum { CREDIT_FULL = 255 };
 /* The loop reads only the start of a request and of each text. A missed lock can only cause a conflict. */
-enum { STEPS_LOOKED_AT = 64, TEXT_LOOKED_AT = 16 * 1024 };
+enum { STEPS_EXAMINED = 64, TEXT_EXAMINED = 16 * 1024 };
 /* A rank credit above these values counts down the INSERTs without a rank until the table is no longer
  * locked. */
 enum { RANKS_UNKNOWN, RANKS_NONE };
@@ -49,17 +49,17 @@ static bool has_returning(struct cursor sql)
     return sql_text_is(sql_text_in(sql), VERB_UPDATE | VERB_DELETE) && text_holds(sql, "returning");
 }
 
-static const struct text_habit *habit_of(struct read_locks *l, const struct step *step)
+static const struct text_history *habit_of(struct read_locks *l, const struct step *step)
 {
     struct cursor sql = step->statement.sql;
     uint64_t text = XXH3_64bits(sql.p, cursor_left(&sql));
-    struct text_habit *habit = &l->habit[text % READ_LOCKS_SLOTS];
+    struct text_history *history = &l->history[text % READ_LOCKS_SLOTS];
 
-    if (habit->text != text) {
-        struct cursor start = cursor_left(&sql) > TEXT_LOOKED_AT ? cursor_of(sql.p, TEXT_LOOKED_AT) : sql;
+    if (history->text != text) {
+        struct cursor start = cursor_left(&sql) > TEXT_EXAMINED ? cursor_of(sql.p, TEXT_EXAMINED) : sql;
         uint32_t table = read_locks_table_of(start);
 
-        *habit = (struct text_habit){
+        *history = (struct text_history){
             .text = text,
             .table = table,
             .credit = step->kind == STEP_READ ? table != 0 : has_returning(sql),
@@ -68,7 +68,7 @@ static const struct text_habit *habit_of(struct read_locks *l, const struct step
                     sql_text_has_call(sql_text_in(start), "avg count max min sum total", false),
             .ranks = step->kind == STEP_READ && counts_lower_rows(start)};
     }
-    return habit;
+    return history;
 }
 
 static bool has_written(const struct lock_owner *owner, uint32_t table)
@@ -87,33 +87,33 @@ static uint8_t *rank_credit_of(struct read_locks *l, uint32_t table)
 }
 
 static void note_step(struct read_locks *l, struct lock_owner *owner, const struct step *step,
-                      const struct text_habit *habit)
+                      const struct text_history *history)
 {
-    uint64_t table = row_ids_bit(habit->table);
+    uint64_t table = row_ids_bit(history->table);
 
-    owner->inserted |= habit->inserts ? table : 0;
-    if (habit->ranks && (owner->inserted & table) != 0 && has_written(owner, habit->table)) {
+    owner->inserted |= history->inserts ? table : 0;
+    if (history->ranks && (owner->inserted & table) != 0 && has_written(owner, history->table)) {
         owner->ranked |= table;
-        *rank_credit_of(l, habit->table) = CREDIT_FULL;
+        *rank_credit_of(l, history->table) = CREDIT_FULL;
     }
-    if (step->kind == STEP_WRITE && owner->tables < READ_LOCKS_EACH && !has_written(owner, habit->table)) {
-        owner->written[owner->tables++] = habit->table;
+    if (step->kind == STEP_WRITE && owner->tables < READ_LOCKS_EACH && !has_written(owner, history->table)) {
+        owner->written[owner->tables++] = history->table;
     }
     if (step->kind == STEP_READ && owner->reads < READ_LOCKS_EACH &&
-        (owner->reads == 0 || owner->read[owner->reads - 1] != habit->text)) {
-        owner->read[owner->reads++] = habit->text;
+        (owner->reads == 0 || owner->read[owner->reads - 1] != history->text)) {
+        owner->read[owner->reads++] = history->text;
     }
 }
 
 static void learn(struct read_locks *l, const struct lock_owner *owner)
 {
     for (unsigned i = 0; i < owner->reads; i++) {
-        struct text_habit *habit = &l->habit[owner->read[i] % READ_LOCKS_SLOTS];
+        struct text_history *history = &l->history[owner->read[i] % READ_LOCKS_SLOTS];
 
-        if (habit->text == owner->read[i] && has_written(owner, habit->table)) {
-            habit->credit = CREDIT_FULL;
-        } else if (habit->text == owner->read[i] && habit->credit > 0) {
-            habit->credit--;
+        if (history->text == owner->read[i] && has_written(owner, history->table)) {
+            history->credit = CREDIT_FULL;
+        } else if (history->text == owner->read[i] && history->credit > 0) {
+            history->credit--;
         }
     }
     for (unsigned i = 0; i < owner->tables; i++) {
@@ -168,7 +168,7 @@ static bool is_patient(const struct lock_owner *owner)
 
 static uint64_t total_wait_ms(const struct lock_owner *owner)
 {
-    return is_patient(owner) ? READ_LOCKS_PATIENT_ALL_MS : READ_LOCKS_ALL_MS;
+    return is_patient(owner) ? READ_LOCKS_LONG_ALL_MS : READ_LOCKS_ALL_MS;
 }
 
 static bool passes(const struct lock_owner *owner, const struct lock_owner *holder)
@@ -207,7 +207,7 @@ static bool end_wait(struct lock_owner *owner, uint64_t now_ms, const struct loc
 {
     const struct lock_owner *overdue = owner->waits_for;
     uint64_t waited_ms = owner->since_ms != 0 ? now_ms + 1 - owner->since_ms : 0;
-    uint64_t holder_ms = is_patient(owner) ? READ_LOCKS_PATIENT_HOLDER_MS : READ_LOCKS_HOLDER_MS;
+    uint64_t holder_ms = is_patient(owner) ? READ_LOCKS_LONG_HOLDER_MS : READ_LOCKS_HOLDER_MS;
     bool is_holder_idle =
         overdue != NULL && waited_ms >= holder_ms && now_ms - overdue->active_ms >= holder_ms;
 
@@ -259,19 +259,19 @@ bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct curs
     if (!end_wait(owner, now_ms, &overdue)) {
         return false;
     }
-    for (unsigned i = 0; i < STEPS_LOOKED_AT && steps_next(&steps, &step); i++) {
+    for (unsigned i = 0; i < STEPS_EXAMINED && steps_next(&steps, &step); i++) {
         if (step.kind != STEP_READ && step.kind != STEP_WRITE) {
             continue;
         }
-        const struct text_habit *habit = habit_of(l, &step);
-        note_step(l, owner, &step, habit);
-        bool locks_table = habit->inserts && *rank_credit_of(l, habit->table) != RANKS_NONE;
-        if (habit->credit == 0 && !locks_table) {
+        const struct text_history *history = habit_of(l, &step);
+        note_step(l, owner, &step, history);
+        bool locks_table = history->inserts && *rank_credit_of(l, history->table) != RANKS_NONE;
+        if (history->credit == 0 && !locks_table) {
             continue;
         }
-        uint64_t key = locks_table ? habit->table : read_locks_key_of(step.bytes);
-        owner->waits_at = locks_table ? rank_credit_of(l, habit->table) : NULL;
-        owner->waits_longer = habit->sums && has_written(owner, habit->table);
+        uint64_t key = locks_table ? history->table : read_locks_key_of(step.bytes);
+        owner->waits_at = locks_table ? rank_credit_of(l, history->table) : NULL;
+        owner->waits_longer = history->sums && has_written(owner, history->table);
         if (!take_lock(l, owner, key, overdue)) {
             owner->since_ms = now_ms + 1;
             return false;

@@ -31,8 +31,8 @@
 enum {
     READ_LOCKS_HOLDER_MS = 100,
     READ_LOCKS_ALL_MS = 1000,
-    READ_LOCKS_PATIENT_HOLDER_MS = 1000,
-    READ_LOCKS_PATIENT_ALL_MS = 5000,
+    READ_LOCKS_LONG_HOLDER_MS = 1000,
+    READ_LOCKS_LONG_ALL_MS = 5000,
     READ_LOCKS_EACH = 16, /* per transaction: its locks, and the reads and tables that are learned from */
     READ_LOCKS_SLOTS = 2048,
 };
@@ -66,12 +66,12 @@ struct lock_owner {
 struct read_locks {
     struct read_lock *held[READ_LOCKS_SLOTS];
     uint64_t written_at[READ_LOCKS_SLOTS]; /* the log index of the last holder that has committed */
-    struct text_habit {
+    struct text_history {
         uint64_t text;
         uint32_t table;
         uint8_t credit; /* the text stays locked for this many commits without a write to TABLE */
         bool inserts, sums, ranks;
-    } habit[READ_LOCKS_SLOTS];
+    } history[READ_LOCKS_SLOTS];
     uint8_t rank_credit[READ_LOCKS_SLOTS]; /* for each table */
     struct list waiting;
 };

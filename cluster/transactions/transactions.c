@@ -135,7 +135,7 @@ struct led_transaction {
     bool is_confirmed, stopped;
     bool is_sent;                /* true if its COMMIT is on its way into the log, as one command */
     bool only_calls;             /* true if the account of its last request may not write tables */
-    bool has_released_turn;      /* COMMITTING: for the trial of its COMMIT, or because it is cancelled */
+    bool has_released_lock;      /* COMMITTING: for the trial of its COMMIT, or because it is cancelled */
     bool is_cancelled;           /* COMMITTING: an operator has ended it before trials.h had its COMMIT */
     bool is_on_thread;           /* RUNNING: true unless the request needs no thread */
     bool waits_for_ids;          /* true if it is BLOCKED by lower ids */
@@ -151,17 +151,17 @@ struct led_transaction {
     uint64_t abandoned_ms;       /* when the client of its request left; 0 if it waits */
 
     struct open_transaction *open;
-    struct turn_ticket ticket; /* patient while it is DEFERRED, and not expected to write */
+    struct write_lock_ticket ticket; /* patient while it is DEFERRED, and not expected to write */
     struct lock_owner locks;
     struct chain_link chain;
     struct id_order_wait order;
     struct listing listing;            /* its LARGE is owned here */
     struct stream_run_mark first_step; /* of its current request */
-    struct early_turn *early;          /* NULL unless it began as deferred */
+    struct early_lock *early;          /* NULL unless it began as deferred */
     struct env_work work;
     uint64_t time_ms, disk_bytes; /* the inputs of WORK; END is its output */
     enum open_transaction_end end;
-    struct commit check;
+    struct queued_commit check;
     uint8_t commit_version; /* the input of encode_commit(); DECODED is its output */
     struct command decoded;
     struct trials_command commit;
@@ -200,9 +200,9 @@ static void set_state(struct led_transaction *t, enum state state)
     t->state = state;
 }
 
-static bool is_queued(const struct turn_ticket *ticket)
+static bool is_queued(const struct write_lock_ticket *ticket)
 {
-    return turn_is_requested(ticket) && !turn_is_granted(ticket);
+    return write_lock_is_requested(ticket) && !write_lock_is_granted(ticket);
 }
 
 static bool is_open(const struct led_transaction *t)
@@ -253,7 +253,8 @@ static void transactions_forget(struct led_transaction *t)
 
 static bool enter_drain(struct led_transaction *t)
 {
-    t->is_in_drain = t->is_in_drain || drain_enter(t->owner->context->drain, turn_is_granted(&t->ticket));
+    t->is_in_drain =
+        t->is_in_drain || drain_enter(t->owner->context->drain, write_lock_is_granted(&t->ticket));
     return t->is_in_drain;
 }
 
@@ -294,11 +295,11 @@ static void discard(struct led_transaction *t)
 static void learn_from_end(const struct led_transaction *t, enum counter how)
 {
     if (t->began_as == DEFERRED && how == C_CONFLICT) {
-        forecast_learn_conflict(&t->owner->forecasts, &t->early->trace,
-                                open_transaction_work(t->open).conflict);
+        predictor_learn_conflict(&t->owner->predictor, &t->early->trace,
+                                 open_transaction_work(t->open).conflict);
     } else if (t->kind == DEFERRED && how != C_FAILED) {
-        forecast_learn_reader(&t->owner->forecasts, &t->early->trace,
-                              t->early->is_report ? FORECAST_READERS : 1);
+        predictor_learn_reader(&t->owner->predictor, &t->early->trace,
+                               t->early->is_report ? PREDICTOR_READERS : 1);
     }
 }
 
@@ -320,7 +321,7 @@ static void transactions_end(struct led_transaction *t, enum counter how)
                       t->began_as == CONCURRENT || t->began_as == DEFERRED || ts->wakes_again;
     ts->wakes_again = chain_leave(&t->chain, how == C_COMMITTED) || ts->wakes_again;
     open_transaction_release_ids(t->open);
-    turn_leave(ts->context->turn, &t->ticket);
+    write_lock_release(ts->context->write_lock, &t->ticket);
     list_remove(&t->blocked);
     long_writes_remove(&t->listing.write);
     leave_drain(t);
@@ -394,7 +395,7 @@ static struct transaction_part *stop_waiting(struct led_transaction *t)
     struct transaction_part *part = t->part;
 
     assert(t->state == WAITING && part != NULL);
-    turn_leave(t->owner->context->turn, &t->ticket);
+    write_lock_release(t->owner->context->write_lock, &t->ticket);
     part->transaction = NULL;
     transactions_forget(t);
     return part;
@@ -413,7 +414,7 @@ static void stop_transaction(struct led_transaction *t, enum stream_failure fail
         t->failure = failure;
         open_transaction_stop(t->open, failure);
         long_writes_remove(&t->listing.write);
-        turn_leave(t->owner->context->turn, &t->ticket);
+        write_lock_release(t->owner->context->write_lock, &t->ticket);
     } else if (t->state == WAITING) {
         struct transaction_part *part = stop_waiting(t);
         part->done(part, &not_leader);
@@ -427,18 +428,18 @@ static void make_exclusive(struct led_transaction *t)
     assert(t->state == BLOCKED);
     metric_add(&t->owner->counters[C_MADE_EXCLUSIVE], t->kind == CONCURRENT);
     t->kind = EXCLUSIVE;
-    open_transaction_take_turn(t->open);
+    open_transaction_make_exclusive(t->open);
     run_blocked(t);
 }
 
-/* Returns true if T, which is deferred, has the turn now. Otherwise on_turn() continues. */
-static bool take_turn(struct led_transaction *t)
+/* Returns true if T, which is deferred, has the turn now. Otherwise on_lock() continues. */
+static bool take_lock(struct led_transaction *t)
 {
-    if (turn_is_granted(&t->ticket)) {
+    if (write_lock_is_granted(&t->ticket)) {
         return true;
     }
     t->asked_ms = now_ms(t);
-    if (!turn_take(t->owner->context->turn, &t->ticket)) {
+    if (!write_lock_take(t->owner->context->write_lock, &t->ticket)) {
         return false;
     }
     open_transaction_need_newest(t->open);
@@ -449,10 +450,10 @@ static bool take_turn(struct led_transaction *t)
 static void begin_to_write(struct led_transaction *t)
 {
     set_state(t, BLOCKED);
-    t->ticket.patient = false;
-    forecast_learn_write(&t->owner->forecasts, &t->early->trace);
+    t->ticket.is_low_priority = false;
+    predictor_learn_write(&t->owner->predictor, &t->early->trace);
     leave_drain(t);
-    if (take_turn(t)) {
+    if (take_lock(t)) {
         make_exclusive(t);
     }
 }
@@ -465,7 +466,7 @@ static void ask_for_turn(struct led_transaction *t)
     t->asked_ms = now_ms(t);
     ts->wakes_again = read_locks_release(&ts->locks, &t->locks, false, 0) || ts->wakes_again;
     leave_drain(t);
-    if (turn_take(ts->context->turn, &t->ticket)) {
+    if (write_lock_take(ts->context->write_lock, &t->ticket)) {
         make_exclusive(t);
     }
     wake_if_released(ts);
@@ -486,7 +487,7 @@ static void put_answer(const struct transaction_part *part, struct buf *answer)
     }
 }
 
-int transactions_take_answer(struct transaction_part *part, struct cursor result, struct error *e)
+int transactions_take_response(struct transaction_part *part, struct cursor result, struct error *e)
 {
     struct stream_run *run = &part->attempt.run;
     struct stream_result committed;
@@ -557,7 +558,7 @@ static bool end_as_replay(struct led_transaction *t, const struct batcher_answer
         return false;
     }
     int rv = e.code != Q_OK ? attempt_conflict(&part->attempt, replay, &e)
-                            : transactions_take_answer(part, result, &e);
+                            : transactions_take_response(part, result, &e);
     transactions_end(t, C_ROLLED_BACK);
     finish_part(part, rv != 0 ? &e : NULL);
     return true;
@@ -577,25 +578,25 @@ static bool complete_check(struct led_transaction *t, const struct batcher_answe
         rv == Q_CONFLICT && is_in_its_term(t) && now_ms(t) - t->asked_ms < t->part->attempt.body->timeout_ms;
 
     metric_add(&t->owner->counters[C_CHECKED_AGAIN], again);
-    commits_ended(&t->owner->commits, &t->check, done, again);
+    validation_queue_ended(&t->owner->commits, &t->check, done, again);
     return again;
 }
 
 /* Lets other writes continue, although the COMMIT of T has not ended. */
-static void release_turn(struct led_transaction *t)
+static void release_lock(struct led_transaction *t)
 {
-    t->has_released_turn = true;
+    t->has_released_lock = true;
     t->is_sent = false;
     if (t->kind == CONCURRENT) {
-        commits_ended(&t->owner->commits, &t->check, false, false);
+        validation_queue_ended(&t->owner->commits, &t->check, false, false);
     } else {
-        turn_leave(t->owner->context->turn, &t->ticket);
+        write_lock_release(t->owner->context->write_lock, &t->ticket);
     }
 }
 
 static void release_turn_for_trial(struct trials_command *command)
 {
-    release_turn(CONTAINER_OF(command, struct led_transaction, commit));
+    release_lock(CONTAINER_OF(command, struct led_transaction, commit));
 }
 
 static void refuse_commit(struct led_transaction *t, enum stream_failure failure);
@@ -607,20 +608,20 @@ static bool retry_after_trial(struct led_transaction *t, const struct batcher_an
     struct cursor body;
     struct error why;
 
-    if (!t->has_released_turn || answer->error.code != Q_OK ||
+    if (!t->has_released_lock || answer->error.code != Q_OK ||
         result_open(answer->result, answer->len, RESULT_SQL, &body, &why) != Q_CONFLICT) {
         return false;
     }
     if (t->trials++ == TRIALS_MAX || t->listing.large != NULL || !is_in_its_term(t) ||
-        (t->kind != CONCURRENT && !open_transaction_return_turn(t->open))) {
+        (t->kind != CONCURRENT && !open_transaction_make_concurrent(t->open))) {
         refuse_commit(t, STREAM_CONFLICT);
         return true;
     }
     t->tried_ns = t->commit.tried_ns;
-    t->has_released_turn = false;
+    t->has_released_lock = false;
     t->asked_ms = now_ms(t);
     if (t->kind == CONCURRENT) {
-        commits_check(&t->owner->commits, &t->check);
+        validation_queue_add(&t->owner->commits, &t->check);
     } else {
         t->kind = CONCURRENT;
         ask_for_turn(t);
@@ -639,9 +640,9 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     t->listing.commit = NULL;
     attempt_note_index(&part->attempt, answer->index);
     if (is_lost) {
-        turn_wait_for_log(t->owner->context->turn);
+        write_lock_wait_for_log(t->owner->context->write_lock);
     }
-    if (t->kind == CONCURRENT && !t->has_released_turn && complete_check(t, answer)) {
+    if (t->kind == CONCURRENT && !t->has_released_lock && complete_check(t, answer)) {
         return;
     }
     if (is_lost) {
@@ -658,7 +659,8 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     part->attempt.may_have_written = part->attempt.may_have_written || done;
     t->entry = done ? answer->index : 0;
     transactions_end(t, done ? C_COMMITTED : C_FAILED);
-    turn_poll(part->attempt.context->turn); /* the next transaction runs while this one is answered */
+    write_lock_poll(
+        part->attempt.context->write_lock); /* the next transaction runs while this one is answered */
     finish_part(part, NULL);
 }
 
@@ -680,7 +682,8 @@ static uint32_t wanted_commands_of(const struct led_transaction *t)
 /* True if T has the turn, and other clients want it now, or probably will before T ends. */
 static bool is_contended(const struct led_transaction *t)
 {
-    return t->kind == EXCLUSIVE && (turn_waiting(t->owner->context->turn) > 0 || t->chain.has_inherited);
+    return t->kind == EXCLUSIVE &&
+           (write_lock_waiters(t->owner->context->write_lock) > 0 || t->chain.has_inherited);
 }
 
 /* The number of COMMITs for which that of T waits, to share their entry. */
@@ -689,7 +692,7 @@ static uint32_t company_of(const struct led_transaction *t)
     if (t->kind == CONCURRENT) {
         return wanted_commands_of(t);
     }
-    return is_contended(t) ? (uint32_t)turn_waiting(t->owner->context->turn) / 2 + 1 : 0;
+    return is_contended(t) ? (uint32_t)write_lock_waiters(t->owner->context->write_lock) / 2 + 1 : 0;
 }
 
 static int push_commit(struct led_transaction *t, const struct command *decoded, struct error *e)
@@ -734,7 +737,7 @@ static bool has_all_other_writes(const struct led_transaction *t)
     return open_transaction_work(t->open).index >= batcher_unchained_index(t->owner->context->batcher);
 }
 
-static bool passes_turn_on(struct turn_ticket *ticket, struct turn_ticket *next_ticket)
+static bool passes_turn_on(struct write_lock_ticket *ticket, struct write_lock_ticket *next_ticket)
 {
     struct led_transaction *t = CONTAINER_OF(ticket, struct led_transaction, ticket);
     struct led_transaction *next = CONTAINER_OF(next_ticket, struct led_transaction, ticket);
@@ -748,8 +751,8 @@ static void offer_turn(struct led_transaction *t)
 {
     struct context *c = t->owner->context;
 
-    turn_poll(c->turn);
-    if (t->commit.wanted_commands > 0 && !turn_is_passed_on(&t->ticket)) {
+    write_lock_poll(c->write_lock);
+    if (t->commit.wanted_commands > 0 && !write_lock_is_passed_on(&t->ticket)) {
         batcher_hurry(c->batcher);
     }
 }
@@ -776,7 +779,7 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
         .wanted_commands = company_of(t),
         .is_chained = t->kind == EXCLUSIVE,
         .done = on_committed,
-        .release_turn = t->kind == CONCURRENT || t->only_calls ? release_turn_for_trial : NULL,
+        .release_lock = t->kind == CONCURRENT || t->only_calls ? release_turn_for_trial : NULL,
     };
     bool is_too_late = !is_in_its_term(t); /* the next leader may have told the client of a rollback */
     if (is_too_late) {
@@ -818,7 +821,7 @@ static void refuse_commit(struct led_transaction *t, enum stream_failure failure
     } else {
         struct error blocked;
         bool is_blocked =
-            failure == STREAM_NO_TURN &&
+            failure == STREAM_LOCK_TIMEOUT &&
             long_writes_explain_wait(t->owner->context->long_writes, now_ms(t) - t->asked_ms, &blocked);
 
         stream_run_fail(run, stream_failure_code(failure), "%s", is_blocked ? blocked.text : why);
@@ -827,24 +830,24 @@ static void refuse_commit(struct led_transaction *t, enum stream_failure failure
     finish_part(part, NULL);
 }
 
-static void on_checked(struct commit *check, enum open_transaction_check how)
+static void on_checked(struct queued_commit *check, enum validation_result how)
 {
     struct led_transaction *t = CONTAINER_OF(check, struct led_transaction, check);
 
     assert(t->state == COMMITTING);
-    if (how == CHECK_PASSED && (t->is_cancelled || !is_in_its_term(t))) {
-        commits_ended(&t->owner->commits, check, false, false);
+    if (how == VALIDATION_PASSED && (t->is_cancelled || !is_in_its_term(t))) {
+        validation_queue_ended(&t->owner->commits, check, false, false);
     }
-    if (how == CHECK_LATER || !is_in_its_term(t)) {
+    if (how == VALIDATION_LATER || !is_in_its_term(t)) {
         fail_request(t, STREAM_OTHER_LEADER);
     } else if (t->is_cancelled) {
         refuse_commit(t, t->failure);
-    } else if (how == CHECK_PASSED) {
+    } else if (how == VALIDATION_PASSED) {
         send_commit(t);
-    } else if (how == CHECK_NEEDS_TURN) {
+    } else if (how == VALIDATION_TOO_SLOW) {
         ask_for_turn(t);
     } else {
-        refuse_commit(t, how == CHECK_CONFLICT ? STREAM_CONFLICT : STREAM_LOST);
+        refuse_commit(t, how == VALIDATION_CONFLICT ? STREAM_CONFLICT : STREAM_LOST);
     }
 }
 
@@ -854,9 +857,9 @@ static void commit(struct led_transaction *t)
     t->asked_ms = now_ms(t);
     leave_drain(t);
     if (t->kind == CONCURRENT) {
-        t->check =
-            (struct commit){.open = t->open, .rights = t->part->attempt.run.rights, .checked = on_checked};
-        commits_check(&t->owner->commits, &t->check);
+        t->check = (struct queued_commit){
+            .open = t->open, .rights = t->part->attempt.run.rights, .validated = on_checked};
+        validation_queue_add(&t->owner->commits, &t->check);
     } else {
         send_commit(t);
     }
@@ -869,7 +872,7 @@ static void stop_for_operator(struct listing *listing, enum stream_failure failu
 
     if (t->state != COMMITTING) {
         stop_transaction(t, failure);
-    } else if (commits_withdraw(&t->owner->commits, &t->check)) {
+    } else if (validation_queue_withdraw(&t->owner->commits, &t->check)) {
         refuse_commit(t, failure);
     } else {
         t->is_cancelled = true;
@@ -877,7 +880,7 @@ static void stop_for_operator(struct listing *listing, enum stream_failure failu
         open_transaction_stop(t->open, failure);
         long_writes_remove(&t->listing.write);
         if (t->kind == EXCLUSIVE) {
-            release_turn(t);
+            release_lock(t);
         }
     }
 }
@@ -896,7 +899,7 @@ static bool must_yield(struct led_transaction *t)
         if (o == t || o->kind != CONCURRENT || o->stopped || !is_open(o) || o->state == COMMITTING) {
             continue;
         }
-        enum open_transaction_state state = o->waits_for_ids ? OPEN_WAITS_TO_COMMIT : OPEN_RESTS;
+        enum open_transaction_state state = o->waits_for_ids ? OPEN_WAITS_TO_COMMIT : OPEN_IDLE;
         const struct id_order_other other = {.open = o->open,
                                              .locks = &o->locks,
                                              .state = o->state == RUNNING ? OPEN_RUNS : state,
@@ -922,7 +925,7 @@ static void go_on_in_order(struct led_transaction *t)
         set_state(t, BLOCKED);
         leave_drain(t);
         list_push(&ts->blocked, &t->blocked);
-    } else if (t->end == OPEN_NEEDS_TURN) {
+    } else if (t->end == OPEN_NEEDS_WRITE_LOCK) {
         ask_for_turn(t);
     } else {
         commit(t);
@@ -938,15 +941,15 @@ static bool runs_long(const struct led_transaction *t)
     return t->is_on_thread && now_ms(t) - t->run_ms >= LONG_MS;
 }
 
-static struct early_turn_holder holder_of_turn(const struct transactions *ts)
+static struct early_lock_holder holder_of_turn(const struct transactions *ts)
 {
-    const struct turn_ticket *ticket = turn_holder(ts->context->turn);
+    const struct write_lock_ticket *ticket = write_lock_holder(ts->context->write_lock);
 
-    if (ticket == NULL || ticket->of_commits) {
-        return (struct early_turn_holder){.early = NULL};
+    if (ticket == NULL || ticket->is_for_validation) {
+        return (struct early_lock_holder){.early = NULL};
     }
     const struct led_transaction *t = CONTAINER_OF(ticket, struct led_transaction, ticket);
-    return (struct early_turn_holder){.early = t->kind == DEFERRED ? t->early : NULL,
+    return (struct early_lock_holder){.early = t->kind == DEFERRED ? t->early : NULL,
                                       .runs_long = runs_long(t)};
 }
 
@@ -954,13 +957,13 @@ static struct early_turn_holder holder_of_turn(const struct transactions *ts)
 static bool may_read(struct led_transaction *t)
 {
     struct transactions *ts = t->owner;
-    enum early_turn_next next = early_turn_before_read(t->early, holder_of_turn(ts), &ts->locks, &t->locks);
+    enum early_lock_next next = early_lock_before_read(t->early, holder_of_turn(ts), &ts->locks, &t->locks);
 
-    if (next == EARLY_TURN_ASK) {
+    if (next == EARLY_LOCK_ASK) {
         metric_add(&ts->counters[C_EARLY_TURNS], 1);
-        return take_turn(t);
+        return take_lock(t);
     }
-    return next == EARLY_TURN_READ;
+    return next == EARLY_LOCK_READ;
 }
 
 /* As for an exclusive BEGIN, the wait for the turn does not count for the transaction's timeout. */
@@ -972,7 +975,7 @@ static void excuse_wait(struct led_transaction *t)
 static void leave_queue(struct led_transaction *t)
 {
     excuse_wait(t);
-    turn_leave(t->owner->context->turn, &t->ticket);
+    write_lock_release(t->owner->context->write_lock, &t->ticket);
     list_push(&t->owner->blocked, &t->blocked);
 }
 
@@ -982,8 +985,8 @@ static void dismiss_unknown_reads(struct transactions *ts)
     LIST_EACH (&ts->all, link) {
         struct led_transaction *t = CONTAINER_OF(link, struct led_transaction, link);
 
-        if (is_queued(&t->ticket) && t->ticket.patient) {
-            t->early->reads_on = true;
+        if (is_queued(&t->ticket) && t->ticket.is_low_priority) {
+            t->early->skips_locks = true;
             leave_queue(t);
         }
     }
@@ -992,14 +995,14 @@ static void dismiss_unknown_reads(struct transactions *ts)
 /* Ends the early turn of T if it is over, or has come too late. */
 static void review_early_turn(struct led_transaction *t)
 {
-    bool is_over = early_turn_is_over(t->early);
+    bool is_over = early_lock_is_overdue(t->early);
 
     if (is_over) {
         dismiss_unknown_reads(t->owner);
     }
     if (is_over || (t->state == IDLE && open_transaction_work(t->open).is_behind)) {
-        t->early->reads_on = true;
-        turn_leave(t->owner->context->turn, &t->ticket);
+        t->early->skips_locks = true;
+        write_lock_release(t->owner->context->write_lock, &t->ticket);
     }
 }
 
@@ -1009,9 +1012,9 @@ static void review_wait(struct led_transaction *t)
 {
     uint64_t timeout_ms = t->part->attempt.body->timeout_ms;
 
-    t->early->reads_on =
-        t->early->reads_on || now_ms(t) - t->active_ms + timeout_ms / 10 + READ_MARGIN_MS >= timeout_ms;
-    if (is_queued(&t->ticket) && !early_turn_is_wanted(t->early, holder_of_turn(t->owner))) {
+    t->early->skips_locks =
+        t->early->skips_locks || now_ms(t) - t->active_ms + timeout_ms / 10 + READ_MARGIN_MS >= timeout_ms;
+    if (is_queued(&t->ticket) && !early_lock_is_wanted(t->early, holder_of_turn(t->owner))) {
         leave_queue(t);
     }
 }
@@ -1019,9 +1022,9 @@ static void review_wait(struct led_transaction *t)
 /* Tells read_locks.h whether it makes sense to wait for T. */
 static void review_locks(struct led_transaction *t, bool is_turn_delayed)
 {
-    bool needs_turn = turn_is_requested(&t->ticket) || t->state == COMMITTING;
+    bool needs_write_lock = write_lock_is_requested(&t->ticket) || t->state == COMMITTING;
 
-    t->locks.is_delayed = runs_long(t) || (needs_turn && is_turn_delayed);
+    t->locks.is_delayed = runs_long(t) || (needs_write_lock && is_turn_delayed);
     if (t->began_as == DEFERRED) {
         read_locks_keep(&t->locks, t->state != IDLE ? now_ms(t) : t->run_ms);
     }
@@ -1097,10 +1100,10 @@ static void finish_run(struct led_transaction *t)
     } else if (t->end == OPEN_IS_LONG || t->end == OPEN_NEEDS_PREDECESSOR) {
         run_blocked(t);
         return;
-    } else if (t->end == OPEN_NEEDS_TURN && t->kind == DEFERRED) {
+    } else if (t->end == OPEN_NEEDS_WRITE_LOCK && t->kind == DEFERRED) {
         begin_to_write(t);
         return;
-    } else if (t->end == OPEN_NEEDS_TURN || (t->end == OPEN_COMMITS && !must_confirm(t))) {
+    } else if (t->end == OPEN_NEEDS_WRITE_LOCK || (t->end == OPEN_COMMITS && !must_confirm(t))) {
         go_on_in_order(t);
         return;
     } else if (must_confirm(t)) {
@@ -1199,8 +1202,8 @@ static enum env_thread choose_thread(const struct led_transaction *t)
     if (t->kind == EXCLUSIVE || (t->kind == CONCURRENT && !is_long && t->owner->exclusive_runs == 0)) {
         return ENV_TRANSACTION;
     }
-    return is_long && turn_is_granted(&t->ticket) && !t->owner->uses_side_thread ? ENV_SIDE_TRIAL
-                                                                                 : ENV_READER;
+    return is_long && write_lock_is_granted(&t->ticket) && !t->owner->uses_side_thread ? ENV_SIDE_TRIAL
+                                                                                       : ENV_READER;
 }
 
 /* Sends the request of T to a thread, or leaves it blocked. */
@@ -1253,7 +1256,7 @@ static void run_statements(struct led_transaction *t, struct transaction_part *p
     t->first_step = stream_run_mark(&part->attempt.run);
     part->transaction = t;
     if (t->began_as == DEFERRED) {
-        forecast_add_request(&t->owner->forecasts, &t->early->trace, part->attempt.run.left);
+        predictor_add_request(&t->owner->predictor, &t->early->trace, part->attempt.run.left);
     }
     if (open_transaction_run_at_once(t->open, &part->attempt.run, &t->end)) {
         run_done(&t->work);
@@ -1278,7 +1281,7 @@ static void transactions_begin(struct led_transaction *t)
     if (t->kind == CONCURRENT) {
         ts->concurrent_ms = t->since_ms;
         row_ids_watch(store_row_ids(ts->context->store), true);
-    } else if (!is_confirmed(t) && (t->kind == READING || turn_waiting(ts->context->turn) == 0)) {
+    } else if (!is_confirmed(t) && (t->kind == READING || write_lock_waiters(ts->context->write_lock) == 0)) {
         /* Otherwise the entry of another transaction will confirm the leader. */
         leader_check_ask(&ts->leader_check, &t->began);
     }
@@ -1313,18 +1316,18 @@ static bool has_free_place(const struct led_transaction *t)
 static void try_to_begin(struct led_transaction *t)
 {
     assert(t->state == WAITING);
-    assert(!turn_is_requested(&t->ticket));
+    assert(!write_lock_is_requested(&t->ticket));
     if (is_held(t) || !has_free_place(t)) {
         block(t);
         return;
     }
     list_remove(&t->blocked);
-    if (t->kind != EXCLUSIVE || turn_take(t->owner->context->turn, &t->ticket)) {
+    if (t->kind != EXCLUSIVE || write_lock_take(t->owner->context->write_lock, &t->ticket)) {
         transactions_begin(t);
     }
 }
 
-static void on_turn(struct turn_ticket *ticket, bool has)
+static void on_lock(struct write_lock_ticket *ticket, bool has)
 {
     struct led_transaction *t = CONTAINER_OF(ticket, struct led_transaction, ticket);
 
@@ -1332,15 +1335,15 @@ static void on_turn(struct turn_ticket *ticket, bool has)
         stop_transaction(t, STREAM_OTHER_LEADER);
         return;
     }
-    open_transaction_record_footprint(t->open); /* others want the turn, too, so it may get a successor */
+    open_transaction_track_rw_set(t->open); /* others want the turn, too, so it may get a successor */
     if (t->kind == DEFERRED) {
         excuse_wait(t);
         open_transaction_need_newest(t->open);
-        (t->end == OPEN_NEEDS_TURN ? make_exclusive : run_blocked)(t);
+        (t->end == OPEN_NEEDS_WRITE_LOCK ? make_exclusive : run_blocked)(t);
     } else if (t->state != WAITING) {
         make_exclusive(t);
     } else if (is_held(t)) {
-        turn_leave(t->owner->context->turn, ticket);
+        write_lock_release(t->owner->context->write_lock, ticket);
         try_to_begin(t);
     } else {
         transactions_begin(t);
@@ -1385,7 +1388,7 @@ static enum kind writing_kind(const struct transaction_part *part)
         return CONCURRENT;
     }
     return begins == STREAM_BEGINS_DEFERRED && command_version_has(version, ABILITY_DEFERRED) &&
-                   !forecast_sees_write(left)
+                   !predictor_sees_write(left)
                ? DEFERRED
                : EXCLUSIVE;
 }
@@ -1410,7 +1413,7 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
         .memory_max = write_memory_max(c, true),
     };
     struct led_transaction *t = calloc(1, sizeof *t);
-    struct early_turn *early = kind == DEFERRED ? calloc(1, sizeof *early) : NULL;
+    struct early_lock *early = kind == DEFERRED ? calloc(1, sizeof *early) : NULL;
 
     env_random(c->env, config.seed, sizeof config.seed);
     if (t == NULL || (kind == DEFERRED && early == NULL) ||
@@ -1435,7 +1438,7 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     t->early = early;
     if (early != NULL) {
         early->context = c;
-        early->forecasts = &ts->forecasts;
+        early->predictor = &ts->predictor;
         early->open = t->open;
         early->ticket = &t->ticket;
         early->trace.account = body->account;
@@ -1447,12 +1450,12 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     t->order.locks = &t->locks;
     t->listing.context = c;
     t->listing.stop = stop_for_operator;
-    t->ticket = (struct turn_ticket){.called = on_turn,
-                                     .passes_on = passes_turn_on,
-                                     .is_exclusive = true,
-                                     .patient = kind == DEFERRED,
-                                     .party = body->account != 0 ? body->account
-                                                                 : XXH3_64bits(t->id, sizeof t->id) | 1};
+    t->ticket = (struct write_lock_ticket){
+        .notify = on_lock,
+        .passes_on = passes_turn_on,
+        .is_exclusive = true,
+        .is_low_priority = kind == DEFERRED,
+        .client = body->account != 0 ? body->account : XXH3_64bits(t->id, sizeof t->id) | 1};
     list_push(&ts->all, &t->link);
     list_push(&ts->by_id[t->id[0]], &t->same_id);
     part->transaction = t;
@@ -1468,7 +1471,7 @@ static void open_new(struct transaction_part *part, bool is_confirmed)
     struct error e;
 
     if (!writes && ts->open[READING] >= TRANSACTIONS_READING_MAX) {
-        error_set(&e, Q_BUSY, TURN_LOCKED ": %d transactions that only read are open, the limit",
+        error_set(&e, Q_BUSY, WRITE_LOCK_BUSY ": %d transactions that only read are open, the limit",
                   TRANSACTIONS_READING_MAX);
         refuse_begin(part, &e);
         return;
@@ -1525,7 +1528,7 @@ static void on_recalled(struct attempt *a, const struct cursor *result, const st
     if (failed != NULL) {
         part->done(part, failed);
     } else if (result != NULL) {
-        part->done(part, transactions_take_answer(part, *result, &e) != 0 ? &e : NULL);
+        part->done(part, transactions_take_response(part, *result, &e) != 0 ? &e : NULL);
     } else if (!leads(a->context) || consensus_term(a->context->consensus) != part->term) {
         part->done(part, &not_leader); /* another leader may have committed it since the read */
     } else if (a->run.stream.phase == STREAM_OPEN) {
@@ -1689,7 +1692,7 @@ static void on_leader_confirmed(struct leader_check *l)
 static void explain_no_turn(const struct context *c, uint64_t ms, struct error *ret_why)
 {
     if (!long_writes_explain_wait(c->long_writes, ms, ret_why)) {
-        error_set(ret_why, Q_BUSY, TURN_LOCKED ": other transactions had the turn to write for %.1f s",
+        error_set(ret_why, Q_BUSY, WRITE_LOCK_BUSY ": other transactions had the turn to write for %.1f s",
                   (double)ms / 1000);
     }
 }
@@ -1699,9 +1702,9 @@ static void refuse_waiting(struct led_transaction *t, uint64_t ms)
     struct error e;
 
     if (is_held(t)) {
-        error_set(&e, Q_BUSY, TURN_LOCKED ": the leader was changing for %.1f s", (double)ms / 1000);
+        error_set(&e, Q_BUSY, WRITE_LOCK_BUSY ": the leader was changing for %.1f s", (double)ms / 1000);
     } else if (t->kind == CONCURRENT || t->kind == DEFERRED) {
-        error_set(&e, Q_BUSY, TURN_LOCKED ": %u %s transactions, the limit, were open for %.1f s",
+        error_set(&e, Q_BUSY, WRITE_LOCK_BUSY ": %u %s transactions, the limit, were open for %.1f s",
                   t->owner->open[CONCURRENT] + t->owner->open[DEFERRED],
                   t->kind == DEFERRED ? "deferred" : "concurrent", (double)ms / 1000);
     } else {
@@ -1747,7 +1750,7 @@ static void refuse_write(struct led_transaction *t, uint64_t ms)
     explain_no_turn(t->owner->context, ms, &why);
     stream_run_refuse(run, &why);
     if (cursor_left(&run->left) > 0) {
-        fail_request(t, STREAM_NO_TURN);
+        fail_request(t, STREAM_LOCK_TIMEOUT);
         return;
     }
     leave_queue(t);
@@ -1773,7 +1776,7 @@ static bool end_if_not_served(struct led_transaction *t)
         return true;
     }
     /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only a request can need the turn */
-    if (t->end != OPEN_NEEDS_TURN || ms < t->part->attempt.body->timeout_ms) {
+    if (t->end != OPEN_NEEDS_WRITE_LOCK || ms < t->part->attempt.body->timeout_ms) {
         return false;
     }
     refuse_write(t, ms);
@@ -1786,7 +1789,7 @@ static bool end_abandoned_trial(struct led_transaction *t)
 {
     struct error ignored;
 
-    if (!t->has_released_turn || t->listing.commit == NULL || t->listing.large != NULL || !is_abandoned(t) ||
+    if (!t->has_released_lock || t->listing.commit == NULL || t->listing.large != NULL || !is_abandoned(t) ||
         !trials_is_being_tried(&t->commit)) {
         return false;
     }
@@ -1799,10 +1802,11 @@ static bool end_abandoned_trial(struct led_transaction *t)
  * write lock just to validate its reads. */
 static bool is_turn_over(const struct led_transaction *t)
 {
-    const struct turn *turn = t->owner->context->turn;
+    const struct write_lock *write_lock = t->owner->context->write_lock;
 
-    return t->kind == EXCLUSIVE && (t->only_calls ? turn_is_held_long(turn) && turn_is_wanted(turn)
-                                                  : turn_is_over(turn, excused_ms(t)));
+    return t->kind == EXCLUSIVE &&
+           (t->only_calls ? write_lock_is_held_long(write_lock) && write_lock_is_wanted(write_lock)
+                          : write_lock_is_overdue(write_lock, excused_ms(t)));
 }
 
 /* Returns true if T may be freed, and other transactions with it. */
@@ -1815,11 +1819,11 @@ static bool end_if_over(struct led_transaction *t)
         return end_if_unconfirmed(t, is_late);
     }
     if (t->state == COMMITTING && (is_late || !is_in_its_term(t)) &&
-        commits_withdraw(&t->owner->commits, &t->check)) {
+        validation_queue_withdraw(&t->owner->commits, &t->check)) {
         if (is_in_its_term(t)) {
-            refuse_commit(t, STREAM_NO_TURN);
+            refuse_commit(t, STREAM_LOCK_TIMEOUT);
         } else {
-            fail_request(t, STREAM_NO_TURN);
+            fail_request(t, STREAM_LOCK_TIMEOUT);
         }
         return true;
     }
@@ -1835,11 +1839,11 @@ static bool end_if_over(struct led_transaction *t)
     } else if (t->state != WAITING && is_timed_out(t)) {
         stop_transaction(t, STREAM_TIME_OVER);
     } else if (t->state != WAITING && is_turn_over(t)) {
-        stop_transaction(t, STREAM_TURN_OVER);
+        stop_transaction(t, STREAM_LOCK_OVERDUE);
     } else if (t->is_on_thread && is_abandoned(t) && open_transaction_migrates(t->open)) {
         stop_transaction(t, STREAM_LOST);
-    } else if (t->kind == CONCURRENT && turn_is_requested(&t->ticket) && is_late) {
-        stop_transaction(t, STREAM_NO_TURN);
+    } else if (t->kind == CONCURRENT && write_lock_is_requested(&t->ticket) && is_late) {
+        stop_transaction(t, STREAM_LOCK_TIMEOUT);
     } else {
         return false;
     }
@@ -1848,7 +1852,7 @@ static bool end_if_over(struct led_transaction *t)
 
 static bool has_had_turn(const struct led_transaction *t)
 {
-    return turn_is_granted(&t->ticket) || turn_is_passed_on(&t->ticket);
+    return write_lock_is_granted(&t->ticket) || write_lock_is_passed_on(&t->ticket);
 }
 
 /* The COMMITs of concurrent transactions share the turn from their check on. */
@@ -1857,7 +1861,7 @@ static void update_listing(struct led_transaction *t)
     listing_poll(&t->listing,
                  (struct listing_state){.open = t->open,
                                         .since_ms = t->since_ms,
-                                        .has_turn = has_had_turn(t) || t->check.state == COMMIT_CHECKING ||
+                                        .has_lock = has_had_turn(t) || t->check.state == COMMIT_VALIDATING ||
                                                     t->check.state == COMMIT_PENDING,
                                         .commits = t->state == COMMITTING,
                                         .steps = t->is_on_thread ? &t->part->attempt.body->steps : NULL});
@@ -1872,13 +1876,13 @@ void transactions_poll(struct transactions *ts)
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a transaction leaves the list before it is freed */
         link = end_if_over(CONTAINER_OF(link, struct led_transaction, link)) ? ts->all.next : link->next;
     }
-    bool is_delayed = early_turn_is_delayed(ts->context, holder_of_turn(ts));
+    bool is_delayed = early_lock_is_delayed(ts->context, holder_of_turn(ts));
     LIST_EACH (&ts->all, link) {
         struct led_transaction *t = CONTAINER_OF(link, struct led_transaction, link);
 
-        if (t->kind == DEFERRED && turn_is_granted(&t->ticket)) {
+        if (t->kind == DEFERRED && write_lock_is_granted(&t->ticket)) {
             review_early_turn(t);
-        } else if (t->kind == DEFERRED && t->state == BLOCKED && t->end != OPEN_NEEDS_TURN) {
+        } else if (t->kind == DEFERRED && t->state == BLOCKED && t->end != OPEN_NEEDS_WRITE_LOCK) {
             review_wait(t);
         }
         review_locks(t, is_delayed);
@@ -1899,7 +1903,8 @@ void transactions_poll(struct transactions *ts)
 
 bool transactions_idle(const struct transactions *ts)
 {
-    return list_empty(&ts->all) && commits_idle(&ts->commits) && leader_check_idle(&ts->leader_check);
+    return list_empty(&ts->all) && validation_queue_idle(&ts->commits) &&
+           leader_check_idle(&ts->leader_check);
 }
 
 void transactions_init(struct transactions *ts)
@@ -1911,8 +1916,8 @@ void transactions_init(struct transactions *ts)
     list_init(&ts->blocked);
     memcpy(ts->counters, counter_table, sizeof counter_table);
     ts->commits.context = ts->context;
-    ts->leader_check = (struct leader_check){.context = ts->context, .answered = on_leader_confirmed};
-    commits_init(&ts->commits);
+    ts->leader_check = (struct leader_check){.context = ts->context, .confirmed_round = on_leader_confirmed};
+    validation_queue_init(&ts->commits);
     read_locks_init(&ts->locks);
 }
 
@@ -1922,7 +1927,7 @@ void transactions_close(struct transactions *ts)
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each turn removes the first item of the list */
         transactions_forget(CONTAINER_OF(ts->all.next, struct led_transaction, link));
     }
-    commits_close(&ts->commits);
+    validation_queue_close(&ts->commits);
     leader_check_close(&ts->leader_check);
     conflict_stats_close(&ts->conflicts);
 }
@@ -1933,9 +1938,9 @@ void transactions_close(struct transactions *ts)
 struct totals {
     unsigned open, of_kind[KINDS], in_drain, blocked;
     unsigned commits[COMMIT_STATES];
-    unsigned holders, queued;         /* exclusive tickets that have the turn; that wait for it */
-    unsigned passed;                  /* tickets that have passed it on */
-    const struct turn_ticket *holder; /* one of the HOLDERS */
+    unsigned holders, queued;               /* exclusive tickets that have the turn; that wait for it */
+    unsigned passed;                        /* tickets that have passed it on */
+    const struct write_lock_ticket *holder; /* one of the HOLDERS */
 };
 
 /* A transaction that waits in no list would never continue. */
@@ -1953,7 +1958,7 @@ static const char *check_waits(const struct led_transaction *t)
         return "transactions: only an exclusive BEGIN and a BLOCKED concurrent or deferred transaction wait "
                "for the turn";
     }
-    if (read_locks_is_waiting(&t->locks) && (t->state != BLOCKED || turn_is_requested(&t->ticket) ||
+    if (read_locks_is_waiting(&t->locks) && (t->state != BLOCKED || write_lock_is_requested(&t->ticket) ||
                                              (t->kind == CONCURRENT && !t->is_in_drain))) {
         return "transactions: a transaction that waits for a lock is BLOCKED without the turn, and in the "
                "drain if it is concurrent";
@@ -1967,10 +1972,10 @@ static const char *check_waits(const struct led_transaction *t)
 /* For a transaction that began as deferred, and is open. */
 static const char *check_deferred(const struct led_transaction *t)
 {
-    bool has_turn = has_had_turn(t);
+    bool has_lock = has_had_turn(t);
 
-    if (t->kind == EXCLUSIVE ? has_turn == (t->stopped || t->has_released_turn)
-                             : has_turn && (t->stopped || t->early->reads_on)) {
+    if (t->kind == EXCLUSIVE ? has_lock == (t->stopped || t->has_released_lock)
+                             : has_lock && (t->stopped || t->early->skips_locks)) {
         return "transactions: a deferred transaction that writes has the turn, and one that reads on has not";
     }
     if (t->kind == EXCLUSIVE) {
@@ -1986,7 +1991,7 @@ static const char *check_possessions(const struct led_transaction *t)
     bool is_concurrent = t->kind == CONCURRENT && is_open(t);
     bool may_lock = is_concurrent && !is_queued(&t->ticket);
 
-    if (has_had_turn(t) != (t->kind == EXCLUSIVE && is_open(t) && !t->stopped && !t->has_released_turn)) {
+    if (has_had_turn(t) != (t->kind == EXCLUSIVE && is_open(t) && !t->stopped && !t->has_released_lock)) {
         return "transactions: a transaction has the turn exactly while it is exclusive, open and not stopped";
     }
     if (t->kind != t->began_as && (t->kind != EXCLUSIVE || t->began_as == READING || t->state == WAITING)) {
@@ -2001,7 +2006,7 @@ static const char *check_possessions(const struct led_transaction *t)
                "commits";
     }
     if ((t->check.state != COMMIT_OUT) !=
-        (is_concurrent && t->state == COMMITTING && !t->has_released_turn)) {
+        (is_concurrent && t->state == COMMITTING && !t->has_released_lock)) {
         return "transactions: commits has the COMMIT of a concurrent transaction exactly while that is "
                "COMMITTING";
     }
@@ -2016,7 +2021,7 @@ static const char *check_statements(const struct led_transaction *t)
                    ? "transactions: a concurrent transaction runs only in the drain"
                    : NULL;
     }
-    if (t->state == DISCARDING || t->check.state == COMMIT_CHECKING || t->end == OPEN_ENDED) {
+    if (t->state == DISCARDING || t->check.state == COMMIT_VALIDATING || t->end == OPEN_ENDED) {
         return NULL;
     }
     bool has_run = open_transaction_work(t->open).has_run;
@@ -2045,10 +2050,10 @@ static const char *check_transaction(const struct led_transaction *t)
     if (t->stopped && t->state != RUNNING && t->state != CONFIRMING && t->state != DISCARDING) {
         return "transactions: a stopped transaction ends with its request";
     }
-    if ((t->has_released_turn || t->is_cancelled) && t->state != COMMITTING && t->state != DISCARDING) {
+    if ((t->has_released_lock || t->is_cancelled) && t->state != COMMITTING && t->state != DISCARDING) {
         return "transactions: only a COMMIT releases the turn, or is cancelled";
     }
-    if (turn_is_passed_on(&t->ticket) ? t->state != COMMITTING : t->chain.successor != NULL) {
+    if (write_lock_is_passed_on(&t->ticket) ? t->state != COMMITTING : t->chain.successor != NULL) {
         return "transactions: only a pending COMMIT has passed the turn on, and has a successor";
     }
     const char *broken = check_waits(t);
@@ -2058,11 +2063,11 @@ static const char *check_transaction(const struct led_transaction *t)
     return broken != NULL ? broken : check_statements(t);
 }
 
-static void add_ticket(struct totals *totals, const struct turn_ticket *ticket)
+static void add_ticket(struct totals *totals, const struct write_lock_ticket *ticket)
 {
     totals->queued += is_queued(ticket);
-    totals->passed += turn_is_passed_on(ticket);
-    if (turn_is_granted(ticket)) {
+    totals->passed += write_lock_is_passed_on(ticket);
+    if (write_lock_is_granted(ticket)) {
         totals->holders++;
         totals->holder = ticket;
     }
@@ -2113,15 +2118,16 @@ const char *transactions_check_state(const struct transactions *ts)
         broken = check_transaction(t);
         add_transaction(&totals, t);
     }
-    add_ticket(&totals, commits_ticket(&ts->commits));
+    add_ticket(&totals, validation_queue_ticket(&ts->commits));
     if (broken == NULL) {
         broken = check_totals(ts, &totals);
     }
     if (broken == NULL) {
-        broken = turn_check_exclusive(ts->context->turn, totals.holder, totals.queued, totals.passed);
+        broken =
+            write_lock_check_exclusive(ts->context->write_lock, totals.holder, totals.queued, totals.passed);
     }
     if (broken == NULL) {
-        broken = commits_check_state(&ts->commits, totals.commits);
+        broken = validation_queue_check_state(&ts->commits, totals.commits);
     }
     if (broken == NULL) {
         broken = drain_check_state(ts->context->drain, totals.in_drain);

@@ -72,8 +72,8 @@ struct transactions {
     bool uses_side_thread;             /* true while a transaction runs on ENV_SIDE_TRIAL */
     const char *broken;                /* see transitions.h */
     uint64_t concurrent_ms;            /* when a concurrent transaction was last open */
-    struct commits commits;
-    struct forecasts forecasts;
+    struct validation_queue commits;
+    struct predictor predictor;
     struct leader_check leader_check;
     struct read_locks locks;
     struct reruns reruns;
@@ -109,7 +109,7 @@ struct transaction_part {
 /* Runs the next steps of PART: its stream is OPEN, or the next step is a BEGIN or a SAVEPOINT. */
 void transactions_run(struct transactions *ts, struct transaction_part *part);
 /* Another attempt has taken the key of PART, with this RESULT. PART adopts the result. Errors: Q_CONFLICT. */
-int transactions_take_answer(struct transaction_part *part, struct cursor result, struct error *e);
+int transactions_take_response(struct transaction_part *part, struct cursor result, struct error *e);
 /* True if this node has an open transaction of the stream. */
 bool transactions_has(const struct transactions *ts, const uint8_t id[STREAM_ID_BYTES], uint64_t account);
 /* Call when PART's client has left. If PART is waiting to begin, it ends now, with Q_TIMEOUT. A statement of

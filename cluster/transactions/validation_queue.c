@@ -10,241 +10,244 @@ enum { ROUND_MAX = 64 };
 
 static const struct transitions transitions[COMMIT_STATES] = {
     TRANSITIONS_FROM("commits", COMMIT_OUT, COMMIT_WAITING),
-    TRANSITIONS_FROM("commits", COMMIT_WAITING, COMMIT_CHECKING, COMMIT_OUT),
-    TRANSITIONS_FROM("commits", COMMIT_CHECKING, COMMIT_PENDING, COMMIT_WAITING, COMMIT_OUT),
+    TRANSITIONS_FROM("commits", COMMIT_WAITING, COMMIT_VALIDATING, COMMIT_OUT),
+    TRANSITIONS_FROM("commits", COMMIT_VALIDATING, COMMIT_PENDING, COMMIT_WAITING, COMMIT_OUT),
     TRANSITIONS_FROM("commits", COMMIT_PENDING, COMMIT_WAITING, COMMIT_OUT),
 };
 
-static void poll_commits(struct commits *cs);
+static void poll_commits(struct validation_queue *q);
 
-static void set_state(struct commits *cs, struct commit *c, enum commit_state state)
+static void set_state(struct validation_queue *q, struct queued_commit *c, enum commit_state state)
 {
-    transitions_check(&transitions[c->state], state, &cs->broken);
+    transitions_check(&transitions[c->state], state, &q->broken);
     c->state = state;
 }
 
-static struct commit *commit_at(struct list *link)
+static struct queued_commit *commit_at(struct list *link)
 {
-    return CONTAINER_OF(link, struct commit, link);
+    return CONTAINER_OF(link, struct queued_commit, link);
 }
 
 /* Refused COMMITs come first. Returns NULL if no COMMIT is waiting. */
-static struct commit *take_next(struct commits *cs)
+static struct queued_commit *take_next(struct validation_queue *q)
 {
-    struct list *link = list_empty(&cs->refused) ? list_pop(&cs->waiting) : list_pop(&cs->refused);
+    struct list *link = list_empty(&q->refused) ? list_pop(&q->waiting) : list_pop(&q->refused);
 
     if (link == NULL) {
         return NULL;
     }
-    set_state(cs, commit_at(link), COMMIT_CHECKING);
+    set_state(q, commit_at(link), COMMIT_VALIDATING);
     return commit_at(link);
 }
 
-static bool has_waiting(const struct commits *cs)
+static bool has_waiting(const struct validation_queue *q)
 {
-    return !list_empty(&cs->waiting) || !list_empty(&cs->refused);
+    return !list_empty(&q->waiting) || !list_empty(&q->refused);
 }
 
-static void queue_commit(struct commits *cs, struct commit *c, struct list *queue)
+static void queue_commit(struct validation_queue *q, struct queued_commit *c, struct list *queue)
 {
     assert(c->state != COMMIT_WAITING);
-    set_state(cs, c, COMMIT_WAITING);
+    set_state(q, c, COMMIT_WAITING);
     list_push(queue, &c->link);
 }
 
-static void complete_check(struct commits *cs, struct commit *c, enum open_transaction_check check)
+static void complete_validation(struct validation_queue *q, struct queued_commit *c,
+                                enum validation_result result)
 {
-    set_state(cs, c, check == CHECK_PASSED ? COMMIT_PENDING : COMMIT_OUT);
-    cs->pending += check == CHECK_PASSED;
-    cs->keeps_turn = cs->keeps_turn || (check == CHECK_PASSED && c->was_refused);
-    c->checked(c, check);
+    set_state(q, c, result == VALIDATION_PASSED ? COMMIT_PENDING : COMMIT_OUT);
+    q->pending += result == VALIDATION_PASSED;
+    q->keeps_lock = q->keeps_lock || (result == VALIDATION_PASSED && c->was_refused);
+    c->validated(c, result);
 }
 
 /* ---- a round ---- */
 
-static void check_on_thread(struct env_work *work)
+static void validate_on_thread(struct env_work *work)
 {
-    struct commits *cs = CONTAINER_OF(work, struct commits, work);
-    bool has_failed = !head_enter(cs->head, cs->resets_head) && cs->resets_head;
+    struct validation_queue *q = CONTAINER_OF(work, struct validation_queue, work);
+    bool has_failed = !validator_enter(q->validator, q->resets_validator) && q->resets_validator;
 
-    LIST_EACH (&cs->checking, link) {
-        struct commit *c = commit_at(link);
+    LIST_EACH (&q->validating, link) {
+        struct queued_commit *c = commit_at(link);
 
-        c->check = has_failed ? CHECK_FAILED : head_check(cs->head, c->open, c->rights);
+        c->result = has_failed ? VALIDATION_FAILED : validator_run(q->validator, c->open, c->rights);
     }
-    head_leave(cs->head);
+    validator_leave(q->validator);
 }
 
 /* Single writes may follow the pending COMMITs into the log. An exclusive transaction waits until those
  * COMMITs have ended. */
-static void release_turn(struct commits *cs)
+static void release_lock(struct validation_queue *q)
 {
-    assert(cs->has_turn);
-    cs->has_turn = cs->head_is_open = false;
-    turn_let_writes_pass(cs->context->turn, cs->pending);
-    if (cs->pending > 0) {
-        turn_share(cs->context->turn, &cs->writes);
+    assert(q->has_lock);
+    q->has_lock = q->validator_is_current = false;
+    write_lock_yield_to_writes(q->context->write_lock, q->pending);
+    if (q->pending > 0) {
+        write_lock_share(q->context->write_lock, &q->shared_ticket);
     }
-    turn_leave(cs->context->turn, &cs->turn);
+    write_lock_release(q->context->write_lock, &q->ticket);
 }
 
 static void round_done(struct env_work *work)
 {
-    struct commits *cs = CONTAINER_OF(work, struct commits, work);
+    struct validation_queue *q = CONTAINER_OF(work, struct validation_queue, work);
     struct list *link;
 
-    assert(cs->is_checking);
-    while ((link = list_pop(&cs->checking)) != NULL) {
-        struct commit *c = commit_at(link);
+    assert(q->is_validating);
+    while ((link = list_pop(&q->validating)) != NULL) {
+        struct queued_commit *c = commit_at(link);
 
-        if (c->check == CHECK_LATER) {
-            cs->head_is_open = false;
-            queue_commit(cs, c, &cs->refused);
+        if (c->result == VALIDATION_LATER) {
+            q->validator_is_current = false;
+            queue_commit(q, c, &q->refused);
         } else {
-            complete_check(cs, c, c->check);
+            complete_validation(q, c, c->result);
         }
     }
-    cs->is_checking = false;
-    if (turn_waiting(cs->context->turn) > 0 && !cs->keeps_turn) {
-        release_turn(cs);
+    q->is_validating = false;
+    if (write_lock_waiters(q->context->write_lock) > 0 && !q->keeps_lock) {
+        release_lock(q);
     }
-    poll_commits(cs);
+    poll_commits(q);
 }
 
 /* A single COMMIT needs no check if nothing was applied since its snapshot. */
-static void start_round(struct commits *cs)
+static void start_round(struct validation_queue *q)
 {
-    struct commit *c = take_next(cs);
+    struct queued_commit *c = take_next(q);
 
-    assert(cs->has_turn);
-    assert(!cs->is_checking);
-    if (cs->pending == 0 && !has_waiting(cs) &&
-        open_transaction_is_current(c->open, applier_position(cs->context->applier)->index)) {
-        cs->head_is_open = false;
-        complete_check(cs, c, CHECK_PASSED);
+    assert(q->has_lock);
+    assert(!q->is_validating);
+    if (q->pending == 0 && !has_waiting(q) &&
+        open_transaction_is_current(c->open, applier_position(q->context->applier)->index)) {
+        q->validator_is_current = false;
+        complete_validation(q, c, VALIDATION_PASSED);
         return;
     }
-    if (cs->head == NULL && (cs->head = head_new(store_transactions(cs->context->store))) == NULL) {
-        complete_check(cs, c, CHECK_FAILED);
+    if (q->validator == NULL &&
+        (q->validator = validator_new(store_transactions(q->context->store))) == NULL) {
+        complete_validation(q, c, VALIDATION_FAILED);
         return;
     }
-    for (unsigned count = 1; c != NULL; c = count++ < ROUND_MAX ? take_next(cs) : NULL) {
-        list_push(&cs->checking, &c->link);
+    for (unsigned count = 1; c != NULL; c = count++ < ROUND_MAX ? take_next(q) : NULL) {
+        list_push(&q->validating, &c->link);
     }
-    cs->resets_head = cs->pending == 0;
-    cs->is_checking = cs->head_is_open = true;
-    cs->work = (struct env_work){
-        .run = check_on_thread, .done = round_done, .thread = ENV_TRANSACTION, .is_urgent = true};
-    env_run(cs->context->env, &cs->work);
+    q->resets_validator = q->pending == 0;
+    q->is_validating = q->validator_is_current = true;
+    q->work = (struct env_work){
+        .run = validate_on_thread, .done = round_done, .thread = ENV_TRANSACTION, .is_urgent = true};
+    env_run(q->context->env, &q->work);
 }
 
 /* ---- the turn ---- */
 
 /* Returns false if nothing more can be done now. IS_NEW is true if the turn was just granted: a round then
  * starts even if others are waiting. */
-static bool take_step(struct commits *cs, bool is_new)
+static bool take_step(struct validation_queue *q, bool is_new)
 {
-    struct turn *turn = cs->context->turn;
+    struct write_lock *write_lock = q->context->write_lock;
 
-    if (cs->is_checking) {
+    if (q->is_validating) {
         return false;
     }
-    if (cs->pending == 0) {
-        cs->keeps_turn = false;
-        turn_leave(turn, &cs->writes);
+    if (q->pending == 0) {
+        q->keeps_lock = false;
+        write_lock_release(write_lock, &q->shared_ticket);
     }
-    if (!cs->has_turn && !has_waiting(cs)) {
-        turn_leave(turn, &cs->turn);
+    if (!q->has_lock && !has_waiting(q)) {
+        write_lock_release(write_lock, &q->ticket);
         return false;
     }
-    if (!cs->has_turn) {
-        cs->has_turn = !turn_is_requested(&cs->turn) && turn_take(turn, &cs->turn);
-        return cs->has_turn;
+    if (!q->has_lock) {
+        q->has_lock = !write_lock_is_requested(&q->ticket) && write_lock_take(write_lock, &q->ticket);
+        return q->has_lock;
     }
-    bool others_wait = !is_new && turn_waiting(turn) > 0;
-    if ((others_wait && !cs->keeps_turn) || (cs->pending == 0 && !has_waiting(cs))) {
-        release_turn(cs);
+    bool others_wait = !is_new && write_lock_waiters(write_lock) > 0;
+    if ((others_wait && !q->keeps_lock) || (q->pending == 0 && !has_waiting(q))) {
+        release_lock(q);
         return true;
     }
-    if (others_wait || !has_waiting(cs) || (cs->pending > 0 && !cs->head_is_open)) {
+    if (others_wait || !has_waiting(q) || (q->pending > 0 && !q->validator_is_current)) {
         return false;
     }
-    start_round(cs);
+    start_round(q);
     return true;
 }
 
-static void run_steps(struct commits *cs, bool is_new)
+static void run_steps(struct validation_queue *q, bool is_new)
 {
-    if (cs->is_polling) {
+    if (q->is_polling) {
         return;
     }
-    cs->is_polling = true;
-    for (; take_step(cs, is_new); is_new = false) {
+    q->is_polling = true;
+    for (; take_step(q, is_new); is_new = false) {
     }
-    cs->is_polling = false;
+    q->is_polling = false;
 }
 
-static void poll_commits(struct commits *cs)
+static void poll_commits(struct validation_queue *q)
 {
-    run_steps(cs, false);
+    run_steps(q, false);
 }
 
-static void on_turn(struct turn_ticket *ticket, bool has)
+static void on_lock(struct write_lock_ticket *ticket, bool is_granted)
 {
-    struct commits *cs = CONTAINER_OF(ticket, struct commits, turn);
-    struct commit *c;
+    struct validation_queue *q = CONTAINER_OF(ticket, struct validation_queue, ticket);
+    struct queued_commit *c;
 
-    cs->has_turn = has;
-    while (!has && (c = take_next(cs)) != NULL) {
-        complete_check(cs, c, CHECK_LATER);
+    q->has_lock = is_granted;
+    while (!is_granted && (c = take_next(q)) != NULL) {
+        complete_validation(q, c, VALIDATION_LATER);
     }
-    run_steps(cs, true);
+    run_steps(q, true);
 }
 
 /* ---- COMMITs ---- */
 
-void commits_check(struct commits *cs, struct commit *c)
+void validation_queue_add(struct validation_queue *q, struct queued_commit *c)
 {
-    queue_commit(cs, c, &cs->waiting);
-    poll_commits(cs);
+    queue_commit(q, c, &q->waiting);
+    poll_commits(q);
 }
 
-bool commits_withdraw(struct commits *cs, struct commit *c)
+bool validation_queue_withdraw(struct validation_queue *q, struct queued_commit *c)
 {
     if (c->state != COMMIT_WAITING) {
         return false;
     }
-    set_state(cs, c, COMMIT_OUT);
+    set_state(q, c, COMMIT_OUT);
     list_remove(&c->link);
-    poll_commits(cs);
+    poll_commits(q);
     return true;
 }
 
-void commits_ended(struct commits *cs, struct commit *c, bool done, bool again)
+void validation_queue_ended(struct validation_queue *q, struct queued_commit *c, bool done, bool again)
 {
-    assert(cs->pending > 0);
-    cs->pending--;
-    cs->head_is_open = cs->head_is_open && done;
+    assert(q->pending > 0);
+    q->pending--;
+    q->validator_is_current = q->validator_is_current && done;
     if (again) {
         c->was_refused = true;
-        queue_commit(cs, c, &cs->refused);
+        queue_commit(q, c, &q->refused);
     } else {
-        set_state(cs, c, COMMIT_OUT);
+        set_state(q, c, COMMIT_OUT);
     }
-    poll_commits(cs);
+    poll_commits(q);
 }
 
-void commits_init(struct commits *cs)
+void validation_queue_init(struct validation_queue *q)
 {
-    list_init(&cs->refused);
-    list_init(&cs->waiting);
-    list_init(&cs->checking);
-    cs->turn = (struct turn_ticket){.called = on_turn, .is_exclusive = true, .of_commits = true};
+    list_init(&q->refused);
+    list_init(&q->waiting);
+    list_init(&q->validating);
+    q->ticket =
+        (struct write_lock_ticket){.notify = on_lock, .is_exclusive = true, .is_for_validation = true};
 }
 
-void commits_close(struct commits *cs)
+void validation_queue_close(struct validation_queue *q)
 {
-    head_free(cs->head);
+    validator_free(q->validator);
 }
 
 /* ---- invariants ---- */
@@ -261,48 +264,50 @@ static unsigned count_commits(const struct list *list, enum commit_state state, 
     return count;
 }
 
-static const char *check_turn(const struct commits *cs)
+static const char *check_lock(const struct validation_queue *q)
 {
-    if (cs->has_turn != turn_is_granted(&cs->turn)) {
+    if (q->has_lock != write_lock_is_granted(&q->ticket)) {
         return "commits: has_turn says whether the ticket is granted";
     }
-    if (turn_is_granted(&cs->writes) != (cs->pending > 0 && !cs->has_turn)) {
+    if (write_lock_is_granted(&q->shared_ticket) != (q->pending > 0 && !q->has_lock)) {
         return "commits: pending COMMITs have the turn, alone or as a single write";
     }
-    if (cs->has_turn) {
-        return cs->is_checking || cs->pending > 0
+    if (q->has_lock) {
+        return q->is_validating || q->pending > 0
                    ? NULL
                    : "commits: the turn is kept only for a round, or for pending COMMITs";
     }
-    if (cs->is_checking || cs->head_is_open || cs->keeps_turn) {
+    if (q->is_validating || q->validator_is_current || q->keeps_lock) {
         return "commits: a round, an open head and keeps_turn need the turn";
     }
-    return turn_is_requested(&cs->turn) != has_waiting(cs)
+    return write_lock_is_requested(&q->ticket) != has_waiting(q)
                ? "commits: the ticket waits exactly while a COMMIT waits"
                : NULL;
 }
 
-const char *commits_check_state(const struct commits *cs, const unsigned count[COMMIT_STATES])
+const char *validation_queue_check_state(const struct validation_queue *q,
+                                         const unsigned count[COMMIT_STATES])
 {
     bool are_in_state = true;
-    unsigned waiting = count_commits(&cs->waiting, COMMIT_WAITING, &are_in_state);
-    unsigned refused = count_commits(&cs->refused, COMMIT_WAITING, &are_in_state);
-    unsigned checking = count_commits(&cs->checking, COMMIT_CHECKING, &are_in_state);
+    unsigned waiting = count_commits(&q->waiting, COMMIT_WAITING, &are_in_state);
+    unsigned refused = count_commits(&q->refused, COMMIT_WAITING, &are_in_state);
+    unsigned validating = count_commits(&q->validating, COMMIT_VALIDATING, &are_in_state);
 
-    if (cs->broken != NULL) {
-        return cs->broken;
+    if (q->broken != NULL) {
+        return q->broken;
     }
-    if (!are_in_state || waiting + refused != count[COMMIT_WAITING] || checking != count[COMMIT_CHECKING]) {
+    if (!are_in_state || waiting + refused != count[COMMIT_WAITING] ||
+        validating != count[COMMIT_VALIDATING]) {
         return "commits: a COMMIT is in the list of its state";
     }
-    if (cs->pending != count[COMMIT_PENDING]) {
+    if (q->pending != count[COMMIT_PENDING]) {
         return "commits: the count is that of the pending COMMITs";
     }
-    if (cs->is_checking != (checking > 0) || checking > ROUND_MAX) {
+    if (q->is_validating != (validating > 0) || validating > ROUND_MAX) {
         return "commits: a round has between 1 and ROUND_MAX COMMITs";
     }
-    if (cs->keeps_turn && cs->pending == 0 && !cs->is_checking) {
+    if (q->keeps_lock && q->pending == 0 && !q->is_validating) {
         return "commits: keeps_turn ends with the pending COMMITs";
     }
-    return cs->is_polling ? "commits: is_polling is true only inside a call" : check_turn(cs);
+    return q->is_polling ? "commits: is_polling is true only inside a call" : check_lock(q);
 }

@@ -1,9 +1,9 @@
 /* commits: checks the COMMITs of concurrent transactions on the head (storage/transactions/validator.h).
  * Those that pass go into the log in that order, where they share a sync.
  *
- *     OUT ──> WAITING ── the turn ──> CHECKING ── passes ──> PENDING ── its entry is applied ──> OUT
+ *     OUT ──> WAITING ── the turn ──> VALIDATING ── passes ──> PENDING ── its entry is applied ──> OUT
  *              ^   ^                    |  `── fails ──> OUT    |
- *              |   `── CHECK_LATER ─────'                       |
+ *              |   `── VALIDATION_LATER ─────'                       |
  *              `────── refused: the COMMIT before it was not done
  *
  * The COMMITs hold the turn together, from their check until they are in the log's queue. If another write is
@@ -21,71 +21,74 @@
 #include "storage/transactions/validator.h"
 
 enum commit_state {
-    COMMIT_OUT,      /* in no list: before commits_check(), withdrawn, failed or ended */
-    COMMIT_WAITING,  /* in the list WAITING or REFUSED */
-    COMMIT_CHECKING, /* in the list CHECKING; the thread of the round uses its transaction */
-    COMMIT_PENDING,  /* on its way through the log; it counts in PENDING */
+    COMMIT_OUT,        /* in no list: before validation_queue_add(), withdrawn, failed or ended */
+    COMMIT_WAITING,    /* in the list WAITING or REFUSED */
+    COMMIT_VALIDATING, /* in the list VALIDATING; the thread of the round uses its transaction */
+    COMMIT_PENDING,    /* on its way through the log; it counts in PENDING */
     COMMIT_STATES
 };
 
 /* The caller embeds a commit, and fills the first part. The rest starts zeroed. */
-struct commit {
+struct queued_commit {
     struct open_transaction *open;
     const struct rights *rights; /* NULL: all rights */
-    /* May be called inside commits_check(). After CHECK_PASSED, the caller sends the COMMIT at once, and
-     * later calls commits_ended(). CHECK_LATER means that this node is not the leader. */
-    void (*checked)(struct commit *, enum open_transaction_check);
+    /* May be called inside validation_queue_add(). After VALIDATION_PASSED, the caller sends the COMMIT at
+     * once, and later calls validation_queue_ended(). VALIDATION_LATER means that this node is not the
+     * leader. */
+    void (*validated)(struct queued_commit *, enum validation_result);
 
     enum commit_state state; /* read-only */
 
     /* Private. */
     struct list link;
     bool was_refused;
-    enum open_transaction_check check;
+    enum validation_result result;
 };
 
 /* The owner provides the memory and sets the first part; the rest starts zeroed. */
-struct commits {
+struct validation_queue {
     struct context *context;
 
     /* Private. */
-    struct list refused, waiting, checking;
-    unsigned pending;  /* COMMITs that have passed and not yet ended */
-    bool has_turn;     /* true exactly while TURN is granted; a round runs then, or a COMMIT is pending */
-    bool is_checking;  /* true while a round runs: CHECKING is not empty. Only with HAS_TURN */
-    bool is_polling;   /* true only inside a call */
-    bool head_is_open; /* true if the head has all pending COMMITs, and no other write. Only with HAS_TURN */
-    bool keeps_turn;   /* true until all pending COMMITs end, if one was refused before. Only with HAS_TURN */
-    bool resets_head;  /* true if the running round starts with a fresh head */
-    struct turn_ticket turn;   /* exclusive. Without HAS_TURN, it waits exactly while a COMMIT waits */
-    struct turn_ticket writes; /* granted exactly while COMMITs are pending without HAS_TURN */
-    const char *broken;        /* see transitions.h */
-    struct head *head;         /* created for the first round */
+    struct list refused, waiting, validating;
+    unsigned pending; /* COMMITs that have passed and not yet ended */
+    bool has_lock; /* true exactly while WRITE_LOCK is granted; a round runs then, or a COMMIT is pending */
+    bool is_validating;        /* true while a round runs: VALIDATING is not empty. Only with HAS_LOCK */
+    bool is_polling;           /* true only inside a call */
+    bool validator_is_current; /* true if the head has all pending COMMITs, and no other write. Only with
+                                  HAS_LOCK */
+    bool keeps_lock; /* true until all pending COMMITs end, if one was refused before. Only with HAS_LOCK */
+    bool resets_validator;           /* true if the running round starts with a fresh head */
+    struct write_lock_ticket ticket; /* exclusive. Without HAS_LOCK, it waits exactly while a COMMIT waits */
+    struct write_lock_ticket shared_ticket; /* granted exactly while COMMITs are pending without HAS_LOCK */
+    const char *broken;                     /* see transitions.h */
+    struct validator *validator;            /* created for the first round */
     struct env_work work;
 };
 
-void commits_init(struct commits *cs);
-/* Waiting COMMITs get no callback. CS must be idle, unless the simulator has crashed the node. */
-void commits_close(struct commits *cs);
+void validation_queue_init(struct validation_queue *q);
+/* Waiting COMMITs get no callback. Q must be idle, unless the simulator has crashed the node. */
+void validation_queue_close(struct validation_queue *q);
 
-void commits_check(struct commits *cs, struct commit *c);
+void validation_queue_add(struct validation_queue *q, struct queued_commit *c);
 /* Returns false if it is too late: C is being checked, or has passed. */
-bool commits_withdraw(struct commits *cs, struct commit *c);
+bool validation_queue_withdraw(struct validation_queue *q, struct queued_commit *c);
 /* Call when C's entry is applied, or its outcome will never be known. DONE is true if C has committed. AGAIN
  * is true if C must be checked again. */
-void commits_ended(struct commits *cs, struct commit *c, bool done, bool again);
+void validation_queue_ended(struct validation_queue *q, struct queued_commit *c, bool done, bool again);
 
-static inline bool commits_idle(const struct commits *cs)
+static inline bool validation_queue_idle(const struct validation_queue *q)
 {
-    return !cs->is_checking;
+    return !q->is_validating;
 }
 
 /* The exclusive ticket of the COMMITs. */
-static inline const struct turn_ticket *commits_ticket(const struct commits *cs)
+static inline const struct write_lock_ticket *validation_queue_ticket(const struct validation_queue *q)
 {
-    return &cs->turn;
+    return &q->ticket;
 }
 /* As replica_check_state(). COUNT has the number of the caller's commits in each state. */
-const char *commits_check_state(const struct commits *cs, const unsigned count[COMMIT_STATES]);
+const char *validation_queue_check_state(const struct validation_queue *q,
+                                         const unsigned count[COMMIT_STATES]);
 
 #endif

@@ -124,7 +124,7 @@ void refuse_change(struct http_request *r, const struct error *why)
 /* True if WHY says that the request gave up waiting for other writes to release the database. */
 static bool is_locked(const struct error *why)
 {
-    return why->code == Q_BUSY && strncmp(why->text, TURN_LOCKED, strlen(TURN_LOCKED)) == 0;
+    return why->code == Q_BUSY && strncmp(why->text, WRITE_LOCK_BUSY, strlen(WRITE_LOCK_BUSY)) == 0;
 }
 
 void refuse_hrana(struct http_request *r, int status, const struct error *why)

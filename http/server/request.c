@@ -145,7 +145,7 @@ void http_request_free(struct http_request *r)
 
 /* Returns the HTTP status TOO_LONG if the request's target or headers exceed their size limit, 503 if memory
  * ran out, and otherwise 0. */
-static int head_check(const struct http_request *r, int too_long)
+static int validator_run(const struct http_request *r, int too_long)
 {
     const struct buf *full = r->target.failed != Q_OK ? &r->target : &r->headers;
 
@@ -214,7 +214,7 @@ int http_request_add(struct http_request *r, enum parser_part part, const char *
     if (r->header_count >= HTTP_REQUEST_HEADERS_MAX) {
         return 431;
     }
-    return head_check(r, part == PARSER_TARGET ? 414 : 431);
+    return validator_run(r, part == PARSER_TARGET ? 414 : 431);
 }
 
 uint64_t http_body_announced(const struct http_request *r)

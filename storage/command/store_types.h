@@ -168,32 +168,34 @@ struct write_cost {
 };
 
 /* The position of the work that an entry does besides its commands. */
-#define HEAD_NO_COMMAND UINT32_MAX
+#define SPECULATIVE_NO_COMMAND UINT32_MAX
 
 /* The limits of an entry at the head. Its header has that of instructions. */
-struct head_limits {
+struct speculative_limits {
     /* The memory is for each command, and the bytes are for all together. The time is for the work besides
      * the commands. */
     struct write_limits write;
     const uint64_t *command_ns; /* the time of each command; NULL: as in WRITE */
-    uint64_t room;              /* bytes that the disk has for the entry's pages, in all copies */
+    uint64_t free_bytes;        /* bytes that the disk has for the entry's pages, in all copies */
     bool has_no_client;         /* true if its commands do nothing, and only its header matters */
     atomic_uint *position;      /* gets that of each command when it begins; may be NULL */
 };
 
-enum head_end {
-    HEAD_PENDING, /* it has run, and the next entry can run behind it */
-    HEAD_PASSED,  /* it has run, but its pages were not kept: the next entry waits until it is applied */
+enum speculative_end {
+    SPECULATIVE_PENDING, /* it has run, and the next entry can run behind it */
+    SPECULATIVE_PASSED,  /* it has run, but its pages were not kept: the next entry waits until it is applied
+                          */
     /* After the other ends it must not go into the log. */
-    HEAD_REFUSED,        /* it has passed a limit */
-    HEAD_NOT_ALONE,      /* a command needs an entry of its own: it rolls back, or has a large result */
-    HEAD_TOO_EARLY,      /* the entries before it must be applied first */
-    HEAD_CHANGES_SQLITE, /* its header changes the SQLite, so an entry without a client must come first */
+    SPECULATIVE_REFUSED,   /* it has passed a limit */
+    SPECULATIVE_NOT_ALONE, /* a command needs an entry of its own: it rolls back, or has a large result */
+    SPECULATIVE_TOO_EARLY, /* the entries before it must be applied first */
+    SPECULATIVE_CHANGES_SQLITE, /* its header changes the SQLite, so an entry without a client must come first
+                                 */
 };
 
-struct head_outcome {
-    enum head_end end;
-    uint32_t position;      /* REFUSED, NOT_ALONE: of the command that is to blame, or HEAD_NO_COMMAND */
+struct speculative_outcome {
+    enum speculative_end end;
+    uint32_t position; /* REFUSED, NOT_ALONE: of the command that is to blame, or SPECULATIVE_NO_COMMAND */
     struct write_cost cost; /* REFUSED: the time is that of the command */
 };
 

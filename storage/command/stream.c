@@ -73,7 +73,7 @@ const char *stream_failure_text(enum stream_failure failure)
         [STREAM_LOST] =
             ROLLED_BACK "the leader no longer has it, or a request of it had no answer: run it again",
         [STREAM_OTHER_LEADER] = ROLLED_BACK "the leader has changed: run it again",
-        [STREAM_TURN_OVER] = ROLLED_BACK
+        [STREAM_LOCK_OVERDUE] = ROLLED_BACK
         "other writes waited, and its turn was over (option transaction-turn): keep transactions short",
         [STREAM_TIME_OVER] = ROLLED_BACK "it was open for too long (option transaction-timeout)",
         [STREAM_TOO_LARGE] =
@@ -90,7 +90,7 @@ const char *stream_failure_text(enum stream_failure failure)
             ROLLED_BACK "its BEGIN or SAVEPOINT has failed: repeat that statement, or send ROLLBACK",
         [STREAM_CONFLICT] =
             "database is locked: " ROLLED_BACK "another one has changed what it has read: run it again",
-        [STREAM_NO_TURN] =
+        [STREAM_LOCK_TIMEOUT] =
             "database is locked: " ROLLED_BACK "other writes had the turn for too long: run it again",
         [STREAM_ENDED] = ROLLED_BACK "an operator has ended it",
         [STREAM_ORPHANED] =
@@ -105,7 +105,7 @@ int stream_failure_code(enum stream_failure failure)
 {
     switch (failure) {
     case STREAM_CONFLICT: return SQLITE_BUSY_SNAPSHOT;
-    case STREAM_NO_TURN: return SQLITE_BUSY;
+    case STREAM_LOCK_TIMEOUT: return SQLITE_BUSY;
     default: return SQLITE_ABORT;
     }
 }

@@ -29,7 +29,7 @@ enum stream_phase { STREAM_AUTOCOMMIT, STREAM_OPEN, STREAM_FAILED, STREAM_PHASES
 enum stream_failure {
     STREAM_LOST,         /* its state is gone, or a request of it had no answer */
     STREAM_OTHER_LEADER, /* the node that had it is no longer the leader */
-    STREAM_TURN_OVER,
+    STREAM_LOCK_OVERDUE,
     STREAM_TIME_OVER,
     STREAM_TOO_LARGE,
     STREAM_TOO_MUCH_MEMORY,
@@ -38,10 +38,10 @@ enum stream_failure {
     STREAM_CHANGED,   /* tables of clients have changed since its snapshot */
     STREAM_NOT_BEGUN, /* its BEGIN or SAVEPOINT has failed. Nodes without ABILITY_KEPT_FAILURES refuse it */
     /* Only of concurrent and deferred transactions. */
-    STREAM_CONFLICT, /* a statement has another answer now */
-    STREAM_NO_TURN,  /* it needed the turn, and has waited for too long */
-    STREAM_ENDED,    /* by an operator. Nodes without ABILITY_LONG_WRITES refuse it */
-    STREAM_ORPHANED, /* its predecessor has failed. Nodes without ABILITY_FAILED_PREDECESSOR refuse it */
+    STREAM_CONFLICT,     /* a statement has another answer now */
+    STREAM_LOCK_TIMEOUT, /* it needed the turn, and has waited for too long */
+    STREAM_ENDED,        /* by an operator. Nodes without ABILITY_LONG_WRITES refuse it */
+    STREAM_ORPHANED,     /* its predecessor has failed. Nodes without ABILITY_FAILED_PREDECESSOR refuse it */
     STREAM_FAILURES
 };
 

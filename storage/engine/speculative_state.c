@@ -19,12 +19,12 @@ struct pending {
     struct row_ids_moment ids; /* when its run began */
 };
 
-struct ahead {
+struct speculative_state {
     const struct store_config *config;
     struct store_shared *shared;
     struct commit_news stored; /* of the last entry that the database has */
     struct page_writer *pages;
-    struct head_vfs *vfs;
+    struct speculative_vfs *vfs;
     struct connection_place place; /* on VFS */
     struct writer *writer;         /* NULL until a run needs it */
     struct list pending, layers;   /* both oldest first */
@@ -47,7 +47,7 @@ static void free_pending(struct pending *p)
 }
 
 /* The writer has noted the row ids of pending entries, but no snapshot has their rows yet. */
-static void hold_ids_clock(const struct ahead *a)
+static void hold_ids_clock(const struct speculative_state *a)
 {
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): an entry leaves the list before it is freed */
     struct pending *first = list_empty(&a->pending) ? NULL : pending_of(a->pending.next);
@@ -56,13 +56,13 @@ static void hold_ids_clock(const struct ahead *a)
 }
 
 /* Its caches and its digest are those of a state that is gone. */
-static void close_writer(struct ahead *a)
+static void close_writer(struct speculative_state *a)
 {
     writer_free(a->writer);
     a->writer = NULL;
 }
 
-void ahead_drop(struct ahead *a, uint64_t index)
+void speculative_state_drop(struct speculative_state *a, uint64_t index)
 {
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): an entry leaves the list before it is freed */
     while (!list_empty(&a->pending) && pending_of(a->pending.prev)->news.position.index >= index) {
@@ -72,47 +72,48 @@ void ahead_drop(struct ahead *a, uint64_t index)
     }
 }
 
-int ahead_new(const struct store_config *config, const struct connection_place *place,
-              struct store_shared *shared, const struct store_position *position, struct ahead **ret_ahead,
-              struct error *e)
+int speculative_state_new(const struct store_config *config, const struct connection_place *place,
+                          struct store_shared *shared, const struct store_position *position,
+                          struct speculative_state **ret_state, struct error *e)
 {
-    struct ahead *a = malloc(sizeof *a);
+    struct speculative_state *a = malloc(sizeof *a);
 
     if (a == NULL) {
         return error_set(e, Q_NOMEM, "out of memory");
     }
-    *a = (struct ahead){.config = config, .shared = shared, .stored.position = *position, .place = *place};
+    *a = (struct speculative_state){
+        .config = config, .shared = shared, .stored.position = *position, .place = *place};
     list_init(&a->pending);
     list_init(&a->layers);
     if (page_writer_new(place, &a->pages, e) ||
-        head_vfs_new(place->vfs, a->pages, &a->layers, connection_cache_bytes(place, CONNECTION_PAGES),
-                     &a->vfs, e)) {
-        ahead_free(a);
+        speculative_vfs_new(place->vfs, a->pages, &a->layers, connection_cache_bytes(place, CONNECTION_PAGES),
+                            &a->vfs, e)) {
+        speculative_state_free(a);
         return (int)e->code;
     }
     commit_news_watch_sizes(page_writer_connection(a->pages), shared);
-    a->place.vfs = head_vfs_name(a->vfs);
-    *ret_ahead = a;
+    a->place.vfs = speculative_vfs_name(a->vfs);
+    *ret_state = a;
     return 0;
 }
 
-void ahead_free(struct ahead *a)
+void speculative_state_free(struct speculative_state *a)
 {
     if (a != NULL) {
-        ahead_drop(a, 0);
+        speculative_state_drop(a, 0);
         close_writer(a);
-        head_vfs_free(a->vfs);
+        speculative_vfs_free(a->vfs);
         page_writer_free(a->pages);
         free(a);
     }
 }
 
-void ahead_keep_wal(struct ahead *a)
+void speculative_state_keep_wal(struct speculative_state *a)
 {
     connection_keep_wal(page_writer_connection(a->pages));
 }
 
-const struct store_position *ahead_position(const struct ahead *a)
+const struct store_position *speculative_state_position(const struct speculative_state *a)
 {
     return list_empty(&a->pending) ? &a->stored.position : &pending_of(a->pending.prev)->news.position;
 }
@@ -121,12 +122,12 @@ const struct store_position *ahead_position(const struct ahead *a)
 
 /* The writer has committed ENTRY. Returns false if P cannot be kept. While a layer is stored, its temporary
  * file and the WAL both have its pages. */
-static bool keep(struct ahead *a, struct pending *p, const struct store_entry *entry,
-                 const struct head_limits *limits, const struct write_cost *cost)
+static bool keep(struct speculative_state *a, struct pending *p, const struct store_entry *entry,
+                 const struct speculative_limits *limits, const struct write_cost *cost)
 {
-    p->layer = head_vfs_seal(a->vfs, writer_connection(a->writer));
+    p->layer = speculative_vfs_seal(a->vfs, writer_connection(a->writer));
     if (p->layer == NULL ||
-        (p->layer->spilled_bytes > 0 && p->layer->spilled_bytes + cost->bytes > limits->room)) {
+        (p->layer->spilled_bytes > 0 && p->layer->spilled_bytes + cost->bytes > limits->free_bytes)) {
         return false;
     }
     p->payload = XXH3_128bits(entry->p, entry->n);
@@ -137,24 +138,25 @@ static bool keep(struct ahead *a, struct pending *p, const struct store_entry *e
     return true;
 }
 
-static int run_pending(struct ahead *a, struct pending *p, const struct store_entry *entry,
-                       const struct head_limits *limits, struct head_outcome *outcome, struct error *e)
+static int run_pending(struct speculative_state *a, struct pending *p, const struct store_entry *entry,
+                       const struct speculative_limits *limits, struct speculative_outcome *outcome,
+                       struct error *e)
 {
     if (a->writer == NULL) {
-        TRY(writer_new_beside(a->config, &a->place, a->shared, WRITER_AT_HEAD, &a->writer, e));
+        TRY(writer_new_beside(a->config, &a->place, a->shared, WRITER_SPECULATES, &a->writer, e));
     }
-    int rv = writer_run_ahead(a->writer, entry, limits, &p->results, outcome, e);
-    if (rv == 0 && outcome->end == HEAD_PASSED && keep(a, p, entry, limits, &outcome->cost)) {
-        outcome->end = HEAD_PENDING;
-    } else if (rv != 0 || outcome->end == HEAD_PASSED || writer_is_spoiled(a->writer)) {
+    int rv = writer_run_speculatively(a->writer, entry, limits, &p->results, outcome, e);
+    if (rv == 0 && outcome->end == SPECULATIVE_PASSED && keep(a, p, entry, limits, &outcome->cost)) {
+        outcome->end = SPECULATIVE_PENDING;
+    } else if (rv != 0 || outcome->end == SPECULATIVE_PASSED || writer_is_spoiled(a->writer)) {
         close_writer(a);
     } else {
-        head_vfs_drop_open(a->vfs);
+        speculative_vfs_drop_open(a->vfs);
     }
     return rv;
 }
 
-static size_t pending_result_bytes(const struct ahead *a)
+static size_t pending_result_bytes(const struct speculative_state *a)
 {
     size_t bytes = 0;
 
@@ -164,12 +166,13 @@ static size_t pending_result_bytes(const struct ahead *a)
     return bytes;
 }
 
-int ahead_run(struct ahead *a, const struct store_entry *entry, const struct head_limits *limits,
-              struct head_outcome *ret_outcome, struct error *e)
+int speculative_state_run(struct speculative_state *a, const struct store_entry *entry,
+                          const struct speculative_limits *limits, struct speculative_outcome *ret_outcome,
+                          struct error *e)
 {
-    assert(entry->index == ahead_position(a)->index + 1);
+    assert(entry->index == speculative_state_position(a)->index + 1);
     if (pending_result_bytes(a) > STORE_BUFFERED_RESULTS_MAX) {
-        ret_outcome->end = HEAD_TOO_EARLY;
+        ret_outcome->end = SPECULATIVE_TOO_EARLY;
         return 0;
     }
     struct pending *p = malloc(sizeof *p);
@@ -195,14 +198,16 @@ int ahead_run(struct ahead *a, const struct store_entry *entry, const struct hea
  * 2. It appends a change of the configuration as entry 42, in the same term.
  * An entry whose new row ids went unnoted must be applied again, too, if a transaction now depends on them.
  */
-static bool stands_for(const struct ahead *a, const struct pending *p, const struct store_entry *entry)
+static bool stands_for(const struct speculative_state *a, const struct pending *p,
+                       const struct store_entry *entry)
 {
     return p->news.position.index == entry->index && p->news.position.term == entry->term &&
            XXH128_isEqual(p->payload, XXH3_128bits(entry->p, entry->n)) &&
            !(p->news.writes_clients_tables && row_ids_may_have_missed(a->shared->row_ids, &p->ids));
 }
 
-unsigned ahead_count(const struct ahead *a, const struct store_entry *entries, unsigned count)
+unsigned speculative_state_count(const struct speculative_state *a, const struct store_entry *entries,
+                                 unsigned count)
 {
     unsigned n = 0;
 
@@ -214,7 +219,7 @@ unsigned ahead_count(const struct ahead *a, const struct store_entry *entries, u
     return n;
 }
 
-static int copy_results(const struct ahead *a, struct store_entry *entries, unsigned count,
+static int copy_results(const struct speculative_state *a, struct store_entry *entries, unsigned count,
                         struct buf *results, struct error *e)
 {
     const struct list *link = a->pending.next;
@@ -231,8 +236,8 @@ static int copy_results(const struct ahead *a, struct store_entry *entries, unsi
     return buf_check(results, "the results of a batch", e);
 }
 
-int ahead_store(struct ahead *a, struct store_entry *entries, unsigned count, struct buf *results,
-                const struct commit_news **ret_news, struct error *e)
+int speculative_state_store(struct speculative_state *a, struct store_entry *entries, unsigned count,
+                            struct buf *results, const struct commit_news **ret_news, struct error *e)
 {
     size_t at = results->len;
 

@@ -51,9 +51,9 @@ struct store {
     struct vfs_layer *loaded_temps, *loaded_pages; /* bridges to these two; NULL until they are needed */
     struct connection_place place;
 
-    /* At most one of these two is open: see use_writer() and use_head(). */
+    /* At most one of these two is open: see use_writer() and use_speculative_state(). */
     struct writer *writer;
-    struct ahead *ahead;
+    struct speculative_state *speculative;
     /* Either all of these are open, or none is; WHY then explains why there is no database. */
     struct checkpoint *checkpoint;
     struct reader_pool *readers;
@@ -298,9 +298,9 @@ bool store_is_malformed(const struct store *s)
 static void close_writers(struct store *s)
 {
     WITH_SQLITE(LINKED_SQLITE);
-    ahead_free(s->ahead);
+    speculative_state_free(s->speculative);
     writer_free(s->writer);
-    s->ahead = NULL;
+    s->speculative = NULL;
     s->writer = NULL;
 }
 
@@ -310,8 +310,8 @@ static void keep_wal(struct store *s)
     WITH_SQLITE(LINKED_SQLITE);
     if (s->writer != NULL) {
         writer_keep_wal(s->writer);
-    } else if (s->ahead != NULL) {
-        ahead_keep_wal(s->ahead);
+    } else if (s->speculative != NULL) {
+        speculative_state_keep_wal(s->speculative);
     }
 }
 
@@ -329,18 +329,18 @@ static int use_writer(struct store *s, struct error *e)
 
 /* Replaces the ordinary writer by the head. Returns false if there is none: only the pinned SQLite can write
  * pages. */
-static bool use_head(struct store *s)
+static bool use_speculative_state(struct store *s)
 {
-    struct ahead *ahead = NULL;
+    struct speculative_state *speculative = NULL;
     struct error ignored; /* the ordinary writer meets the same failure, or does without */
 
-    if (s->ahead == NULL && build_pinned() != 0 && store_sqlite(s) == LINKED_SQLITE &&
-        ahead_new(&s->config, &s->place, &s->shared, &s->position, &ahead, &ignored) == 0) {
+    if (s->speculative == NULL && build_pinned() != 0 && store_sqlite(s) == LINKED_SQLITE &&
+        speculative_state_new(&s->config, &s->place, &s->shared, &s->position, &speculative, &ignored) == 0) {
         keep_wal(s);
         close_writers(s);
-        s->ahead = ahead;
+        s->speculative = speculative;
     }
-    return s->ahead != NULL;
+    return s->speculative != NULL;
 }
 
 static void close_connections(struct store *s)
@@ -762,11 +762,11 @@ static int apply_pages(struct store *s, struct store_entry *entries, unsigned co
 {
     const struct commit_news *news = NULL;
 
-    *ret_applied = s->ahead != NULL ? ahead_count(s->ahead, entries, count) : 0;
+    *ret_applied = s->speculative != NULL ? speculative_state_count(s->speculative, entries, count) : 0;
     if (*ret_applied == 0) {
         return 0;
     }
-    int rv = ahead_store(s->ahead, entries, *ret_applied, results, &news, e);
+    int rv = speculative_state_store(s->speculative, entries, *ret_applied, results, &news, e);
     if (rv == 0) {
         publish_position(s, news);
         return 0;
@@ -825,13 +825,13 @@ int store_apply(struct store *s, uint64_t index, uint64_t term, const void *p, s
 
 /* Without a head, the ordinary writer runs the entry and rolls it back. */
 static int run_and_take_back(struct store *s, const struct store_entry *entry,
-                             const struct head_limits *limits, struct head_outcome *ret_outcome,
+                             const struct speculative_limits *limits, struct speculative_outcome *ret_outcome,
                              struct error *e)
 {
     struct buf results = {.max = SIZE_MAX / 2};
 
     TRY(use_writer(s, e));
-    int rv = writer_run_ahead(s->writer, entry, limits, &results, ret_outcome, e);
+    int rv = writer_run_speculatively(s->writer, entry, limits, &results, ret_outcome, e);
     buf_close(&results);
     if (writer_is_spoiled(s->writer)) {
         keep_wal(s);
@@ -840,30 +840,34 @@ static int run_and_take_back(struct store *s, const struct store_entry *entry,
     return rv;
 }
 
-static int run_ahead(struct store *s, const struct store_entry *entry, const struct head_limits *limits,
-                     struct head_outcome *ret_outcome, struct error *e)
+static int run_speculatively(struct store *s, const struct store_entry *entry,
+                             const struct speculative_limits *limits, struct speculative_outcome *ret_outcome,
+                             struct error *e)
 {
     TRY(check_present(s, e));
-    if (s->ahead != NULL) {
-        ahead_drop(s->ahead, entry->index);
+    if (s->speculative != NULL) {
+        speculative_state_drop(s->speculative, entry->index);
     }
-    const struct store_position *before = s->ahead != NULL ? ahead_position(s->ahead) : &s->position;
+    const struct store_position *before =
+        s->speculative != NULL ? speculative_state_position(s->speculative) : &s->position;
     bool changes_sqlite = sqlite_choice_count(store_sqlite(s), before, entry, 1) == 0;
 
     if (entry->index != before->index + 1) {
-        ret_outcome->end = HEAD_TOO_EARLY;
+        ret_outcome->end = SPECULATIVE_TOO_EARLY;
         return 0;
     }
     if (changes_sqlite && !limits->has_no_client) {
-        ret_outcome->end = HEAD_CHANGES_SQLITE;
+        ret_outcome->end = SPECULATIVE_CHANGES_SQLITE;
         return 0;
     }
-    return !changes_sqlite && use_head(s) ? ahead_run(s->ahead, entry, limits, ret_outcome, e)
-                                          : run_and_take_back(s, entry, limits, ret_outcome, e);
+    return !changes_sqlite && use_speculative_state(s)
+               ? speculative_state_run(s->speculative, entry, limits, ret_outcome, e)
+               : run_and_take_back(s, entry, limits, ret_outcome, e);
 }
 
-int store_run_ahead(struct store *s, const struct store_entry *entry, const struct head_limits *limits,
-                    struct head_outcome *ret_outcome, struct error *e)
+int store_run_speculatively(struct store *s, const struct store_entry *entry,
+                            const struct speculative_limits *limits, struct speculative_outcome *ret_outcome,
+                            struct error *e)
 {
     struct pin *pin = begin_write(s, entry->is_long);
     struct write_cost *cost = &ret_outcome->cost;
@@ -871,22 +875,22 @@ int store_run_ahead(struct store *s, const struct store_entry *entry, const stru
     cost->why.code = Q_OK;
     cost->too_long = false;
     cost->instructions = cost->bytes = cost->elapsed_ns = 0;
-    ret_outcome->position = HEAD_NO_COMMAND;
-    int rv = run_ahead(s, entry, limits, ret_outcome, e);
+    ret_outcome->position = SPECULATIVE_NO_COMMAND;
+    int rv = run_speculatively(s, entry, limits, ret_outcome, e);
     end_write(s, entry->is_long, pin);
     if (rv == 0 || is_damage(rv)) {
         return rv;
     }
-    ret_outcome->end = HEAD_REFUSED;
+    ret_outcome->end = SPECULATIVE_REFUSED;
     error_set(&cost->why, e->code, "%s: nothing was done", e->text);
     return 0;
 }
 
-void store_drop_ahead(struct store *s, uint64_t index)
+void store_drop_pending(struct store *s, uint64_t index)
 {
     begin_write(s, false);
-    if (s->ahead != NULL) {
-        ahead_drop(s->ahead, index);
+    if (s->speculative != NULL) {
+        speculative_state_drop(s->speculative, index);
     }
     end_write(s, false, NULL);
 }

@@ -8,8 +8,8 @@
  * The struct error argument is never NULL. Any function may fail because of this node's disk, memory or
  * database; the comments name only further errors.
  *
- * Threads: store_apply(), store_run_ahead() and store_verify() on the apply thread, one at a time; functions
- * that read on any thread that may wait for a free reader, many at a time; store_checkpoint(),
+ * Threads: store_apply(), store_run_speculatively() and store_verify() on the apply thread, one at a time;
+ * functions that read on any thread that may wait for a free reader, many at a time; store_checkpoint(),
  * store_sync_wal(), store_trim_wal(), store_hold() and store_swap() on the worker thread, one at a time;
  * store_release() and functions without a struct error on any thread. */
 #ifndef QUORATE_STORAGE_ENGINE_STORE_H
@@ -72,10 +72,11 @@ bool store_interrupt_entry(struct store *s);
  * applied or pending. No reader sees its effects, and the database has none of them. If the same entry is
  * applied later, the store may use its pages and results instead of running it again. Pending entries from
  * its index on are dropped. A lack of memory or of disk space is a refusal. Errors: Q_CORRUPT, Q_IO. */
-int store_run_ahead(struct store *s, const struct store_entry *entry, const struct head_limits *limits,
-                    struct head_outcome *ret_outcome, struct error *e);
+int store_run_speculatively(struct store *s, const struct store_entry *entry,
+                            const struct speculative_limits *limits, struct speculative_outcome *ret_outcome,
+                            struct error *e);
 /* Frees the pending entries from INDEX on, which will not reach the log. */
-void store_drop_ahead(struct store *s, uint64_t index);
+void store_drop_pending(struct store *s, uint64_t index);
 
 /* Runs a command on a private snapshot, as if it were the next entry, and rolls it back. Any thread; entries
  * are applied meanwhile. Errors: Q_CORRUPT a page fails its checksum. Other failures are refusals. */

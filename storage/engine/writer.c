@@ -802,10 +802,10 @@ static int run_guarded(struct writer *w, const struct cursor *bytes, struct erro
 
 /* The run of an entry that is not in the log yet. */
 struct early_run {
-    const struct head_limits *limits;
+    const struct speculative_limits *limits;
     struct write_watch watch; /* of one attempt */
-    uint32_t position;        /* of the command that runs, or HEAD_NO_COMMAND */
-    bool is_not_alone;        /* as HEAD_NOT_ALONE */
+    uint32_t position;        /* of the command that runs, or SPECULATIVE_NO_COMMAND */
+    bool is_not_alone;        /* as SPECULATIVE_NOT_ALONE */
     bool has_tried_commit;
 };
 
@@ -996,7 +996,7 @@ static bool needs_own_entry(const struct writer *w, const struct entry *entry, u
 {
     return entry->batch.commands > 1 &&
            (transaction_lost(&w->transaction) ||
-            (next != HEAD_NO_COMMAND && entry->results->len > STORE_BUFFERED_RESULTS_MAX));
+            (next != SPECULATIVE_NO_COMMAND && entry->results->len > STORE_BUFFERED_RESULTS_MAX));
 }
 
 /* Ends the piece of ENTRY that has run, and begins the command at POSITION. Fails if the entry must not go
@@ -1009,12 +1009,12 @@ static int watch_next(const struct writer *w, const struct entry *entry, uint32_
         return atomic_load(&w->shared->interrupts) ? error_set(e, Q_CLOSED, "it was interrupted") : 0;
     }
     TRY(check_running(entry, e));
-    if (early->position != HEAD_NO_COMMAND && needs_own_entry(w, entry, position)) {
+    if (early->position != SPECULATIVE_NO_COMMAND && needs_own_entry(w, entry, position)) {
         early->is_not_alone = true;
         return error_set(e, Q_CONFLICT, "the write needs an entry of its own");
     }
-    const struct head_limits *limits = early->limits;
-    bool has_own_time = position != HEAD_NO_COMMAND && limits->command_ns != NULL;
+    const struct speculative_limits *limits = early->limits;
+    bool has_own_time = position != SPECULATIVE_NO_COMMAND && limits->command_ns != NULL;
     write_watch_next(&early->watch, has_own_time ? limits->command_ns[position] : limits->write.elapsed_ns,
                      has_own_time && !entry->batch.is_long);
     early->position = position;
@@ -1053,7 +1053,7 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
             return entry->early != NULL ? (int)e->code : error_wrap(e, "command %u", i);
         }
     }
-    TRY(watch_next(w, entry, HEAD_NO_COMMAND, e));
+    TRY(watch_next(w, entry, SPECULATIVE_NO_COMMAND, e));
     if (transaction_lost(&w->transaction)) {
         return 0;
     }
@@ -1192,7 +1192,7 @@ static int attempt_watched(struct writer *w, struct entry *entry, bool *ret_done
     if (early == NULL) {
         return attempt_entry(w, entry, ret_done, e);
     }
-    early->position = HEAD_NO_COMMAND;
+    early->position = SPECULATIVE_NO_COMMAND;
     early->is_not_alone = false;
     write_watch_begin(&early->watch, &w->sql, &early->limits->write);
     int rv = attempt_entry(w, entry, ret_done, e);
@@ -1630,8 +1630,9 @@ static void forget_run(struct writer *w, bool was_stopped)
     }
 }
 
-int writer_run_ahead(struct writer *w, const struct store_entry *from, const struct head_limits *limits,
-                     struct buf *results, struct head_outcome *ret_outcome, struct error *e)
+int writer_run_speculatively(struct writer *w, const struct store_entry *from,
+                             const struct speculative_limits *limits, struct buf *results,
+                             struct speculative_outcome *ret_outcome, struct error *e)
 {
     WITH_SQLITE(w->sqlite);
     struct early_run early = {.limits = limits};
@@ -1651,18 +1652,18 @@ int writer_run_ahead(struct writer *w, const struct store_entry *from, const str
     }
     w->takes_back = w->is_before_log = false;
     TRY(write_watch_judge(&early.watch, early.is_not_alone ? 0 : rv, cost, e));
-    if (w->role == WRITER_APPLIES && (cost->bytes > WAL_KEPT_BYTES || limits->room < WAL_KEPT_BYTES)) {
+    if (w->role == WRITER_APPLIES && (cost->bytes > WAL_KEPT_BYTES || limits->free_bytes < WAL_KEPT_BYTES)) {
         shorten_wal(w);
     }
     if (rv == 0) {
         cost->elapsed_ns = store_now_ns(w->sql.config) - began_ns;
     }
-    ret_outcome->end = rv != 0 ? HEAD_NOT_ALONE : HEAD_PASSED;
+    ret_outcome->end = rv != 0 ? SPECULATIVE_NOT_ALONE : SPECULATIVE_PASSED;
     if (cost->why.code != Q_OK) {
-        ret_outcome->end = HEAD_REFUSED;
+        ret_outcome->end = SPECULATIVE_REFUSED;
     }
     /* The pages of all commands wait in one cache, so no command is to blame for too many bytes. */
-    ret_outcome->position = cost->why.code == Q_NO_SPACE ? HEAD_NO_COMMAND : early.position;
+    ret_outcome->position = cost->why.code == Q_NO_SPACE ? SPECULATIVE_NO_COMMAND : early.position;
     return 0;
 }
 

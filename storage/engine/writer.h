@@ -17,8 +17,8 @@
  * Consecutive small entries share steps 1, 4 and 5, for at most 10 ms. If that fails, each is applied alone,
  * and so are the next ones, until the wasted time is an eighth of theirs.
  *
- * The leader takes the same steps within limits, before the entry is in the log (writer_run_ahead()). A trial
- * (writer_try()) runs one command within limits, and always rolls back.
+ * The leader takes the same steps within limits, before the entry is in the log (writer_run_speculatively()).
+ * A trial (writer_try()) runs one command within limits, and always rolls back.
  *
  * Threads: one at a time. */
 #ifndef QUORATE_STORAGE_ENGINE_WRITER_H
@@ -37,9 +37,9 @@ int writer_new(const struct store_config *config, const struct connection_place 
                struct store_shared *shared, struct writer **ret_writer, struct error *e);
 
 enum writer_role {
-    WRITER_APPLIES,  /* it writes the database */
-    WRITER_AT_HEAD,  /* on a head_vfs; only writer_run_ahead() may be called */
-    WRITER_OF_TRIAL, /* on a private_vfs; only writer_try() may be called */
+    WRITER_APPLIES,    /* it writes the database */
+    WRITER_SPECULATES, /* on a speculative_vfs; only writer_run_speculatively() may be called */
+    WRITER_OF_TRIAL,   /* on a private_vfs; only writer_try() may be called */
 };
 /* As writer_new(), for a database that the store has open. */
 int writer_new_beside(const struct store_config *config, const struct connection_place *place,
@@ -70,11 +70,12 @@ void writer_keep_wal(struct writer *w);
 
 int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned count, struct buf *results,
                       unsigned *ret_applied, struct error *e);
-/* Ends with HEAD_PASSED, HEAD_REFUSED or HEAD_NOT_ALONE. If the entry passes, a writer at the head commits it
- * and appends its results. The other writer rolls it back in any case. */
-int writer_run_ahead(struct writer *w, const struct store_entry *entry, const struct head_limits *limits,
-                     struct buf *results, struct head_outcome *ret_outcome, struct error *e);
-/* True if a rollback in writer_run_ahead() may have left traces. W must then be freed. */
+/* Ends with SPECULATIVE_PASSED, SPECULATIVE_REFUSED or SPECULATIVE_NOT_ALONE. If the entry passes, a writer
+ * at the head commits it and appends its results. The other writer rolls it back in any case. */
+int writer_run_speculatively(struct writer *w, const struct store_entry *entry,
+                             const struct speculative_limits *limits, struct buf *results,
+                             struct speculative_outcome *ret_outcome, struct error *e);
+/* True if a rollback in writer_run_speculatively() may have left traces. W must then be freed. */
 bool writer_is_spoiled(const struct writer *w);
 int writer_try(struct writer *w, const struct trial_limits *limits, const void *p, size_t n,
                struct trial *ret_trial, struct error *e);

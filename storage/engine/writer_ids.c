@@ -12,7 +12,7 @@ static void on_written(void *ctx, const struct access *write)
 
     row_ids_note(w->ids, write, NULL);
     if (!w->is_in_command && row_ids_are_held(w->ids)) { /* in a load, or a script in parts */
-        row_ids_note_command(w->ids, &(struct footprint){.is_unknown = true, .access = &only, .count = 1});
+        row_ids_note_command(w->ids, &(struct rw_set){.is_unknown = true, .access = &only, .count = 1});
     }
 }
 
@@ -21,7 +21,7 @@ static void on_row(void *ctx, const char *table, int operation, int64_t before, 
     struct writer_ids *w = ctx;
 
     if (is_watching(w)) {
-        footprint_finder_row(&w->finder, table, operation, before, after);
+        rw_tracker_row(&w->tracker, table, operation, before, after);
     }
 }
 
@@ -29,14 +29,14 @@ void writer_ids_init(struct writer_ids *w, struct row_ids *ids, struct digest *d
 {
     w->ids = ids;
     w->takes_back = takes_back;
-    w->finder.noted = on_written;
-    w->finder.ctx = w;
+    w->tracker.noted = on_written;
+    w->tracker.ctx = w;
     digest_watch_rows(digest, on_row, w);
 }
 
 void writer_ids_close(struct writer_ids *w)
 {
-    footprint_finder_close(&w->finder);
+    rw_tracker_close(&w->tracker);
 }
 
 /* The entry of a COMMIT has only the writes of its transaction, so its reads are unknown. A command that has
@@ -46,17 +46,17 @@ static int run_and_note(struct writer_ids *w, struct sql *s, const struct comman
 {
     const struct clients_mark before = digest_mark_clients(s->digest);
 
-    w->footprint.is_unknown = (command->flags & COMMAND_RECORDED) != 0 || !row_ids_are_held(w->ids);
-    w->finder.into = &w->footprint;
-    w->finder.has_failed = false;
-    s->finder = &w->finder;
+    w->rw_set.is_unknown = (command->flags & COMMAND_RECORDED) != 0 || !row_ids_are_held(w->ids);
+    w->tracker.into = &w->rw_set;
+    w->tracker.has_failed = false;
+    s->tracker = &w->tracker;
     int rv = sql_run(s, command, 0, result, e);
-    s->finder = NULL;
-    w->finder.into = NULL;
-    if (!w->finder.has_failed || digest_clients_changed(s->digest, &before)) {
-        row_ids_note_command(w->ids, &w->footprint);
+    s->tracker = NULL;
+    w->tracker.into = NULL;
+    if (!w->tracker.has_failed || digest_clients_changed(s->digest, &before)) {
+        row_ids_note_command(w->ids, &w->rw_set);
     }
-    footprint_close(&w->footprint);
+    rw_set_close(&w->rw_set);
     return rv;
 }
 
@@ -66,14 +66,14 @@ int writer_ids_run(struct writer_ids *w, struct sql *s, const struct command *co
     if (!is_watching(w)) {
         return sql_run(s, command, 0, result, e);
     }
-    TRY(footprint_finder_update(&w->finder, s->db, s->digest, e));
+    TRY(rw_tracker_update(&w->tracker, s->db, s->digest, e));
     bool is_noted =
         (command->flags & COMMAND_RECORDED) != 0 && row_ids_know_commit(w->ids, command->recorded.seed);
     w->is_in_command = true;
     int rv = is_noted ? sql_run(s, command, 0, result, e) : run_and_note(w, s, command, result, e);
     w->is_in_command = false;
     if (is_noted && s->link == 0) { /* a call may have fired a trigger */
-        row_ids_note_command(w->ids, &(struct footprint){.is_unknown = true});
+        row_ids_note_command(w->ids, &(struct rw_set){.is_unknown = true});
     }
     return rv;
 }

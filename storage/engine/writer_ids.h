@@ -13,8 +13,8 @@ struct writer_ids {
     /* Private. */
     struct row_ids *ids;
     const bool *takes_back;
-    struct footprint_finder finder;
-    struct footprint footprint;
+    struct rw_tracker tracker;
+    struct rw_set rw_set;
     bool is_in_command;
 };
 

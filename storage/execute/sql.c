@@ -187,8 +187,8 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
         return rv;
     }
     *ret_failed = rv == RUN_FAILED;
-    if (rv == RUN_FAILED && t != NULL && run->writes && run->s->finder != NULL) {
-        footprint_finder_failed(run->s->finder, run->code);
+    if (rv == RUN_FAILED && t != NULL && run->writes && run->s->tracker != NULL) {
+        rw_tracker_failed(run->s->tracker, run->code);
     }
     if (rv == RUN_FAILED) {
         run_cut_result(run, at);

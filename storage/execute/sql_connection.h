@@ -31,7 +31,7 @@ struct sql {
     struct budget *budget;
     struct kept_statements *kept;      /* statement cache, which needs DIGEST; or NULL */
     struct given_ids *ids;             /* NULL on a reader, and without ABILITY_GIVEN_IDS */
-    struct footprint_finder *finder;   /* NULL unless the statements are added to a footprint */
+    struct rw_tracker *tracker;        /* NULL unless the statements are added to a footprint */
     struct shadow_guard *shadows;      /* NULL unless the command is not in the log yet */
     uint8_t command_version;           /* of the running command (abilities.h); 0 on a reader */
     const struct store_config *config; /* for its clock */
@@ -101,8 +101,8 @@ static inline uint8_t sql_command_version(const struct sql *s)
 /* sqlite3_step(), within the budget if there is one. */
 static inline int sql_step(const struct sql *s, sqlite3_stmt *statement)
 {
-    if (s->finder != NULL && !sqlite3_stmt_busy(statement)) {
-        footprint_finder_statement(s->finder, statement);
+    if (s->tracker != NULL && !sqlite3_stmt_busy(statement)) {
+        rw_tracker_statement(s->tracker, statement);
     }
     return s->budget != NULL ? budget_step(s->budget, statement) : sqlite3_step(statement);
 }

@@ -24,7 +24,7 @@ struct id_counter {
     struct id_range *range; /* the reserved ranges, in ascending order */
     size_t ranges, cap;
     uint64_t drawn, undrawn; /* rows of pending single writes: with ids from here, and with SQLite's */
-    uint64_t table;          /* footprint_table() */
+    uint64_t table;          /* rw_set_table() */
 };
 
 struct row_ids_write {
@@ -144,7 +144,7 @@ void row_ids_note(struct row_ids *ids, const struct access *write, const struct 
     }
     pthread_mutex_lock(&ids->lock);
     if (write->kind == ACCESS_FREES) {
-        ids->freed_at[write->table % FOOTPRINT_SLOTS] = atomic_fetch_add(&ids->clock, 1) + 1;
+        ids->freed_at[write->table % RW_SET_SLOTS] = atomic_fetch_add(&ids->clock, 1) + 1;
     } else {
         const struct id_counter *c = count_id(ids, write->table, write->last);
         const struct id_range *r = c != NULL && c->ranges > 0 ? bsearch(&write->last, c->range, c->ranges,
@@ -159,60 +159,59 @@ void row_ids_note(struct row_ids *ids, const struct access *write, const struct 
 
 /* ---- the order of ids ---- */
 
-/* Adds a commit with FOOTPRINT to what must come behind HOLDER, if it passes HOLDER or depends on that. */
-static void put_behind(struct row_ids_holder *holder, const struct footprint *footprint)
+/* Adds a commit with RW_SET to what must come behind HOLDER, if it passes HOLDER or depends on that. */
+static void put_behind(struct row_ids_holder *holder, const struct rw_set *rw_set)
 {
-    bool passes = footprint_passes(footprint, &holder->reserved);
+    bool passes = rw_set_overtakes(rw_set, &holder->reserved);
 
-    if (!passes && !footprint_depends(&holder->behind, footprint, 0)) {
+    if (!passes && !rw_set_depends(&holder->behind, rw_set, 0)) {
         return;
     }
     /* A holder whose COMMIT is on its way is rarely checked again, so a coarse union will do. */
-    size_t exact_max = holder->seed == NULL ? BEHIND_EXACT_MAX : FOOTPRINT_EXACT_MAX;
-    bool added = footprint_add_all(&holder->behind, footprint, exact_max);
-    for (size_t i = 0; added && passes && i < footprint->count; i++) {
-        struct access access = footprint->access[i];
+    size_t exact_max = holder->seed == NULL ? BEHIND_EXACT_MAX : RW_SET_EXACT_MAX;
+    bool added = rw_set_add_all(&holder->behind, rw_set, exact_max);
+    for (size_t i = 0; added && passes && i < rw_set->count; i++) {
+        struct access access = rw_set->access[i];
 
-        if (footprint_passes(&(struct footprint){.access = &access, .count = 1}, &holder->reserved)) {
-            added = footprint_add(&holder->behind, access.table, ACCESS_PASSES, 1, access.last - 1);
+        if (rw_set_overtakes(&(struct rw_set){.access = &access, .count = 1}, &holder->reserved)) {
+            added = rw_set_add(&holder->behind, access.table, ACCESS_OVERTAKES, 1, access.last - 1);
         }
     }
-    atomic_store(&holder->is_passed, true);
+    atomic_store(&holder->is_overtaken, true);
     if (!added) {
         atomic_store(&holder->is_taken, true);
     }
 }
 
-static void note_footprint(struct row_ids *ids, const struct footprint *footprint,
-                           const struct row_ids_holder *by)
+static void note_rw_set(struct row_ids *ids, const struct rw_set *rw_set, const struct row_ids_holder *by)
 {
     LIST_EACH (&ids->holders, link) {
         struct row_ids_holder *holder = CONTAINER_OF(link, struct row_ids_holder, link);
 
         if (holder != by) {
-            put_behind(holder, footprint);
+            put_behind(holder, rw_set);
         }
     }
 }
 
-void row_ids_note_command(struct row_ids *ids, const struct footprint *footprint)
+void row_ids_note_command(struct row_ids *ids, const struct rw_set *rw_set)
 {
     pthread_mutex_lock(&ids->lock);
-    note_footprint(ids, footprint, NULL);
+    note_rw_set(ids, rw_set, NULL);
     pthread_mutex_unlock(&ids->lock);
 }
 
 void row_ids_note_commit(struct row_ids *ids, struct row_ids_holder *holder, const uint8_t *seed)
 {
-    const struct footprint *footprint = &holder->footprint;
+    const struct rw_set *rw_set = &holder->rw_set;
 
     pthread_mutex_lock(&ids->lock);
-    for (size_t i = 0; i < footprint->count; i++) {
-        if (footprint->access[i].kind == ACCESS_INSERTS) {
-            count_id(ids, footprint->access[i].table, footprint->access[i].last);
+    for (size_t i = 0; i < rw_set->count; i++) {
+        if (rw_set->access[i].kind == ACCESS_INSERTS) {
+            count_id(ids, rw_set->access[i].table, rw_set->access[i].last);
         }
     }
-    note_footprint(ids, footprint, holder);
+    note_rw_set(ids, rw_set, holder);
     if (holder->seed == NULL) {
         list_push(&ids->noted, &holder->noted);
     }
@@ -238,7 +237,7 @@ static uint64_t tables_found_older(const struct row_ids *ids, const struct row_i
 {
     uint64_t tables = 0;
 
-    for (unsigned slot = 0; !holder->may_find_newer && slot < FOOTPRINT_SLOTS; slot++) {
+    for (unsigned slot = 0; !holder->may_find_newer && slot < RW_SET_SLOTS; slot++) {
         tables |= (uint64_t)(ids->freed_at[slot] <= holder->first_seen) << slot;
     }
     return tables;
@@ -246,26 +245,26 @@ static uint64_t tables_found_older(const struct row_ids *ids, const struct row_i
 
 bool row_ids_are_lost(struct row_ids *ids, const struct row_ids_holder *holder)
 {
-    const struct footprint *own = &holder->footprint;
+    const struct rw_set *own = &holder->rw_set;
     bool are_lost = atomic_load(&holder->is_taken);
 
-    if (!are_lost && row_ids_are_passed(holder)) {
+    if (!are_lost && row_ids_are_overtaken(holder)) {
         pthread_mutex_lock(&ids->lock);
         are_lost =
-            (own->is_unknown || footprint_meets(&holder->behind, ACCESS_PASSES, own, ACCESS_INSERTS)) &&
-            footprint_depends(&holder->behind, own, tables_found_older(ids, holder));
+            (own->is_unknown || rw_set_meets(&holder->behind, ACCESS_OVERTAKES, own, ACCESS_INSERTS)) &&
+            rw_set_depends(&holder->behind, own, tables_found_older(ids, holder));
         pthread_mutex_unlock(&ids->lock);
     }
     return are_lost;
 }
 
-bool row_ids_would_pass(struct row_ids *ids, const struct row_ids_holder *holder,
-                        const struct row_ids_holder *other, bool is_waiting)
+bool row_ids_would_overtake(struct row_ids *ids, const struct row_ids_holder *holder,
+                            const struct row_ids_holder *other, bool is_waiting)
 {
     pthread_mutex_lock(&ids->lock);
-    bool passes = footprint_passes(&holder->footprint, &other->reserved) &&
+    bool passes = rw_set_overtakes(&holder->rw_set, &other->reserved) &&
                   (other->rank < holder->rank ||
-                   (!is_waiting && !footprint_passes(&other->reserved, &holder->reserved)));
+                   (!is_waiting && !rw_set_overtakes(&other->reserved, &holder->reserved)));
     pthread_mutex_unlock(&ids->lock);
     return passes;
 }
@@ -314,14 +313,14 @@ int64_t row_ids_reserve(struct row_ids *ids, struct row_ids_holder *holder, cons
                         int64_t highest, uint32_t count)
 {
     pthread_mutex_lock(&ids->lock);
-    struct id_counter *c = counter_of(ids, footprint_table(table, strlen(table)));
+    struct id_counter *c = counter_of(ids, rw_set_table(table, strlen(table)));
     int64_t first = c != NULL ? reserve_in(c, holder, highest, count, list_empty(&ids->noted)) : 0;
     if (first != 0 && holder->rank == 0) {
         holder->rank = ++ids->ranks;
         list_push(&ids->holders, &holder->link);
         atomic_fetch_add(&ids->holding, 1);
     }
-    if (first != 0 && !footprint_add(&holder->reserved, c->table, ACCESS_INSERTS, first, first)) {
+    if (first != 0 && !rw_set_add(&holder->reserved, c->table, ACCESS_INSERTS, first, first)) {
         atomic_store(&holder->is_taken, true);
     }
     pthread_mutex_unlock(&ids->lock);
@@ -365,8 +364,8 @@ void row_ids_release(struct row_ids *ids, struct row_ids_holder *holder)
         c->ranges = kept;
     }
     pthread_mutex_unlock(&ids->lock);
-    footprint_close(&holder->reserved);
-    footprint_close(&holder->behind);
+    rw_set_close(&holder->reserved);
+    rw_set_close(&holder->behind);
     holder->rank = 0;
     holder->seed = NULL;
     holder->last = NULL;
@@ -382,7 +381,7 @@ static int64_t count_insert(struct row_ids *ids, struct row_ids_write *write, co
 
     pthread_mutex_lock(&ids->lock);
     struct id_counter *c =
-        counter_of(ids, footprint_table((const char *)form->table.p, cursor_left(&form->table)));
+        counter_of(ids, rw_set_table((const char *)form->table.p, cursor_left(&form->table)));
     if (c != NULL && may_draw && c->ranges > 0 && c->last < GIVEN_IDS_MAX) {
         first = c->last + 1;
         c->last += form->rows;

@@ -31,14 +31,14 @@ struct row_ids {
     pthread_mutex_t lock;    /* guards what follows */
     struct list counters, writes, holders, noted;
     uint64_t ranks;
-    uint64_t freed_at[FOOTPRINT_SLOTS]; /* the clock when a key of such a table was last freed */
+    uint64_t freed_at[RW_SET_SLOTS]; /* the clock when a key of such a table was last freed */
 };
 
 /* One per transaction. Zeroed at first. */
 struct row_ids_holder {
     /* Set by the owner. */
     uint64_t seen, first_seen; /* row_ids_clock() at its snapshot, and at its first one */
-    struct footprint footprint;
+    struct rw_set rw_set;
     bool may_find_newer; /* True if its constraints may have found a row of a commit that has passed it. */
 
     /* Read-only. */
@@ -46,11 +46,11 @@ struct row_ids_holder {
 
     /* Private. */
     atomic_bool is_taken; /* True if another row has taken one of the holder's ids. */
-    atomic_bool is_passed;
-    struct footprint reserved;
-    struct footprint behind; /* of the commits that have passed it, and of those that depend on them */
-    uint64_t rank;           /* orders the holders by their first reservation; 0: it has none */
-    const uint8_t *seed;     /* of its COMMIT, once that is noted */
+    atomic_bool is_overtaken;
+    struct rw_set reserved;
+    struct rw_set behind; /* of the commits that have passed it, and of those that depend on them */
+    uint64_t rank;        /* orders the holders by their first reservation; 0: it has none */
+    const uint8_t *seed;  /* of its COMMIT, once that is noted */
     struct list link, noted;
     struct id_counter *last; /* of the last row_ids_reserve() */
 };
@@ -111,23 +111,23 @@ static inline bool row_ids_are_held(const struct row_ids *ids)
 /* Records the WRITE of one row: on the writer if BY is NULL, otherwise in the check of the COMMIT of BY. */
 void row_ids_note(struct row_ids *ids, const struct access *write, const struct row_ids_holder *by);
 /* Records a command of the writer, before any snapshot has it. */
-void row_ids_note_command(struct row_ids *ids, const struct footprint *footprint);
+void row_ids_note_command(struct row_ids *ids, const struct rw_set *rw_set);
 /* Records the COMMIT of HOLDER, when its place in the log is decided. SEED identifies its command, and is
  * kept. */
 void row_ids_note_commit(struct row_ids *ids, struct row_ids_holder *holder, const uint8_t *seed);
 /* True if the COMMIT with SEED was noted, so that the writer need not note it. */
 bool row_ids_know_commit(struct row_ids *ids, const uint8_t seed[COMMAND_SEED_BYTES]);
 
-static inline bool row_ids_are_passed(const struct row_ids_holder *holder)
+static inline bool row_ids_are_overtaken(const struct row_ids_holder *holder)
 {
-    return atomic_load(&holder->is_passed);
+    return atomic_load(&holder->is_overtaken);
 }
 /* True if HOLDER cannot commit with its ids. For its owner only. */
 bool row_ids_are_lost(struct row_ids *ids, const struct row_ids_holder *holder);
 /* True if the COMMIT of HOLDER would pass OTHER, and OTHER should go first. IS_WAITING is true if the COMMIT
  * of OTHER is waiting, too. By these answers, no COMMITs wait for each other in a circle. */
-bool row_ids_would_pass(struct row_ids *ids, const struct row_ids_holder *holder,
-                        const struct row_ids_holder *other, bool is_waiting);
+bool row_ids_would_overtake(struct row_ids *ids, const struct row_ids_holder *holder,
+                            const struct row_ids_holder *other, bool is_waiting);
 
 /* Reserves COUNT ids above HIGHEST, the table's highest id as HOLDER sees it. Returns the first id, or 0 if
  * none are available. */

@@ -13,20 +13,20 @@ static const unsigned depending[ACCESS_KINDS] = {
     [ACCESS_READS] = KIND(INSERTS) | KIND(CHANGES),
     [ACCESS_INSERTS] = KIND(READS) | KIND(CHANGES) | KIND(FINDS) | KIND(FREES),
     [ACCESS_CHANGES] = KIND(READS) | KIND(INSERTS) | KIND(CHANGES),
-    [ACCESS_PASSES] = KIND(TAKES_ID),
+    [ACCESS_OVERTAKES] = KIND(TAKES_ID),
     [ACCESS_FINDS] = KIND(FREES),
     [ACCESS_FREES] = KIND(INSERTS) | KIND(FINDS) | KIND(FREES),
 };
 
-uint64_t footprint_table(const char *name, size_t n)
+uint64_t rw_set_table(const char *name, size_t n)
 {
     return token_hash_name(&(struct token){TOKEN_WORD, name, n});
 }
 
-void footprint_close(struct footprint *f)
+void rw_set_close(struct rw_set *f)
 {
     free(f->access);
-    *f = (struct footprint){.count = 0};
+    *f = (struct rw_set){.count = 0};
 }
 
 /* Returns 0 if A and B have an id in common, 1 if they are adjacent, and so on. */
@@ -38,7 +38,7 @@ static uint64_t distance(const struct access *a, const struct access *b)
     return b->last < a->first ? (uint64_t)a->first - (uint64_t)b->last : 0;
 }
 
-static bool add_access(struct footprint *f, struct access added, size_t exact_max)
+static bool add_access(struct rw_set *f, struct access added, size_t exact_max)
 {
     struct access *nearest = NULL;
 
@@ -63,17 +63,17 @@ static bool add_access(struct footprint *f, struct access added, size_t exact_ma
     return true;
 }
 
-bool footprint_add(struct footprint *f, uint64_t table, enum access_kind kind, int64_t first, int64_t last)
+bool rw_set_add(struct rw_set *f, uint64_t table, enum access_kind kind, int64_t first, int64_t last)
 {
-    return add_access(f, (struct access){table, kind, first, last}, FOOTPRINT_EXACT_MAX);
+    return add_access(f, (struct access){table, kind, first, last}, RW_SET_EXACT_MAX);
 }
 
-bool footprint_add_table(struct footprint *f, uint64_t table, enum access_kind kind)
+bool rw_set_add_table(struct rw_set *f, uint64_t table, enum access_kind kind)
 {
-    return footprint_add(f, table, kind, INT64_MIN, INT64_MAX);
+    return rw_set_add(f, table, kind, INT64_MIN, INT64_MAX);
 }
 
-bool footprint_add_all(struct footprint *f, const struct footprint *more, size_t exact_max)
+bool rw_set_add_all(struct rw_set *f, const struct rw_set *more, size_t exact_max)
 {
     bool added = true;
 
@@ -84,17 +84,17 @@ bool footprint_add_all(struct footprint *f, const struct footprint *more, size_t
     return added;
 }
 
-void footprint_undo(struct footprint *f)
+void rw_set_undo(struct rw_set *f)
 {
     for (size_t i = 0; i < f->count; i++) {
         if (f->access[i].kind == ACCESS_INSERTS) {
-            footprint_add_table(f, f->access[i].table, ACCESS_FREES);
+            rw_set_add_table(f, f->access[i].table, ACCESS_FREES);
         }
     }
 }
 
 /* True if B has an access of one of the KINDS to a row of A. */
-static bool meets(const struct access *a, const struct footprint *b, unsigned kinds)
+static bool meets(const struct access *a, const struct rw_set *b, unsigned kinds)
 {
     for (size_t i = 0; i < b->count; i++) {
         const struct access *other = &b->access[i];
@@ -106,20 +106,19 @@ static bool meets(const struct access *a, const struct footprint *b, unsigned ki
     return false;
 }
 
-static bool is_empty(const struct footprint *f)
+static bool is_empty(const struct rw_set *f)
 {
     return !f->is_unknown && f->count == 0;
 }
 
-bool footprint_depends(const struct footprint *earlier, const struct footprint *later, uint64_t found_older)
+bool rw_set_depends(const struct rw_set *earlier, const struct rw_set *later, uint64_t found_older)
 {
     if (earlier->is_unknown || later->is_unknown) {
         return !is_empty(earlier) && !is_empty(later);
     }
     for (size_t i = 0; i < earlier->count; i++) {
         const struct access *a = &earlier->access[i];
-        bool was_not_found =
-            a->kind == ACCESS_INSERTS && (found_older >> a->table % FOOTPRINT_SLOTS & 1) != 0;
+        bool was_not_found = a->kind == ACCESS_INSERTS && (found_older >> a->table % RW_SET_SLOTS & 1) != 0;
 
         if (meets(a, later, depending[a->kind] & ~(was_not_found ? KIND(FINDS) : 0))) {
             return true;
@@ -128,8 +127,8 @@ bool footprint_depends(const struct footprint *earlier, const struct footprint *
     return false;
 }
 
-bool footprint_meets(const struct footprint *a, enum access_kind kind, const struct footprint *b,
-                     enum access_kind other_kind)
+bool rw_set_meets(const struct rw_set *a, enum access_kind kind, const struct rw_set *b,
+                  enum access_kind other_kind)
 {
     for (size_t i = 0; i < a->count; i++) {
         if (a->access[i].kind == kind && meets(&a->access[i], b, 1U << other_kind)) {
@@ -139,7 +138,7 @@ bool footprint_meets(const struct footprint *a, enum access_kind kind, const str
     return false;
 }
 
-bool footprint_passes(const struct footprint *a, const struct footprint *b)
+bool rw_set_overtakes(const struct rw_set *a, const struct rw_set *b)
 {
     for (size_t i = 0; i < a->count; i++) {
         const struct access *own = &a->access[i];
@@ -152,7 +151,7 @@ bool footprint_passes(const struct footprint *a, const struct footprint *b)
     return false;
 }
 
-bool footprint_only_inserts(const struct footprint *f)
+bool rw_set_only_inserts(const struct rw_set *f)
 {
     bool only = !f->is_unknown;
 
@@ -162,7 +161,7 @@ bool footprint_only_inserts(const struct footprint *f)
     return only;
 }
 
-bool footprint_scans_own_table(const struct footprint *f)
+bool rw_set_scans_own_table(const struct rw_set *f)
 {
     for (size_t i = 0; i < f->count; i++) {
         const struct access *a = &f->access[i];

@@ -14,8 +14,8 @@ enum access_kind {
     /* Of the rows with certain ids. A table without rowids has all its rows at 0. */
     ACCESS_READS,
     ACCESS_INSERTS,
-    ACCESS_CHANGES, /* updates or deletes */
-    ACCESS_PASSES,  /* has committed a higher id than these */
+    ACCESS_CHANGES,   /* updates or deletes */
+    ACCESS_OVERTAKES, /* has committed a higher id than these */
     /* Of a whole table. */
     ACCESS_FINDS,    /* a constraint may have found a key: a parent, or a duplicate */
     ACCESS_FREES,    /* may have removed or changed a key */
@@ -24,43 +24,43 @@ enum access_kind {
 };
 
 struct access {
-    uint64_t table; /* footprint_table() */
+    uint64_t table; /* rw_set_table() */
     enum access_kind kind;
     int64_t first, last;
 };
 
 /* Memory of the caller, which may read all of it, and set IS_UNKNOWN; zeros at first. */
-struct footprint {
+struct rw_set {
     bool is_unknown; /* true if it may have used any row */
     struct access *access;
     size_t count, cap;
 };
 
-enum { FOOTPRINT_EXACT_MAX = 64 }; /* with more accesses, a new one widens its nearest neighbour */
-enum { FOOTPRINT_SLOTS = 64 };     /* a set of tables has one bit for all tables with the same remainder */
+enum { RW_SET_EXACT_MAX = 64 }; /* with more accesses, a new one widens its nearest neighbour */
+enum { RW_SET_SLOTS = 64 };     /* a set of tables has one bit for all tables with the same remainder */
 
 /* Returns a case-insensitive hash of a table's name. */
-uint64_t footprint_table(const char *name, size_t n);
+uint64_t rw_set_table(const char *name, size_t n);
 
-void footprint_close(struct footprint *f);
-/* These three return false if out of memory. F is then unknown. EXACT_MAX replaces FOOTPRINT_EXACT_MAX. */
-bool footprint_add(struct footprint *f, uint64_t table, enum access_kind kind, int64_t first, int64_t last);
-bool footprint_add_table(struct footprint *f, uint64_t table, enum access_kind kind);
-bool footprint_add_all(struct footprint *f, const struct footprint *more, size_t exact_max);
+void rw_set_close(struct rw_set *f);
+/* These three return false if out of memory. F is then unknown. EXACT_MAX replaces RW_SET_EXACT_MAX. */
+bool rw_set_add(struct rw_set *f, uint64_t table, enum access_kind kind, int64_t first, int64_t last);
+bool rw_set_add_table(struct rw_set *f, uint64_t table, enum access_kind kind);
+bool rw_set_add_all(struct rw_set *f, const struct rw_set *more, size_t exact_max);
 /* Records that some of the writes in F were rolled back. */
-void footprint_undo(struct footprint *f);
+void rw_set_undo(struct rw_set *f);
 
 /* True if the rows may be others when LATER runs before EARLIER. FOUND_OLDER is a set of tables: the keys
  * that LATER has found there are known not to be from EARLIER. */
-bool footprint_depends(const struct footprint *earlier, const struct footprint *later, uint64_t found_older);
+bool rw_set_depends(const struct rw_set *earlier, const struct rw_set *later, uint64_t found_older);
 /* True if an access of KIND in A and one of OTHER_KIND in B have a row in common. */
-bool footprint_meets(const struct footprint *a, enum access_kind kind, const struct footprint *b,
-                     enum access_kind other_kind);
+bool rw_set_meets(const struct rw_set *a, enum access_kind kind, const struct rw_set *b,
+                  enum access_kind other_kind);
 /* True if A inserts a higher id into some table than B does. */
-bool footprint_passes(const struct footprint *a, const struct footprint *b);
+bool rw_set_overtakes(const struct rw_set *a, const struct rw_set *b);
 /* True if F reads and changes no row, other than through constraints. */
-bool footprint_only_inserts(const struct footprint *f);
+bool rw_set_only_inserts(const struct rw_set *f);
 /* True if F reads the whole of a table that it writes. Two such transactions always depend on each other. */
-bool footprint_scans_own_table(const struct footprint *f);
+bool rw_set_scans_own_table(const struct rw_set *f);
 
 #endif

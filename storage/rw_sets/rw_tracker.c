@@ -10,7 +10,7 @@
 
 enum { DEPTH_MAX = 32, DIGITS_MAX = 18 };
 
-/* One fact about the table or view NAME. All names are hashes: footprint_table(). */
+/* One fact about the table or view NAME. All names are hashes: rw_set_table(). */
 struct schema_object {
     uint64_t name;
     enum object_kind {
@@ -45,7 +45,7 @@ static struct words words_in(const char *sql)
 /* ---- the schema ---- */
 
 /* Returns the position of the first object whose name is not below NAME. */
-static size_t first_of(const struct footprint_finder *f, uint64_t name)
+static size_t first_of(const struct rw_tracker *f, uint64_t name)
 {
     size_t from = 0, to = f->count;
 
@@ -61,8 +61,7 @@ static size_t first_of(const struct footprint_finder *f, uint64_t name)
     return from;
 }
 
-static struct schema_object *find_object(const struct footprint_finder *f, uint64_t name,
-                                         enum object_kind kind)
+static struct schema_object *find_object(const struct rw_tracker *f, uint64_t name, enum object_kind kind)
 {
     for (size_t i = first_of(f, name); i < f->count && f->object[i].name == name; i++) {
         if (f->object[i].kind == kind) {
@@ -73,7 +72,7 @@ static struct schema_object *find_object(const struct footprint_finder *f, uint6
 }
 
 /* SQL may be NULL, and is copied. */
-static int add_object(struct footprint_finder *f, uint64_t name, enum object_kind kind, uint64_t other,
+static int add_object(struct rw_tracker *f, uint64_t name, enum object_kind kind, uint64_t other,
                       const char *sql, struct error *e)
 {
     struct schema_object added = {name, kind, other, sql != NULL ? strdup(sql) : NULL, 0};
@@ -88,7 +87,7 @@ static int add_object(struct footprint_finder *f, uint64_t name, enum object_kin
     return 0;
 }
 
-static int add_constraints(struct footprint_finder *f, uint64_t table, const char *sql, struct error *e)
+static int add_constraints(struct rw_tracker *f, uint64_t table, const char *sql, struct error *e)
 {
     struct words w = words_in(sql);
     bool has_action = sql_text_has(sql_text_whole(sql), "cascade set");
@@ -105,11 +104,11 @@ static int add_constraints(struct footprint_finder *f, uint64_t table, const cha
 }
 
 /* The virtual tables are known already. */
-static int add_if_shadow(struct footprint_finder *f, const char *name, struct error *e)
+static int add_if_shadow(struct rw_tracker *f, const char *name, struct error *e)
 {
     const char *bar = strrchr(name, '_');
     const struct schema_object *owner =
-        bar != NULL ? find_object(f, footprint_table(name, (size_t)(bar - name)), OBJECT_VIRTUAL) : NULL;
+        bar != NULL ? find_object(f, rw_set_table(name, (size_t)(bar - name)), OBJECT_VIRTUAL) : NULL;
 
     if (owner == NULL) {
         return 0;
@@ -120,15 +119,14 @@ static int add_if_shadow(struct footprint_finder *f, const char *name, struct er
     if (!has_ids && !token_is_one_of(&suffix, "config data docsize idx node parent segdir segments stat")) {
         return 0;
     }
-    return add_object(f, footprint_table(name, strlen(name)), has_ids ? OBJECT_ID_SHADOW : OBJECT_SHADOW,
+    return add_object(f, rw_set_table(name, strlen(name)), has_ids ? OBJECT_ID_SHADOW : OBJECT_SHADOW,
                       owner->name, NULL, e);
 }
 
 /* SQLite names a selected rowid after the INTEGER PRIMARY KEY, or else "rowid". */
-static int add_table(struct footprint_finder *f, sqlite3 *db, const char *name, const char *rowid,
-                     struct error *e)
+static int add_table(struct rw_tracker *f, sqlite3 *db, const char *name, const char *rowid, struct error *e)
 {
-    uint64_t table = footprint_table(name, strlen(name));
+    uint64_t table = rw_set_table(name, strlen(name));
     sqlite3_stmt *select = NULL;
 
     if (rowid == NULL) {
@@ -139,14 +137,14 @@ static int add_table(struct footprint_finder *f, sqlite3 *db, const char *name, 
     int rv = sql != NULL ? statement_new(db, sql, &select, e) : error_set(e, Q_NOMEM, "out of memory");
     const char *key = rv == 0 ? sqlite3_column_name(select, 0) : NULL;
     key = key == NULL || sqlite3_stricmp(key, "rowid") == 0 ? rowid : key;
-    rv = rv != 0 ? rv : add_object(f, table, OBJECT_TABLE, footprint_table(key, strlen(key)), NULL, e);
+    rv = rv != 0 ? rv : add_object(f, table, OBJECT_TABLE, rw_set_table(key, strlen(key)), NULL, e);
     sqlite3_finalize(select);
     sqlite3_free(sql);
     return rv;
 }
 
-static int add_schema_row(struct footprint_finder *f, sqlite3 *db, const struct digest *digest,
-                          sqlite3_stmt *row, struct error *e)
+static int add_schema_row(struct rw_tracker *f, sqlite3 *db, const struct digest *digest, sqlite3_stmt *row,
+                          struct error *e)
 {
     const char *type = (const char *)sqlite3_column_text(row, 0);
     const char *name = (const char *)sqlite3_column_text(row, 1);
@@ -155,7 +153,7 @@ static int add_schema_row(struct footprint_finder *f, sqlite3 *db, const struct 
     if (type == NULL || name == NULL || sql == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the schema");
     }
-    uint64_t table = footprint_table(name, strlen(name));
+    uint64_t table = rw_set_table(name, strlen(name));
     if (strcmp(type, "index") == 0) {
         bool is_unique = sqlite3_strnicmp(sql, "CREATE INDEX", 12) != 0;
 
@@ -176,7 +174,7 @@ static int add_schema_row(struct footprint_finder *f, sqlite3 *db, const struct 
     return add_table(f, db, name, digest_table_rowid(digest, name), e);
 }
 
-void footprint_finder_close(struct footprint_finder *f)
+void rw_tracker_close(struct rw_tracker *f)
 {
     for (size_t i = 0; i < f->count; i++) {
         free(f->object[i].sql);
@@ -187,15 +185,14 @@ void footprint_finder_close(struct footprint_finder *f)
     f->knows_schema = false;
 }
 
-int footprint_finder_update(struct footprint_finder *f, sqlite3 *db, const struct digest *digest,
-                            struct error *e)
+int rw_tracker_update(struct rw_tracker *f, sqlite3 *db, const struct digest *digest, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
 
     if (f->knows_schema && f->schema == digest_schema_sum(digest)) {
         return 0;
     }
-    footprint_finder_close(f);
+    rw_tracker_close(f);
     int rv = statement_new(
         db, "SELECT type, tbl_name, ifnull(sql, ''), rootpage FROM main.sqlite_schema ORDER BY 4", &rows, e);
     while (statement_next(rows, "reading the schema", &rv, e)) {
@@ -209,11 +206,11 @@ int footprint_finder_update(struct footprint_finder *f, sqlite3 *db, const struc
 
 /* ---- reads ---- */
 
-static void add_text(struct footprint_finder *f, const char *sql, unsigned depth);
+static void add_text(struct rw_tracker *f, const char *sql, unsigned depth);
 
 /* True the first time that the current statement reaches O. A conflict clause also holds in the triggers of
  * its statement, so they are read again after the first clause. */
-static bool visit(struct footprint_finder *f, struct schema_object *o, unsigned depth)
+static bool visit(struct rw_tracker *f, struct schema_object *o, unsigned depth)
 {
     uint64_t mark = 2 * f->statements + f->has_clause;
     bool is_first = o->visited != mark;
@@ -268,19 +265,19 @@ static bool names_one_row(struct words w, const struct schema_object *table, int
     return ends_condition(w);
 }
 
-static bool is_shadow(const struct footprint_finder *f, uint64_t name)
+static bool is_shadow(const struct rw_tracker *f, uint64_t name)
 {
     return find_object(f, name, OBJECT_SHADOW) != NULL || find_object(f, name, OBJECT_ID_SHADOW) != NULL;
 }
 
 /* A virtual table reads each table that its definition names, such as that of content=. */
-static void read_whole(struct footprint_finder *f, uint64_t name, unsigned depth)
+static void read_whole(struct rw_tracker *f, uint64_t name, unsigned depth)
 {
     struct schema_object *view = find_object(f, name, OBJECT_VIEW);
     struct schema_object *module = find_object(f, name, OBJECT_VIRTUAL);
 
     if (module != NULL || find_object(f, name, OBJECT_TABLE) != NULL) {
-        footprint_add_table(f->into, name, ACCESS_READS);
+        rw_set_add_table(f->into, name, ACCESS_READS);
     }
     if (view != NULL && visit(f, view, depth)) {
         add_text(f, view->sql, depth + 1);
@@ -293,7 +290,7 @@ static void read_whole(struct footprint_finder *f, uint64_t name, unsigned depth
 }
 
 /* W is at a word that may name a table. IS_FIRST is true if it follows FROM or UPDATE. */
-static void add_read(struct footprint_finder *f, const struct words *w, bool is_first, unsigned depth)
+static void add_read(struct rw_tracker *f, const struct words *w, bool is_first, unsigned depth)
 {
     uint64_t name = name_of(w->next);
     const struct schema_object *table = find_object(f, name, OBJECT_TABLE);
@@ -303,7 +300,7 @@ static void add_read(struct footprint_finder *f, const struct words *w, bool is_
         token_names(&w->next, "dbstat") || is_shadow(f, name)) {
         f->into->is_unknown = true;
     } else if (table != NULL && is_first && names_one_row(*w, table, &id)) {
-        footprint_add(f->into, name, ACCESS_READS, id, id);
+        rw_set_add(f->into, name, ACCESS_READS, id, id);
     } else {
         read_whole(f, name, depth);
     }
@@ -321,25 +318,25 @@ struct write {
 
 /* Adds what the constraints and the triggers of W read. The hook shows nothing of a row that a conflict
  * clause skips. In a client's INSERT with one clause, the count of changes shows it. */
-static void add_write(struct footprint_finder *f, struct write w, unsigned depth)
+static void add_write(struct rw_tracker *f, struct write w, unsigned depth)
 {
-    struct footprint *into = f->into;
+    struct rw_set *into = f->into;
     bool is_virtual = find_object(f, w.table, OBJECT_VIRTUAL) != NULL;
 
     w.clauses += find_object(f, w.table, OBJECT_CLAUSE) != NULL;
     f->has_clause = f->has_clause || w.clauses > 0;
     into->is_unknown = into->is_unknown || is_shadow(f, w.table);
     if (f->has_clause && (depth > 0 || !w.inserts || w.clauses > 1 || w.has_condition || is_virtual)) {
-        footprint_add_table(into, w.table, ACCESS_READS);
-        footprint_add_table(into, w.table, ACCESS_FREES);
+        rw_set_add_table(into, w.table, ACCESS_READS);
+        rw_set_add_table(into, w.table, ACCESS_FREES);
     } else if (f->has_clause) {
-        footprint_add_table(into, w.table, ACCESS_FINDS);
+        rw_set_add_table(into, w.table, ACCESS_FINDS);
     }
     if (is_virtual) {
-        footprint_add(into, w.table, ACCESS_INSERTS, 0, 0); /* the hook does not show all virtual tables */
+        rw_set_add(into, w.table, ACCESS_INSERTS, 0, 0); /* the hook does not show all virtual tables */
     }
     if (w.inserts && depth > 0) {
-        footprint_add_table(into, w.table, ACCESS_TAKES_ID);
+        rw_set_add_table(into, w.table, ACCESS_TAKES_ID);
     }
     bool changes = !w.inserts || f->has_clause;
     f->inserts_into = depth == 0 && !changes ? w.table : 0;
@@ -349,7 +346,7 @@ static void add_write(struct footprint_finder *f, struct write w, unsigned depth
             (o->kind == OBJECT_INSERT_TRIGGER && w.inserts) || (o->kind == OBJECT_CHANGE_TRIGGER && changes);
 
         if (o->kind == OBJECT_PARENT) {
-            footprint_add_table(into, o->other, ACCESS_FINDS);
+            rw_set_add_table(into, o->other, ACCESS_FINDS);
         } else if (fires && visit(f, o, depth)) {
             add_text(f, o->sql, depth + 1);
         } else if (o->kind == OBJECT_CHILD && changes && visit(f, o, depth)) {
@@ -390,7 +387,7 @@ static bool next_plain_word(struct words *w, const struct token *before, struct 
 }
 
 /* Reads one statement of W. In a trigger, the first one includes the head. */
-static void add_statement(struct footprint_finder *f, struct words *w, unsigned depth)
+static void add_statement(struct rw_tracker *f, struct words *w, unsigned depth)
 {
     struct token before = {.kind = TOKEN_OTHER}, earlier = before;
     struct write write = {.table = 0};
@@ -428,7 +425,7 @@ static void add_statement(struct footprint_finder *f, struct words *w, unsigned 
     }
 }
 
-static void add_text(struct footprint_finder *f, const char *sql, unsigned depth)
+static void add_text(struct rw_tracker *f, const char *sql, unsigned depth)
 {
     for (struct words w = words_in(sql); w.at < w.end;) {
         add_statement(f, &w, depth);
@@ -455,7 +452,7 @@ static bool has_joined_parameter(const char *sql, const char *end, bool *ret_sub
     return false;
 }
 
-void footprint_finder_statement(struct footprint_finder *f, sqlite3_stmt *statement)
+void rw_tracker_statement(struct rw_tracker *f, sqlite3_stmt *statement)
 {
     const char *sql = sqlite3_sql(statement), *end = sql + strlen(sql);
     enum verb verb = sql_text_verb(sql_text_whole(sql));
@@ -480,13 +477,13 @@ void footprint_finder_statement(struct footprint_finder *f, sqlite3_stmt *statem
 }
 
 /* A statement that has met a duplicate also fails after further inserts. */
-void footprint_finder_failed(struct footprint_finder *f, int code)
+void rw_tracker_failed(struct rw_tracker *f, int code)
 {
     bool is_duplicate = code == SQLITE_CONSTRAINT_UNIQUE || code == SQLITE_CONSTRAINT_PRIMARYKEY;
 
     f->has_failed = true;
     if (is_duplicate && f->inserts_into != 0) {
-        footprint_add_table(f->into, f->inserts_into, ACCESS_FINDS);
+        rw_set_add_table(f->into, f->inserts_into, ACCESS_FINDS);
     } else {
         f->into->is_unknown = true;
     }
@@ -494,24 +491,24 @@ void footprint_finder_failed(struct footprint_finder *f, int code)
 
 /* ---- rows ---- */
 
-static void add_row(const struct footprint_finder *f, struct access access)
+static void add_row(const struct rw_tracker *f, struct access access)
 {
     if (f->into != NULL) {
-        footprint_add(f->into, access.table, access.kind, access.first, access.last);
+        rw_set_add(f->into, access.table, access.kind, access.first, access.last);
     }
     if (f->noted != NULL) {
         f->noted(f->ctx, &access);
     }
 }
 
-void footprint_finder_row(void *finder, const char *table, int operation, int64_t before, int64_t after)
+void rw_tracker_row(void *tracker, const char *table, int operation, int64_t before, int64_t after)
 {
-    const struct footprint_finder *f = finder;
+    const struct rw_tracker *f = tracker;
 
     if (f->into == NULL && f->noted == NULL) {
         return;
     }
-    uint64_t name = footprint_table(table, strlen(table));
+    uint64_t name = rw_set_table(table, strlen(table));
     if (is_shadow(f, name)) {
         const struct schema_object *of_ids = find_object(f, name, OBJECT_ID_SHADOW);
 

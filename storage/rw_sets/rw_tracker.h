@@ -1,4 +1,4 @@
-/* footprint_finder: adds what the statements of a connection do to a footprint (rw_set.h). The writes come
+/* rw_tracker: adds what the statements of a connection do to a footprint (rw_set.h). The writes come
  * from SQLite's hook. SQLite does not report reads, so they come from the words of each statement, and of the
  * views and triggers that it reaches:
  *
@@ -17,9 +17,9 @@
 #include "storage/rw_sets/rw_set.h"
 
 /* One per connection. The caller owns the memory, and zeroes it first. */
-struct footprint_finder {
+struct rw_tracker {
     /* Set by the owner. Each pointer may be NULL. */
-    struct footprint *into;
+    struct rw_set *into;
     void (*noted)(void *ctx, const struct access *access); /* called for each write, inside SQLite's hook */
     void *ctx;
 
@@ -35,15 +35,14 @@ struct footprint_finder {
 
 /* Reads the schema if it has changed. Call before each command that the finder is to follow, while the
  * authorizer trusts the caller. Errors: failures of this node. */
-int footprint_finder_update(struct footprint_finder *f, sqlite3 *db, const struct digest *digest,
-                            struct error *e);
-void footprint_finder_close(struct footprint_finder *f);
+int rw_tracker_update(struct rw_tracker *f, sqlite3 *db, const struct digest *digest, struct error *e);
+void rw_tracker_close(struct rw_tracker *f);
 
 /* Call if INTO is set: before the first step of a client's STATEMENT, which has its values; and when
  * a write has failed with SQLite's extended CODE. */
-void footprint_finder_statement(struct footprint_finder *f, sqlite3_stmt *statement);
-void footprint_finder_failed(struct footprint_finder *f, int code);
+void rw_tracker_statement(struct rw_tracker *f, sqlite3_stmt *statement);
+void rw_tracker_failed(struct rw_tracker *f, int code);
 /* The callback for digest_watch_rows(), with the finder as its context. */
-void footprint_finder_row(void *finder, const char *table, int operation, int64_t before, int64_t after);
+void rw_tracker_row(void *tracker, const char *table, int operation, int64_t before, int64_t after);
 
 #endif

@@ -24,7 +24,7 @@ enum connection_use {
     CONNECTION_READ,  /* cannot write */
     CONNECTION_CHECKPOINT,
     CONNECTION_PRIVATE, /* on a private_vfs: it never commits */
-    CONNECTION_ASIDE,   /* on a private_vfs or a head_vfs, with the cache of CONNECTION_WRITE */
+    CONNECTION_ASIDE,   /* on a private_vfs or a speculative_vfs, with the cache of CONNECTION_WRITE */
     CONNECTION_PAGES,   /* as CONNECTION_WRITE, for page_writer.h */
 };
 

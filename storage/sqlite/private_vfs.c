@@ -10,7 +10,7 @@
 struct private_vfs {
     struct vfs_layer layer;
     struct wal_index index;
-    void (*look)(void *ctx);
+    void (*poll)(void *ctx);
     void *ctx;
     uint64_t reads; /* since private_vfs_watch() */
 
@@ -52,8 +52,8 @@ static int read_watched(sqlite3_file *f, void *p, int n, sqlite3_int64 at)
     sqlite3_file *below = ((struct vfs_layer_file *)(void *)f)->below;
     struct private_vfs *v = vfs_of(f);
 
-    if (++v->reads % PRIVATE_VFS_LOOK_READS == 0 && v->look != NULL) {
-        v->look(v->ctx);
+    if (++v->reads % PRIVATE_VFS_POLL_READS == 0 && v->poll != NULL) {
+        v->poll(v->ctx);
     }
     if (v->spill == NULL || !is_wal(f) || wal_frame_at((uint64_t)at) < v->first_frame) {
         return below->pMethods->xRead(below, p, n, at);
@@ -172,9 +172,9 @@ int private_vfs_show(struct private_vfs *v, const struct wal_index *snapshot, st
     return wal_index_copy(&v->index, snapshot, e);
 }
 
-void private_vfs_watch(struct private_vfs *v, void (*look)(void *ctx), void *ctx)
+void private_vfs_watch(struct private_vfs *v, void (*poll)(void *ctx), void *ctx)
 {
-    v->look = look;
+    v->poll = poll;
     v->ctx = ctx;
     v->reads = 0;
 }

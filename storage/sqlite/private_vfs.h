@@ -13,7 +13,7 @@
 #include "storage/sqlite/vfs_layer.h"
 #include "storage/sqlite/wal_index.h"
 
-enum { PRIVATE_VFS_LOOK_READS = 32 };
+enum { PRIVATE_VFS_POLL_READS = 32 };
 
 struct private_vfs;
 
@@ -26,8 +26,8 @@ const char *private_vfs_name(const struct private_vfs *v);
 /* Makes the connection see SNAPSHOT, which is copied. Call before the connection is opened, and between its
  * transactions, unless it has spilled. Errors: Q_NOMEM. */
 int private_vfs_show(struct private_vfs *v, const struct wal_index *snapshot, struct error *e);
-/* LOOK is called once every PRIVATE_VFS_LOOK_READS file reads. NULL removes the callback. */
-void private_vfs_watch(struct private_vfs *v, void (*look)(void *ctx), void *ctx);
+/* POLL is called once every PRIVATE_VFS_POLL_READS file reads. NULL removes the callback. */
+void private_vfs_watch(struct private_vfs *v, void (*poll)(void *ctx), void *ctx);
 /* The number of file reads since private_vfs_watch(). */
 uint64_t private_vfs_reads(const struct private_vfs *v);
 /* True once the connection has begun to spill. It cannot be shown another snapshot then. */

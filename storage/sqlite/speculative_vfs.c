@@ -14,7 +14,7 @@
 /* Then the WAL restarts: each frame of a page makes the next one slower to index. */
 enum { FRAMES_MAX = 100 };
 
-struct head_vfs {
+struct speculative_vfs {
     struct vfs_layer layer;
     struct page_writer *pages;
     struct list *layers;
@@ -30,10 +30,10 @@ struct head_vfs {
 
 struct head_file {
     sqlite3_file base;
-    struct head_vfs *vfs;
+    struct speculative_vfs *vfs;
 };
 
-static struct head_vfs *vfs_of(sqlite3_file *f)
+static struct speculative_vfs *vfs_of(sqlite3_file *f)
 {
     return ((struct head_file *)(void *)f)->vfs;
 }
@@ -55,7 +55,7 @@ static int copy_slot(const struct page_layer *l, uint32_t slot, uint8_t *ret_pag
 }
 
 /* Reads a page as the open transaction has found it. */
-static int read_sealed(const struct head_vfs *v, uint32_t number, uint8_t *ret_page)
+static int read_sealed(const struct speculative_vfs *v, uint32_t number, uint8_t *ret_page)
 {
     for (const struct list *link = v->layers->prev; link != v->layers; link = link->prev) {
         const struct layer_page *page = page_layer_find(layer_of(link), number);
@@ -101,7 +101,7 @@ static int database_write(UNUSED sqlite3_file *f, UNUSED const void *p, UNUSED i
 
 static int database_size(sqlite3_file *f, sqlite3_int64 *ret_size)
 {
-    const struct head_vfs *v = vfs_of(f);
+    const struct speculative_vfs *v = vfs_of(f);
     uint32_t pages =
         list_empty(v->layers) ? page_writer_pages(v->pages) : layer_of(v->layers->prev)->database_pages;
 
@@ -133,9 +133,9 @@ static int map_index(sqlite3_file *f, int i, UNUSED int bytes, UNUSED int extend
 /* The next connection begins with an empty WAL. */
 static int database_close(sqlite3_file *f)
 {
-    struct head_vfs *v = vfs_of(f);
+    struct speculative_vfs *v = vfs_of(f);
 
-    head_vfs_drop_open(v);
+    speculative_vfs_drop_open(v);
     wal_index_close(&v->index);
     v->index = (struct wal_index){.regions = 0};
     v->sealed = 0;
@@ -153,7 +153,7 @@ static bool is_page_of(uint32_t frame, sqlite3_int64 at)
  * number of the page is all that must survive. */
 static int wal_read(sqlite3_file *f, void *p, int n, sqlite3_int64 at)
 {
-    const struct head_vfs *v = vfs_of(f);
+    const struct speculative_vfs *v = vfs_of(f);
     uint32_t frame = (uint32_t)wal_frame_at((uint64_t)at);
 
     if (is_page_of(frame, at)) {
@@ -170,7 +170,7 @@ static int wal_read(sqlite3_file *f, void *p, int n, sqlite3_int64 at)
 
 static int wal_write(sqlite3_file *f, const void *p, int n, sqlite3_int64 at)
 {
-    struct head_vfs *v = vfs_of(f);
+    struct speculative_vfs *v = vfs_of(f);
     uint32_t frame = (uint32_t)wal_frame_at((uint64_t)at);
 
     if (frame == 0) { /* the WAL restarts */
@@ -228,7 +228,7 @@ static const sqlite3_io_methods wal_methods = {
 /* Temporary files are real. */
 static int open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags, int *ret_flags)
 {
-    struct head_vfs *v = (struct head_vfs *)(void *)vfs;
+    struct speculative_vfs *v = (struct speculative_vfs *)(void *)vfs;
 
     if ((flags & (SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_WAL)) == 0) {
         return vfs_layer_pass(&v->layer, name, file, flags, ret_flags);
@@ -241,24 +241,24 @@ static int open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int
     return SQLITE_OK;
 }
 
-int head_vfs_new(const char *under, struct page_writer *pages, struct list *layers, uint64_t layer_bytes,
-                 struct head_vfs **ret_vfs, struct error *e)
+int speculative_vfs_new(const char *under, struct page_writer *pages, struct list *layers,
+                        uint64_t layer_bytes, struct speculative_vfs **ret_vfs, struct error *e)
 {
     static const sqlite3_io_methods unused = {.iVersion = 0};
     struct vfs_layer *layer;
 
-    TRY(vfs_layer_new(sizeof(struct head_vfs), under, "head", open_file, sizeof(struct head_file), &unused,
-                      &layer, e));
+    TRY(vfs_layer_new(sizeof(struct speculative_vfs), under, "head", open_file, sizeof(struct head_file),
+                      &unused, &layer, e));
     layer->vfs.xDelete = idle_delete;
     layer->vfs.xAccess = idle_access;
-    struct head_vfs *v = *ret_vfs = (struct head_vfs *)(void *)layer;
+    struct speculative_vfs *v = *ret_vfs = (struct speculative_vfs *)(void *)layer;
     v->pages = pages;
     v->layers = layers;
     v->layer_bytes = layer_bytes;
     return 0;
 }
 
-void head_vfs_free(struct head_vfs *v)
+void speculative_vfs_free(struct speculative_vfs *v)
 {
     if (v != NULL) {
         free(v->numbers);
@@ -266,12 +266,12 @@ void head_vfs_free(struct head_vfs *v)
     }
 }
 
-const char *head_vfs_name(const struct head_vfs *v)
+const char *speculative_vfs_name(const struct speculative_vfs *v)
 {
     return v->layer.name;
 }
 
-struct page_layer *head_vfs_seal(struct head_vfs *v, sqlite3 *db)
+struct page_layer *speculative_vfs_seal(struct speculative_vfs *v, sqlite3 *db)
 {
     const struct wal_commit commit = wal_index_last_commit(db);
     struct page_layer *l = v->open;
@@ -289,7 +289,7 @@ struct page_layer *head_vfs_seal(struct head_vfs *v, sqlite3 *db)
     return l;
 }
 
-void head_vfs_drop_open(struct head_vfs *v)
+void speculative_vfs_drop_open(struct speculative_vfs *v)
 {
     page_layer_free(v->open);
     v->open = NULL;

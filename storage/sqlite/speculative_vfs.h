@@ -1,5 +1,6 @@
-/* head_vfs: shows one SQLite connection the database as it will be: the stored pages, and above them a layer
- * of pages for each transaction that the connection has committed since. No other connection sees those.
+/* speculative_vfs: shows one SQLite connection the database as it will be: the stored pages, and above them a
+ * layer of pages for each transaction that the connection has committed since. No other connection sees
+ * those.
  *
  *     the open transaction     frames of a private WAL ──> the open layer
  *     sealed layers            newest ... oldest
@@ -16,21 +17,21 @@
 
 #include "storage/sqlite/page_writer.h"
 
-struct head_vfs;
+struct speculative_vfs;
 
 /* PAGES and LAYERS are kept. LAYERS has the sealed layers, oldest first; the caller owns them. It may remove
  * a layer that it has not stored only while the connection is closed. A layer keeps LAYER_BYTES in memory.
  * UNDER, which opens temporary files, and errors: as vfs_layer_new(). */
-int head_vfs_new(const char *under, struct page_writer *pages, struct list *layers, uint64_t layer_bytes,
-                 struct head_vfs **ret_vfs, struct error *e);
+int speculative_vfs_new(const char *under, struct page_writer *pages, struct list *layers,
+                        uint64_t layer_bytes, struct speculative_vfs **ret_vfs, struct error *e);
 /* Its connection must be closed already. Accepts NULL. */
-void head_vfs_free(struct head_vfs *v);
-const char *head_vfs_name(const struct head_vfs *v);
+void speculative_vfs_free(struct speculative_vfs *v);
+const char *speculative_vfs_name(const struct speculative_vfs *v);
 
 /* Call after DB, the connection, has committed. Seals the open layer, and appends it to the layers. Returns
  * NULL if there is no memory; the connection must then be closed. */
-struct page_layer *head_vfs_seal(struct head_vfs *v, sqlite3 *db);
+struct page_layer *speculative_vfs_seal(struct speculative_vfs *v, sqlite3 *db);
 /* Call after a rollback. Frees the open layer. */
-void head_vfs_drop_open(struct head_vfs *v);
+void speculative_vfs_drop_open(struct speculative_vfs *v);
 
 #endif

@@ -13,7 +13,7 @@
 
 /* True if clients call P for its answer. A message that is taken but never seen would be unavailable to all
  * clients during its lease. */
-static bool is_called_for_answer(const struct stores_procedure *p)
+static bool is_called_for_result(const struct stores_procedure *p)
 {
     static const char *const names[] = {"kv.get_and_touch", "log.take", "queue.take", "task.claim"};
     bool found = p->reads || stores_is_ready_procedure(p->name.p, p->name.n);
@@ -43,7 +43,7 @@ int commit_call_check(struct cursor sql, uint8_t command_version, struct error *
                          "CALL does not work in an open transaction, except for the procedures of the "
                          "stores: " OTHER_WAYS);
     }
-    if (is_called_for_answer(&procedure)) {
+    if (is_called_for_result(&procedure)) {
         return error_set(
             e, Q_SQL, "CALL does not work in an open transaction for %.*s, which returns rows: " OTHER_WAYS,
             (int)procedure.name.n, procedure.name.p);

@@ -23,7 +23,7 @@ enum {
     CHEAP_NS = 20 * MS,        /* up to this cost, a trail is replayed for a checkpoint, a lock or the head */
     BRIEF_NS = 25 * MS,        /* time that a transaction without the turn may occupy a shared thread */
     LONG_READ_NS = 2 * MS,     /* the tables of a longer read are recorded, so that a replay can skip it */
-    ANSWERS_FACTOR = 2, /* the limit of a trail that has all answers, in multiples of concurrent_bytes() */
+    RESULTS_FACTOR = 2, /* the limit of a trail that has all answers, in multiples of concurrent_bytes() */
     DISK_COPIES = 3, /* of a changed page at the COMMIT: the statement journal, the WAL, the database file */
     /* A connection is passed on while it has at most this part of the limit of a transaction's memory. */
     INHERITED_SHARE = 16,
@@ -35,16 +35,16 @@ enum {
  *                                       reading   exclusive   became exclusive   concurrent   deferred
  *     is_concurrent                                                              always
  *     is_deferred                                                                             always
- *     has_footprint                               may         may                always       may
+ *     has_rw_set                               may         may                always       may
  *     has_written, writes_use_stores              may         may                may
  *     is_long, is_interrupted           may                   may                may          may
- *     is_behind, trail.has_answers                            may                may          may
- *     was_checked                                             may                may
+ *     is_behind, trail.has_results                            may                may          may
+ *     was_validated                                             may                may
  *
  *     is_interrupted      only with is_long
  *     writes_use_stores   only with has_written, and without base_covers
- *     may_hold            not while a concurrent transaction has was_checked, nor while one that has become
- *                         exclusive still has trail.has_answers
+ *     may_hold            not while a concurrent transaction has was_validated, nor while one that has become
+ *                         exclusive still has trail.has_results
  *     use_is_old          only if USE names the stores, the schema or the header; so does a false base_covers
  *
  * The flags defers_keys, has_violations, sees_higher_ids and has_lost_its_ids follow the data, and occur with
@@ -54,7 +54,7 @@ struct open_transaction {
     struct open_transaction_config config;
     struct private_lease lease;
     struct private_run limits;
-    struct trail trail;
+    struct statement_log statement_log;
     struct row_ids_holder ids;
 
     uint64_t index, base; /* of the snapshot on which the trail last ran */
@@ -71,10 +71,10 @@ struct open_transaction {
     bool is_interrupted;                    /* SQLite may have rolled its connection back */
     bool is_behind;                         /* a newer snapshot gave another answer */
     bool defers_keys; /* a write had defer_foreign_keys, and end_deferral() has not followed */
-    bool was_checked;
-    bool can_return_turn; /* it was concurrent with all answers, and has run no statement with the turn */
-    bool has_footprint;   /* it began while ids were watched */
-    bool sees_higher_ids; /* its snapshot may have a commit that has passed it (row_ids.h) */
+    bool was_validated;
+    bool can_be_concurrent; /* it was concurrent with all answers, and has run no statement with the turn */
+    bool has_rw_set;        /* it began while ids were watched */
+    bool sees_higher_ids;   /* its snapshot may have a commit that has passed it (row_ids.h) */
     bool has_lost_its_ids;
     struct cursor conflict;
 
@@ -84,7 +84,7 @@ struct open_transaction {
     bool has_offer, has_predecessor;
     bool is_inherited;        /* its last connection came from a predecessor */
     uint64_t inherited_bytes; /* of that connection's memory */
-    bool records_footprint;   /* also without HAS_FOOTPRINT, but only since it got the turn */
+    bool tracks_rw_set;       /* also without HAS_RW_SET, but only since it got the turn */
 
     struct table_use use; /* by all its statements, including failed and rolled-back ones */
     bool writes_use_stores;
@@ -121,13 +121,13 @@ int open_transaction_new(struct private_pool *pool, const struct open_transactio
                                      .seed = t->config.seed,
                                      .memory_max = config->memory_max,
                                      .stopped = PRIVATE_NOT_STOPPED,
-                                     .has_turn = config->writes && !config->concurrent && !config->deferred};
+                                     .has_lock = config->writes && !config->concurrent && !config->deferred};
     t->is_concurrent = config->concurrent;
     t->is_deferred = config->deferred;
-    t->trail.has_answers = config->concurrent || config->deferred;
-    t->trail.shares_texts = command_version_has(config->command_version, ABILITY_BULK);
+    t->statement_log.has_results = config->concurrent || config->deferred;
+    t->statement_log.shares_texts = command_version_has(config->command_version, ABILITY_BULK);
     t->base_covers = true;
-    t->has_footprint = config->concurrent || (config->writes && row_ids_watches(ids_of(t)));
+    t->has_rw_set = config->concurrent || (config->writes && row_ids_watches(ids_of(t)));
     private_lease_init(&t->lease, pool);
     private_lease_init(&t->offered, pool);
     table_use_init(&t->use);
@@ -156,8 +156,8 @@ void open_transaction_free(struct open_transaction *t)
         private_lease_close(&t->offered);
     }
     open_transaction_release_ids(t);
-    footprint_close(&t->ids.footprint);
-    trail_close(&t->trail);
+    rw_set_close(&t->ids.rw_set);
+    statement_log_close(&t->statement_log);
     free(t);
 }
 
@@ -184,7 +184,7 @@ static bool is_stopped(void *transaction)
 /* True if a replay compares all that T has seen, and is worth its time. */
 static bool can_move(const struct open_transaction *t)
 {
-    return t->trail.has_answers && t->trail.unchecked == 0 && !t->is_behind &&
+    return t->statement_log.has_results && t->statement_log.unvalidated == 0 && !t->is_behind &&
            (t->is_deferred || (t->base_covers && t->elapsed_ns <= CHEAP_NS));
 }
 
@@ -198,23 +198,23 @@ struct open_transaction_work open_transaction_work(const struct open_transaction
                                           .is_long = t->is_long,
                                           .can_move = can_move(t),
                                           .is_behind = t->is_behind,
-                                          .elapsed_ns = t->trail.cost.elapsed_ns,
-                                          .rows_affected = t->trail.cost.rows_affected,
-                                          .bytes = t->trail.kept_bytes,
+                                          .elapsed_ns = t->statement_log.cost.elapsed_ns,
+                                          .rows_affected = t->statement_log.cost.rows_affected,
+                                          .bytes = t->statement_log.kept_bytes,
                                           .disk_bytes = DISK_COPIES * (memory + t->written + t->freed),
                                           .conflict = t->conflict};
 }
 
-void open_transaction_put_commit(struct open_transaction *t, uint8_t command_version, struct cursor answer,
+void open_transaction_put_commit(struct open_transaction *t, uint8_t command_version, struct cursor response,
                                  struct buf *command)
 {
     bool checked = command_version_has(command_version, ABILITY_CHECKED_COMMIT);
     struct command_recorded recorded = {
-        .answer = answer, .follows = checked ? t->base : t->index, .checked = checked};
+        .answer = response, .follows = checked ? t->base : t->index, .checked = checked};
 
     memcpy(recorded.seed, t->config.seed, sizeof recorded.seed);
-    trail_put_commit(&t->trail, recorded, command);
-    if (t->has_footprint && !(t->is_concurrent && t->was_checked)) {
+    statement_log_put_commit(&t->statement_log, recorded, command);
+    if (t->has_rw_set && !(t->is_concurrent && t->was_validated)) {
         row_ids_note_commit(ids_of(t), &t->ids, t->config.seed);
     }
 }
@@ -225,27 +225,28 @@ static bool has_lost_ids(struct open_transaction *t)
     return t->has_lost_its_ids;
 }
 
-static bool knows_footprint(const struct open_transaction *t)
+static bool knows_rw_set(const struct open_transaction *t)
 {
-    return t->has_footprint || t->records_footprint;
+    return t->has_rw_set || t->tracks_rw_set;
 }
 
-/* Makes C add what it runs to the footprint of T, until stop_following(). */
-static int follow(struct open_transaction *t, struct private_connection *c, bool with_reads, struct error *e)
+/* Makes C add what it runs to the footprint of T, until stop_tracking(). */
+static int start_tracking(struct open_transaction *t, struct private_connection *c, bool with_reads,
+                          struct error *e)
 {
-    return knows_footprint(t) ? private_connection_follow(c, &t->ids.footprint, with_reads, e) : 0;
+    return knows_rw_set(t) ? private_connection_track(c, &t->ids.rw_set, with_reads, e) : 0;
 }
 
-static void stop_following(struct private_connection *c)
+static void stop_tracking(struct private_connection *c)
 {
-    private_connection_follow(c, NULL, false, NULL);
+    private_connection_track(c, NULL, false, NULL);
 }
 
 /* ---- snapshots ---- */
 
 static void begin_brief_time(struct open_transaction *t)
 {
-    t->limits.until_ns = !t->limits.has_turn && !t->is_long ? store_now_ns(t->limits.config) + BRIEF_NS : 0;
+    t->limits.until_ns = !t->limits.has_lock && !t->is_long ? store_now_ns(t->limits.config) + BRIEF_NS : 0;
 }
 
 void open_transaction_need(struct open_transaction *t, uint64_t index)
@@ -258,26 +259,26 @@ void open_transaction_need_newest(struct open_transaction *t)
     t->needs = UINT64_MAX;
 }
 
-void open_transaction_take_turn(struct open_transaction *t)
+void open_transaction_make_exclusive(struct open_transaction *t)
 {
     assert(t->is_deferred || (t->is_concurrent && !t->may_hold));
     if (t->is_deferred && t->needs == 0) {
-        t->trail.has_answers = false; /* it has taken its snapshot with the turn */
+        t->statement_log.has_results = false; /* it has taken its snapshot with the turn */
     } else {
         open_transaction_need_newest(t);
     }
-    t->can_return_turn = t->is_concurrent && t->trail.has_answers;
+    t->can_be_concurrent = t->is_concurrent && t->statement_log.has_results;
     t->is_concurrent = t->is_deferred = false;
-    t->limits.has_turn = true;
+    t->limits.has_lock = true;
 }
 
-bool open_transaction_return_turn(struct open_transaction *t)
+bool open_transaction_make_concurrent(struct open_transaction *t)
 {
-    if (!t->can_return_turn || t->may_hold) {
+    if (!t->can_be_concurrent || t->may_hold) {
         return false;
     }
-    t->is_concurrent = t->trail.has_answers = true;
-    t->limits.has_turn = false;
+    t->is_concurrent = t->statement_log.has_results = true;
+    t->limits.has_lock = false;
     return true;
 }
 
@@ -286,10 +287,10 @@ bool open_transaction_return_turn(struct open_transaction *t)
 static bool has_use_changed(const struct open_transaction *t, const struct private_connection *c)
 {
     const struct table_use *use = &t->use;
-    bool is_compared = t->trail.has_answers && t->trail.unchecked == 0;
+    bool is_compared = t->statement_log.has_results && t->statement_log.unvalidated == 0;
 
     return c->index != t->use_index && !is_compared &&
-           ((use->header && !t->limits.has_turn) ||
+           ((use->header && !t->limits.has_lock) ||
             ((use->stores || use->schema) &&
              touched_since(&t->limits.shared->touched, &use->tables, t->use_index)));
 }
@@ -299,37 +300,37 @@ static bool has_use_changed(const struct open_transaction *t, const struct priva
  */
 static bool has_unverified_reads(const struct open_transaction *t, const struct private_connection *c)
 {
-    return t->needs > 0 && !t->trail.has_answers && c->index != t->use_index &&
+    return t->needs > 0 && !t->statement_log.has_results && c->index != t->use_index &&
            (t->config.deferred || t->use.header);
 }
 
 /* Replays the trail on C, and adopts the new costs if the answers are the same. */
-static int replay_on(struct open_transaction *t, struct private_connection *c, struct trail_replay *replay,
+static int replay_on(struct open_transaction *t, struct private_connection *c, struct private_replay *replay,
                      struct error *e)
 {
     bool has_moved = t->numbers > 0 && c->base != t->base;
 
     t->conflict = cursor_of(NULL, 0);
     replay->is_same = false;
-    replay->compares = t->trail.has_answers && (has_moved || !t->base_covers);
+    replay->compares = t->statement_log.has_results && (has_moved || !t->base_covers);
     if (has_moved && !replay->compares) {
         return 0;
     }
-    TRY(follow(t, c, false, e));
+    TRY(start_tracking(t, c, false, e));
     c->ids.is_below = false;
-    int rv = private_run_replay(&t->limits, c, &t->trail, replay, e);
-    stop_following(c);
+    int rv = private_run_replay(&t->limits, c, &t->statement_log, replay, e);
+    stop_tracking(c);
     TRY(rv);
     /* Higher ids can also come without an insert: by a load, or by a change of the schema. */
-    t->has_lost_its_ids = t->has_lost_its_ids || (c->ids.is_below && !row_ids_are_passed(&t->ids));
+    t->has_lost_its_ids = t->has_lost_its_ids || (c->ids.is_below && !row_ids_are_overtaken(&t->ids));
     if (replay->is_same) {
-        uint64_t effect = t->trail.cost.effect;
+        uint64_t effect = t->statement_log.cost.effect;
 
-        trail_adopt(&t->trail);
-        t->ids.may_find_newer = t->ids.may_find_newer || t->trail.cost.effect != effect;
+        statement_log_adopt(&t->statement_log);
+        t->ids.may_find_newer = t->ids.may_find_newer || t->statement_log.cost.effect != effect;
         t->base = c->base;
     } else if (replay->compares) {
-        struct cursor statement = trail_statement(&t->trail, replay->differs);
+        struct cursor statement = statement_log_statement(&t->statement_log, replay->differs);
 
         t->conflict = command_statement(&statement).sql;
     }
@@ -346,23 +347,23 @@ static void adopt_connection(struct open_transaction *t, struct private_connecti
     t->index = c->index;
     t->ids.seen = c->pin->ids_clock;
     t->ids.first_seen = t->numbers == 0 ? t->ids.seen : t->ids.first_seen;
-    t->sees_higher_ids = row_ids_are_passed(&t->ids);
+    t->sees_higher_ids = row_ids_are_overtaken(&t->ids);
     t->ids.may_find_newer = t->ids.may_find_newer || (t->sees_higher_ids && t->has_violations);
     bool has_old_reads = has_unverified_reads(t, c);
     t->use_is_old = t->use_is_old || has_use_changed(t, c);
     t->use_index = t->use_is_old ? t->use_index : c->index;
-    if (t->limits.has_turn && (has_old_reads || (t->trail.has_answers && has_lost_ids(t)))) {
+    if (t->limits.has_lock && (has_old_reads || (t->statement_log.has_results && has_lost_ids(t)))) {
         open_transaction_stop(t, STREAM_CONFLICT);
     }
     t->needs = 0;
-    t->trail.has_answers = t->trail.has_answers && !t->limits.has_turn;
+    t->statement_log.has_results = t->statement_log.has_results && !t->limits.has_lock;
 }
 
 /* Moves T to the connection of its predecessor, if that is still there, and gives the same answers. Other
  * answers are no conflict yet: the predecessor may be lost. */
 static int move_to_offered(struct open_transaction *t, struct error *e)
 {
-    struct trail_replay replay = {.has_savepoints = true};
+    struct private_replay replay = {.has_savepoints = true};
     struct private_connection *c = private_lease_borrow_from(&t->lease, &t->offered);
 
     t->has_offer = false;
@@ -384,7 +385,7 @@ static int move_to_offered(struct open_transaction *t, struct error *e)
  * none. */
 static int move_to_newest(struct open_transaction *t, struct error *e)
 {
-    struct trail_replay replay = {.has_savepoints = true, .read_at = t->was_checked ? 0 : t->index};
+    struct private_replay replay = {.has_savepoints = true, .read_at = t->was_validated ? 0 : t->index};
     struct private_connection *c;
 
     TRY(private_lease_borrow(&t->lease, t->config.command_version, &c, e));
@@ -394,7 +395,7 @@ static int move_to_newest(struct open_transaction *t, struct error *e)
         private_pool_give_back(t->lease.pool, c, rv == 0);
         t->is_behind = !t->limits.is_late;
         if (rv == 0 && t->is_behind && t->lease.connection == NULL) {
-            bool is_reader = !t->has_written && !t->limits.has_turn;
+            bool is_reader = !t->has_written && !t->limits.has_lock;
             bool may_conflict = t->config.concurrent || t->config.deferred;
 
             open_transaction_stop(t, may_conflict && !is_reader ? STREAM_CONFLICT : STREAM_CHANGED);
@@ -407,12 +408,12 @@ static int move_to_newest(struct open_transaction *t, struct error *e)
 
 static int restart(struct open_transaction *t, struct error *e)
 {
-    struct trail_replay replay = {.has_savepoints = true};
+    struct private_replay replay = {.has_savepoints = true};
 
     assert(t->is_interrupted);
     t->is_interrupted = false;
     TRY(private_connection_restart(t->lease.connection, e));
-    TRY(private_run_replay(&t->limits, t->lease.connection, &t->trail, &replay, e));
+    TRY(private_run_replay(&t->limits, t->lease.connection, &t->statement_log, &replay, e));
     if (!replay.is_same) {
         open_transaction_stop(t, STREAM_CHANGED);
     }
@@ -436,7 +437,7 @@ static int need_snapshot(struct open_transaction *t, struct error *e)
      * 1. It reads a balance of 10, and another transaction commits 20.
      * 2. It gets the turn, and stores 11.
      * 3. Its COMMIT follows an old base and is refused, although its write has succeeded. */
-    if (t->needs > 0 && t->limits.has_turn) {
+    if (t->needs > 0 && t->limits.has_lock) {
         private_lease_give_up(&t->lease, true);
     }
     if (t->is_inherited && t->is_interrupted) { /* a restart would lose the changes of the predecessors */
@@ -460,18 +461,19 @@ static uint64_t instructions_left(const struct open_transaction *t)
 {
     uint64_t max = atomic_load(&t->limits.shared->instructions_max);
 
-    return max > t->trail.cost.instructions ? max - t->trail.cost.instructions : 0;
+    return max > t->statement_log.cost.instructions ? max - t->statement_log.cost.instructions : 0;
 }
 
-static struct trail_item new_item(struct open_transaction *t, const struct step *step, enum trail_kind kind)
+static struct statement_log_item new_item(struct open_transaction *t, const struct step *step,
+                                          enum statement_log_kind kind)
 {
-    size_t room = stream_run_room(t->run);
+    size_t result_max = stream_run_room(t->run);
 
-    t->can_return_turn = false;
-    room = room > RESULT_LEAST ? room : RESULT_LEAST;
-    return (struct trail_item){
+    t->can_be_concurrent = false;
+    result_max = result_max > RESULT_LEAST ? result_max : RESULT_LEAST;
+    return (struct statement_log_item){
         .kind = kind,
-        .room = room < UINT32_MAX ? (uint32_t)room : UINT32_MAX,
+        .result_max = result_max < UINT32_MAX ? (uint32_t)result_max : UINT32_MAX,
         .record = {.number = t->numbers++,
                    .time_ms = t->time_ms + (store_now_ns(t->limits.config) - t->began_ns) / MS,
                    .stream = stream_run_settings(t->run, step)},
@@ -492,29 +494,29 @@ static uint64_t share_of(const struct open_transaction *t, uint64_t most)
     return share < most ? share : most;
 }
 
-static int add_to_trail(struct open_transaction *t, const struct trail_item *item, struct cursor statement,
-                        struct error *e)
+static int log_statement(struct open_transaction *t, const struct statement_log_item *item,
+                         struct cursor statement, struct error *e)
 {
-    size_t bytes = t->trail.kept_bytes + cursor_left(&statement) + COMMAND_RECORD_BYTES;
-    bool fits_entry = t->trail.kept < COMMAND_STATEMENTS_ENTRY_MAX;
+    size_t bytes = t->statement_log.kept_bytes + cursor_left(&statement) + COMMAND_RECORD_BYTES;
+    bool fits_entry = t->statement_log.kept < COMMAND_STATEMENTS_ENTRY_MAX;
 
-    if (item->kept && (bytes > t->config.bytes_max || (!fits_entry && !t->trail.shares_texts))) {
+    if (item->kept && (bytes > t->config.bytes_max || (!fits_entry && !t->statement_log.shares_texts))) {
         open_transaction_stop(t, STREAM_TOO_LARGE);
         return 0;
     }
-    if (trail_memory(&t->trail) > t->config.memory_max) {
+    if (statement_log_memory(&t->statement_log) > t->config.memory_max) {
         open_transaction_stop(t, STREAM_TOO_MUCH_MEMORY);
         return 0;
     }
-    int rv = trail_add(&t->trail, item, statement, e);
-    if (trail_memory(&t->trail) > share_of(t, ANSWERS_FACTOR * concurrent_bytes(t))) {
-        t->trail.has_answers = false; /* it can now continue only while the base does not change */
+    int rv = statement_log_add(&t->statement_log, item, statement, e);
+    if (statement_log_memory(&t->statement_log) > share_of(t, RESULTS_FACTOR * concurrent_bytes(t))) {
+        t->statement_log.has_results = false; /* it can now continue only while the base does not change */
     }
     return rv;
 }
 
 /* Records in ITEM, which is a read, what a replay may skip or need not compare. */
-static int classify_read(struct open_transaction *t, struct trail_item *item, const struct step *step,
+static int classify_read(struct open_transaction *t, struct statement_log_item *item, const struct step *step,
                          const struct table_use *use, const struct outcome *outcome, struct error *e)
 {
     bool is_long = outcome->elapsed_ns > LONG_READ_NS;
@@ -527,7 +529,7 @@ static int classify_read(struct open_transaction *t, struct trail_item *item, co
     if (rv != 0 || read.schema) { /* entries do not report each change of sqlite_schema */
         return sql_error_is_node_failure((enum error_code)rv) ? rv : 0;
     }
-    item->is_unchecked = t->is_concurrent && use->stores && !read.clients;
+    item->is_unvalidated = t->is_concurrent && use->stores && !read.clients;
     item->tables = is_long && !read.tables.any ? malloc(sizeof *item->tables) : NULL;
     if (item->tables != NULL) {
         *item->tables = read.tables;
@@ -537,16 +539,16 @@ static int classify_read(struct open_transaction *t, struct trail_item *item, co
 
 /* True if a bulk load can leave this write out of its COMMIT, because it changed no row. Django tries an
  * UPDATE before each INSERT. */
-static bool is_needless(const struct open_transaction *t, const struct trail_item *item,
+static bool is_needless(const struct open_transaction *t, const struct statement_log_item *item,
                         const struct step *step, const struct stream_result *result)
 {
-    return t->trail.kept >= OPEN_TRANSACTION_BULK_ROWS && !t->trail.has_answers &&
+    return t->statement_log.kept >= OPEN_TRANSACTION_BULK_ROWS && !t->statement_log.has_results &&
            result->status.counters.total_changes == item->record.stream.counters.total_changes &&
            sql_text_is(sql_text_in(step->statement.sql), VERB_UPDATE | VERB_DELETE);
 }
 
 /* Stores in ITEM what a replay and the COMMIT need: its cost if it is kept, and the hash of its answer. */
-static int describe_item(struct open_transaction *t, struct trail_item *item, const struct step *step,
+static int describe_item(struct open_transaction *t, struct statement_log_item *item, const struct step *step,
                          const struct table_use *use, const struct stream_result *result, struct error *e)
 {
     struct private_connection *c = t->lease.connection;
@@ -554,39 +556,39 @@ static int describe_item(struct open_transaction *t, struct trail_item *item, co
     if (item->kept) {
         TRY(private_run_cost(c, item, result, &item->cost, e));
     }
-    if (!t->trail.has_answers) {
+    if (!t->statement_log.has_results) {
         return 0;
     }
-    TRY(private_run_hash(&t->limits, c, result, item->answer, e));
-    return item->kind == TRAIL_READ ? classify_read(t, item, step, use, &result->outcome, e) : 0;
+    TRY(private_run_hash(&t->limits, c, result, item->result_hash, e));
+    return item->kind == LOGGED_READ ? classify_read(t, item, step, use, &result->outcome, e) : 0;
 }
 
 /* Adds ITEM, which has run with RESULT, to the trail. The recorded statement names the ids that it has
  * reserved, so that it gets the same ones again. */
-static int record_item(struct open_transaction *t, struct trail_item *item, const struct step *step,
+static int record_item(struct open_transaction *t, struct statement_log_item *item, const struct step *step,
                        const struct table_use *use, const struct stream_result *result, struct error *e)
 {
     struct private_connection *c = t->lease.connection;
-    int64_t first_id = item->kind == TRAIL_WRITE ? c->ids.reserved : 0;
+    int64_t first_id = item->kind == LOGGED_WRITE ? c->ids.reserved : 0;
     struct buf with_ids = {.max = SIZE_MAX};
 
-    item->kept = item->kind == TRAIL_WRITE && result->outcome.end == OUTCOME_DONE &&
+    item->kept = item->kind == LOGGED_WRITE && result->outcome.end == OUTCOME_DONE &&
                  !is_needless(t, item, step, result);
     item->record.stream.flags |= item->kept && use->stores ? STREAM_USES_STORES : 0;
-    if (!item->kept && !t->trail.has_answers) {
+    if (!item->kept && !t->statement_log.has_results) {
         return 0;
     }
     TRY(describe_item(t, item, step, use, result, e));
     t->writes_use_stores = t->writes_use_stores || (item->kept && use->stores);
-    t->base_covers = t->base_covers && (item->is_unchecked || !(use->stores || use->schema || use->header));
+    t->base_covers = t->base_covers && (item->is_unvalidated || !(use->stores || use->schema || use->header));
     if (first_id == 0) {
-        return add_to_trail(t, item, step->bytes, e);
+        return log_statement(t, item, step->bytes, e);
     }
     row_ids_extend(ids_of(t), &t->ids, c->ids.next - 1);
     given_ids_put_statement(&with_ids, step->bytes, GIVEN_IDS_EXACT, first_id);
     int rv = buf_check(&with_ids, "the transaction", e);
     if (rv == 0) {
-        rv = add_to_trail(t, item, cursor_of(with_ids.data, with_ids.len), e);
+        rv = log_statement(t, item, cursor_of(with_ids.data, with_ids.len), e);
     }
     buf_close(&with_ids);
     return rv;
@@ -600,7 +602,7 @@ static int64_t reserve_ids(void *ctx, const char *table, int64_t highest, uint32
 }
 
 /* The pages that a write frees are not changed here, but the COMMIT overwrites them. */
-static int run_counting_freed(struct open_transaction *t, const struct trail_item *item,
+static int run_counting_freed(struct open_transaction *t, const struct statement_log_item *item,
                               const struct step *step, struct stream_result *ret_result, struct error *e)
 {
     struct private_connection *c = t->lease.connection;
@@ -615,13 +617,13 @@ static int run_counting_freed(struct open_transaction *t, const struct trail_ite
     return 0;
 }
 
-static int run_write(struct open_transaction *t, struct trail_item *item, const struct step *step,
+static int run_write(struct open_transaction *t, struct statement_log_item *item, const struct step *step,
                      struct stream_result *ret_result, struct error *e)
 {
     struct private_connection *c = t->lease.connection;
 
     assert(t->config.writes);
-    item->kind = TRAIL_WRITE;
+    item->kind = LOGGED_WRITE;
     c->ids.reserve = t->config.concurrent ? reserve_ids : NULL;
     c->ids.ctx = t;
     c->ids.reserved = 0;
@@ -659,11 +661,11 @@ static bool is_large(struct open_transaction *t, const struct step *next)
         private_connection_shrink(t->lease.connection);
         t->memory = private_connection_memory(t->lease.connection);
     }
-    return !t->trail.has_answers || t->trail.kept >= OPEN_TRANSACTION_BULK_ROWS ||
-           t->memory + t->trail.kept_bytes + cursor_left(&next->bytes) > share;
+    return !t->statement_log.has_results || t->statement_log.kept >= OPEN_TRANSACTION_BULK_ROWS ||
+           t->memory + t->statement_log.kept_bytes + cursor_left(&next->bytes) > share;
 }
 
-static bool write_needs_turn(struct open_transaction *t, const struct step *step)
+static bool write_needs_lock(struct open_transaction *t, const struct step *step)
 {
     struct cursor rows;
 
@@ -671,7 +673,7 @@ static bool write_needs_turn(struct open_transaction *t, const struct step *step
         return true;
     }
     return t->is_concurrent &&
-           (t->limits.needs_turn || !step_counts_changes(STEP_WRITE, step->statement.sql) ||
+           (t->limits.needs_write_lock || !step_counts_changes(STEP_WRITE, step->statement.sql) ||
             command_has_rows(&step->statement, COMMAND_MANY_PARAMETER, &rows) || is_large(t, step));
 }
 
@@ -688,8 +690,8 @@ static bool needs_only_rows(const struct step *step, const struct table_use *use
  * tables of the stores that the step uses. Returns false if the step can run on the inherited snapshot. */
 static bool leave_inherited(struct open_transaction *t, const struct table_use *use)
 {
-    if (t->limits.has_turn) {
-        stop_following(t->lease.connection);
+    if (t->limits.has_lock) {
+        stop_tracking(t->lease.connection);
         private_lease_give_up(&t->lease, true);
     } else if (can_move(t)) {
         open_transaction_need_newest(t);
@@ -722,17 +724,17 @@ static int run_statement(struct open_transaction *t, const struct step *step,
     if (t->is_inherited && !needs_only_rows(step, &use) && leave_inherited(t, &use)) {
         return 0; /* the step runs again */
     }
-    struct trail_item item = new_item(t, step, TRAIL_READ);
+    struct statement_log_item item = new_item(t, step, LOGGED_READ);
     table_use_add(&t->use, &use);
-    if (t->limits.has_turn && step->kind != STEP_WRITE && check_statement_is(step->statement.sql)) {
+    if (t->limits.has_lock && step->kind != STEP_WRITE && check_statement_is(step->statement.sql)) {
         atomic_store(&t->limits.migrates, true); /* Django ends each migration with such a check */
     }
     if (!writes) {
         TRY(private_run_once(&t->limits, c, &item, step->bytes, 0, &result, e));
     }
     writes = writes || (may_write && step->kind == STEP_OTHER && needs_to_write(&result.outcome));
-    if (writes && write_needs_turn(t, step)) {
-        *ret_end = OPEN_NEEDS_TURN;
+    if (writes && write_needs_lock(t, step)) {
+        *ret_end = OPEN_NEEDS_WRITE_LOCK;
         return 0;
     }
     if (writes) {
@@ -763,7 +765,7 @@ static int run_statement(struct open_transaction *t, const struct step *step,
 static int run_own_write(struct open_transaction *t, const struct step *step, struct error *e)
 {
     const struct table_use use = {.stores = false};
-    struct trail_item item = new_item(t, step, TRAIL_WRITE);
+    struct statement_log_item item = new_item(t, step, LOGGED_WRITE);
     struct stream_result result = {.outcome.end = OUTCOME_SKIPPED};
 
     t->statement_ns = store_now_ns(t->limits.config);
@@ -779,7 +781,7 @@ static int end_deferral(struct open_transaction *t, struct error *e)
     static const char sql[] = "PRAGMA defer_foreign_keys = OFF";
     struct buf bytes = {.max = SIZE_MAX};
 
-    if (!t->has_violations || t->trail.kept == 0) {
+    if (!t->has_violations || t->statement_log.kept == 0) {
         return 0;
     }
     TRY(need_snapshot(t, e));
@@ -813,12 +815,12 @@ static int add_call(struct open_transaction *t, const struct step *step, struct 
         stream_run_fail(t->run, SQLITE_READONLY, SQL_WRITE_REFUSED);
         return 0;
     }
-    struct trail_item item = new_item(t, step, TRAIL_CALL);
+    struct statement_log_item item = new_item(t, step, LOGGED_CALL);
     item.kept = t->has_written = true;
     item.cost.instructions = CALL_INSTRUCTIONS;
-    t->ids.footprint.is_unknown =
-        t->ids.footprint.is_unknown || sql_text_has(sql_text_in(step->statement.sql), "select in");
-    TRY(add_to_trail(t, &item, step->bytes, e));
+    t->ids.rw_set.is_unknown =
+        t->ids.rw_set.is_unknown || sql_text_has(sql_text_in(step->statement.sql), "select in");
+    TRY(log_statement(t, &item, step->bytes, e));
     if (!is_stopped(t)) {
         stream_run_succeed(t->run);
     }
@@ -835,12 +837,12 @@ static bool has_savepoints_in_sync(const struct open_transaction *t)
 
 static int add_savepoint(struct open_transaction *t, const struct step *step, struct error *e)
 {
-    if (t->trail.savepoints == SAVEPOINTS_MAX) {
+    if (t->statement_log.savepoints == SAVEPOINTS_MAX) {
         stream_run_fail(t->run, SQLITE_TOOBIG,
                         "a transaction has at most %d savepoints at once: RELEASE some", SAVEPOINTS_MAX);
         return 0;
     }
-    TRY(trail_save(&t->trail, step_savepoint_of(step->statement.sql).hash, e));
+    TRY(statement_log_save(&t->statement_log, step_savepoint_of(step->statement.sql).hash, e));
     if (has_savepoints_in_sync(t)) {
         TRY(transaction_save(&t->lease.connection->transaction, e));
     }
@@ -851,9 +853,9 @@ static int add_savepoint(struct open_transaction *t, const struct step *step, st
 /* Releases the innermost savepoints, until LEFT remain. */
 static int release_savepoints(struct open_transaction *t, size_t left, struct error *e)
 {
-    assert(left <= t->trail.savepoints);
-    while (t->trail.savepoints > left) {
-        trail_release(&t->trail);
+    assert(left <= t->statement_log.savepoints);
+    while (t->statement_log.savepoints > left) {
+        statement_log_release(&t->statement_log);
         if (has_savepoints_in_sync(t)) {
             TRY(transaction_release(&t->lease.connection->transaction, e));
         }
@@ -865,8 +867,8 @@ static int release_savepoints(struct open_transaction *t, size_t left, struct er
 static int roll_back_to(struct open_transaction *t, size_t depth, struct error *e)
 {
     TRY(release_savepoints(t, depth, e));
-    trail_undo(&t->trail);
-    footprint_undo(&t->ids.footprint);
+    statement_log_undo(&t->statement_log);
+    rw_set_undo(&t->ids.rw_set);
     t->has_violations = true; /* unknown, so assume that there are some */
     if (!has_savepoints_in_sync(t)) {
         return 0;
@@ -877,14 +879,14 @@ static int roll_back_to(struct open_transaction *t, size_t depth, struct error *
 
 /* True if the COMMIT can be checked on the head. The head predicts only the clients' tables, and all other
  * COMMITs wait during a check. */
-static bool fits_head(const struct open_transaction *t)
+static bool fits_validator(const struct open_transaction *t)
 {
-    return t->trail.has_answers && t->base_covers && t->elapsed_ns <= CHEAP_NS &&
-           t->memory <= concurrent_bytes(t) && t->trail.kept_bytes <= t->config.entry_bytes;
+    return t->statement_log.has_results && t->base_covers && t->elapsed_ns <= CHEAP_NS &&
+           t->memory <= concurrent_bytes(t) && t->statement_log.kept_bytes <= t->config.entry_bytes;
 }
 
 /* A long trail is first replayed without the turn, so that a transaction with a conflict delays no other. */
-static int ask_for_turn(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
+static int request_write_lock(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
 {
     assert(t->is_concurrent);
     if (t->elapsed_ns > CHEAP_NS && !t->is_long) {
@@ -892,7 +894,7 @@ static int ask_for_turn(struct open_transaction *t, enum open_transaction_end *r
         return 0;
     }
     private_lease_give_up(&t->lease, true);
-    *ret_end = OPEN_NEEDS_TURN;
+    *ret_end = OPEN_NEEDS_WRITE_LOCK;
     return t->elapsed_ns > CHEAP_NS ? move_to_newest(t, e) : 0;
 }
 
@@ -902,8 +904,8 @@ static bool has_lost_permission(const struct open_transaction *t, const struct s
 {
     bool may_write = run->rights == NULL || rights_have(run->rights, RIGHT_EXECUTE);
 
-    for (uint32_t i = 0; !may_write && i < t->trail.count; i++) {
-        if (t->trail.item[i].kept && t->trail.item[i].kind == TRAIL_WRITE) {
+    for (uint32_t i = 0; !may_write && i < t->statement_log.count; i++) {
+        if (t->statement_log.item[i].kept && t->statement_log.item[i].kind == LOGGED_WRITE) {
             return true;
         }
     }
@@ -913,7 +915,7 @@ static bool has_lost_permission(const struct open_transaction *t, const struct s
 /* If a deferred foreign key is violated, the COMMIT fails, and the transaction stays open. */
 static int commit(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
 {
-    if (t->trail.kept == 0) {
+    if (t->statement_log.kept == 0) {
         stream_run_end_transaction(t->run);
         stream_run_succeed(t->run);
         *ret_end = OPEN_IS_DONE;
@@ -926,8 +928,8 @@ static int commit(struct open_transaction *t, enum open_transaction_end *ret_end
                         "transaction was rolled back");
         return 0;
     }
-    if (t->is_concurrent && !fits_head(t)) {
-        return ask_for_turn(t, ret_end, e);
+    if (t->is_concurrent && !fits_validator(t)) {
+        return request_write_lock(t, ret_end, e);
     }
     TRY(need_snapshot(t, e));
     if (must_pause(t)) {
@@ -950,7 +952,8 @@ static int commit(struct open_transaction *t, enum open_transaction_end *ret_end
 static int end_savepoint(struct open_transaction *t, const struct step *step,
                          enum open_transaction_end *ret_end, struct error *e)
 {
-    size_t depth = trail_find_savepoint(&t->trail, step_savepoint_of(step->statement.sql).hash);
+    size_t depth =
+        statement_log_find_savepoint(&t->statement_log, step_savepoint_of(step->statement.sql).hash);
 
     if (depth == 0) {
         stream_run_lack_savepoint(t->run, step);
@@ -1005,7 +1008,7 @@ static int run_step(struct open_transaction *t, const struct step *step, enum op
     default: break;
     }
     if (is_first_write(t, t->run, step)) {
-        *ret_end = OPEN_NEEDS_TURN;
+        *ret_end = OPEN_NEEDS_WRITE_LOCK;
         return 0;
     }
     TRY(need_snapshot(t, e));
@@ -1016,14 +1019,14 @@ static int run_step(struct open_transaction *t, const struct step *step, enum op
     if (step->kind == STEP_CALL) {
         return add_call(t, step, e);
     }
-    bool was_unknown = t->ids.footprint.is_unknown;
-    TRY(follow(t, t->lease.connection, true, e));
+    bool was_unknown = t->ids.rw_set.is_unknown;
+    TRY(start_tracking(t, t->lease.connection, true, e));
     int rv = run_statement(t, step, ret_end, e);
     if (t->lease.connection != NULL) {
-        stop_following(t->lease.connection);
+        stop_tracking(t->lease.connection);
     }
     if (t->limits.is_late && rv == 0) { /* it has not failed, and runs again */
-        t->ids.footprint.is_unknown = was_unknown;
+        t->ids.rw_set.is_unknown = was_unknown;
     }
     return rv;
 }
@@ -1081,10 +1084,10 @@ static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t 
 
 /* Decides whether T yields its snapshot to a checkpoint. A transaction that only reads cannot move to a later
  * snapshot. */
-static enum lease_policy habit_of(const struct open_transaction *t)
+static enum lease_policy policy_of(const struct open_transaction *t)
 {
-    bool can_replay = t->limits.has_turn || (t->has_written && t->trail.has_answers);
-    uint64_t elapsed_ns = t->is_concurrent ? t->elapsed_ns : t->trail.cost.elapsed_ns;
+    bool can_replay = t->limits.has_lock || (t->has_written && t->statement_log.has_results);
+    uint64_t elapsed_ns = t->is_concurrent ? t->elapsed_ns : t->statement_log.cost.elapsed_ns;
 
     if (can_replay && !t->use.stores && elapsed_ns <= CHEAP_NS) {
         return LEASE_YIELDS;
@@ -1097,7 +1100,7 @@ static enum lease_policy habit_of(const struct open_transaction *t)
 
 /* The policy of a deferred transaction at its first write. It may have the turn already, and then continues
  * on its snapshot. But it must not block a checkpoint while it waits. */
-static enum lease_policy habit_before_turn(const struct open_transaction *t)
+static enum lease_policy policy_before_lock(const struct open_transaction *t)
 {
     return t->use.stores ? LEASE_KEEPS_BRIEFLY : LEASE_YIELDS;
 }
@@ -1114,9 +1117,9 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
     enum open_transaction_end end = run_steps(t, disk_bytes);
     t->is_long = t->is_long || t->limits.is_late;
     t->limits.is_late = t->awaits_predecessor = false;
-    bool will_write = t->is_deferred && end == OPEN_NEEDS_TURN;
-    bool goes_on = end == OPEN_CONTINUES || end == OPEN_IS_LONG || end == OPEN_NEEDS_PREDECESSOR;
-    if (!goes_on && !will_write && !(end == OPEN_COMMITS && open_transaction_can_pass_on(t))) {
+    bool will_write = t->is_deferred && end == OPEN_NEEDS_WRITE_LOCK;
+    bool continues = end == OPEN_CONTINUES || end == OPEN_IS_LONG || end == OPEN_NEEDS_PREDECESSOR;
+    if (!continues && !will_write && !(end == OPEN_COMMITS && open_transaction_can_pass_on(t))) {
         private_lease_give_up(&t->lease, true);
     }
     struct private_connection *c = t->lease.connection;
@@ -1125,7 +1128,7 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
         private_connection_shrink(c);
     }
     t->may_hold = c != NULL;
-    atomic_store(&t->lease.habit, (int)(will_write ? habit_before_turn(t) : habit_of(t)));
+    atomic_store(&t->lease.policy, (int)(will_write ? policy_before_lock(t) : policy_of(t)));
     private_lease_leave(&t->lease);
     private_run_close(&t->limits);
     return end;
@@ -1137,7 +1140,7 @@ static bool commits_at_once(struct open_transaction *t)
 {
     return command_version_has(t->config.command_version, ABILITY_CHECKED_COMMIT) && !t->has_violations &&
            t->memory <= concurrent_bytes(t) && t->spilled == 0 &&
-           (t->is_concurrent ? fits_head(t) : !t->trail.has_answers && !has_lost_ids(t));
+           (t->is_concurrent ? fits_validator(t) : !t->statement_log.has_results && !has_lost_ids(t));
 }
 
 bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run *run,
@@ -1153,16 +1156,16 @@ bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run 
         return true;
     }
     if (is_first_write(t, run, &step)) {
-        atomic_store(&t->lease.habit, habit_before_turn(t));
-        *ret_end = OPEN_NEEDS_TURN;
+        atomic_store(&t->lease.policy, policy_before_lock(t));
+        *ret_end = OPEN_NEEDS_WRITE_LOCK;
         return true;
     }
-    bool commits = step.kind == STEP_COMMIT && t->trail.kept > 0;
+    bool commits = step.kind == STEP_COMMIT && t->statement_log.kept > 0;
     if (commits ? !commits_at_once(t) || has_lost_permission(t, run)
                 : step.kind != STEP_COMMIT && step.kind != STEP_ROLLBACK) {
         return false;
     }
-    atomic_store(&t->lease.habit, LEASE_YIELDS);
+    atomic_store(&t->lease.policy, LEASE_YIELDS);
     if (commits) {
         *ret_end = OPEN_COMMITS;
         return true;
@@ -1175,16 +1178,16 @@ bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run 
 
 /* ---- predecessor and successor ---- */
 
-void open_transaction_record_footprint(struct open_transaction *t)
+void open_transaction_track_rw_set(struct open_transaction *t)
 {
-    t->records_footprint = t->records_footprint || !t->has_written;
+    t->tracks_rw_set = t->tracks_rw_set || !t->has_written;
 }
 
 /* A call of a store's procedure runs only in the entry, and may write the clients' tables by a trigger. */
 bool open_transaction_has_calls(const struct open_transaction *t)
 {
-    for (uint32_t i = 0; i < t->trail.count; i++) {
-        if (t->trail.item[i].kept && t->trail.item[i].kind == TRAIL_CALL) {
+    for (uint32_t i = 0; i < t->statement_log.count; i++) {
+        if (t->statement_log.item[i].kept && t->statement_log.item[i].kind == LOGGED_CALL) {
             return true;
         }
     }
@@ -1193,12 +1196,13 @@ bool open_transaction_has_calls(const struct open_transaction *t)
 
 bool open_transaction_can_pass_on(const struct open_transaction *t)
 {
-    bool is_small = t->trail.cost.elapsed_ns <= CHEAP_NS && t->spilled == 0 &&
+    bool is_small = t->statement_log.cost.elapsed_ns <= CHEAP_NS && t->spilled == 0 &&
                     t->memory <= concurrent_bytes(t) && t->memory <= t->config.memory_max / INHERITED_SHARE;
 
     return command_version_has(t->config.command_version, ABILITY_CHAIN) && !t->config.concurrent &&
-           is_small && t->base_covers && !t->is_interrupted && t->trail.savepoints == 0 && !t->defers_keys &&
-           !open_transaction_migrates(t) && !open_transaction_has_calls(t) && !t->has_commit_effects;
+           is_small && t->base_covers && !t->is_interrupted && t->statement_log.savepoints == 0 &&
+           !t->defers_keys && !open_transaction_migrates(t) && !open_transaction_has_calls(t) &&
+           !t->has_commit_effects;
 }
 
 /* True if a replay would show whether the connection of a predecessor gives T the same answers. */
@@ -1230,8 +1234,8 @@ void open_transaction_settle(struct open_transaction *t)
 
 bool open_transaction_depends_on(const struct open_transaction *t, const struct open_transaction *earlier)
 {
-    return !knows_footprint(t) || !knows_footprint(earlier) ||
-           footprint_depends(&earlier->ids.footprint, &t->ids.footprint, 0);
+    return !knows_rw_set(t) || !knows_rw_set(earlier) ||
+           rw_set_depends(&earlier->ids.rw_set, &t->ids.rw_set, 0);
 }
 
 /* ---- the check of a concurrent COMMIT ---- */
@@ -1239,28 +1243,28 @@ bool open_transaction_depends_on(const struct open_transaction *t, const struct 
 enum open_transaction_order open_transaction_order(struct open_transaction *t, struct open_transaction *other,
                                                    enum open_transaction_state state)
 {
-    const struct footprint *own = &t->ids.footprint;
+    const struct rw_set *own = &t->ids.rw_set;
 
-    if (!row_ids_would_pass(ids_of(t), &t->ids, &other->ids, state == OPEN_WAITS_TO_COMMIT)) {
+    if (!row_ids_would_overtake(ids_of(t), &t->ids, &other->ids, state == OPEN_WAITS_TO_COMMIT)) {
         return ORDER_FREE;
     }
     if (state != OPEN_RUNS && has_lost_ids(other)) {
         return ORDER_FREE;
     }
-    if (state != OPEN_RUNS && footprint_depends(own, &other->ids.footprint, UINT64_MAX)) {
+    if (state != OPEN_RUNS && rw_set_depends(own, &other->ids.rw_set, UINT64_MAX)) {
         return ORDER_NEEDED;
     }
-    return footprint_only_inserts(own) ? ORDER_FREE : ORDER_UNSURE;
+    return rw_set_only_inserts(own) ? ORDER_FREE : ORDER_UNSURE;
 }
 
 bool open_transaction_needs_order(const struct open_transaction *t)
 {
-    return t->ids.reservations > 1 && (t->has_lost_its_ids || footprint_scans_own_table(&t->ids.footprint));
+    return t->ids.reservations > 1 && (t->has_lost_its_ids || rw_set_scans_own_table(&t->ids.rw_set));
 }
 
 bool open_transaction_is_current(struct open_transaction *t, uint64_t index)
 {
-    return t->index == index && !t->was_checked && !has_lost_ids(t);
+    return t->index == index && !t->was_validated && !has_lost_ids(t);
 }
 
 static void on_written(void *ctx, const struct access *write)
@@ -1270,52 +1274,52 @@ static void on_written(void *ctx, const struct access *write)
     row_ids_note(ids_of(t), write, &t->ids);
 }
 
-enum open_transaction_check open_transaction_check(struct open_transaction *t, const struct rights *rights,
-                                                   struct private_connection *head)
+enum validation_result open_transaction_validate(struct open_transaction *t, const struct rights *rights,
+                                                 struct private_connection *validator)
 {
-    struct trail_replay replay = {.has_savepoints = false};
+    struct private_replay replay = {.has_savepoints = false};
     struct error ignored;
 
-    assert(t->is_concurrent && t->trail.has_answers);
+    assert(t->is_concurrent && t->statement_log.has_results);
     if (t->may_hold) {
         private_lease_close(&t->lease);
         t->may_hold = false;
     }
-    t->was_checked = true;
+    t->was_validated = true;
     t->limits.rights = rights;
     t->limits.until_ns = store_now_ns(t->limits.config) + 2 * (uint64_t)BRIEF_NS;
-    head->finder.noted = on_written;
-    head->finder.ctx = t;
-    int rv = replay_on(t, head, &replay, &ignored);
-    head->finder.noted = NULL;
+    validator->tracker.noted = on_written;
+    validator->tracker.ctx = t;
+    int rv = replay_on(t, validator, &replay, &ignored);
+    validator->tracker.noted = NULL;
     private_run_close(&t->limits);
     if (rv != 0 || is_stopped(t)) {
-        return CHECK_FAILED;
+        return VALIDATION_FAILED;
     }
     if (t->limits.is_late) {
         t->limits.is_late = false;
-        return CHECK_NEEDS_TURN;
+        return VALIDATION_TOO_SLOW;
     }
-    if (!replay.is_same || has_lost_ids(t) || private_connection_has_violations(head)) {
-        return CHECK_CONFLICT;
+    if (!replay.is_same || has_lost_ids(t) || private_connection_has_violations(validator)) {
+        return VALIDATION_CONFLICT;
     }
     row_ids_note_commit(ids_of(t), &t->ids, t->config.seed);
-    head->base = command_link(t->config.seed, t->base);
-    return CHECK_PASSED;
+    validator->base = command_link(t->config.seed, t->base);
+    return VALIDATION_PASSED;
 }
 
 /* ---- invariants ---- */
 
 static const char *check_kind(const struct open_transaction *t)
 {
-    if (!t->config.writes && (t->has_footprint || t->has_written)) {
+    if (!t->config.writes && (t->has_rw_set || t->has_written)) {
         return "open_transaction: a reading transaction has no footprint, and has not written";
     }
     if (t->config.concurrent) {
-        return t->has_footprint ? NULL
-                                : "open_transaction: a transaction that began as concurrent has a footprint";
+        return t->has_rw_set ? NULL
+                             : "open_transaction: a transaction that began as concurrent has a footprint";
     }
-    if (t->is_concurrent || t->was_checked) {
+    if (t->is_concurrent || t->was_validated) {
         return "open_transaction: only a transaction that began as concurrent is checked";
     }
     if (t->config.deferred) {
@@ -1324,7 +1328,7 @@ static const char *check_kind(const struct open_transaction *t)
                      "turn"
                    : NULL;
     }
-    return (t->is_long && t->config.writes) || t->is_behind || t->trail.has_answers
+    return (t->is_long && t->config.writes) || t->is_behind || t->statement_log.has_results
                ? "open_transaction: an exclusive transaction is never long; like a reading one, it is never "
                  "behind, and has no answers"
                : NULL;
@@ -1356,10 +1360,11 @@ const char *open_transaction_check_state(const struct open_transaction *t, bool 
     if (t->limits.is_late || (t->is_interrupted && !t->is_long)) {
         return "open_transaction: a run that is late leaves a long transaction";
     }
-    if (t->trail.kept > 0 && !t->has_written) {
+    if (t->statement_log.kept > 0 && !t->has_written) {
         return "open_transaction: only a transaction that has written keeps statements";
     }
-    if (t->may_hold && (t->is_concurrent ? t->was_checked : t->limits.has_turn && t->trail.has_answers)) {
+    if (t->may_hold &&
+        (t->is_concurrent ? t->was_validated : t->limits.has_lock && t->statement_log.has_results)) {
         return "open_transaction: the check of a COMMIT and the turn end the snapshot";
     }
     return check_use(t);

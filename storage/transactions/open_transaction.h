@@ -64,12 +64,13 @@ const uint8_t *open_transaction_statement(const struct open_transaction *t);
 void open_transaction_release_ids(struct open_transaction *t);
 
 enum open_transaction_end {
-    OPEN_CONTINUES,  /* the steps are done, and the transaction stays open */
-    OPEN_ENDED,      /* it is rolled back or FAILED; see the stream's phase */
-    OPEN_IS_DONE,    /* it has committed, and had nothing to write */
-    OPEN_COMMITS,    /* next is its COMMIT: open_transaction_put_commit(), after a check if concurrent */
-    OPEN_IS_LONG,    /* the next step is slow: run it again on a thread where it delays no other */
-    OPEN_NEEDS_TURN, /* the next step needs the turn: run again after open_transaction_take_turn() */
+    OPEN_CONTINUES, /* the steps are done, and the transaction stays open */
+    OPEN_ENDED,     /* it is rolled back or FAILED; see the stream's phase */
+    OPEN_IS_DONE,   /* it has committed, and had nothing to write */
+    OPEN_COMMITS,   /* next is its COMMIT: open_transaction_put_commit(), after a check if concurrent */
+    OPEN_IS_LONG,   /* the next step is slow: run it again on a thread where it delays no other */
+    OPEN_NEEDS_WRITE_LOCK,  /* the next step needs the turn: run again after open_transaction_make_exclusive()
+                             */
     OPEN_NEEDS_PREDECESSOR, /* run again when the predecessor's COMMIT is applied */
 };
 
@@ -86,13 +87,13 @@ void open_transaction_need(struct open_transaction *t, uint64_t index);
  * granted the turn: its first write relies on that. */
 void open_transaction_need_newest(struct open_transaction *t);
 /* Makes a concurrent or deferred transaction, which has the turn, exclusive. */
-void open_transaction_take_turn(struct open_transaction *t);
+void open_transaction_make_exclusive(struct open_transaction *t);
 /* Makes a transaction concurrent again that has taken the turn only for its COMMIT, after that was refused.
  * Returns false, and changes nothing, if its answers cannot be compared any more. */
-bool open_transaction_return_turn(struct open_transaction *t);
+bool open_transaction_make_concurrent(struct open_transaction *t);
 
 /* Makes T, which has just got the turn, record its footprint from now on. */
-void open_transaction_record_footprint(struct open_transaction *t);
+void open_transaction_track_rw_set(struct open_transaction *t);
 /* True if the COMMIT of T runs calls of procedures. */
 bool open_transaction_has_calls(const struct open_transaction *t);
 /* True if another transaction can continue on the connection of T, whose next step is its COMMIT. */
@@ -124,21 +125,21 @@ struct open_transaction_work open_transaction_work(const struct open_transaction
  * takes T for concurrent. Returns a broken invariant as a static text, or NULL if all hold. */
 const char *open_transaction_check_state(const struct open_transaction *t, bool is_concurrent);
 
-enum open_transaction_check {
-    CHECK_PASSED,
-    CHECK_CONFLICT,
-    CHECK_NEEDS_TURN, /* the check takes too long */
-    CHECK_FAILED,     /* a limit, or an error of this node */
-    CHECK_LATER,      /* only from head_check() */
+enum validation_result {
+    VALIDATION_PASSED,
+    VALIDATION_CONFLICT,
+    VALIDATION_TOO_SLOW, /* the check takes too long */
+    VALIDATION_FAILED,   /* a limit, or an error of this node */
+    VALIDATION_LATER,    /* only from validator_run() */
 };
 
 /* Checks a concurrent transaction after OPEN_COMMITS: releases its snapshot, and replays its trail with
- * RIGHTS on HEAD, which has an open savepoint. If it passes, its COMMIT follows the base of HEAD, and becomes
- * the new base. After CHECK_FAILED, HEAD cannot be used any more. Blocking. */
-enum open_transaction_check open_transaction_check(struct open_transaction *t, const struct rights *rights,
-                                                   struct private_connection *head);
+ * RIGHTS on VALIDATOR, which has an open savepoint. If it passes, its COMMIT follows the base of VALIDATOR,
+ * and becomes the new base. After VALIDATION_FAILED, VALIDATOR cannot be used any more. Blocking. */
+enum validation_result open_transaction_validate(struct open_transaction *t, const struct rights *rights,
+                                                 struct private_connection *validator);
 
-enum open_transaction_state { OPEN_RUNS, OPEN_RESTS, OPEN_WAITS_TO_COMMIT };
+enum open_transaction_state { OPEN_RUNS, OPEN_IDLE, OPEN_WAITS_TO_COMMIT };
 enum open_transaction_order {
     ORDER_FREE,
     ORDER_UNSURE, /* a further statement of the other transaction may depend on this one */
@@ -152,12 +153,12 @@ enum open_transaction_order open_transaction_order(struct open_transaction *t, s
  * order of their COMMITs is right. T must not be running. */
 bool open_transaction_needs_order(const struct open_transaction *t);
 /* True if the transaction's snapshot is the state at the applied INDEX, so that it needs no
- * open_transaction_check(). */
+ * open_transaction_validate(). */
 bool open_transaction_is_current(struct open_transaction *t, uint64_t index);
 
 /* Writes the COMMIT's command for an entry of COMMAND_VERSION. If the COMMIT succeeds, its result contains
  * ANSWER. The command must go into the log next. */
-void open_transaction_put_commit(struct open_transaction *t, uint8_t command_version, struct cursor answer,
+void open_transaction_put_commit(struct open_transaction *t, uint8_t command_version, struct cursor response,
                                  struct buf *command);
 
 #endif

@@ -52,7 +52,7 @@ void private_connection_free(struct private_connection *c)
     kept_statements_clear(&c->kept);
     shadow_guard_close(&c->shadows);
     given_ids_close(&c->ids);
-    footprint_finder_close(&c->finder);
+    rw_tracker_close(&c->tracker);
     EVP_MD_CTX_free(c->hash);
     EVP_MD_free(c->sha256);
     sqlite3_finalize(c->read_index);
@@ -102,7 +102,7 @@ static int open_connection(struct private_connection *c, struct error *e)
     TRY(determinism_set_version(c->determinism, c->command_version, e));
     TRY(replace_functions(c, e));
     TRY(digest_new_blind(c->db, &c->digest, e));
-    digest_watch_rows(c->digest, footprint_finder_row, &c->finder);
+    digest_watch_rows(c->digest, rw_tracker_row, &c->tracker);
     TRY(transaction_init(&c->transaction, c->db, c->digest, NULL, e));
     TRY(budget_attach(&c->budget, c->db, UINT64_MAX, e));
     TRY(statement_new(c->db, STATE_INDEX_SQL, &c->read_index, e));
@@ -272,18 +272,18 @@ int private_connection_find_use(struct private_connection *c, struct cursor sql,
     return 0;
 }
 
-int private_connection_follow(struct private_connection *c, struct footprint *footprint, bool with_reads,
-                              struct error *e)
+int private_connection_track(struct private_connection *c, struct rw_set *rw_set, bool with_reads,
+                             struct error *e)
 {
-    if (footprint != NULL && !footprint->is_unknown) { /* a migration would read the schema after each step */
-        TRY(footprint_finder_update(&c->finder, c->db, c->digest, e));
+    if (rw_set != NULL && !rw_set->is_unknown) { /* a migration would read the schema after each step */
+        TRY(rw_tracker_update(&c->tracker, c->db, c->digest, e));
     }
-    c->finder.into = footprint;
-    c->reads.finder = c->writes.finder = footprint != NULL && with_reads ? &c->finder : NULL;
+    c->tracker.into = rw_set;
+    c->reads.tracker = c->writes.tracker = rw_set != NULL && with_reads ? &c->tracker : NULL;
     return 0;
 }
 
-int private_connection_hash(struct private_connection *c, struct cursor head, struct cursor rest,
+int private_connection_hash(struct private_connection *c, struct cursor prefix, struct cursor rest,
                             uint8_t ret_hash[PRIVATE_HASH_BYTES], struct error *e)
 {
     uint8_t whole[EVP_MAX_MD_SIZE];
@@ -291,7 +291,7 @@ int private_connection_hash(struct private_connection *c, struct cursor head, st
     c->hash = c->hash != NULL ? c->hash : EVP_MD_CTX_new();
     c->sha256 = c->sha256 != NULL ? c->sha256 : EVP_MD_fetch(NULL, "SHA256", NULL);
     if (c->hash == NULL || c->sha256 == NULL || EVP_DigestInit_ex2(c->hash, c->sha256, NULL) != 1 ||
-        EVP_DigestUpdate(c->hash, head.p, cursor_left(&head)) != 1 ||
+        EVP_DigestUpdate(c->hash, prefix.p, cursor_left(&prefix)) != 1 ||
         EVP_DigestUpdate(c->hash, rest.p, cursor_left(&rest)) != 1 ||
         EVP_DigestFinal_ex(c->hash, whole, NULL) != 1) {
         return error_set(e, Q_NOMEM, "out of memory for the hash of an answer");

@@ -26,7 +26,7 @@ struct private_connection {
     struct pin *pin;         /* set by the caller before private_connection_begin() */
     uint8_t command_version; /* under which its statements run */
     struct given_ids ids;
-    struct footprint_finder finder; /* the caller may set its NOTED and CTX */
+    struct rw_tracker tracker; /* the caller may set its NOTED and CTX */
 
     /* Private. */
     const struct store_config *config;
@@ -79,12 +79,12 @@ int private_connection_update_names(struct private_connection *c, struct error *
 int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
                                 struct table_use *ret_use, struct error *e);
 
-/* From now on the rows that statements write are added to FOOTPRINT, and WITH_READS also those that they
+/* From now on the rows that statements write are added to RW_SET, and WITH_READS also those that they
  * read. NULL ends that. */
-int private_connection_follow(struct private_connection *c, struct footprint *footprint, bool with_reads,
-                              struct error *e);
-/* Computes the first bytes of the SHA-256 of HEAD followed by REST. Errors: Q_NOMEM. */
-int private_connection_hash(struct private_connection *c, struct cursor head, struct cursor rest,
+int private_connection_track(struct private_connection *c, struct rw_set *rw_set, bool with_reads,
+                             struct error *e);
+/* Computes the first bytes of the SHA-256 of PREFIX followed by REST. Errors: Q_NOMEM. */
+int private_connection_hash(struct private_connection *c, struct cursor prefix, struct cursor rest,
                             uint8_t ret_hash[PRIVATE_HASH_BYTES], struct error *e);
 
 /* Frees the cached pages that the connection has not changed. */

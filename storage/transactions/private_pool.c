@@ -134,17 +134,17 @@ static bool reclaim_up_to(struct private_pool *pool, enum lease_policy most)
     pthread_mutex_lock(&pool->lock);
     LIST_EACH_SAFE (&pool->connected, link) {
         struct private_lease *lease = CONTAINER_OF(link, struct private_lease, link);
-        enum lease_policy habit = (enum lease_policy)atomic_load(&lease->habit);
+        enum lease_policy policy = (enum lease_policy)atomic_load(&lease->policy);
 
         if (lease->running) {
             continue; /* it counts as a read */
         }
-        if (habit <= most) {
+        if (policy <= most) {
             reclaim_connection(lease);
         } else {
             is_clear = false;
             atomic_store(&pool->was_in_the_way,
-                         habit == LEASE_KEEPS_BRIEFLY || atomic_load(&pool->was_in_the_way));
+                         policy == LEASE_KEEPS_BRIEFLY || atomic_load(&pool->was_in_the_way));
         }
     }
     pthread_mutex_unlock(&pool->lock);

@@ -63,7 +63,7 @@ enum lease_policy {
 /* Memory of the caller. */
 struct private_lease {
     struct private_pool *pool;
-    atomic_int habit;                      /* set by the owner: enum lease_policy */
+    atomic_int policy;                     /* set by the owner: enum lease_policy */
     struct private_connection *connection; /* read-only, during a run; NULL if it has no snapshot */
 
     /* Private. */

@@ -5,8 +5,8 @@
 #include "storage/sqlite/sql_error.h"
 
 enum {
-    ITEM_HEAD_BYTES = 9, /* of a result's item: its kind, and the time that it took */
-    SPILL_SHARE = 8,     /* changed pages go to a file beyond this part of the limit of memory */
+    ITEM_HEADER_BYTES = 9, /* of a result's item: its kind, and the time that it took */
+    SPILL_SHARE = 8,       /* changed pages go to a file beyond this part of the limit of memory */
 };
 
 void private_run_close(struct private_run *r)
@@ -34,10 +34,10 @@ static void note_large_write(struct private_run *r)
     if (!r->writes || (read < PRIVATE_MIGRATION_BYTES && read < r->memory_max / 2)) {
         return;
     }
-    if (r->has_turn) {
+    if (r->has_lock) {
         atomic_store_explicit(&r->migrates, true, memory_order_relaxed);
-    } else if (!r->needs_turn && private_connection_has_spilled(r->connection)) {
-        r->needs_turn = r->is_late = true;
+    } else if (!r->needs_write_lock && private_connection_has_spilled(r->connection)) {
+        r->needs_write_lock = r->is_late = true;
     }
 }
 
@@ -56,13 +56,13 @@ static bool must_stop(void *ctx)
     return private_run_is_over(r);
 }
 
-int private_run_once(struct private_run *r, struct private_connection *c, const struct trail_item *item,
-                     struct cursor statement, uint64_t instructions, struct stream_result *ret_result,
-                     struct error *e)
+int private_run_once(struct private_run *r, struct private_connection *c,
+                     const struct statement_log_item *item, struct cursor statement, uint64_t instructions,
+                     struct stream_result *ret_result, struct error *e)
 {
     static const char too_large[] =
         "the rows are too many for one answer in an open transaction: read fewer at a time";
-    struct command command = {.op = item->kind == TRAIL_READ ? COMMAND_SQL_QUERY : COMMAND_SQL_REQUEST,
+    struct command command = {.op = item->kind == LOGGED_READ ? COMMAND_SQL_QUERY : COMMAND_SQL_REQUEST,
                               .flags = COMMAND_STREAM,
                               .statements = 1,
                               .statement = statement,
@@ -74,9 +74,9 @@ int private_run_once(struct private_run *r, struct private_connection *c, const 
         command.rights = *r->rights;
     }
     buf_clear(&r->result);
-    r->result.max = item->room;
+    r->result.max = item->result_max;
     r->connection = c;
-    r->writes = item->kind != TRAIL_READ;
+    r->writes = item->kind != LOGGED_READ;
     TRY(private_connection_spill_above(c, r->memory_max / SPILL_SHARE, e));
     budget_limit(&c->budget, instructions);
     memory_watch_begin(&r->memory, r->memory_max);
@@ -107,12 +107,12 @@ int private_run_once(struct private_run *r, struct private_connection *c, const 
     return stream_result_next(&body, ret_result) ? 0 : error_set(e, Q_SQL, "the statement is empty");
 }
 
-int private_run_cost(struct private_connection *c, const struct trail_item *item,
-                     const struct stream_result *result, struct trail_cost *ret_cost, struct error *e)
+int private_run_cost(struct private_connection *c, const struct statement_log_item *item,
+                     const struct stream_result *result, struct statement_log_cost *ret_cost, struct error *e)
 {
-    *ret_cost = (struct trail_cost){.instructions = budget_spent(&c->budget),
-                                    .elapsed_ns = result->outcome.elapsed_ns,
-                                    .rows_affected = result->outcome.rows_affected};
+    *ret_cost = (struct statement_log_cost){.instructions = budget_spent(&c->budget),
+                                            .elapsed_ns = result->outcome.elapsed_ns,
+                                            .rows_affected = result->outcome.rows_affected};
     return private_connection_effect(c, item->record.stream.flags, &result->status, &ret_cost->effect, e);
 }
 
@@ -124,45 +124,46 @@ int private_run_hash(const struct private_run *r, struct private_connection *c,
 {
     const struct outcome *o = &result->outcome;
     bool is_done = o->end == OUTCOME_DONE;
-    struct cursor answer = is_done ? o->items : o->text;
-    uint8_t head[COMMAND_SEED_BYTES + 4 + 8 + 8];
+    struct cursor shown = is_done ? o->items : o->text;
+    uint8_t prefix[COMMAND_SEED_BYTES + 4 + 8 + 8];
 
-    memcpy(head, r->seed, COMMAND_SEED_BYTES);
-    put_le32(head + COMMAND_SEED_BYTES, is_done ? 0 : o->code);
-    put_le64(head + COMMAND_SEED_BYTES + 4, is_done ? o->rows_affected : UINT64_MAX);
-    put_le64(head + COMMAND_SEED_BYTES + 12, is_done ? (uint64_t)result->status.counters.last_rowid : 0);
-    if (is_done && cursor_left(&answer) > 0) {
-        cursor_bytes(&answer, ITEM_HEAD_BYTES);
+    memcpy(prefix, r->seed, COMMAND_SEED_BYTES);
+    put_le32(prefix + COMMAND_SEED_BYTES, is_done ? 0 : o->code);
+    put_le64(prefix + COMMAND_SEED_BYTES + 4, is_done ? o->rows_affected : UINT64_MAX);
+    put_le64(prefix + COMMAND_SEED_BYTES + 12, is_done ? (uint64_t)result->status.counters.last_rowid : 0);
+    if (is_done && cursor_left(&shown) > 0) {
+        cursor_bytes(&shown, ITEM_HEADER_BYTES);
     }
-    return private_connection_hash(c, cursor_of(head, sizeof head), answer, ret_hash, e);
+    return private_connection_hash(c, cursor_of(prefix, sizeof prefix), shown, ret_hash, e);
 }
 
 /* ---- the trail ---- */
 
-static bool is_unchanged(const struct private_run *r, const struct trail_item *item, uint64_t index)
+static bool is_unchanged(const struct private_run *r, const struct statement_log_item *item, uint64_t index)
 {
     return index > 0 && item->tables != NULL && !touched_since(&r->shared->touched, item->tables, index) &&
            !touched_since(&r->shared->rewritten, item->tables, index);
 }
 
 /* Runs item I again. *RET_SAME is true if the statement ends as it did before. */
-static int replay_item(struct private_run *r, struct private_connection *c, struct trail *trail, uint32_t i,
-                       bool compares, bool *ret_same, struct error *e)
+static int replay_item(struct private_run *r, struct private_connection *c,
+                       struct statement_log *statement_log, uint32_t i, bool compares, bool *ret_same,
+                       struct error *e)
 {
-    struct trail_item *item = &trail->item[i];
+    struct statement_log_item *item = &statement_log->item[i];
     uint64_t most = atomic_load(&r->shared->instructions_max);
-    uint8_t answer[PRIVATE_HASH_BYTES];
+    uint8_t result_hash[PRIVATE_HASH_BYTES];
     struct stream_result result;
 
     c->ids.checks = compares;
     c->ids.is_taken = false;
-    int rv = private_run_once(r, c, item, trail_statement(trail, i), most, &result, e);
+    int rv = private_run_once(r, c, item, statement_log_statement(statement_log, i), most, &result, e);
     c->ids.checks = false;
     *ret_same = rv == 0 && !r->is_late && !private_run_is_stopped(r) && !c->ids.is_taken &&
                 !transaction_lost(&c->transaction) && (!item->kept || result.outcome.end == OUTCOME_DONE);
     if (*ret_same && compares) {
-        rv = private_run_hash(r, c, &result, answer, e);
-        *ret_same = rv == 0 && memcmp(answer, item->answer, sizeof answer) == 0;
+        rv = private_run_hash(r, c, &result, result_hash, e);
+        *ret_same = rv == 0 && memcmp(result_hash, item->result_hash, sizeof result_hash) == 0;
     }
     if (!*ret_same || !item->kept) {
         return rv;
@@ -180,58 +181,59 @@ static int repeat(int (*change)(struct transaction *, struct error *), struct pr
 }
 
 /* Creates the open savepoints that come before item I. *MADE counts the savepoints created so far. */
-static int save_open(struct private_connection *c, const struct trail *trail, uint32_t i, size_t *made,
-                     struct error *e)
+static int save_open(struct private_connection *c, const struct statement_log *statement_log, uint32_t i,
+                     size_t *made, struct error *e)
 {
     size_t before = *made;
 
-    while (*made < trail->savepoints && trail->savepoint[*made].before == i) {
+    while (*made < statement_log->savepoints && statement_log->savepoint[*made].before == i) {
         ++*made;
     }
     return repeat(transaction_save, c, *made - before, e);
 }
 
 /* Replays item I, if RUNS, inside the rolled-back savepoints that surrounded it. */
-static int replay_in_savepoints(struct private_run *r, struct private_connection *c, struct trail *trail,
-                                uint32_t i, bool runs, struct trail_replay *replay, struct error *e)
+static int replay_in_savepoints(struct private_run *r, struct private_connection *c,
+                                struct statement_log *statement_log, uint32_t i, bool runs,
+                                struct private_replay *replay, struct error *e)
 {
-    const struct trail_item *item = &trail->item[i];
+    const struct statement_log_item *item = &statement_log->item[i];
 
     if (replay->compares) {
         TRY(repeat(transaction_save, c, item->saves, e));
     }
     if (runs) {
-        TRY(replay_item(r, c, trail, i, replay->compares, &replay->is_same, e));
+        TRY(replay_item(r, c, statement_log, i, replay->compares, &replay->is_same, e));
     }
     return replay->compares && replay->is_same ? repeat(transaction_undo, c, item->undoes, e) : 0;
 }
 
-int private_run_replay(struct private_run *r, struct private_connection *c, struct trail *trail,
-                       struct trail_replay *replay, struct error *e)
+int private_run_replay(struct private_run *r, struct private_connection *c,
+                       struct statement_log *statement_log, struct private_replay *replay, struct error *e)
 {
-    size_t made = replay->has_savepoints ? 0 : trail->savepoints;
+    size_t made = replay->has_savepoints ? 0 : statement_log->savepoints;
     uint64_t read_at = replay->read_at, effect = 0;
     bool compares = replay->compares;
     int rv = 0;
 
     replay->is_same = true;
-    for (uint32_t i = 0; rv == 0 && replay->is_same && i < trail->count; i++) {
-        const struct trail_item *item = &trail->item[i];
-        bool runs = item->kind != TRAIL_CALL &&
-                    (item->kept || (compares && !item->is_unchecked && !is_unchanged(r, item, read_at)));
+    for (uint32_t i = 0; rv == 0 && replay->is_same && i < statement_log->count; i++) {
+        const struct statement_log_item *item = &statement_log->item[i];
+        bool runs = item->kind != LOGGED_CALL &&
+                    (item->kept || (compares && !item->is_unvalidated && !is_unchanged(r, item, read_at)));
 
         replay->differs = i;
-        read_at = item->kind == TRAIL_WRITE ? 0 : read_at;
-        rv = save_open(c, trail, i, &made, e);
+        read_at = item->kind == LOGGED_WRITE ? 0 : read_at;
+        rv = save_open(c, statement_log, i, &made, e);
         if (rv == 0) {
-            rv = replay_in_savepoints(r, c, trail, i, runs, replay, e);
+            rv = replay_in_savepoints(r, c, statement_log, i, runs, replay, e);
         }
-        replay->is_same = replay->is_same && (i + 1 == trail->count || !private_run_is_over(r));
+        replay->is_same = replay->is_same && (i + 1 == statement_log->count || !private_run_is_over(r));
         effect += item->kept ? item->replayed.effect : 0;
     }
-    replay->is_same = rv == 0 && replay->is_same && (compares || effect == trail->cost.effect);
+    replay->is_same = rv == 0 && replay->is_same && (compares || effect == statement_log->cost.effect);
     if (!replay->is_same) {
         return rv;
     }
-    return save_open(c, trail, trail->count, &made, e);
+    return save_open(c, statement_log, statement_log->count, &made, e);
 }

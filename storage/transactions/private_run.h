@@ -24,13 +24,13 @@ struct private_run {
     const struct rights *rights; /* NULL for all permissions */
     uint64_t until_ns;           /* deadline at which a statement is interrupted; 0 for none */
     atomic_int stopped;          /* enum stream_failure, or PRIVATE_NOT_STOPPED */
-    bool has_turn;               /* true if the transaction is exclusive */
+    bool has_lock;               /* true if the transaction is exclusive */
     /* True if the transaction is a migration: the pages in its temporary file then do not count as memory. A
      * write that passes over a large table sets it, too, if the transaction has the turn. */
     atomic_bool migrates;
 
-    bool needs_turn; /* true if such a write has filled the memory without the turn; it is late, once */
-    bool is_late;    /* true if UNTIL_NS has interrupted a statement; the caller clears it */
+    bool needs_write_lock; /* true if such a write has filled the memory without the turn; it is late, once */
+    bool is_late;          /* true if UNTIL_NS has interrupted a statement; the caller clears it */
 
     /* Private. */
     struct private_connection *connection;
@@ -53,18 +53,19 @@ bool private_run_is_over(struct private_run *r);
 
 /* Runs STATEMENT with the kind, the record and the room of ITEM. A write may take up to INSTRUCTIONS.
  * *RET_RESULT is borrowed from R, and is meaningless if R is stopped or late. */
-int private_run_once(struct private_run *r, struct private_connection *c, const struct trail_item *item,
-                     struct cursor statement, uint64_t instructions, struct stream_result *ret_result,
-                     struct error *e);
+int private_run_once(struct private_run *r, struct private_connection *c,
+                     const struct statement_log_item *item, struct cursor statement, uint64_t instructions,
+                     struct stream_result *ret_result, struct error *e);
 /* Returns the cost of ITEM, which is the write that ran last. */
-int private_run_cost(struct private_connection *c, const struct trail_item *item,
-                     const struct stream_result *result, struct trail_cost *ret_cost, struct error *e);
+int private_run_cost(struct private_connection *c, const struct statement_log_item *item,
+                     const struct stream_result *result, struct statement_log_cost *ret_cost,
+                     struct error *e);
 /* Hashes everything that a client learns from RESULT. */
 int private_run_hash(const struct private_run *r, struct private_connection *c,
                      const struct stream_result *result, uint8_t ret_hash[PRIVATE_HASH_BYTES],
                      struct error *e);
 
-struct trail_replay {
+struct private_replay {
     /* True if the tables may have changed, so that all answers are compared. Otherwise only the kept writes
      * run, and their effect is compared. */
     bool compares;
@@ -78,8 +79,9 @@ struct trail_replay {
     uint32_t differs; /* with COMPARES, and unless IS_SAME: the item whose answer differs */
 };
 
-/* Replays TRAIL on C, which has not run it yet. If an answer differs, C is left with a part of the trail. */
-int private_run_replay(struct private_run *r, struct private_connection *c, struct trail *trail,
-                       struct trail_replay *replay, struct error *e);
+/* Replays STATEMENT_LOG on C, which has not run it yet. If an answer differs, C is left with a part of the
+ * trail. */
+int private_run_replay(struct private_run *r, struct private_connection *c,
+                       struct statement_log *statement_log, struct private_replay *replay, struct error *e);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "base/object.h"
 
-static void shorten(struct trail *t, uint32_t count)
+static void shorten(struct statement_log *t, uint32_t count)
 {
     assert(count <= t->count);
     while (t->count > count) {
@@ -14,7 +14,7 @@ static void shorten(struct trail *t, uint32_t count)
     }
 }
 
-void trail_close(struct trail *t)
+void statement_log_close(struct statement_log *t)
 {
     shorten(t, 0);
     free(t->item);
@@ -22,12 +22,12 @@ void trail_close(struct trail *t)
     buf_close(&t->statements);
 }
 
-size_t trail_memory(const struct trail *t)
+size_t statement_log_memory(const struct statement_log *t)
 {
     return t->statements.len + t->count * sizeof *t->item;
 }
 
-struct cursor trail_statement(const struct trail *t, uint32_t i)
+struct cursor statement_log_statement(const struct statement_log *t, uint32_t i)
 {
     size_t end = i + 1 < t->count ? t->item[i + 1].at : t->statements.len;
 
@@ -36,10 +36,10 @@ struct cursor trail_statement(const struct trail *t, uint32_t i)
 
 /* Adds item I to the totals of the kept statements if SIGN is 1, and subtracts it if SIGN is UINT64_MAX
  * (-1). */
-static void count_kept(struct trail *t, uint32_t i, uint64_t sign)
+static void count_kept(struct statement_log *t, uint32_t i, uint64_t sign)
 {
-    const struct trail_cost *cost = &t->item[i].cost;
-    const struct cursor statement = trail_statement(t, i);
+    const struct statement_log_cost *cost = &t->item[i].cost;
+    const struct cursor statement = statement_log_statement(t, i);
 
     assert(t->item[i].kept);
     assert(sign == 1 || t->kept > 0);
@@ -51,7 +51,7 @@ static void count_kept(struct trail *t, uint32_t i, uint64_t sign)
     t->cost.effect += sign * cost->effect;
 }
 
-static void put_statement(const struct trail *t, struct shared_texts *texts, struct buf *out,
+static void put_statement(const struct statement_log *t, struct shared_texts *texts, struct buf *out,
                           struct cursor statement)
 {
     if (t->shares_texts) {
@@ -61,7 +61,8 @@ static void put_statement(const struct trail *t, struct shared_texts *texts, str
     }
 }
 
-int trail_add(struct trail *t, const struct trail_item *item, struct cursor statement, struct error *e)
+int statement_log_add(struct statement_log *t, const struct statement_log_item *item, struct cursor statement,
+                      struct error *e)
 {
     size_t at = t->statements.len;
 
@@ -75,14 +76,14 @@ int trail_add(struct trail *t, const struct trail_item *item, struct cursor stat
     t->item[t->count] = *item;
     t->item[t->count].replayed = item->cost;
     t->item[t->count++].at = at;
-    t->unchecked += item->is_unchecked;
+    t->unvalidated += item->is_unvalidated;
     if (item->kept) {
         count_kept(t, t->count - 1, 1);
     }
     return 0;
 }
 
-void trail_adopt(struct trail *t)
+void statement_log_adopt(struct statement_log *t)
 {
     for (uint32_t i = 0; i < t->count; i++) {
         if (t->item[i].kept) {
@@ -95,16 +96,16 @@ void trail_adopt(struct trail *t)
 
 /* ---- savepoints ---- */
 
-int trail_save(struct trail *t, uint64_t name, struct error *e)
+int statement_log_save(struct statement_log *t, uint64_t name, struct error *e)
 {
     if (!array_grow(&t->savepoint, t->savepoints, &t->savepoint_cap, sizeof *t->savepoint)) {
         return error_set(e, Q_NOMEM, "out of memory for a savepoint");
     }
-    t->savepoint[t->savepoints++] = (struct trail_savepoint){name, t->count};
+    t->savepoint[t->savepoints++] = (struct statement_log_savepoint){name, t->count};
     return 0;
 }
 
-size_t trail_find_savepoint(const struct trail *t, uint64_t name)
+size_t statement_log_find_savepoint(const struct statement_log *t, uint64_t name)
 {
     size_t depth = t->savepoints;
 
@@ -114,13 +115,13 @@ size_t trail_find_savepoint(const struct trail *t, uint64_t name)
     return depth;
 }
 
-void trail_release(struct trail *t)
+void statement_log_release(struct statement_log *t)
 {
     assert(t->savepoints > 0);
     t->savepoints--;
 }
 
-void trail_undo(struct trail *t)
+void statement_log_undo(struct statement_log *t)
 {
     assert(t->savepoints > 0);
     uint32_t *first = &t->savepoint[t->savepoints - 1].before;
@@ -133,7 +134,7 @@ void trail_undo(struct trail *t)
             has_undone = true;
         }
     }
-    if (!t->has_answers) {
+    if (!t->has_results) {
         shorten(t, *first);
     } else if (has_undone) {
         t->item[*first].saves++;
@@ -144,25 +145,27 @@ void trail_undo(struct trail *t)
 
 /* ---- COMMIT ---- */
 
-static void put_kept(const struct trail *t, enum trail_kind kind, struct buf *command, struct buf *records)
+static void put_kept(const struct statement_log *t, enum statement_log_kind kind, struct buf *command,
+                     struct buf *records)
 {
     struct shared_texts texts = {.at = {0}};
 
     for (uint32_t i = 0; i < t->count; i++) {
         if (t->item[i].kept && t->item[i].kind == kind) {
-            put_statement(t, &texts, command, trail_statement(t, i));
+            put_statement(t, &texts, command, statement_log_statement(t, i));
             command_put_record(records, &t->item[i].record);
         }
     }
 }
 
-void trail_put_commit(const struct trail *t, struct command_recorded recorded, struct buf *command)
+void statement_log_put_commit(const struct statement_log *t, struct command_recorded recorded,
+                              struct buf *command)
 {
     struct buf records = {.max = SIZE_MAX};
 
     command_put_sql(command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, t->kept);
-    put_kept(t, TRAIL_WRITE, command, &records);
-    put_kept(t, TRAIL_CALL, command, &records);
+    put_kept(t, LOGGED_WRITE, command, &records);
+    put_kept(t, LOGGED_CALL, command, &records);
     recorded.records = cursor_of(records.data, records.len);
     recorded.effect = t->cost.effect;
     command_add_recorded(command, &recorded);

@@ -12,26 +12,26 @@
 #include "storage/transactions/private_connection.h"
 
 /* The cost and the effect of writes. */
-struct trail_cost {
+struct statement_log_cost {
     uint64_t instructions, elapsed_ns, rows_affected;
     uint64_t effect; /* sql_effect() */
 };
 
-enum trail_kind {
-    TRAIL_READ,
-    TRAIL_WRITE,
-    TRAIL_CALL, /* of a store's procedure: it runs only in the entry of the COMMIT */
+enum statement_log_kind {
+    LOGGED_READ,
+    LOGGED_WRITE,
+    LOGGED_CALL, /* of a store's procedure: it runs only in the entry of the COMMIT */
 };
 
-struct trail_item {
-    enum trail_kind kind;
+struct statement_log_item {
+    enum statement_log_kind kind;
     bool kept;
-    bool is_unchecked; /* a concurrent read of the stores alone, whose answer may change */
-    uint32_t room;     /* limit of its result, in bytes */
+    bool is_unvalidated; /* a concurrent read of the stores alone, whose answer may change */
+    uint32_t result_max; /* limit of its result, in bytes */
     struct command_record record;
-    uint8_t answer[PRIVATE_HASH_BYTES];
-    struct trail_cost cost, replayed; /* REPLAYED: the cost in a replay that is not adopted yet */
-    struct touched_tables *tables;    /* tables of a long read, owned; NULL if not known */
+    uint8_t result_hash[PRIVATE_HASH_BYTES];
+    struct statement_log_cost cost, replayed; /* REPLAYED: the cost in a replay that is not adopted yet */
+    struct touched_tables *tables;            /* tables of a long read, owned; NULL if not known */
 
     /* Set by the trail: how many rolled-back savepoints begin just before this item, and how many end just
      * after it. */
@@ -39,22 +39,22 @@ struct trail_item {
     size_t at;
 };
 
-struct trail_savepoint {
+struct statement_log_savepoint {
     uint64_t name;   /* hash of the name */
     uint32_t before; /* the item that follows it */
 };
 
 /* Memory of the caller, which may read all of it; zeros at first. */
-struct trail {
-    bool has_answers;  /* set by the caller at the start; it may clear it later */
+struct statement_log {
+    bool has_results;  /* set by the caller at the start; it may clear it later */
     bool shares_texts; /* set by the caller at the start: ABILITY_BULK */
-    struct trail_item *item;
+    struct statement_log_item *item;
     uint32_t count;
-    struct trail_savepoint *savepoint; /* the open savepoints */
+    struct statement_log_savepoint *savepoint; /* the open savepoints */
     size_t savepoints;
-    uint32_t kept, unchecked;
-    size_t kept_bytes;      /* size of the kept statements in the COMMIT */
-    struct trail_cost cost; /* of the kept statements */
+    uint32_t kept, unvalidated;
+    size_t kept_bytes;              /* size of the kept statements in the COMMIT */
+    struct statement_log_cost cost; /* of the kept statements */
 
     /* Private. */
     struct buf statements;
@@ -62,28 +62,30 @@ struct trail {
     size_t cap, savepoint_cap;
 };
 
-void trail_close(struct trail *t);
+void statement_log_close(struct statement_log *t);
 /* Returns the trail's size in bytes. */
-size_t trail_memory(const struct trail *t);
+size_t statement_log_memory(const struct statement_log *t);
 /* Returns the statement of item I, encoded as in a command. Borrowed until the trail changes. */
-struct cursor trail_statement(const struct trail *t, uint32_t i);
+struct cursor statement_log_statement(const struct statement_log *t, uint32_t i);
 
 /* Takes ownership of ITEM's tables. Errors: Q_NOMEM. */
-int trail_add(struct trail *t, const struct trail_item *item, struct cursor statement, struct error *e);
+int statement_log_add(struct statement_log *t, const struct statement_log_item *item, struct cursor statement,
+                      struct error *e);
 /* Makes the costs of the last replay the costs of the kept items. */
-void trail_adopt(struct trail *t);
+void statement_log_adopt(struct statement_log *t);
 
 /* Errors: Q_NOMEM. */
-int trail_save(struct trail *t, uint64_t name, struct error *e);
+int statement_log_save(struct statement_log *t, uint64_t name, struct error *e);
 /* Returns the depth, from 1, of the innermost savepoint with this NAME, or 0 if there is none. */
-size_t trail_find_savepoint(const struct trail *t, uint64_t name);
+size_t statement_log_find_savepoint(const struct statement_log *t, uint64_t name);
 /* Ends the innermost savepoint. */
-void trail_release(struct trail *t);
+void statement_log_release(struct statement_log *t);
 /* Rolls back to the innermost savepoint, which stays open. */
-void trail_undo(struct trail *t);
+void statement_log_undo(struct statement_log *t);
 
 /* Writes the COMMIT of the kept statements, with the calls last. The caller sets all of RECORDED but records
  * and effect. */
-void trail_put_commit(const struct trail *t, struct command_recorded recorded, struct buf *command);
+void statement_log_put_commit(const struct statement_log *t, struct command_recorded recorded,
+                              struct buf *command);
 
 #endif

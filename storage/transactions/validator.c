@@ -6,85 +6,85 @@
 
 enum { COMMITS_MAX = 1024, BYTES_FACTOR = 8 /* its memory, in multiples of concurrent_bytes */ };
 
-struct head {
+struct validator {
     struct private_lease lease;
     unsigned commits;
 };
 
-struct head *head_new(struct private_pool *pool)
+struct validator *validator_new(struct private_pool *pool)
 {
-    struct head *h = calloc(1, sizeof *h);
+    struct validator *v = calloc(1, sizeof *v);
 
-    if (h != NULL) {
-        private_lease_init(&h->lease, pool);
+    if (v != NULL) {
+        private_lease_init(&v->lease, pool);
     }
-    return h;
+    return v;
 }
 
-void head_free(struct head *h)
+void validator_free(struct validator *v)
 {
-    if (h != NULL) {
-        private_lease_close(&h->lease);
-        free(h);
+    if (v != NULL) {
+        private_lease_close(&v->lease);
+        free(v);
     }
 }
 
-bool head_enter(struct head *h, bool reset)
+bool validator_enter(struct validator *v, bool reset)
 {
     struct private_connection *c;
     struct error ignored;
 
-    private_lease_enter(&h->lease);
+    private_lease_enter(&v->lease);
     if (reset) {
-        h->commits = 0;
-        private_lease_give_up(&h->lease, true);
+        v->commits = 0;
+        private_lease_give_up(&v->lease, true);
     }
-    if (reset && private_lease_borrow(&h->lease, 0, &c, &ignored) == 0) {
-        private_lease_keep(&h->lease, c);
+    if (reset && private_lease_borrow(&v->lease, 0, &c, &ignored) == 0) {
+        private_lease_keep(&v->lease, c);
     }
-    return h->lease.connection != NULL;
+    return v->lease.connection != NULL;
 }
 
-void head_leave(struct head *h)
+void validator_leave(struct validator *v)
 {
-    private_lease_leave(&h->lease);
+    private_lease_leave(&v->lease);
 }
 
-/* True if H has room, and has all that its COMMITs will write to the clients' tables. */
-static bool can_add_commit(const struct head *h)
+/* True if V has room, and has all that its COMMITs will write to the clients' tables. */
+static bool can_add_commit(const struct validator *v)
 {
-    struct private_connection *c = h->lease.connection;
+    struct private_connection *c = v->lease.connection;
     struct error ignored;
 
-    return h->commits < COMMITS_MAX &&
-           private_connection_memory(c) <= BYTES_FACTOR * h->lease.pool->config->concurrent_bytes &&
+    return v->commits < COMMITS_MAX &&
+           private_connection_memory(c) <= BYTES_FACTOR * v->lease.pool->config->concurrent_bytes &&
            private_connection_update_names(c, &ignored) == 0 && !c->names.has_commit_effects;
 }
 
-enum open_transaction_check head_check(struct head *h, struct open_transaction *t,
-                                       const struct rights *rights)
+enum validation_result validator_run(struct validator *v, struct open_transaction *t,
+                                     const struct rights *rights)
 {
-    struct private_connection *c = h->lease.connection;
+    struct private_connection *c = v->lease.connection;
     struct error ignored;
 
-    if (c == NULL || (h->commits > 0 && !can_add_commit(h))) {
-        return CHECK_LATER;
+    if (c == NULL || (v->commits > 0 && !can_add_commit(v))) {
+        return VALIDATION_LATER;
     }
-    enum open_transaction_check check = transaction_save(&c->transaction, &ignored) == 0
-                                            ? open_transaction_check(t, rights, c)
-                                            : CHECK_FAILED;
+    enum validation_result result = transaction_save(&c->transaction, &ignored) == 0
+                                        ? open_transaction_validate(t, rights, c)
+                                        : VALIDATION_FAILED;
     /* OR ROLLBACK and an interrupted write also roll back the earlier COMMITs. */
-    bool is_sound = check != CHECK_FAILED, keeps_snapshot = is_sound && check != CHECK_NEEDS_TURN;
+    bool is_sound = result != VALIDATION_FAILED, keeps_snapshot = is_sound && result != VALIDATION_TOO_SLOW;
     while (keeps_snapshot && c->transaction.depth > 1) {
         keeps_snapshot = !transaction_lost(&c->transaction);
-        if (keeps_snapshot &&
-            (check == CHECK_PASSED ? transaction_release : transaction_undo)(&c->transaction, &ignored)) {
+        if (keeps_snapshot && (result == VALIDATION_PASSED ? transaction_release
+                                                           : transaction_undo)(&c->transaction, &ignored)) {
             keeps_snapshot = is_sound = false;
         }
     }
     if (!keeps_snapshot) {
-        private_lease_give_up(&h->lease, is_sound);
+        private_lease_give_up(&v->lease, is_sound);
     }
-    h->commits += check == CHECK_PASSED;
-    return check;
+    v->commits += result == VALIDATION_PASSED;
+    return result;
 }

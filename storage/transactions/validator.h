@@ -8,22 +8,22 @@
 
 #include "storage/transactions/open_transaction.h"
 
-struct head;
+struct validator;
 
 /* Touches no file. Returns NULL if there is no memory. */
-struct head *head_new(struct private_pool *pool);
+struct validator *validator_new(struct private_pool *pool);
 /* Blocks for a moment. Accepts NULL. */
-void head_free(struct head *h);
+void validator_free(struct validator *v);
 
 /* Call these two around a series of checks. Blocking. If RESET is true, no COMMIT is pending, and the head
  * restarts from the applied state. Returns false if the head has no snapshot; with RESET, that means a
  * failure of this node. */
-bool head_enter(struct head *h, bool reset);
-void head_leave(struct head *h);
+bool validator_enter(struct validator *v, bool reset);
+void validator_leave(struct validator *v);
 
-/* As open_transaction_check(). Returns CHECK_LATER if the head must be reset: it is full, has lost its
- * snapshot, or may lack side effects of its COMMITs (table_use.h). */
-enum open_transaction_check head_check(struct head *h, struct open_transaction *t,
-                                       const struct rights *rights);
+/* As open_transaction_validate(). Returns VALIDATION_LATER if the head must be reset: it is full, has lost
+ * its snapshot, or may lack side effects of its COMMITs (table_use.h). */
+enum validation_result validator_run(struct validator *v, struct open_transaction *t,
+                                     const struct rights *rights);
 
 #endif

@@ -22,7 +22,7 @@ target_link_libraries(quorate-sim PRIVATE quorate_group quorate_judges quorate_n
     PkgConfig::SQLITE)
 # chain_counter.c, speculation_oracle.c, slow_statements.c and thread_waits.c stand between the product and these functions.
 foreach(name sqlite3_step sqlite3_progress_handler dladdr1 clock_gettime nanosleep pthread_cond_timedwait pthread_cond_wait pthread_mutex_lock
-    pthread_rwlock_rdlock pthread_rwlock_wrlock store_run_ahead consensus_submit chain_pass_on chain_leave)
+    pthread_rwlock_rdlock pthread_rwlock_wrlock store_run_speculatively consensus_submit chain_pass_on chain_leave)
     target_link_options(quorate-sim PRIVATE LINKER:--wrap=${name})
 endforeach()
 

@@ -92,8 +92,8 @@
     X(REPEAT_COMMITTED, "COMMIT repeated, and told that it is done")                                         \
     X(REPEAT_REFUSED, "COMMIT repeated, and told that it is not done")                                       \
     X(SKIPPED, "request of a stream left without an answer")                                                 \
-    X(HEAD_BEHIND_PENDING, "entry run at the head behind a pending one")                                     \
-    X(HEAD_REFUSED, "entry stopped at a limit of the head")                                                  \
+    X(SPECULATIVE_BEHIND_PENDING, "entry run at the head behind a pending one")                              \
+    X(SPECULATIVE_REFUSED, "entry stopped at a limit of the head")                                           \
     X(LONG_DONE, "long write done")                                                                          \
     X(LONG_FORWARDED, "long write done through a follower")                                                  \
     X(LONG_PATIENT, "long write of a patient client done after its timeout")                                 \

@@ -375,7 +375,7 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     if (life->swarm.encrypted) {
         disk_keys_start(&life->disk_keys, &life->group, life->sim, &life->coverage, seed);
     }
-    head_judge_start(&life->group, &life->coverage);
+    speculation_oracle_start(&life->group, &life->coverage);
     chain_counter_start(&life->coverage);
     if (life->swarm.long_writes) {
         slow_statements_start(life->sim);

@@ -162,7 +162,7 @@ static void judge_failure(const struct long_writer *w, const struct stream *stre
 {
     struct long_judge *j = w->all->judge;
 
-    if (stream->phase == STREAM_FAILED && stream->failure == STREAM_TURN_OVER && w->is_patient &&
+    if (stream->phase == STREAM_FAILED && stream->failure == STREAM_LOCK_OVERDUE && w->is_patient &&
         j->swarm->has_default_turn && long_judge_is_calm(j)) {
         group_fail(j->group, "migration %u loses its turn in a calm cluster", w->number);
     }

@@ -23,10 +23,10 @@ static struct passed_run runs[RUNS];
 static unsigned count;
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker chooses these names */
-__typeof__(store_run_ahead) __real_store_run_ahead, __wrap_store_run_ahead;
+__typeof__(store_run_speculatively) __real_store_run_speculatively, __wrap_store_run_speculatively;
 __typeof__(consensus_submit) __real_consensus_submit, __wrap_consensus_submit;
 
-void head_judge_start(struct group *g, struct coverage *coverage)
+void speculation_oracle_start(struct group *g, struct coverage *coverage)
 {
     group = g;
     paths = coverage;
@@ -46,18 +46,19 @@ static const struct passed_run *last_run_at(const struct store *store, uint64_t 
     return NULL;
 }
 
-int __wrap_store_run_ahead(struct store *s, const struct store_entry *entry, const struct head_limits *limits,
-                           struct head_outcome *ret_outcome, struct error *e)
+int __wrap_store_run_speculatively(struct store *s, const struct store_entry *entry,
+                                   const struct speculative_limits *limits,
+                                   struct speculative_outcome *ret_outcome, struct error *e)
 {
     struct store_position applied;
-    int rv = __real_store_run_ahead(s, entry, limits, ret_outcome, e);
+    int rv = __real_store_run_speculatively(s, entry, limits, ret_outcome, e);
 
     store_position(s, &applied);
     if (rv != 0) {
         return rv;
     }
-    paths->paths[PATH_HEAD_REFUSED] += ret_outcome->end == HEAD_REFUSED;
-    if (ret_outcome->end != HEAD_PENDING && ret_outcome->end != HEAD_PASSED) {
+    paths->paths[PATH_SPECULATIVE_REFUSED] += ret_outcome->end == SPECULATIVE_REFUSED;
+    if (ret_outcome->end != SPECULATIVE_PENDING && ret_outcome->end != SPECULATIVE_PASSED) {
         return 0;
     }
     if (ret_outcome->cost.bytes > limits->write.bytes || store_shown_index(s) >= entry->index) {
@@ -70,7 +71,7 @@ int __wrap_store_run_ahead(struct store *s, const struct store_entry *entry, con
                                    .sum = crc32c(0, entry->p, entry->n),
                                    .ran_on_applied = applied.index == entry->index - 1,
                                    .sum_before = before != NULL ? before->sum : 0};
-    paths->paths[PATH_HEAD_BEHIND_PENDING] += !run.ran_on_applied;
+    paths->paths[PATH_SPECULATIVE_BEHIND_PENDING] += !run.ran_on_applied;
     runs[count++ % RUNS] = run;
     return 0;
 }

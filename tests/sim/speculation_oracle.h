@@ -2,8 +2,9 @@
  * exactly the state before it. That state was applied when the run began, or the same store had run the entry
  * that the log has at the index before.
  *
- * The linker puts this module between the product's own modules, at store_run_ahead() and consensus_submit().
- * That the run gave the rows of every other node follows from the digests (invariants.h). */
+ * The linker puts this module between the product's own modules, at store_run_speculatively() and
+ * consensus_submit(). That the run gave the rows of every other node follows from the digests (invariants.h).
+ */
 #ifndef QUORATE_TESTS_SIM_SPECULATION_ORACLE_H
 #define QUORATE_TESTS_SIM_SPECULATION_ORACLE_H
 
@@ -11,6 +12,6 @@
 #include "tests/sim/group.h"
 
 /* Call it before the nodes start. Both are kept. One simulation at a time. */
-void head_judge_start(struct group *g, struct coverage *coverage);
+void speculation_oracle_start(struct group *g, struct coverage *coverage);
 
 #endif

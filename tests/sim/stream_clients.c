@@ -138,7 +138,7 @@ static void count_failure(struct client *c, enum stream_failure failure)
 {
     static const enum path paths[STREAM_FAILURES] = {
         [STREAM_OTHER_LEADER] = PATH_ENDED_BY_ELECTION,
-        [STREAM_TURN_OVER] = PATH_ENDED_BY_TURN,
+        [STREAM_LOCK_OVERDUE] = PATH_ENDED_BY_TURN,
         [STREAM_TIME_OVER] = PATH_ENDED_BY_TIME,
         [STREAM_TOO_LARGE] = PATH_ENDED_BY_SIZE,
         [STREAM_TOO_MANY_INSTRUCTIONS] = PATH_ENDED_BY_WORK,

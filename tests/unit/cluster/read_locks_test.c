@@ -69,9 +69,9 @@ TEST_CASE(a_holder_at_work_keeps_its_lock_until_the_other_has_waited_its_limit)
 TEST_CASE(a_sum_over_a_table_that_was_written_waits_longer)
 {
     reset();
-    assert_int_equal(wait_ms(SUM_UP, NULL), READ_LOCKS_PATIENT_HOLDER_MS);
+    assert_int_equal(wait_ms(SUM_UP, NULL), READ_LOCKS_LONG_HOLDER_MS);
     reset();
-    assert_int_equal(wait_ms(SUM_UP, "SELECT 1"), READ_LOCKS_PATIENT_ALL_MS);
+    assert_int_equal(wait_ms(SUM_UP, "SELECT 1"), READ_LOCKS_LONG_ALL_MS);
 }
 
 TEST_CASE(only_the_start_of_a_long_text_decides_its_lock)
@@ -93,7 +93,7 @@ TEST_CASE(inserts_wait_for_each_other_only_if_transactions_rank_their_rows)
     assert_int_equal(wait_ms(INSERT, NULL), 0);
     reset();
     commit_alone(INSERT "; " RANK);
-    assert_int_equal(wait_ms(INSERT, NULL), READ_LOCKS_PATIENT_HOLDER_MS);
+    assert_int_equal(wait_ms(INSERT, NULL), READ_LOCKS_LONG_HOLDER_MS);
 }
 
 TEST_CASE(only_a_transaction_that_has_written_waits_for_a_delayed_holder)
@@ -101,7 +101,7 @@ TEST_CASE(only_a_transaction_that_has_written_waits_for_a_delayed_holder)
     reset();
     a.is_delayed = true;
     assert_int_equal(wait_ms(READ_ONE, "SELECT 1"), 0);
-    assert_int_equal(wait_ms(SUM_UP, "SELECT 1"), READ_LOCKS_PATIENT_ALL_MS);
+    assert_int_equal(wait_ms(SUM_UP, "SELECT 1"), READ_LOCKS_LONG_ALL_MS);
 }
 
 TEST_CASE(a_deferred_transaction_waits_for_a_lock_and_then_needs_the_commit_of_its_holder)

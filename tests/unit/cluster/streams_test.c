@@ -104,7 +104,7 @@ CLUSTER_TEST(a_transaction_that_has_lost_its_turn_refuses_all_until_its_end, set
     assert_int_equal(run(&b, other, "INSERT INTO t VALUES (3)"), 0);
 
     assert_int_equal(run(&a, follower, "INSERT INTO t VALUES (4)"), SQLITE_ABORT);
-    assert_int_equal(a.stream.failure, STREAM_TURN_OVER);
+    assert_int_equal(a.stream.failure, STREAM_LOCK_OVERDUE);
     assert_int_equal(run(&a, other, "INSERT INTO t VALUES (5)"), SQLITE_ABORT);
     assert_int_equal(run(&a, leader, "COMMIT"), SQLITE_ABORT);
     assert_int_equal(run(&a, leader, "INSERT INTO t VALUES (6)"), 0);

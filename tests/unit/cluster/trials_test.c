@@ -56,7 +56,7 @@ static struct scene {
     struct env_timer timer;
     struct replica_config config;
     struct env_work *long_work, *side_work;
-    struct turn turn;
+    struct write_lock write_lock;
     struct trials *trials;
     struct write write[WRITES];
     uint64_t now_us;
@@ -328,9 +328,9 @@ static int set_up(void **state)
                                      .batcher = &scene.batcher,
                                      .store = &scene.store,
                                      .disk_watch = &scene.disk_watch,
-                                     .turn = &scene.turn};
-    scene.turn.context = &scene.context;
-    assert_int_equal(turn_open(&scene.turn, &e),
+                                     .write_lock = &scene.write_lock};
+    scene.write_lock.context = &scene.context;
+    assert_int_equal(write_lock_open(&scene.write_lock, &e),
                      0); /* nothing waits for it, so the one timer is that of trials */
     scene.consensus.leads = true;
     scene.now_us = 1000000;
@@ -510,7 +510,7 @@ TEST_CASE_WITH(a_refusal_waits_three_times_as_long_as_the_write_has_held_up_othe
     pass_limit(Q_SQL, 40);
     push(1, "UPDATE t SET a = 1");
     pass_limit(Q_SQL, 40);
-    assert_int_equal(scene.turn.writing, 0);
+    assert_int_equal(scene.write_lock.writing, 0);
 
     wait_ms(119);
     assert_int_equal(scene.write[0].answers, 0);
@@ -675,7 +675,7 @@ TEST_CASE_WITH(a_write_that_others_have_made_larger_is_tried_again_while_they_go
 
     pass_limit(Q_TIMEOUT, 12000);
 
-    assert_int_equal(scene.turn.writing, 0);
+    assert_int_equal(scene.write_lock.writing, 0);
     fire();
     finish(&scene.long_work);
     assert_false(scene.store.limits.may_skip);
@@ -745,7 +745,7 @@ TEST_CASE_WITH(a_long_trial_does_not_hold_the_turn, set_up, tear_down)
 {
     push_long(0);
     assert_non_null(scene.long_work);
-    assert_int_equal(scene.turn.writing, 0);
+    assert_int_equal(scene.write_lock.writing, 0);
 
     push(1, "UPDATE t SET a = 3");
 
@@ -843,7 +843,7 @@ TEST_CASE_WITH(beside_a_full_wal_a_long_write_is_tried_after_earlier_writes_and_
     finish(&scene.long_work);
 
     assert_ptr_equal(scene.batcher.pushed[1], &scene.write[0].command.writing);
-    assert_int_equal(turn_waiting(&scene.turn), 1);
+    assert_int_equal(write_lock_waiters(&scene.write_lock), 1);
 }
 
 static void push_long_and_repeat(void)

@@ -12,7 +12,7 @@ struct consensus {
 };
 
 struct client {
-    struct turn_ticket ticket;
+    struct write_lock_ticket ticket;
     enum { NOT_CALLED, HAS_TURN, SENT_AWAY } state;
 };
 
@@ -21,7 +21,7 @@ static struct {
     struct consensus consensus;
     struct store_position applied;
     struct context context;
-    struct turn turn;
+    struct write_lock write_lock;
     uint64_t now_us;
     struct client client[CLIENTS];
 } scene;
@@ -64,27 +64,28 @@ static int set_up(void **state)
     scene.env.ops = &ops;
     scene.consensus.leads = true;
     scene.context = (struct context){.config = &config, .env = &scene.env, .consensus = &scene.consensus};
-    scene.turn.context = &scene.context;
+    scene.write_lock.context = &scene.context;
     scene.now_us = SECOND_US;
-    return turn_open(&scene.turn, NULL);
+    return write_lock_open(&scene.write_lock, NULL);
 }
 
 #define TURN_TEST(name) TEST_CASE_WITH(name, set_up, NULL)
 
-static void on_called(struct turn_ticket *ticket, bool has)
+static void on_called(struct write_lock_ticket *ticket, bool is_granted)
 {
-    CONTAINER_OF(ticket, struct client, ticket)->state = has ? HAS_TURN : SENT_AWAY;
+    CONTAINER_OF(ticket, struct client, ticket)->state = is_granted ? HAS_TURN : SENT_AWAY;
 }
 
-static void begin(unsigned i, uint64_t party)
+static void begin(unsigned i, uint64_t client)
 {
-    scene.client[i] = (struct client){.ticket = {.called = on_called, .is_exclusive = true, .party = party}};
-    turn_wait(&scene.turn, &scene.client[i].ticket);
-    turn_poll(&scene.turn);
+    scene.client[i] =
+        (struct client){.ticket = {.notify = on_called, .is_exclusive = true, .client = client}};
+    write_lock_wait(&scene.write_lock, &scene.client[i].ticket);
+    write_lock_poll(&scene.write_lock);
 }
 
 /* Whether it may go on at once. */
-static bool send_write(unsigned i, const char *sql, bool patient)
+static bool send_write(unsigned i, const char *sql, bool is_low_priority)
 {
     struct buf bytes = {.max = SIZE_MAX};
     struct command command;
@@ -92,22 +93,22 @@ static bool send_write(unsigned i, const char *sql, bool patient)
     command_put_sql(&bytes, COMMAND_SQL_EXECUTE, 0, 1);
     command_put_statement(&bytes, sql, strlen(sql), 0);
     assert_int_equal(command_decode(bytes.data, bytes.len, &command, NULL), 0);
-    scene.client[i] = (struct client){.ticket = {.called = on_called, .patient = patient}};
-    bool goes_on = turn_take_for(&scene.turn, &scene.client[i].ticket, &command);
+    scene.client[i] = (struct client){.ticket = {.notify = on_called, .is_low_priority = is_low_priority}};
+    bool goes_on = write_lock_take_for(&scene.write_lock, &scene.client[i].ticket, &command);
     buf_close(&bytes);
     return goes_on;
 }
 
 static void leave(unsigned i)
 {
-    turn_leave(&scene.turn, &scene.client[i].ticket);
-    turn_poll(&scene.turn);
+    write_lock_release(&scene.write_lock, &scene.client[i].ticket);
+    write_lock_poll(&scene.write_lock);
 }
 
 static void pass(unsigned seconds)
 {
     scene.now_us += (uint64_t)seconds * SECOND_US;
-    turn_poll(&scene.turn);
+    write_lock_poll(&scene.write_lock);
 }
 
 TURN_TEST(a_transaction_waits_until_the_writes_before_it_have_ended)
@@ -125,12 +126,12 @@ TURN_TEST(it_also_waits_for_a_write_that_was_given_up_in_the_log)
 {
     assert_true(send_write(0, "DELETE FROM t", false));
     scene.consensus.last = 7;
-    turn_wait_for_log(&scene.turn);
+    write_lock_wait_for_log(&scene.write_lock);
     leave(0);
     begin(1, 1);
     assert_int_equal(scene.client[1].state, NOT_CALLED);
     scene.applied.index = 7;
-    turn_poll(&scene.turn);
+    write_lock_poll(&scene.write_lock);
     assert_int_equal(scene.client[1].state, HAS_TURN);
 }
 
@@ -138,12 +139,12 @@ TURN_TEST(a_wrong_transition_is_reported_and_stops_nothing)
 {
     struct command recount = {.op = COMMAND_RECOUNT};
 
-    assert_true(turn_take_for(&scene.turn, &scene.client[0].ticket, &recount));
-    assert_null(turn_check_state(&scene.turn, 1));
+    assert_true(write_lock_take_for(&scene.write_lock, &scene.client[0].ticket, &recount));
+    assert_null(write_lock_check_state(&scene.write_lock, 1));
 
-    assert_true(turn_take_for(&scene.turn, &scene.client[0].ticket, &recount));
+    assert_true(write_lock_take_for(&scene.write_lock, &scene.client[0].ticket, &recount));
 
-    assert_non_null(strstr(turn_check_state(&scene.turn, 2), "TICKET_HAS is followed only by"));
+    assert_non_null(strstr(write_lock_check_state(&scene.write_lock, 2), "TICKET_HAS is followed only by"));
 }
 
 TURN_TEST(single_writes_go_before_the_next_transaction)
@@ -173,11 +174,11 @@ TURN_TEST(a_turn_is_over_after_its_time_if_more_than_a_job_waits)
     assert_false(send_write(1, "CALL nightly_job()", true));
     pass(4);
     assert_false(send_write(2, "DELETE FROM t", false));
-    assert_false(turn_is_over(&scene.turn, 0));
+    assert_false(write_lock_is_overdue(&scene.write_lock, 0));
     pass(1);
-    assert_true(turn_is_over(&scene.turn, 0));
+    assert_true(write_lock_is_overdue(&scene.write_lock, 0));
     leave(2);
-    assert_false(turn_is_over(&scene.turn, 0));
+    assert_false(write_lock_is_overdue(&scene.write_lock, 0));
 }
 
 TURN_TEST(a_party_rests_for_as_long_as_it_has_made_others_wait)
@@ -229,18 +230,18 @@ TURN_TEST(all_that_wait_are_sent_away_when_the_node_leads_no_longer)
     begin(1, 2);
     assert_false(send_write(2, "DELETE FROM t", false));
     scene.consensus.leads = false;
-    turn_poll(&scene.turn);
+    write_lock_poll(&scene.write_lock);
     assert_int_equal(scene.client[1].state, SENT_AWAY);
     assert_int_equal(scene.client[2].state, SENT_AWAY);
-    assert_int_equal(turn_waiting(&scene.turn), 0);
+    assert_int_equal(write_lock_waiters(&scene.write_lock), 0);
 }
 
 static void ask_for_commits(void)
 {
     scene.client[0] =
-        (struct client){.ticket = {.called = on_called, .is_exclusive = true, .of_commits = true}};
-    turn_wait(&scene.turn, &scene.client[0].ticket);
-    turn_poll(&scene.turn);
+        (struct client){.ticket = {.notify = on_called, .is_exclusive = true, .is_for_validation = true}};
+    write_lock_wait(&scene.write_lock, &scene.client[0].ticket);
+    write_lock_poll(&scene.write_lock);
 }
 
 /* So many COMMITS leave the turn to two single writes. These end, and the next COMMITs ask for it. */
@@ -249,7 +250,7 @@ static void alternate(uint64_t commits)
     ask_for_commits();
     assert_false(send_write(1, "DELETE FROM t", false));
     assert_false(send_write(2, "DELETE FROM t", false));
-    turn_let_writes_pass(&scene.turn, commits);
+    write_lock_yield_to_writes(&scene.write_lock, commits);
     leave(0);
     ask_for_commits();
     leave(1);
@@ -274,7 +275,7 @@ TURN_TEST(commits_wait_only_briefly_for_single_writes_that_do_not_come)
     assert_int_equal(scene.client[0].state, NOT_CALLED);
 
     scene.now_us += SECOND_US / 100;
-    turn_poll(&scene.turn);
+    write_lock_poll(&scene.write_lock);
 
     assert_int_equal(scene.client[0].state, HAS_TURN);
 }

@@ -67,7 +67,7 @@ static void on_run(void *ctx, const struct batcher_run *run)
     s->run = *run;
     s->runs++;
     if (!s->holds_runs) {
-        batcher_ran(s->batcher, &(struct head_outcome){.end = HEAD_PENDING});
+        batcher_ran(s->batcher, &(struct speculative_outcome){.end = SPECULATIVE_PENDING});
     }
 }
 
@@ -722,12 +722,12 @@ static void hold(struct scene *s, unsigned n)
     submit(s, n);
 }
 
-static bool end_run(struct scene *s, enum head_end end, uint32_t position)
+static bool end_run(struct scene *s, enum speculative_end end, uint32_t position)
 {
-    const struct head_outcome outcome = {
+    const struct speculative_outcome outcome = {
         .end = end,
         .position = position,
-        .cost.why = {.code = end == HEAD_REFUSED ? Q_SQL : Q_OK, .text = "limit"}};
+        .cost.why = {.code = end == SPECULATIVE_REFUSED ? Q_SQL : Q_OK, .text = "limit"}};
     bool is_appended = batcher_ran(s->batcher, &outcome);
 
     poll(s);
@@ -753,7 +753,7 @@ BATCHER_TEST(exactly_the_bytes_that_have_run_are_appended_and_only_afterwards)
     size_t n = s->run.entry.n;
     memcpy(s->large, s->run.entry.p, n);
 
-    assert_true(end_run(s, HEAD_PENDING, 0));
+    assert_true(end_run(s, SPECULATIVE_PENDING, 0));
 
     assert_int_equal(s->consensus.entries[0].len, n);
     assert_memory_equal(s->consensus.entries[0].data, s->large, n);
@@ -764,7 +764,7 @@ BATCHER_TEST(a_command_that_passes_a_limit_fails_and_its_neighbours_run_again_in
 {
     hold(s, 3);
 
-    assert_false(end_run(s, HEAD_REFUSED, 1));
+    assert_false(end_run(s, SPECULATIVE_REFUSED, 1));
 
     expect(s, 1, Q_SQL, "limit");
     struct batch again = running_batch(s);
@@ -778,14 +778,14 @@ BATCHER_TEST(an_entry_that_is_too_large_as_a_whole_is_halved_until_one_command_i
 {
     hold(s, 4);
 
-    end_run(s, HEAD_REFUSED, HEAD_NO_COMMAND);
+    end_run(s, SPECULATIVE_REFUSED, SPECULATIVE_NO_COMMAND);
     assert_int_equal(running_batch(s).commands, 2);
-    end_run(s, HEAD_REFUSED, HEAD_NO_COMMAND);
+    end_run(s, SPECULATIVE_REFUSED, SPECULATIVE_NO_COMMAND);
     expect_pending(s, 0);
-    end_run(s, HEAD_REFUSED, HEAD_NO_COMMAND);
+    end_run(s, SPECULATIVE_REFUSED, SPECULATIVE_NO_COMMAND);
 
     expect(s, 0, Q_SQL, "limit");
-    end_run(s, HEAD_PENDING, 0);
+    end_run(s, SPECULATIVE_PENDING, 0);
     assert_int_equal(running_batch(s).commands, 2);
 }
 
@@ -793,10 +793,10 @@ BATCHER_TEST(a_command_that_rolls_the_transaction_back_gets_an_entry_of_its_own)
 {
     hold(s, 4);
 
-    end_run(s, HEAD_NOT_ALONE, 2);
+    end_run(s, SPECULATIVE_NOT_ALONE, 2);
 
     assert_int_equal(running_batch(s).commands, 2);
-    end_run(s, HEAD_PENDING, 0);
+    end_run(s, SPECULATIVE_PENDING, 0);
     assert_int_equal(running_batch(s).commands, 1);
 }
 
@@ -805,7 +805,7 @@ BATCHER_TEST(an_entry_whose_index_was_taken_during_its_run_runs_again_at_the_nex
     hold(s, 1);
     fake_append(&s->consensus, 2, LOG_BARRIER, "", 0);
 
-    assert_false(end_run(s, HEAD_PENDING, 0));
+    assert_false(end_run(s, SPECULATIVE_PENDING, 0));
 
     assert_int_equal(s->consensus.last, 1);
     assert_int_equal(s->runs, 1);
@@ -823,7 +823,7 @@ BATCHER_TEST(a_run_ends_with_the_leadership_and_nothing_was_done)
     expect(s, 0, Q_NOT_LEADER, NULL);
     assert_true(atomic_load(s->run.ends));
     lead_again(s);
-    assert_false(end_run(s, HEAD_PENDING, 0));
+    assert_false(end_run(s, SPECULATIVE_PENDING, 0));
     assert_int_equal(s->consensus.last, 0);
 }
 
@@ -843,7 +843,7 @@ BATCHER_TEST(no_entry_runs_behind_a_pending_one_of_an_earlier_term)
 BATCHER_TEST(no_entry_runs_behind_one_whose_pages_were_not_kept)
 {
     hold(s, 1);
-    assert_true(end_run(s, HEAD_PASSED, 0));
+    assert_true(end_run(s, SPECULATIVE_PASSED, 0));
     submit(s, 1);
     assert_int_equal(s->runs, 1);
 
@@ -869,11 +869,11 @@ BATCHER_TEST(an_entry_without_a_client_changes_the_sqlite_first)
 {
     hold(s, 2);
 
-    end_run(s, HEAD_CHANGES_SQLITE, 0);
+    end_run(s, SPECULATIVE_CHANGES_SQLITE, 0);
 
     assert_true(s->run.has_no_client);
     assert_int_equal(running_batch(s).commands, 1);
-    end_run(s, HEAD_PASSED, 0);
+    end_run(s, SPECULATIVE_PASSED, 0);
     apply(s, 1, 2, 1);
     poll(s);
     assert_false(s->run.has_no_client);
@@ -887,7 +887,7 @@ BATCHER_TEST(a_command_that_is_cancelled_during_its_run_may_still_be_done)
     assert_int_equal(batcher_cancel(s->batcher, &s->callers[0].command, &s->error), Q_UNKNOWN);
 
     assert_int_equal(batcher_last_index(s->batcher), 1);
-    assert_true(end_run(s, HEAD_PENDING, 0));
+    assert_true(end_run(s, SPECULATIVE_PENDING, 0));
 }
 
 /* Stop. */

@@ -206,14 +206,14 @@ static void expect_write_low(struct kit *k, const char *sql, const char *expecte
 /* Runs SQL as a leader with BYTES of stack, and drops the entry. Returns the refusal, or "". */
 static const char *refusal_with_stack(struct kit *k, size_t bytes, const char *sql)
 {
-    static struct head_outcome ran;
-    const struct head_limits limits = kit_wide_limits();
+    static struct speculative_outcome ran;
+    const struct speculative_limits limits = kit_wide_limits();
 
     LEAVE_STACK(bytes);
     kit_add(k, EXECUTE(sql));
-    ran = kit_run_ahead(k, 0, &limits, NULL);
-    store_drop_ahead(k->s, 0);
-    return ran.end == HEAD_REFUSED ? ran.cost.why.text : "";
+    ran = kit_run_speculatively(k, 0, &limits, NULL);
+    store_drop_pending(k->s, 0);
+    return ran.end == SPECULATIVE_REFUSED ? ran.cost.why.text : "";
 }
 
 static int apply_with_stack(struct kit *k, size_t bytes, struct error *e)

@@ -153,20 +153,20 @@ KIT_TEST(frequent_rollbacks_repeat_a_small_share_of_the_entries, set_up)
 
 /* ---- on the leader ---- */
 
-static struct head_outcome run_first(struct kit *k, unsigned pending, uint64_t memory)
+static struct speculative_outcome run_first(struct kit *k, unsigned pending, uint64_t memory)
 {
-    struct head_limits limits = kit_wide_limits();
+    struct speculative_limits limits = kit_wide_limits();
 
     limits.write.memory = memory;
-    return kit_run_ahead(k, pending, &limits, NULL);
+    return kit_run_speculatively(k, pending, &limits, NULL);
 }
 
 static void expect_too_much_memory(struct kit *k, const char *sql)
 {
     kit_add(k, REQUEST("INSERT INTO t VALUES (1)", sql));
-    const struct head_outcome ran = run_first(k, 0, UINT64_C(16) * MIB);
+    const struct speculative_outcome ran = run_first(k, 0, UINT64_C(16) * MIB);
 
-    assert_int_equal(ran.end, HEAD_REFUSED);
+    assert_int_equal(ran.end, SPECULATIVE_REFUSED);
     assert_says(ran.cost.why.text, "write-memory-max");
 }
 
@@ -176,23 +176,23 @@ KIT_TEST(an_entry_gets_no_further_command_once_its_results_are_large, set_up)
         kit_add(k, REQUEST(large_read));
     }
 
-    const struct head_outcome ran = run_first(k, 0, UINT64_C(64) * MIB);
+    const struct speculative_outcome ran = run_first(k, 0, UINT64_C(64) * MIB);
 
-    assert_int_equal(ran.end, HEAD_NOT_ALONE);
+    assert_int_equal(ran.end, SPECULATIVE_NOT_ALONE);
     assert_int_equal(ran.position, 1);
 }
 
 KIT_TEST(no_entry_runs_behind_pending_ones_with_large_results, set_up)
 {
     kit_add(k, REQUEST(large_read));
-    if (run_first(k, 0, UINT64_C(64) * MIB).end == HEAD_PASSED) {
+    if (run_first(k, 0, UINT64_C(64) * MIB).end == SPECULATIVE_PASSED) {
         skip(); /* with the system's SQLite, no entry is pending */
     }
     kit_add(k, REQUEST(large_read));
-    assert_int_equal(run_first(k, 1, UINT64_C(64) * MIB).end, HEAD_PENDING);
+    assert_int_equal(run_first(k, 1, UINT64_C(64) * MIB).end, SPECULATIVE_PENDING);
 
     kit_add(k, REQUEST("SELECT 1"));
-    assert_int_equal(run_first(k, 2, UINT64_C(64) * MIB).end, HEAD_TOO_EARLY);
+    assert_int_equal(run_first(k, 2, UINT64_C(64) * MIB).end, SPECULATIVE_TOO_EARLY);
 }
 
 KIT_TEST(the_limit_of_memory_counts_the_result, set_up)

@@ -366,30 +366,30 @@ GENERATED_TEST(no_table_that_the_program_opens_is_missed)
     assert_true(with_stores > STATEMENTS / 10 && without > STATEMENTS / 10);
 }
 
-static bool reads_row(const struct footprint *f, const char *name, int64_t id)
+static bool reads_row(const struct rw_set *f, const char *name, int64_t id)
 {
-    struct access row = {footprint_table(name, strlen(name)), ACCESS_READS, id, id};
+    struct access row = {rw_set_table(name, strlen(name)), ACCESS_READS, id, id};
 
-    return footprint_meets(f, ACCESS_READS, &(struct footprint){.access = &row, .count = 1}, ACCESS_READS);
+    return rw_set_meets(f, ACCESS_READS, &(struct rw_set){.access = &row, .count = 1}, ACCESS_READS);
 }
 
 /* Foreign keys are off, because a footprint does not count the lookup of a key as a read. Each constant id is
  * 7, so only a statement that scans can depend on row 8. */
 GENERATED_TEST(a_footprint_has_each_row_that_the_program_may_read)
 {
-    struct footprint_finder finder = {.into = NULL};
+    struct rw_tracker tracker = {.into = NULL};
     unsigned narrow = 0;
 
-    assert_int_equal(footprint_finder_update(&finder, w->db, w->digest, &(struct error){0}), 0);
+    assert_int_equal(rw_tracker_update(&tracker, w->db, w->digest, &(struct error){0}), 0);
     while (next_statement(w)) {
-        struct footprint f = {.is_unknown = false};
+        struct rw_set f = {.is_unknown = false};
         struct verdict verdicts[COUNT(tables)];
 
         for (int i = 1; i <= sqlite3_bind_parameter_count(w->statement); i++) {
             sqlite3_bind_int(w->statement, i, 7);
         }
-        finder.into = &f;
-        footprint_finder_statement(&finder, w->statement);
+        tracker.into = &f;
+        rw_tracker_statement(&tracker, w->statement);
         judge(w, verdicts);
         for (size_t i = 0; i < COUNT(tables) && !f.is_unknown; i++) {
             if ((verdicts[i].scans && !reads_row(&f, tables[i], 8)) ||
@@ -398,8 +398,8 @@ GENERATED_TEST(a_footprint_has_each_row_that_the_program_may_read)
             }
             narrow += verdicts[i].seeks_constant && !reads_row(&f, tables[i], 8);
         }
-        footprint_close(&f);
+        rw_set_close(&f);
     }
-    footprint_finder_close(&finder);
+    rw_tracker_close(&tracker);
     assert_true(narrow > STATEMENTS / 50);
 }

@@ -319,25 +319,25 @@ int kit_try(struct kit *k, struct error *e)
     return rc;
 }
 
-struct head_limits kit_wide_limits(void)
+struct speculative_limits kit_wide_limits(void)
 {
-    return (struct head_limits){.write = {.elapsed_ns = UINT64_MAX, .memory = 1 << 26, .bytes = 1 << 30},
-                                .room = UINT64_MAX};
+    return (struct speculative_limits){
+        .write = {.elapsed_ns = UINT64_MAX, .memory = 1 << 26, .bytes = 1 << 30}, .free_bytes = UINT64_MAX};
 }
 
-struct head_outcome kit_run_ahead(struct kit *k, unsigned ahead, const struct head_limits *limits,
-                                  struct buf *entry)
+struct speculative_outcome kit_run_speculatively(struct kit *k, unsigned ahead,
+                                                 const struct speculative_limits *limits, struct buf *entry)
 {
     struct store_entry run = {.index = kit_position(k).index + ahead + 1, .term = k->term};
     struct buf bytes = new_buf();
-    struct head_outcome outcome;
+    struct speculative_outcome outcome;
     struct error e;
 
     kit_build(k, run.index, &bytes);
     kit_begin(k);
     run.p = bytes.data;
     run.n = bytes.len;
-    must(store_run_ahead(k->s, &run, limits, &outcome, &e), &e);
+    must(store_run_speculatively(k->s, &run, limits, &outcome, &e), &e);
     if (entry != NULL) {
         buf_put_bytes(entry, bytes.data, bytes.len);
     }

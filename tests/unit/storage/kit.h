@@ -86,11 +86,11 @@ int kit_try(struct kit *k, struct error *e);
 void kit_build(struct kit *k, uint64_t index, struct buf *entry);
 void kit_begin(struct kit *k);
 /* Limits that no ordinary write reaches. */
-struct head_limits kit_wide_limits(void);
+struct speculative_limits kit_wide_limits(void);
 /* Runs the entry at the head, behind AHEAD pending ones, and begins the next. Appends its bytes to ENTRY,
  * unless that is NULL. */
-struct head_outcome kit_run_ahead(struct kit *k, unsigned ahead, const struct head_limits *limits,
-                                  struct buf *entry);
+struct speculative_outcome kit_run_speculatively(struct kit *k, unsigned ahead,
+                                                 const struct speculative_limits *limits, struct buf *entry);
 /* The result of command I of the last entry. */
 const char *kit_result(struct kit *k, unsigned i);
 

@@ -3,11 +3,11 @@
 
 #include "tests/unit/test.h"
 
-static void change_and_insert(struct footprint *f, int64_t account, int64_t id)
+static void change_and_insert(struct rw_set *f, int64_t account, int64_t id)
 {
-    assert_true(footprint_add(f, footprint_table("accounts", 8), ACCESS_READS, account, account));
-    assert_true(footprint_add(f, footprint_table("accounts", 8), ACCESS_CHANGES, account, account));
-    assert_true(footprint_add(f, footprint_table("history", 7), ACCESS_INSERTS, id, id));
+    assert_true(rw_set_add(f, rw_set_table("accounts", 8), ACCESS_READS, account, account));
+    assert_true(rw_set_add(f, rw_set_table("accounts", 8), ACCESS_CHANGES, account, account));
+    assert_true(rw_set_add(f, rw_set_table("history", 7), ACCESS_INSERTS, id, id));
 }
 
 /* The commits change the accounts 10, 20, 30 and so on. */
@@ -19,17 +19,17 @@ static bool loses_its_ids(int64_t account, int64_t commits)
     row_ids_init(&ids);
     row_ids_watch(&ids, true);
     int64_t id = row_ids_reserve(&ids, &holder, "history", 0, 1);
-    change_and_insert(&holder.footprint, account, id);
+    change_and_insert(&holder.rw_set, account, id);
     for (int64_t i = 1; i <= commits; i++) {
-        struct footprint commit = {.count = 0};
+        struct rw_set commit = {.count = 0};
 
         change_and_insert(&commit, 10 * i, id + 2 * i);
         row_ids_note_command(&ids, &commit);
-        footprint_close(&commit);
+        rw_set_close(&commit);
     }
     bool loses = row_ids_are_lost(&ids, &holder);
     row_ids_release(&ids, &holder);
-    footprint_close(&holder.footprint);
+    rw_set_close(&holder.rw_set);
     row_ids_close(&ids);
     return loses;
 }

@@ -143,25 +143,25 @@ static bool commit(struct kit *k, struct client *c)
 {
     struct buf command = {.max = SIZE_MAX};
     enum open_transaction_end end = send_line(c, "COMMIT");
-    enum open_transaction_check check = CHECK_PASSED;
+    enum validation_result check = VALIDATION_PASSED;
 
     if (end != OPEN_COMMITS) {
         return end == OPEN_IS_DONE;
     }
     if (!open_transaction_is_current(c->transaction, kit_position(k).index)) {
-        struct head *head = head_new(store_transactions(k->s));
+        struct validator *validator = validator_new(store_transactions(k->s));
 
-        assert_true(head_enter(head, true));
-        check = head_check(head, c->transaction, NULL);
-        head_leave(head);
-        head_free(head);
+        assert_true(validator_enter(validator, true));
+        check = validator_run(validator, c->transaction, NULL);
+        validator_leave(validator);
+        validator_free(validator);
     }
-    if (check == CHECK_PASSED) {
+    if (check == VALIDATION_PASSED) {
         open_transaction_put_commit(c->transaction, COMMAND_VERSION_MAX, kit_cursor(""), &command);
         assert_says(kit_answer(k, command), "write");
     }
-    assert_true(check == CHECK_PASSED || check == CHECK_CONFLICT);
-    return check == CHECK_PASSED;
+    assert_true(check == VALIDATION_PASSED || check == VALIDATION_CONFLICT);
+    return check == VALIDATION_PASSED;
 }
 
 static void take_step(struct kit *k, struct client *c, const char *const *lines)

@@ -98,8 +98,8 @@ static struct store_entry *form_entry(struct scene *s)
 /* Each look at the leader's clock takes a millisecond, so a limit of time stops a run at any place. */
 static void run_entry(struct scene *s)
 {
-    struct head_limits limits = kit_wide_limits();
-    struct head_outcome outcome;
+    struct speculative_limits limits = kit_wide_limits();
+    struct speculative_outcome outcome;
     struct error e;
 
     if (one_in(s, 6)) {
@@ -107,14 +107,14 @@ static void run_entry(struct scene *s)
     } else if (one_in(s, 8)) {
         limits.write.bytes = rng_between(&s->r, 1, 100000);
     } else if (one_in(s, 8)) {
-        limits.room = 0;
+        limits.free_bytes = 0;
     }
-    must(store_run_ahead(s->leader.s, form_entry(s), &limits, &outcome, &e), &e);
-    assert_in_range(outcome.end, HEAD_PENDING, HEAD_NOT_ALONE);
-    s->totals->pending += outcome.end == HEAD_PENDING;
-    s->totals->refused += outcome.end == HEAD_REFUSED;
-    s->count += outcome.end <= HEAD_PASSED;
-    s->must_apply = outcome.end == HEAD_PASSED;
+    must(store_run_speculatively(s->leader.s, form_entry(s), &limits, &outcome, &e), &e);
+    assert_in_range(outcome.end, SPECULATIVE_PENDING, SPECULATIVE_NOT_ALONE);
+    s->totals->pending += outcome.end == SPECULATIVE_PENDING;
+    s->totals->refused += outcome.end == SPECULATIVE_REFUSED;
+    s->count += outcome.end <= SPECULATIVE_PASSED;
+    s->must_apply = outcome.end == SPECULATIVE_PASSED;
 }
 
 /* The times in results differ, so their texts are compared. */

@@ -18,8 +18,8 @@ enum { MIB = 1024 * 1024 };
 
 struct scene {
     struct kit k;
-    struct head_limits limits;
-    struct head_outcome ran;
+    struct speculative_limits limits;
+    struct speculative_outcome ran;
     struct buf entry; /* the last one that has run */
 };
 
@@ -56,8 +56,8 @@ static void tear_down(struct scene *s)
 static bool run_added(struct scene *s)
 {
     buf_clear(&s->entry);
-    s->ran = kit_run_ahead(&s->k, 0, &s->limits, &s->entry);
-    return s->ran.end == HEAD_PENDING || s->ran.end == HEAD_PASSED;
+    s->ran = kit_run_speculatively(&s->k, 0, &s->limits, &s->entry);
+    return s->ran.end == SPECULATIVE_PENDING || s->ran.end == SPECULATIVE_PASSED;
 }
 
 static bool passes(struct scene *s, const char *sql)
@@ -80,7 +80,7 @@ static void commit(struct scene *s)
 /* The same connection runs the next write. */
 static void expect_next_write_to_work(struct scene *s)
 {
-    const struct head_limits limits = s->limits;
+    const struct speculative_limits limits = s->limits;
 
     s->limits = kit_wide_limits();
     assert_true(passes(s, "REPLACE INTO p VALUES (1)"));
@@ -95,7 +95,7 @@ static void expect_refused(struct scene *s, const char *sql, enum error_code cod
         commit(s);
         fail_msg("%s is not refused: %s", sql, kit_result(&s->k, 0));
     }
-    assert_int_equal(s->ran.end, HEAD_REFUSED);
+    assert_int_equal(s->ran.end, SPECULATIVE_REFUSED);
     assert_says(s->ran.cost.why.text, text);
     assert_int_equal(s->ran.cost.why.code, code);
     expect_next_write_to_work(s);
@@ -138,7 +138,7 @@ SCENE_TEST(an_entry_does_not_run_behind_one_that_the_store_has_not_seen)
 {
     kit_add(&s->k, EXECUTE("INSERT INTO log VALUES (1)"));
 
-    assert_int_equal(kit_run_ahead(&s->k, 1, &s->limits, NULL).end, HEAD_TOO_EARLY);
+    assert_int_equal(kit_run_speculatively(&s->k, 1, &s->limits, NULL).end, SPECULATIVE_TOO_EARLY);
 }
 
 SCENE_TEST(a_crash_loses_only_pending_entries)
@@ -169,11 +169,11 @@ SCENE_TEST(pages_are_not_kept_if_the_disk_cannot_hold_them_twice)
 {
     s->k.config.cache_bytes = 64 * 1024;
     kit_reopen(&s->k);
-    s->limits.room = MIB;
+    s->limits.free_bytes = MIB;
 
     assert_true(passes(s, "INSERT INTO log VALUES (zeroblob(700000))"));
 
-    assert_int_equal(s->ran.end, HEAD_PASSED);
+    assert_int_equal(s->ran.end, SPECULATIVE_PASSED);
     commit(s);
     expect_read(&s->k, "SELECT length(a) AS n FROM log", "rows n | 700000");
 }
@@ -204,12 +204,12 @@ SCENE_TEST(ids_that_are_watched_only_after_the_run_are_noted_at_the_commit)
 
 KIT_TEST(a_full_disk_at_the_commit_keeps_the_entry_for_a_retry, kit_open_faulty)
 {
-    const struct head_limits limits = kit_wide_limits();
+    const struct speculative_limits limits = kit_wide_limits();
     struct buf entry = {.max = SIZE_MAX};
     struct error e;
     RUN(k, "CREATE TABLE t (a)");
     kit_add(k, EXECUTE("INSERT INTO t VALUES (1)"));
-    kit_run_ahead(k, 0, &limits, &entry);
+    kit_run_speculatively(k, 0, &limits, &entry);
 
     faulty_vfs_fail_writes(SQLITE_FULL);
     assert_int_equal(store_apply(k->s, 2, k->term, entry.data, entry.len, &k->results, &e), Q_NO_SPACE);
@@ -223,7 +223,7 @@ KIT_TEST(a_full_disk_at_the_commit_keeps_the_entry_for_a_retry, kit_open_faulty)
 /* After a new schema, SQLite reads it inside the next transaction, and does not report a failure of that. */
 KIT_TEST(a_read_that_fails_while_pages_are_stored_commits_none_of_them, kit_open_faulty)
 {
-    const struct head_limits limits = kit_wide_limits();
+    const struct speculative_limits limits = kit_wide_limits();
     struct buf schema = {.max = SIZE_MAX}, row = {.max = SIZE_MAX};
     struct error e;
     bool has_failed = true, has_pages = false; /* the system's SQLite keeps no pages */
@@ -237,9 +237,9 @@ KIT_TEST(a_read_that_fails_while_pages_are_stored_commits_none_of_them, kit_open
         buf_clear(&schema);
         buf_clear(&row);
         kit_add(k, EXECUTE("DROP TABLE IF EXISTS u; CREATE TABLE u (a)"));
-        kit_run_ahead(k, 0, &limits, &schema);
+        kit_run_speculatively(k, 0, &limits, &schema);
         kit_add(k, EXECUTE("INSERT INTO t VALUES (1)"));
-        has_pages = kit_run_ahead(k, 1, &limits, &row).end == HEAD_PENDING;
+        has_pages = kit_run_speculatively(k, 1, &limits, &row).end == SPECULATIVE_PENDING;
         must(store_apply(k->s, index + 1, k->term, schema.data, schema.len, &k->results, &e), &e);
 
         faulty_vfs_fail_read(++nth);
@@ -340,7 +340,7 @@ SCENE_TEST(a_write_can_be_stopped_at_any_place)
             looks += 1 + looks / 64;
             s->limits.write.elapsed_ns = looks * MS;
         } while (!passes(s, writes[i]) && s->ran.cost.too_long);
-        assert_in_range(s->ran.end, HEAD_PENDING, HEAD_PASSED);
+        assert_in_range(s->ran.end, SPECULATIVE_PENDING, SPECULATIVE_PASSED);
         expect_read(&s->k, "SELECT count(*) FROM t", "rows count(*) | 3");
     }
 }
@@ -357,7 +357,7 @@ static void expect_after_all_stops(struct scene *s, struct buf command, const ch
         s->limits.write.elapsed_ns += MS;
     } while (!run_added(s) && s->ran.cost.too_long);
     buf_close(&command);
-    assert_in_range(s->ran.end, HEAD_PENDING, HEAD_PASSED);
+    assert_in_range(s->ran.end, SPECULATIVE_PENDING, SPECULATIVE_PASSED);
     commit(s);
     assert_string_equal(kit_result(&s->k, 0), shown);
 }
@@ -444,7 +444,7 @@ static void stop_runs_while_the_cache_spills(struct scene *s)
         s->limits.write.elapsed_ns = looks * MS;
         expect_next_write_to_work(s);
     } while (!passes(s, "DELETE FROM t WHERE id % 3 = 1") && s->ran.cost.too_long);
-    assert_in_range(s->ran.end, HEAD_PENDING, HEAD_PASSED);
+    assert_in_range(s->ran.end, SPECULATIVE_PENDING, SPECULATIVE_PASSED);
 }
 
 SCENE_TEST(a_run_that_is_stopped_while_the_cache_spills_leaves_no_error_for_the_next_write)
@@ -657,7 +657,7 @@ SCENE_TEST(a_write_that_is_large_only_by_its_random_numbers_is_refused_with_exac
         if (passes(s, sql)) {
             commit(s);
         }
-        refused += s->ran.end == HEAD_REFUSED;
+        refused += s->ran.end == SPECULATIVE_REFUSED;
     }
 
     assert_in_range(refused, 1, 15);
@@ -671,9 +671,9 @@ SCENE_TEST(a_write_that_is_large_only_by_the_pending_entry_before_it_is_refused)
     assert_true(passes(s, "UPDATE p SET id = 2000000"));
     kit_add(&s->k, EXECUTE("INSERT INTO log SELECT zeroblob(id) FROM p"));
 
-    enum head_end end = kit_run_ahead(&s->k, 1, &s->limits, NULL).end;
+    enum speculative_end end = kit_run_speculatively(&s->k, 1, &s->limits, NULL).end;
 
-    assert_int_equal(end, build_pinned() != 0 ? HEAD_REFUSED : HEAD_TOO_EARLY);
+    assert_int_equal(end, build_pinned() != 0 ? SPECULATIVE_REFUSED : SPECULATIVE_TOO_EARLY);
     commit(s);
     expect_read(&s->k, "SELECT id FROM p", "rows id:INTEGER | 2000000");
 }
@@ -683,7 +683,7 @@ static void expect_refusal_for_room(struct scene *s)
     static const char many[] = ENDLESS "INSERT INTO t (a) SELECT randomblob(1000) FROM c LIMIT 2000";
     struct stat wal;
 
-    s->limits.write.bytes = s->limits.room = MIB;
+    s->limits.write.bytes = s->limits.free_bytes = MIB;
     expect_refused(s, many, Q_NO_SPACE, "write-disk-max");
     s->limits.write.bytes = 64 * MIB;
     assert_true(passes(s, many));
@@ -735,7 +735,7 @@ SCENE_TEST(a_write_that_ends_the_transaction_needs_an_entry_of_its_own)
 
     assert_false(run_added(s));
 
-    assert_int_equal(s->ran.end, HEAD_NOT_ALONE);
+    assert_int_equal(s->ran.end, SPECULATIVE_NOT_ALONE);
     assert_int_equal(s->ran.position, 1);
     expect_next_write_to_work(s);
     assert_true(passes(s, rolls_back));
@@ -743,9 +743,9 @@ SCENE_TEST(a_write_that_ends_the_transaction_needs_an_entry_of_its_own)
 
 KIT_TEST(a_run_that_the_disk_fails_is_an_error_of_the_node, kit_open_faulty)
 {
-    const struct head_limits limits = kit_wide_limits();
+    const struct speculative_limits limits = kit_wide_limits();
     struct buf entry = {.max = SIZE_MAX};
-    struct head_outcome outcome;
+    struct speculative_outcome outcome;
     struct error e;
     k->config.cache_bytes = 64 * 1024;
     kit_reopen(k);
@@ -754,7 +754,7 @@ KIT_TEST(a_run_that_the_disk_fails_is_an_error_of_the_node, kit_open_faulty)
     kit_build(k, 2, &entry);
 
     faulty_vfs_fail_read(100);
-    int rv = store_run_ahead(
+    int rv = store_run_speculatively(
         k->s, &(struct store_entry){.index = 2, .term = k->term, .p = entry.data, .n = entry.len}, &limits,
         &outcome, &e);
 

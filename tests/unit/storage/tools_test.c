@@ -354,10 +354,10 @@ KIT_TEST(the_first_write_of_a_cluster_survives_an_index_on_a_table_of_fts5, kit_
 {
     static const char sql[] = "CREATE VIRTUAL TABLE f USING fts5(a); CREATE INDEX i ON f_data (abs(id));"
                               "INSERT INTO f VALUES (1)";
-    const struct head_limits limits = kit_wide_limits();
+    const struct speculative_limits limits = kit_wide_limits();
 
     kit_add(k, EXECUTE(sql));
-    assert_in_range(kit_run_ahead(k, 0, &limits, NULL).end, HEAD_PENDING, HEAD_PASSED);
+    assert_in_range(kit_run_speculatively(k, 0, &limits, NULL).end, SPECULATIVE_PENDING, SPECULATIVE_PASSED);
 
     expect_write(k, sql, "...index i refers to an internal table of FTS5...");
 }
