@@ -104,6 +104,10 @@ static inline bool write_lock_is_requested(const struct write_lock_ticket *ticke
 {
     return ticket->state == TICKET_WAITING || ticket->state == TICKET_GRANTED;
 }
+static inline bool write_lock_is_queued(const struct write_lock_ticket *ticket)
+{
+    return ticket->state == TICKET_WAITING;
+}
 static inline bool write_lock_is_passed_on(const struct write_lock_ticket *ticket)
 {
     return ticket->state == TICKET_PASSED_ON;

@@ -150,7 +150,7 @@ static int take_other_attempt(struct runner *r, struct cursor result, struct err
     struct cursor body;
 
     if (r->passed.kind == PASSED_TRANSACTION) {
-        return transactions_take_response(&r->part, result, e);
+        return transaction_part_take_response(&r->part, result, e);
     }
     if (skip_record_find(result, &body)) {
         return attempt_take_skip(a, body, e);

@@ -248,7 +248,7 @@ static void send_to_leader(struct routed_request *q, uint64_t leader)
         return;
     }
     q->sent_ms = now_ms(q);
-    q->deadline_ms = now_ms(q) + 2 * (q->request->body.timeout_ms + transactions_timeout_ms(c));
+    q->deadline_ms = now_ms(q) + 2 * (q->request->body.timeout_ms + txn_timeout_ms(c));
     if (leader == c->id) {
         set_state(q, SERVED);
         q->waiter.done = on_served;
@@ -398,12 +398,12 @@ static bool is_late(struct routed_request *q)
     const struct context *c = q->owner->context;
     struct long_write_view writes[LONG_WRITES_MAX];
 
-    if (q->state == SEEKING || now_ms(q) + transactions_timeout_ms(c) < q->deadline_ms) {
+    if (q->state == SEEKING || now_ms(q) + txn_timeout_ms(c) < q->deadline_ms) {
         return false;
     }
     if (q->request->body.requester.is_patient && now_ms(q) < q->sent_ms + 3 * long_writes_patience_ms(c) &&
         long_writes_list(c->long_writes, writes) > 0) {
-        q->deadline_ms = now_ms(q) + transactions_timeout_ms(c) + q->request->body.timeout_ms;
+        q->deadline_ms = now_ms(q) + txn_timeout_ms(c) + q->request->body.timeout_ms;
     }
     return now_ms(q) >= q->deadline_ms;
 }

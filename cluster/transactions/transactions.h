@@ -49,12 +49,14 @@
 #include "cluster/transactions/validation_queue.h"
 
 enum {
-    TRANSACTIONS_READING_MAX = 32,     /* read-only transactions that are open at a time */
+    TRANSACTIONS_READ_ONLY_MAX = 32,   /* read-only transactions that are open at a time */
     TRANSACTIONS_CONCURRENT_MAX = 256, /* concurrent and deferred ones together */
     TRANSACTIONS_FAILURES_KEPT = 256,
     TRANSACTIONS_KINDS = 4,
     TRANSACTIONS_COUNTERS = 8,
 };
+
+struct txn;
 
 /* The owner provides the memory and sets the first part; the rest starts zeroed. */
 struct transactions {
@@ -72,7 +74,9 @@ struct transactions {
     bool uses_side_thread;             /* true while a transaction runs on ENV_SIDE_TRIAL */
     const char *broken;                /* see transitions.h */
     uint64_t concurrent_ms;            /* when a concurrent transaction was last open */
-    struct validation_queue commits;
+    void (*wake)(struct context *);
+    void (*resume)(struct txn *);
+    struct validation_queue validation_queue;
     struct predictor predictor;
     struct leader_check leader_check;
     struct read_locks locks;
@@ -102,14 +106,14 @@ struct transaction_part {
 
     /* Private. */
     struct transactions *owner;
-    struct led_transaction *transaction;
+    struct txn *transaction;
     uint64_t term; /* the term in which the part arrived */
 };
 
 /* Runs the next steps of PART: its stream is OPEN, or the next step is a BEGIN or a SAVEPOINT. */
 void transactions_run(struct transactions *ts, struct transaction_part *part);
 /* Another attempt has taken the key of PART, with this RESULT. PART adopts the result. Errors: Q_CONFLICT. */
-int transactions_take_response(struct transaction_part *part, struct cursor result, struct error *e);
+int transaction_part_take_response(struct transaction_part *part, struct cursor result, struct error *e);
 /* True if this node has an open transaction of the stream. */
 bool transactions_has(const struct transactions *ts, const uint8_t id[STREAM_ID_BYTES], uint64_t account);
 /* Call when PART's client has left. If PART is waiting to begin, it ends now, with Q_TIMEOUT. A statement of
@@ -128,6 +132,6 @@ bool transactions_idle(const struct transactions *ts);
 /* As replica_check_state(). It includes the COMMITs, the drain, and the exclusive tickets of the turn. */
 const char *transactions_check_state(const struct transactions *ts);
 /* How long a transaction may be open. */
-uint64_t transactions_timeout_ms(const struct context *c);
+uint64_t txn_timeout_ms(const struct context *c);
 
 #endif
