@@ -12,6 +12,7 @@
 #include "cluster/streams/runner.h"
 #include "cluster/streams/stream_server.h"
 #include "cluster/transactions/transactions.h"
+#include "cluster/transactions/txn_invariants.h"
 #include "storage/command/result_spill.h"
 
 /* A request waits for a leader for this many election timeouts. Then it fails: its client may know a better
@@ -468,7 +469,7 @@ static const char *check_state(const struct replica_part *part)
     if (broken == NULL) {
         broken = stream_server_check_state(&s->server);
     }
-    return broken != NULL ? broken : transactions_check_state(&s->transactions);
+    return broken != NULL ? broken : txn_invariants_check(&s->transactions);
 }
 
 /* ---- the part of the replica ---- */

@@ -1,0 +1,106 @@
+#include "cluster/transactions/exclusive.h"
+
+#include <assert.h>
+
+#include "cluster/context/command_version.h"
+
+/* ---- holding the write lock ---- */
+
+void exclusive_upgrade(struct txn *t)
+{
+    assert(t->state == TXN_BLOCKED);
+    metric_add(&t->owner->counters[C_UPGRADED], t->kind == TXN_CONCURRENT);
+    t->kind = TXN_EXCLUSIVE;
+    open_transaction_make_exclusive(t->open);
+    t->owner->resume(t);
+}
+
+void exclusive_renew_timeout(struct txn *t, uint64_t rows)
+{
+    if (rows >= t->renewed_rows + OPEN_TRANSACTION_BULK_ROWS) {
+        t->renewed_ms = txn_now_ms(t);
+        t->renewed_rows = rows;
+        t->renewed_exempt_ms = t->exempt_ms;
+    }
+}
+
+/* True if T is exclusive, and must give way to a waiting write. If its account may only call, it holds the
+ * write lock just to validate its reads. */
+bool exclusive_is_overdue(const struct txn *t)
+{
+    const struct write_lock *write_lock = t->owner->context->write_lock;
+
+    return t->kind == TXN_EXCLUSIVE &&
+           (t->only_calls ? write_lock_is_held_long(write_lock) && write_lock_is_wanted(write_lock)
+                          : write_lock_is_overdue(write_lock, txn_exempt_ms(t)));
+}
+
+/* True if T has the turn, and other clients want it now, or probably will before T ends. */
+bool exclusive_is_contended(const struct txn *t)
+{
+    return t->kind == TXN_EXCLUSIVE &&
+           (write_lock_waiters(t->owner->context->write_lock) > 0 || t->chain.has_inherited);
+}
+
+/* ---- passing the write lock on ---- */
+
+uint32_t exclusive_group_size(const struct txn *t)
+{
+    return exclusive_is_contended(t) ? (uint32_t)write_lock_waiters(t->owner->context->write_lock) / 2 + 1
+                                     : 0;
+}
+
+/* Without a successor, the COMMIT of T would wait in vain for others. */
+void exclusive_offer_lock(struct txn *t)
+{
+    struct context *c = t->owner->context;
+
+    write_lock_poll(c->write_lock);
+    if (t->commit.wanted_commands > 0 && !write_lock_is_passed_on(&t->ticket)) {
+        batcher_hurry(c->batcher);
+    }
+}
+
+/* True if the connection of T has all that was written, but for the COMMITs of its chain. Otherwise:
+ * 1. T takes its snapshot. Then a put into a queue is acknowledged, which needs no turn.
+ * 2. Another transaction begins, and inherits that snapshot.
+ * 3. It misses the message, and what a trigger of that put has written. */
+static bool has_all_other_writes(const struct txn *t)
+{
+    return open_transaction_work(t->open).index >= batcher_unchained_index(t->owner->context->batcher);
+}
+
+bool exclusive_passes_lock_on(struct write_lock_ticket *ticket, struct write_lock_ticket *next_ticket)
+{
+    struct txn *t = CONTAINER_OF(ticket, struct txn, ticket);
+    struct txn *next = CONTAINER_OF(next_ticket, struct txn, ticket);
+
+    return t->is_submitted && txn_is_in_term(t) && next->term == t->term && !txn_is_held_back(next) &&
+           has_all_other_writes(t) && chain_pass_on(&t->chain, &next->chain);
+}
+
+/* ---- the successor ---- */
+
+bool exclusive_waits_for_predecessor(const struct txn *t)
+{
+    return t->chain.predecessor != NULL && !t->chain.is_orphan &&
+           (t->end == OPEN_NEEDS_PREDECESSOR ||
+            chain_withholds(&t->chain, &t->part->attempt.run, &t->first_step));
+}
+
+void exclusive_settle_request(struct txn *t)
+{
+    struct transaction_part *part = t->part;
+    struct stream_run *run = &part->attempt.run;
+
+    if (t->chain.is_orphan) {
+        bool is_known =
+            command_version_has(command_version_next(t->owner->context), ABILITY_FAILED_PREDECESSOR);
+
+        stream_run_rewind(run, &t->first_step);
+        stream_fail(&run->stream, is_known ? STREAM_ORPHANED : STREAM_CHANGED);
+    } else if (t->chain.has_inherited) {
+        attempt_note_index(&part->attempt,
+                           txn_applied_index(t->owner)); /* it has seen more than its snapshot */
+    }
+}

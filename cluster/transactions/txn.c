@@ -1,0 +1,78 @@
+#include "cluster/transactions/txn.h"
+
+#include "cluster/context/handover.h"
+
+enum {
+    ABANDONED_MS = 3000, /* for the client of a running migration to repeat its request, after it has left */
+    LONG_MS = 250,       /* no transaction that may only read waits for a statement that has run this long */
+};
+
+/* A request that needs a thread passes through RUNNING and BLOCKED in one event. COMMITTING is followed by
+ * BLOCKED if the check of the COMMIT needs the turn. */
+const struct transitions txn_transitions[TXN_STATES] = {
+    TRANSITIONS_FROM("transactions", TXN_WAITING, TXN_RUNNING),
+    TRANSITIONS_FROM("transactions", TXN_IDLE, TXN_RUNNING, TXN_DISCARDING),
+    TRANSITIONS_FROM("transactions", TXN_BLOCKED, TXN_BLOCKED, TXN_RUNNING, TXN_COMMITTING, TXN_DISCARDING),
+    TRANSITIONS_FROM("transactions", TXN_RUNNING, TXN_IDLE, TXN_BLOCKED, TXN_CONFIRMING, TXN_COMMITTING,
+                     TXN_DISCARDING),
+    TRANSITIONS_FROM("transactions", TXN_CONFIRMING, TXN_IDLE, TXN_BLOCKED, TXN_CONFIRMING, TXN_COMMITTING,
+                     TXN_DISCARDING),
+    TRANSITIONS_FROM("transactions", TXN_COMMITTING, TXN_BLOCKED, TXN_DISCARDING),
+    TRANSITIONS_LAST("transactions", TXN_DISCARDING),
+};
+
+const struct error txn_not_leader = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
+
+bool txn_node_leads(const struct context *c)
+{
+    return consensus_leads(c->consensus) && !context_is_stopping(c);
+}
+
+bool txn_is_in_term(const struct txn *t)
+{
+    return txn_node_leads(t->owner->context) && consensus_term(t->owner->context->consensus) == t->term;
+}
+
+bool txn_is_held_back(struct txn *t)
+{
+    struct transactions *ts = t->owner;
+
+    return handover_blocks_transactions(ts->context) ||
+           (t->kind != TXN_READ_ONLY && reruns_hold(&ts->reruns, ts->context, t->id));
+}
+
+bool txn_runs_long(const struct txn *t)
+{
+    return t->is_on_thread && txn_now_ms(t) - t->run_ms >= LONG_MS;
+}
+
+/* True if the client of T's request has left, and has not repeated it in time. */
+bool txn_is_abandoned(const struct txn *t)
+{
+    return t->abandoned_ms != 0 && txn_now_ms(t) - t->abandoned_ms >= ABANDONED_MS;
+}
+
+/* The time for which the statements of a migration have run. It counts neither for the turn nor for the
+ * timeout of the transaction. A request has at most its own timeout, unless its client is patient. */
+uint64_t txn_exempt_ms(const struct txn *t)
+{
+    uint64_t running = 0, most = long_writes_patience_ms(t->owner->context);
+
+    if (t->is_on_thread && open_transaction_migrates(t->open)) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only a request runs on a thread */
+        const struct stream_request_body *body = t->part->attempt.body;
+
+        running = txn_now_ms(t) - t->run_ms;
+        running = body->requester.is_patient || running < body->timeout_ms ? running : body->timeout_ms;
+    }
+    most = most > t->exempt_ms ? most : t->exempt_ms; /* a vacuum may have made the database smaller */
+    return t->exempt_ms + running < most ? t->exempt_ms + running : most;
+}
+
+void txn_explain_lock_wait(const struct context *c, uint64_t ms, struct error *ret_why)
+{
+    if (!long_writes_explain_wait(c->long_writes, ms, ret_why)) {
+        error_set(ret_why, Q_BUSY, WRITE_LOCK_BUSY ": other transactions had the turn to write for %.1f s",
+                  (double)ms / 1000);
+    }
+}

@@ -1,0 +1,247 @@
+#include "cluster/transactions/txn_run.h"
+
+#include <assert.h>
+
+#include "cluster/context/clocks.h"
+#include "cluster/disk/capacity.h"
+#include "cluster/transactions/concurrent.h"
+#include "cluster/transactions/deferred.h"
+#include "cluster/transactions/exclusive.h"
+#include "cluster/transactions/txn_commit.h"
+#include "cluster/transactions/txn_end.h"
+
+/* ---- confirming the leader ---- */
+
+bool txn_is_confirmed(struct txn *t)
+{
+    t->is_confirmed = t->is_confirmed || leader_check_confirms(&t->owner->leader_check, &t->began);
+    return t->is_confirmed;
+}
+
+/* True if a majority must confirm the leader before the client is answered. Otherwise:
+ * 1. This node is deposed without noticing, and the new leader acknowledges a write.
+ * 2. A transaction begins here, reads the old rows, and ends without a log entry.
+ * 3. Its client acts on rows that lack an acknowledged write. */
+static bool txn_must_confirm(struct txn *t)
+{
+    bool ends_without_entry = t->end == OPEN_IS_DONE || t->end == OPEN_ENDED;
+
+    return open_transaction_work(t->open).has_run && (t->began_as != TXN_CONCURRENT || ends_without_entry) &&
+           !txn_is_confirmed(t);
+}
+
+/* A concurrent transaction that begins with a read may end without an entry. If it is the only one, no other
+ * transaction's entry will confirm the leader for it. */
+static bool confirms_early(const struct txn *t)
+{
+    return t->began_as != TXN_CONCURRENT ||
+           (transaction_part_next_step(t->part) == STEP_READ && !open_transaction_work(t->open).has_run &&
+            t->owner->open[TXN_CONCURRENT] == 1);
+}
+
+static void begin_confirming(struct txn *t)
+{
+    txn_set_state(t, TXN_CONFIRMING);
+    t->wait_began_ms = txn_now_ms(t);
+    list_push(&t->owner->blocked, &t->blocked);
+}
+
+/* ---- after a run ---- */
+
+/* The next step of T is its COMMIT, or needs the turn. */
+static void commit_or_upgrade(struct txn *t)
+{
+    struct transactions *ts = t->owner;
+    bool is_concurrent = t->kind == TXN_CONCURRENT;
+
+    list_remove(&t->blocked);
+    if (is_concurrent && concurrent_wait_for_ids(t)) {
+        return;
+    }
+    if (t->end == OPEN_NEEDS_WRITE_LOCK) {
+        concurrent_upgrade(t);
+    } else {
+        txn_commit(t);
+        ts->wakes_again = ts->wakes_again || (is_concurrent && !list_empty(&ts->blocked));
+        txn_wake_if_released(ts);
+    }
+}
+
+/* The steps of T's request have ended, or the next one is its COMMIT. */
+void txn_run_finish(struct txn *t)
+{
+    struct transaction_part *part = t->part;
+    struct error e = txn_not_leader;
+
+    assert((t->state == TXN_RUNNING || t->state == TXN_CONFIRMING) && part != NULL);
+    struct stream_run *run = &part->attempt.run;
+    list_remove(&t->blocked);
+    if (!txn_is_in_term(t) || stream_run_check(run, &e) != 0) {
+        txn_end_failed(t, e.code == Q_NOT_LEADER ? STREAM_OTHER_LEADER : STREAM_LOST);
+        transaction_part_finish(part, &e);
+        return;
+    }
+    if (exclusive_waits_for_predecessor(t)) {
+        begin_confirming(t);
+        batcher_hurry(t->owner->context->batcher);
+        return;
+    }
+    exclusive_settle_request(t);
+    if (t->is_aborted && run->stream.phase == STREAM_OPEN) {
+        stream_fail(&run->stream, t->failure);
+    }
+    if (run->stream.phase == STREAM_FAILED) {
+        txn_end_failed(t, run->stream.failure);
+    } else if (t->end == OPEN_IS_LONG || t->end == OPEN_NEEDS_PREDECESSOR) {
+        txn_run_resume(t);
+        return;
+    } else if (t->end == OPEN_NEEDS_WRITE_LOCK && t->kind == TXN_DEFERRED) {
+        deferred_upgrade(t);
+        return;
+    } else if (t->end == OPEN_NEEDS_WRITE_LOCK || (t->end == OPEN_COMMITS && !txn_must_confirm(t))) {
+        commit_or_upgrade(t);
+        return;
+    } else if (txn_must_confirm(t)) {
+        begin_confirming(t);
+        if (!leader_check_has_entry(&t->owner->leader_check, &t->began)) {
+            leader_check_ask(&t->owner->leader_check, &t->began); /* with an entry, the next poll asks */
+        }
+        return;
+    } else if (t->end != OPEN_CONTINUES) {
+        txn_end(t, t->end == OPEN_IS_DONE ? C_COMMITTED : C_ROLLED_BACK);
+    } else {
+        txn_set_state(t, TXN_IDLE);
+        t->request++;
+        t->part = NULL;
+        part->transaction = NULL;
+    }
+    transaction_part_finish(part, NULL);
+}
+
+static void run_done(struct env_work *work)
+{
+    struct txn *t = CONTAINER_OF(work, struct txn, work);
+    const struct open_transaction_work done = open_transaction_work(t->open);
+
+    assert(t->state == TXN_RUNNING);
+    attempt_note_index(&t->part->attempt, done.index);
+    t->exempt_ms = txn_exempt_ms(t);
+    t->owner->exclusive_runs -= t->is_on_thread && t->kind == TXN_EXCLUSIVE;
+    if (t->is_on_thread && work->thread == ENV_SIDE_TRIAL) {
+        t->owner->uses_side_thread = false;
+    }
+    t->is_on_thread = false;
+    if (t->kind == TXN_EXCLUSIVE) {
+        exclusive_renew_timeout(t, done.rows_affected);
+    }
+    txn_run_finish(t);
+}
+
+/* ---- starting a run ---- */
+
+static void run_on_thread(struct env_work *work)
+{
+    struct txn *t = CONTAINER_OF(work, struct txn, work);
+
+    if (work->brief_ms > 0 && open_transaction_work(t->open).is_long) {
+        work->again = true;
+        return;
+    }
+    t->end = open_transaction_run(t->open, &t->part->attempt.run, t->time_ms, t->disk_bytes);
+}
+
+/* Acquires what the next steps of T need. Returns false if T must wait. */
+static bool may_run(struct txn *t)
+{
+    if (txn_applied_index(t->owner) < t->read_index) {
+        return false;
+    }
+    if (t->kind == TXN_READ_ONLY || t->kind == TXN_EXCLUSIVE || t->end == OPEN_IS_LONG) {
+        return true;
+    }
+
+    return t->kind == TXN_DEFERRED ? deferred_may_run(t) : concurrent_may_run(t);
+}
+
+/* A transaction that may only read must not wait behind a long statement. */
+static enum env_thread choose_thread(const struct txn *t)
+{
+    bool is_long = open_transaction_work(t->open).is_long;
+
+    if (t->kind == TXN_EXCLUSIVE ||
+        (t->kind == TXN_CONCURRENT && !is_long && t->owner->exclusive_runs == 0)) {
+        return ENV_TRANSACTION;
+    }
+    return is_long && write_lock_is_granted(&t->ticket) && !t->owner->uses_side_thread ? ENV_SIDE_TRIAL
+                                                                                       : ENV_READER;
+}
+
+/* Sends the request of T to a thread, or leaves it blocked. */
+void txn_run_resume(struct txn *t)
+{
+    struct context *c = t->owner->context;
+    bool full;
+
+    txn_set_state(t, TXN_BLOCKED);
+    if (!may_run(t)) {
+        if (write_lock_is_queued(&t->ticket)) {
+            list_remove(&t->blocked);
+        } else {
+            txn_block(t);
+        }
+        return;
+    }
+    list_remove(&t->blocked);
+    if (confirms_early(t) && !txn_is_confirmed(t)) {
+        leader_check_ask(&t->owner->leader_check, &t->began);
+    }
+    if (t->chain.predecessor == NULL) {
+        open_transaction_settle(t->open);
+    }
+    enum env_thread thread = choose_thread(t);
+    txn_set_state(t, TXN_RUNNING);
+    t->owner->exclusive_runs += t->kind == TXN_EXCLUSIVE;
+    t->owner->uses_side_thread = t->owner->uses_side_thread || thread == ENV_SIDE_TRIAL;
+    t->is_on_thread = true;
+    t->run_ms = txn_now_ms(t);
+    t->time_ms = clocks_time_ms(c->clocks);
+    t->disk_bytes = capacity_for_write(c, true, &full);
+    t->work = (struct env_work){.run = run_on_thread,
+                                .done = run_done,
+                                .thread = thread,
+                                .is_urgent = thread == ENV_TRANSACTION,
+                                .holds_up_others = exclusive_is_contended(t)};
+    env_run(c->env, &t->work);
+}
+
+void txn_run_request(struct txn *t, struct transaction_part *part)
+{
+    assert(t->state == TXN_IDLE || t->state == TXN_WAITING);
+    txn_set_state(t, TXN_RUNNING);
+    t->part = part;
+    t->active_ms = txn_now_ms(t);
+    t->abandoned_ms = 0;
+    t->only_calls = part->attempt.run.rights != NULL && !rights_have(part->attempt.run.rights, RIGHT_EXECUTE);
+    t->end = OPEN_CONTINUES;
+    t->first_step = stream_run_mark(&part->attempt.run);
+    part->transaction = t;
+    if (t->began_as == TXN_DEFERRED) {
+        predictor_add_request(&t->owner->predictor, &t->early->trace, part->attempt.run.left);
+    }
+    if (open_transaction_run_at_once(t->open, &part->attempt.run, &t->end)) {
+        run_done(&t->work);
+    } else {
+        txn_run_resume(t);
+    }
+}
+
+void txn_run_wake(struct txn *t)
+{
+    if (t->state == TXN_BLOCKED && t->waits_for_ids) {
+        commit_or_upgrade(t);
+    } else if (t->state == TXN_BLOCKED) {
+        txn_run_resume(t);
+    } else if (t->state == TXN_CONFIRMING && !exclusive_waits_for_predecessor(t) && !txn_must_confirm(t)) {
+        txn_run_finish(t);
+    }
+}
