@@ -144,7 +144,8 @@ TURN_TEST(a_wrong_transition_is_reported_and_stops_nothing)
 
     assert_true(write_lock_take_for(&scene.write_lock, &scene.client[0].ticket, &recount));
 
-    assert_non_null(strstr(write_lock_check_state(&scene.write_lock, 2), "TICKET_HAS is followed only by"));
+    assert_non_null(
+        strstr(write_lock_check_state(&scene.write_lock, 2), "TICKET_GRANTED is followed only by"));
 }
 
 TURN_TEST(single_writes_go_before_the_next_transaction)
