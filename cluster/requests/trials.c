@@ -54,7 +54,7 @@ static const struct metric counter_table[TRIALS_COUNTERS] = {
     [H_TIME] = {METRIC_HISTOGRAM, "quorate_try_seconds", NULL, "Time of one try."},
 };
 
-static const struct error not_leader = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
+const struct error trials_not_leader = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
 static const struct error ended = {.code = Q_SQL,
                                    .text = "an operator has ended this write: nothing was done"};
 
@@ -341,7 +341,7 @@ static void end_pauses(struct trials *t)
                       applier_position(t->context->applier)->index < first->index)) {
             return;
         }
-        trials_fail(t, c, take_refusal(t, c, &why) ? &why : &not_leader);
+        trials_fail(t, c, take_refusal(t, c, &why) ? &why : &trials_not_leader);
     }
 }
 
@@ -540,7 +540,7 @@ static void on_lock(struct write_lock_ticket *ticket, bool has)
 {
     struct trials_command *c = CONTAINER_OF(ticket, struct trials_command, ticket);
     struct trials *t = CAST(struct trials, c->owner, TRIALS_MAGIC);
-    struct error e = not_leader;
+    struct error e = trials_not_leader;
 
     assert(c->stage == TRIALS_BEFORE_LOCK);
     if (!has || admit(t, c, &e) != 0) {
@@ -761,7 +761,7 @@ static void run_done(struct env_work *work)
     struct trials_command *c = run->command;
     run->command = NULL;
     if (c != NULL && (!consensus_leads(t->context->consensus) || run->rv != 0)) {
-        trials_fail(t, c, &not_leader);
+        trials_fail(t, c, &trials_not_leader);
     } else if (c != NULL) {
         settle_trial(t, c, &run->trial);
     }
@@ -849,7 +849,7 @@ static void watch_run(struct trials *t, struct trials_run *run)
     bool leads = consensus_leads(t->context->consensus);
 
     if (run->command != NULL && (!leads || t->context->stopping)) {
-        trials_fail(t, take_from_run(run), &not_leader);
+        trials_fail(t, take_from_run(run), &trials_not_leader);
     }
     if (!run->on_thread || env_now_ms(t->context->env) < run->until_ms || !leads ||
         disk_watch_is_stalled(t->context->disk_watch)) {
@@ -984,7 +984,7 @@ static void fail_waiting(struct trials *t, struct list *waiting)
     list_take(&pending, waiting);
     while (!list_empty(&pending)) {
         count_waiting(t, -1);
-        trials_fail(t, command_of(pending.next), &not_leader);
+        trials_fail(t, command_of(pending.next), &trials_not_leader);
     }
 }
 

@@ -51,6 +51,9 @@ enum {
     TRIALS_HANG_MS = 1000, /* a trial hangs if it exceeds its time limit by this much */
 };
 
+/* The error of a write whose node has stopped leading before the write was in the log. */
+extern const struct error trials_not_leader;
+
 /* A command on its way into the log. The caller embeds it, fills the first part, and does not touch it until
  * DONE. DONE is never called inside trials_push(). */
 struct trials_command {

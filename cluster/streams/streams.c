@@ -483,7 +483,7 @@ static void register_metrics(struct replica_part *part, struct metrics *metrics)
 {
     struct transactions *transactions = &streams_of(part)->transactions;
 
-    metrics_register(metrics, transactions->counters, TRANSACTIONS_COUNTERS);
+    metrics_register(metrics, transactions->counters, TXN_COUNTERS);
     transactions->conflicts.metrics = metrics;
 }
 

@@ -55,7 +55,7 @@ static void leave_queue(struct txn *t)
 {
     exempt_wait(t);
     write_lock_release(t->owner->context->write_lock, &t->ticket);
-    list_push(&t->owner->blocked, &t->blocked);
+    txn_block(t);
 }
 
 void deferred_on_lock(struct txn *t)

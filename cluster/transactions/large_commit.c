@@ -19,8 +19,6 @@ struct large_commit {
     bool has_run; /* true after the DONE of RUN */
 };
 
-static const struct error not_leader = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
-
 static bool is_in_its_term(const struct large_commit *l)
 {
     return consensus_leads(l->context->consensus) && consensus_term(l->context->consensus) == l->term;
@@ -52,7 +50,7 @@ static void release_lock(struct trials_command *run)
 static void submit_last_step(struct replica_request *whole, struct replica_request *step)
 {
     struct large_commit *l = CONTAINER_OF(whole, struct large_commit, whole);
-    struct batcher_answer refused = {.error = not_leader};
+    struct batcher_answer refused = {.error = trials_not_leader};
     struct command decoded;
 
     assert(l->last_step == NULL);
@@ -83,7 +81,7 @@ static void on_done(struct replica_request *whole, const struct replica_answer *
         .error = response->error, .result = response->result, .len = response->len, .index = response->index};
 
     if (l->last_step == NULL && !is_in_its_term(l)) {
-        reply.error = not_leader;
+        reply.error = trials_not_leader;
     }
     l->commit->done(l->commit, &reply);
 }

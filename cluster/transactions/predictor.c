@@ -10,17 +10,10 @@
 enum {
     HISTORY = 64, /* bits of read_record.writers */
     GUARDED_MAX = 50 * PREDICTOR_GUARDED,
-    /* These bound the time on the loop. */
-    STEPS_EXAMINED = 128,
-    TEXT_EXAMINED = 16384,
+    STEPS_EXAMINED = 128, /* bounds the time on the loop */
 };
 
 /* ---- texts ---- */
-
-static struct cursor start_of(struct cursor sql)
-{
-    return cursor_left(&sql) > TEXT_EXAMINED ? cursor_of(sql.p, TEXT_EXAMINED) : sql;
-}
 
 static bool is_write(const struct step *step)
 {
@@ -105,7 +98,7 @@ static bool has_read(const struct predictor_trace *trace, uint64_t key)
 
 static void add_read(struct predictor *f, struct predictor_trace *trace, const struct step *step)
 {
-    const uint64_t shape = sql_values_shape(start_of(step->statement.sql)),
+    const uint64_t shape = sql_values_shape(read_locks_start_of(step->statement.sql)),
                    parts[] = {trace->account, trace->last_shape, shape};
     uint64_t key = XXH3_64bits(parts, sizeof parts);
 
@@ -115,7 +108,7 @@ static void add_read(struct predictor *f, struct predictor_trace *trace, const s
             return;
         }
         trace->read[trace->reads++] =
-            (struct traced_read){key, shape, read_locks_table_of(start_of(step->statement.sql))};
+            (struct traced_read){key, shape, read_locks_table_of(read_locks_start_of(step->statement.sql))};
         trace->keeps_lock = trace->keeps_lock || readers_of(record_of(f, key)) < PREDICTOR_READERS;
     }
     if (trace->nexts < PREDICTOR_READS_EACH) {
@@ -126,7 +119,7 @@ static void add_read(struct predictor *f, struct predictor_trace *trace, const s
 
 static void add_write(struct predictor *f, struct predictor_trace *trace, const struct step *step)
 {
-    uint32_t table = read_locks_table_of(start_of(step->statement.sql));
+    uint32_t table = read_locks_table_of(read_locks_start_of(step->statement.sql));
 
     trace->will_write = true;
     for (unsigned i = 0; table != 0 && i < trace->reads; i++) {
@@ -208,7 +201,7 @@ void predictor_learn_reader(struct predictor *f, const struct predictor_trace *t
 /* The later reads are guarded, too, so that none of them releases the turn. */
 void predictor_learn_conflict(struct predictor *f, const struct predictor_trace *trace, struct cursor sql)
 {
-    uint64_t shape = sql_values_shape(start_of(sql));
+    uint64_t shape = sql_values_shape(read_locks_start_of(sql));
     unsigned first = 0;
 
     while (first < trace->reads && trace->read[first].shape != shape) {

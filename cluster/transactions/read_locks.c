@@ -22,6 +22,11 @@ void read_locks_init(struct read_locks *l)
 
 /* ---- which reads are locked ---- */
 
+struct cursor read_locks_start_of(struct cursor sql)
+{
+    return cursor_left(&sql) > TEXT_EXAMINED ? cursor_of(sql.p, TEXT_EXAMINED) : sql;
+}
+
 uint64_t read_locks_key_of(struct cursor statement)
 {
     return XXH3_64bits(statement.p, cursor_left(&statement));
@@ -56,7 +61,7 @@ static const struct text_history *habit_of(struct read_locks *l, const struct st
     struct text_history *history = &l->history[text % READ_LOCKS_SLOTS];
 
     if (history->text != text) {
-        struct cursor start = cursor_left(&sql) > TEXT_EXAMINED ? cursor_of(sql.p, TEXT_EXAMINED) : sql;
+        struct cursor start = read_locks_start_of(sql);
         uint32_t table = read_locks_table_of(start);
 
         *history = (struct text_history){

@@ -86,6 +86,8 @@ bool read_locks_take_keys(struct read_locks *l, struct lock_owner *owner, const 
                           unsigned count, bool may_wait, uint64_t now_ms, uint64_t *needs);
 /* The key of the lock of STATEMENT, which is encoded as in a command. */
 uint64_t read_locks_key_of(struct cursor statement);
+/* The start of SQL that is examined. The limit bounds the time on the loop. */
+struct cursor read_locks_start_of(struct cursor sql);
 /* A case-insensitive hash of the first name after FROM, INTO or UPDATE; 0 if there is none. */
 uint32_t read_locks_table_of(struct cursor sql);
 /* Records that OWNER is not idle, although it takes no lock. */

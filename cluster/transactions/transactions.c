@@ -8,7 +8,7 @@
 #include "cluster/transactions/txn_run.h"
 #include "cluster/transactions/txn_timeouts.h"
 
-static const struct metric counter_table[TRANSACTIONS_COUNTERS] = {
+static const struct metric counter_table[TXN_COUNTERS] = {
     [C_COMMITTED] = {METRIC_COUNTER, "quorate_transactions_total", "end=\"committed\"",
                      "Open transactions that this node had as the leader, by their end: `failed` if the "
                      "server ended them, `conflict` if another one had changed what they had read."},
@@ -71,7 +71,7 @@ static void on_recalled(struct attempt *a, const struct cursor *result, const st
     } else if (result != NULL) {
         part->done(part, transaction_part_take_response(part, *result, &e) != 0 ? &e : NULL);
     } else if (!txn_node_leads(a->context) || consensus_term(a->context->consensus) != part->term) {
-        part->done(part, &txn_not_leader); /* another leader may have committed it since the read */
+        part->done(part, &trials_not_leader); /* another leader may have committed it since the read */
     } else if (a->run.stream.phase == STREAM_OPEN) {
         fail_unknown(part);
     } else {
@@ -113,7 +113,7 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
     part->start = stream_run_mark(&a->run);
     part->has_key = false;
     if (!txn_node_leads(ts->context) || stream->term > part->term) {
-        part->done(part, &txn_not_leader);
+        part->done(part, &trials_not_leader);
     } else if (t != NULL && t->request > stream->request) {
         attempt_conflict(a, REPLAY_OTHER, &e);
         part->done(part, &e);

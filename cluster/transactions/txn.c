@@ -21,8 +21,6 @@ const struct transitions txn_transitions[TXN_STATES] = {
     TRANSITIONS_LAST("transactions", TXN_DISCARDING),
 };
 
-const struct error txn_not_leader = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};
-
 bool txn_node_leads(const struct context *c)
 {
     return consensus_leads(c->consensus) && !context_is_stopping(c);

@@ -56,9 +56,6 @@ enum txn_state {
     TXN_STATES
 };
 
-enum txn_kind { TXN_READ_ONLY, TXN_EXCLUSIVE, TXN_CONCURRENT, TXN_DEFERRED, TXN_KINDS };
-static_assert((int)TXN_KINDS == TRANSACTIONS_KINDS, "struct transactions counts each kind");
-
 /* The leader's state of one transaction. */
 struct txn {
     struct list link, same_id, blocked;
@@ -111,7 +108,6 @@ struct txn {
 };
 
 extern const struct transitions txn_transitions[TXN_STATES];
-extern const struct error txn_not_leader;
 
 static inline void txn_set_state(struct txn *t, enum txn_state state)
 {

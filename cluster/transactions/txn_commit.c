@@ -180,7 +180,7 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
     };
     bool is_too_late = !txn_is_in_term(t); /* the next leader may have told the client of a rollback */
     if (is_too_late) {
-        refused.error = txn_not_leader;
+        refused.error = trials_not_leader;
     } else if (failed != NULL) {
         refused.error = *failed;
     } else if (push_commit(t, &t->decoded, &refused.error) == 0) {

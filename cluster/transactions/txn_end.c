@@ -122,7 +122,7 @@ void txn_fail_request(struct txn *t, enum stream_failure failure)
     assert(t->state == TXN_BLOCKED || t->state == TXN_COMMITTING);
     stream_fail(&part->attempt.run.stream, failure);
     txn_end_failed(t, is_deposed ? STREAM_OTHER_LEADER : failure);
-    transaction_part_finish(part, is_deposed ? &txn_not_leader : NULL);
+    transaction_part_finish(part, is_deposed ? &trials_not_leader : NULL);
 }
 
 /* Fails a COMMIT that has stored nothing, which ends the transaction. */
@@ -176,6 +176,6 @@ void txn_abort(struct txn *t, enum stream_failure failure)
         write_lock_release(t->owner->context->write_lock, &t->ticket);
     } else if (t->state == TXN_WAITING) {
         struct transaction_part *part = txn_cancel_begin(t);
-        part->done(part, &txn_not_leader);
+        part->done(part, &trials_not_leader);
     }
 }

@@ -43,7 +43,7 @@ static void begin_confirming(struct txn *t)
 {
     txn_set_state(t, TXN_CONFIRMING);
     t->wait_began_ms = txn_now_ms(t);
-    list_push(&t->owner->blocked, &t->blocked);
+    txn_block(t);
 }
 
 /* ---- after a run ---- */
@@ -71,7 +71,7 @@ static void commit_or_upgrade(struct txn *t)
 void txn_run_finish(struct txn *t)
 {
     struct transaction_part *part = t->part;
-    struct error e = txn_not_leader;
+    struct error e = trials_not_leader;
 
     assert((t->state == TXN_RUNNING || t->state == TXN_CONFIRMING) && part != NULL);
     struct stream_run *run = &part->attempt.run;

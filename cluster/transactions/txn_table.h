@@ -18,9 +18,9 @@ enum {
     TRANSACTIONS_READ_ONLY_MAX = 32,   /* read-only transactions that are open at a time */
     TRANSACTIONS_CONCURRENT_MAX = 256, /* concurrent and deferred ones together */
     TRANSACTIONS_FAILURES_KEPT = 256,
-    TRANSACTIONS_KINDS = 4,
-    TRANSACTIONS_COUNTERS = 8,
 };
+
+enum txn_kind { TXN_READ_ONLY, TXN_EXCLUSIVE, TXN_CONCURRENT, TXN_DEFERRED, TXN_KINDS };
 
 enum txn_counter {
     C_COMMITTED,
@@ -30,7 +30,8 @@ enum txn_counter {
     G_OPEN,
     C_REVALIDATED,
     C_UPGRADED,
-    C_EARLY_LOCKS
+    C_EARLY_LOCKS,
+    TXN_COUNTERS
 };
 
 struct txn;
@@ -46,11 +47,11 @@ struct transactions {
     bool is_waking;      /* true only inside transactions_wake() */
     bool wakes_again;    /* true if a transaction has released something that a blocked one may wait for */
     uint64_t numbers;    /* the last transaction number that was assigned */
-    unsigned open[TRANSACTIONS_KINDS]; /* open transactions, by the kind as which they began */
-    unsigned exclusive_runs;           /* exclusive transactions that are on a thread */
-    bool uses_side_thread;             /* true while a transaction runs on ENV_SIDE_TRIAL */
-    const char *broken;                /* see transitions.h */
-    uint64_t concurrent_ms;            /* when a concurrent transaction was last open */
+    unsigned open[TXN_KINDS]; /* open transactions, by the kind as which they began */
+    unsigned exclusive_runs;  /* exclusive transactions that are on a thread */
+    bool uses_side_thread;    /* true while a transaction runs on ENV_SIDE_TRIAL */
+    const char *broken;       /* see transitions.h */
+    uint64_t concurrent_ms;   /* when a concurrent transaction was last open */
     void (*wake)(struct context *);
     void (*resume)(struct txn *);
     struct validation_queue validation_queue;
@@ -62,7 +63,7 @@ struct transactions {
         uint64_t number;
         enum stream_failure failure;
     } failed[TRANSACTIONS_FAILURES_KEPT]; /* recent failures, by transaction number */
-    struct metric counters[TRANSACTIONS_COUNTERS];
+    struct metric counters[TXN_COUNTERS];
 };
 
 /* Resumes the blocked transactions if something was released for which they may wait. */
