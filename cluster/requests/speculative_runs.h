@@ -29,18 +29,18 @@ struct speculative_runs {
     int rv;
     struct error error;
     atomic_uint position;
-    uint32_t seen_position;    /* at the last tick */
-    uint64_t seen_ms, told_ms; /* since when it is there; when HANGS was last called */
+    uint32_t seen_position;        /* at the last tick */
+    uint64_t seen_ms, reported_ms; /* since when it is there; when HANGS was last called */
 };
 
 /* The run() of struct batcher_config. CTX is the context. */
 void speculative_runs_start(void *ctx, const struct batcher_run *run);
 /* Call about every 50 ms. */
-void speculative_runs_tick(struct speculative_runs *h);
+void speculative_runs_tick(struct speculative_runs *s);
 /* True if nothing is on the apply thread. */
-static inline bool speculative_runs_idle(const struct speculative_runs *h)
+static inline bool speculative_runs_idle(const struct speculative_runs *s)
 {
-    return !h->is_running && !h->is_dropping;
+    return !s->is_running && !s->is_dropping;
 }
 
 #endif

@@ -31,28 +31,28 @@ static const struct transitions transitions[TICKET_STATES] = {
     TRANSITIONS_FROM("turn", TICKET_PASSED_ON, TICKET_OUT),
 };
 
-static void set_state(struct write_lock *t, struct write_lock_ticket *ticket,
+static void set_state(struct write_lock *l, struct write_lock_ticket *ticket,
                       enum write_lock_ticket_state state)
 {
-    transitions_check(&transitions[ticket->state], state, &t->broken);
+    transitions_check(&transitions[ticket->state], state, &l->broken);
     ticket->state = state;
 }
 
-static uint64_t now_us(const struct write_lock *t)
+static uint64_t now_us(const struct write_lock *l)
 {
-    return env_now_us(t->context->env);
+    return env_now_us(l->context->env);
 }
 
-uint64_t write_lock_limit_ms(const struct write_lock *t)
+uint64_t write_lock_limit_ms(const struct write_lock *l)
 {
-    uint64_t ms = t->context->config->transaction_turn_ms;
+    uint64_t ms = l->context->config->transaction_turn_ms;
 
     return ms > 0 ? ms : LIMIT_MS;
 }
 
-static uint64_t limit_us(const struct write_lock *t)
+static uint64_t limit_us(const struct write_lock *l)
 {
-    return write_lock_limit_ms(t) * 1000;
+    return write_lock_limit_ms(l) * 1000;
 }
 
 static struct write_lock_ticket *ticket_of(const struct list *link)
@@ -103,125 +103,125 @@ static bool may_need_lock(const struct command *command)
 
 /* ---- taking and leaving ---- */
 
-static bool yields_to_writes(const struct write_lock *t)
+static bool yields_to_writes(const struct write_lock *l)
 {
-    return t->yielded > 0 && now_us(t) < t->yield_until_us;
+    return l->yielded > 0 && now_us(l) < l->yield_until_us;
 }
 
-bool write_lock_is_backing_off(const struct write_lock *t, const struct write_lock_ticket *ticket)
+bool write_lock_is_backing_off(const struct write_lock *l, const struct write_lock_ticket *ticket)
 {
-    return ticket->is_for_validation ? yields_to_writes(t) : ticket->not_before_us > now_us(t);
+    return ticket->is_for_validation ? yields_to_writes(l) : ticket->not_before_us > now_us(l);
 }
 
 /* The transaction that has waited longest and does not rest, or NULL. */
-static struct write_lock_ticket *next_transaction(const struct write_lock *t)
+static struct write_lock_ticket *next_transaction(const struct write_lock *l)
 {
-    LIST_EACH (&t->transactions, link) {
-        if (!write_lock_is_backing_off(t, ticket_of(link))) {
+    LIST_EACH (&l->transactions, link) {
+        if (!write_lock_is_backing_off(l, ticket_of(link))) {
             return ticket_of(link);
         }
     }
     return NULL;
 }
 
-static void count_waiting(struct write_lock *t, int more)
+static void count_waiting(struct write_lock *l, int more)
 {
-    assert(more > 0 || t->waiting > 0);
-    t->waiting += (uint64_t)(int64_t)more;
-    metric_set(&t->counters[G_WAITING], (int64_t)t->waiting);
+    assert(more > 0 || l->waiting > 0);
+    l->waiting += (uint64_t)(int64_t)more;
+    metric_set(&l->counters[G_WAITING], (int64_t)l->waiting);
 }
 
-static void join_queue(struct write_lock *t, struct write_lock_ticket *ticket)
+static void join_queue(struct write_lock *l, struct write_lock_ticket *ticket)
 {
     assert(ticket->state == TICKET_OUT);
-    set_state(t, ticket, TICKET_WAITING);
-    ticket->since_us = now_us(t);
-    list_push(ticket->is_exclusive ? &t->transactions : &t->writes, &ticket->link);
-    count_waiting(t, 1);
+    set_state(l, ticket, TICKET_WAITING);
+    ticket->since_us = now_us(l);
+    list_push(ticket->is_exclusive ? &l->transactions : &l->writes, &ticket->link);
+    count_waiting(l, 1);
 }
 
 /* True if no transaction keeps single writes waiting. */
-static bool admits_writes(const struct write_lock *t)
+static bool admits_writes(const struct write_lock *l)
 {
-    return t->holder == NULL && t->passed == 0 && t->blockers == 0;
+    return l->holder == NULL && l->passed == 0 && l->blockers == 0;
 }
 
-bool write_lock_take_for(struct write_lock *t, struct write_lock_ticket *ticket,
+bool write_lock_take_for(struct write_lock *l, struct write_lock_ticket *ticket,
                          const struct command *command)
 {
     if (!may_need_lock(command) && !ticket->is_required) {
         return true;
     }
-    if (admits_writes(t) && list_empty(&t->writes) && next_transaction(t) == NULL) {
-        set_state(t, ticket, TICKET_GRANTED); /* cheaper than parsing its statements */
-        t->writing++;
-        t->yielded -= t->yielded > 0;
+    if (admits_writes(l) && list_empty(&l->writes) && next_transaction(l) == NULL) {
+        set_state(l, ticket, TICKET_GRANTED); /* cheaper than parsing its statements */
+        l->writing++;
+        l->yielded -= l->yielded > 0;
         return true;
     }
     if (!ticket->is_required && is_for_stores(command)) {
         return true;
     }
-    join_queue(t, ticket);
+    join_queue(l, ticket);
     return false;
 }
 
 /* True if all earlier writes are applied. The log may end before INDEX: a new leader may have truncated
  * it. */
-static bool is_settled(const struct write_lock *t)
+static bool is_settled(const struct write_lock *l)
 {
-    uint64_t applied = applier_position(t->context->applier)->index;
+    uint64_t applied = applier_position(l->context->applier)->index;
 
-    return t->writing == 0 && t->passed == 0 &&
-           (applied >= t->index || applied >= batcher_last_index(t->context->batcher));
+    return l->writing == 0 && l->passed == 0 &&
+           (applied >= l->index || applied >= batcher_last_index(l->context->batcher));
 }
 
-static void find_backoff(const struct write_lock *t, struct write_lock_ticket *ticket)
+static void find_backoff(const struct write_lock *l, struct write_lock_ticket *ticket)
 {
     for (unsigned i = 0; i < WRITE_LOCK_BACKOFFS_MAX; i++) {
-        if (t->backoff[i].client == ticket->client && t->backoff[i].until_us > ticket->not_before_us) {
-            ticket->not_before_us = t->backoff[i].until_us;
+        if (l->backoff[i].client == ticket->client && l->backoff[i].until_us > ticket->not_before_us) {
+            ticket->not_before_us = l->backoff[i].until_us;
         }
     }
 }
 
-void write_lock_wait(struct write_lock *t, struct write_lock_ticket *ticket)
+void write_lock_wait(struct write_lock *l, struct write_lock_ticket *ticket)
 {
-    find_backoff(t, ticket);
-    join_queue(t, ticket);
-    env_timer_start(t->context->env, t->soon, 0);
+    find_backoff(l, ticket);
+    join_queue(l, ticket);
+    env_timer_start(l->context->env, l->timer, 0);
 }
 
-bool write_lock_take(struct write_lock *t, struct write_lock_ticket *ticket)
+bool write_lock_take(struct write_lock *l, struct write_lock_ticket *ticket)
 {
-    find_backoff(t, ticket);
-    if (t->holder != NULL || t->waiting > 0 || write_lock_is_backing_off(t, ticket) || !is_settled(t) ||
-        !consensus_leads(t->context->consensus)) {
-        write_lock_wait(t, ticket);
+    find_backoff(l, ticket);
+    if (l->holder != NULL || l->waiting > 0 || write_lock_is_backing_off(l, ticket) || !is_settled(l) ||
+        !consensus_leads(l->context->consensus)) {
+        write_lock_wait(l, ticket);
         return false;
     }
     assert(ticket->state == TICKET_OUT);
-    histogram_add(&t->waited, 0);
-    set_state(t, ticket, TICKET_GRANTED);
-    ticket->since_us = now_us(t);
-    t->holder = ticket;
+    histogram_add(&l->waited, 0);
+    set_state(l, ticket, TICKET_GRANTED);
+    ticket->since_us = now_us(l);
+    l->holder = ticket;
     return true;
 }
 
-void write_lock_share(struct write_lock *t, struct write_lock_ticket *ticket)
+void write_lock_share(struct write_lock *l, struct write_lock_ticket *ticket)
 {
-    assert(t->holder != NULL);
+    assert(l->holder != NULL);
     assert(ticket->state == TICKET_OUT);
     *ticket = (struct write_lock_ticket){.is_exclusive = false};
-    set_state(t, ticket, TICKET_GRANTED);
-    t->writing++;
+    set_state(l, ticket, TICKET_GRANTED);
+    l->writing++;
 }
 
-void write_lock_block_writes(struct write_lock *t, struct write_lock_ticket *ticket)
+void write_lock_block_writes(struct write_lock *l, struct write_lock_ticket *ticket)
 {
     assert(!ticket->is_exclusive);
     if (ticket->state == TICKET_GRANTED && !ticket->blocks_writes) {
         ticket->blocks_writes = true;
-        t->blockers++;
+        l->blockers++;
     }
 }
 
@@ -239,244 +239,244 @@ static uint64_t wanted_since_us(const struct list *queue, uint64_t client)
     return UINT64_MAX;
 }
 
-static uint64_t others_wait_since_us(const struct write_lock *t, uint64_t client)
+static uint64_t others_wait_since_us(const struct write_lock *l, uint64_t client)
 {
-    uint64_t write = wanted_since_us(&t->writes, client),
-             transaction = wanted_since_us(&t->transactions, client);
+    uint64_t write = wanted_since_us(&l->writes, client),
+             transaction = wanted_since_us(&l->transactions, client);
 
     return write < transaction ? write : transaction;
 }
 
-static void back_off_holder(struct write_lock *t)
+static void back_off_holder(struct write_lock *l)
 {
-    uint64_t since = others_wait_since_us(t, t->holder->client), now = now_us(t);
+    uint64_t since = others_wait_since_us(l, l->holder->client), now = now_us(l);
     unsigned oldest = 0;
 
-    since = since > t->holder->since_us ? since : t->holder->since_us;
-    if (t->holder->is_for_validation || t->holder->is_low_priority || since > now ||
-        now - since < limit_us(t) / LONG_SHARE) {
+    since = since > l->holder->since_us ? since : l->holder->since_us;
+    if (l->holder->is_for_validation || l->holder->is_low_priority || since > now ||
+        now - since < limit_us(l) / LONG_SHARE) {
         return;
     }
     for (unsigned i = 1; i < WRITE_LOCK_BACKOFFS_MAX; i++) {
-        oldest = t->backoff[i].until_us < t->backoff[oldest].until_us ? i : oldest;
+        oldest = l->backoff[i].until_us < l->backoff[oldest].until_us ? i : oldest;
     }
-    t->backoff[oldest].client = t->holder->client;
-    t->backoff[oldest].until_us = now + (now - since < limit_us(t) ? now - since : limit_us(t));
-    LIST_EACH (&t->transactions, link) {
-        find_backoff(t, ticket_of(link));
+    l->backoff[oldest].client = l->holder->client;
+    l->backoff[oldest].until_us = now + (now - since < limit_us(l) ? now - since : limit_us(l));
+    LIST_EACH (&l->transactions, link) {
+        find_backoff(l, ticket_of(link));
     }
 }
 
 /* Without this, each client that sends single writes would get only one write into the log between two rounds
  * of COMMITs. */
-void write_lock_yield_to_writes(struct write_lock *t, uint64_t commits)
+void write_lock_yield_to_writes(struct write_lock *l, uint64_t commits)
 {
     uint64_t writes = 0;
 
-    LIST_EACH (&t->writes, link) {
+    LIST_EACH (&l->writes, link) {
         writes++;
     }
     if (2 * writes > commits && writes > 1) {
-        t->yielded = writes;
-        t->yield_until_us = now_us(t) + YIELD_US;
+        l->yielded = writes;
+        l->yield_until_us = now_us(l) + YIELD_US;
     }
 }
 
-void write_lock_release(struct write_lock *t, struct write_lock_ticket *ticket)
+void write_lock_release(struct write_lock *l, struct write_lock_ticket *ticket)
 {
     if (ticket->state == TICKET_OUT) {
         return;
     }
     if (ticket->state == TICKET_WAITING) {
         list_remove(&ticket->link);
-        count_waiting(t, -1);
+        count_waiting(l, -1);
     } else if (ticket->state == TICKET_PASSED_ON) {
-        assert(t->passed > 0);
-        if (--t->passed == 0 && t->holder != NULL) {
-            t->holder->since_us = now_us(t);
+        assert(l->passed > 0);
+        if (--l->passed == 0 && l->holder != NULL) {
+            l->holder->since_us = now_us(l);
         }
     } else if (ticket->is_exclusive) {
-        assert(t->holder == ticket);
-        back_off_holder(t);
-        t->holder = NULL;
-        t->writes_first = true;
+        assert(l->holder == ticket);
+        back_off_holder(l);
+        l->holder = NULL;
+        l->writes_first = true;
     } else {
-        assert(t->writing > 0);
-        t->writing--;
-        t->blockers -= ticket->blocks_writes;
-        t->writes_first = t->writes_first || ticket->blocks_writes;
+        assert(l->writing > 0);
+        l->writing--;
+        l->blockers -= ticket->blocks_writes;
+        l->writes_first = l->writes_first || ticket->blocks_writes;
         ticket->blocks_writes = false;
     }
-    set_state(t, ticket, TICKET_OUT);
-    if (t->waiting > 0 && t->holder == NULL) {
-        env_timer_start(t->context->env, t->soon, 0);
+    set_state(l, ticket, TICKET_OUT);
+    if (l->waiting > 0 && l->holder == NULL) {
+        env_timer_start(l->context->env, l->timer, 0);
     }
 }
 
-void write_lock_wait_for_log(struct write_lock *t)
+void write_lock_wait_for_log(struct write_lock *l)
 {
-    t->index = batcher_last_index(t->context->batcher);
+    l->index = batcher_last_index(l->context->batcher);
 }
 
-uint64_t write_lock_held_ms(const struct write_lock *t)
+uint64_t write_lock_held_ms(const struct write_lock *l)
 {
-    return t->holder != NULL && !t->holder->is_for_validation ? (now_us(t) - t->holder->since_us) / 1000
+    return l->holder != NULL && !l->holder->is_for_validation ? (now_us(l) - l->holder->since_us) / 1000
                                                               : UINT64_MAX;
 }
 
-bool write_lock_is_held_long(const struct write_lock *t)
+bool write_lock_is_held_long(const struct write_lock *l)
 {
-    uint64_t held_ms = write_lock_held_ms(t);
+    uint64_t held_ms = write_lock_held_ms(l);
 
-    return held_ms != UINT64_MAX && held_ms >= write_lock_limit_ms(t) / LONG_SHARE;
+    return held_ms != UINT64_MAX && held_ms >= write_lock_limit_ms(l) / LONG_SHARE;
 }
 
-bool write_lock_is_wanted(const struct write_lock *t)
+bool write_lock_is_wanted(const struct write_lock *l)
 {
-    return others_wait_since_us(t, 0) != UINT64_MAX;
+    return others_wait_since_us(l, 0) != UINT64_MAX;
 }
 
-bool write_lock_is_overdue(const struct write_lock *t, uint64_t excused_ms)
+bool write_lock_is_overdue(const struct write_lock *l, uint64_t exempt_ms)
 {
-    uint64_t max_us = limit_us(t) + (t->context->config->transaction_turn_ms == 0 ? excused_ms * 1000 : 0);
+    uint64_t max_us = limit_us(l) + (l->context->config->transaction_turn_ms == 0 ? exempt_ms * 1000 : 0);
 
-    return t->holder != NULL && t->passed == 0 && now_us(t) - t->holder->since_us >= max_us &&
-           write_lock_is_wanted(t);
+    return l->holder != NULL && l->passed == 0 && now_us(l) - l->holder->since_us >= max_us &&
+           write_lock_is_wanted(l);
 }
 
 /* ---- granting the turn ---- */
 
-static void notify_ticket(struct write_lock *t, struct write_lock_ticket *ticket, bool is_granted)
+static void notify_ticket(struct write_lock *l, struct write_lock_ticket *ticket, bool is_granted)
 {
     assert(ticket->state == TICKET_WAITING);
     list_remove(&ticket->link);
-    count_waiting(t, -1);
-    histogram_add(&t->waited, now_us(t) - ticket->since_us);
-    set_state(t, ticket, is_granted ? TICKET_GRANTED : TICKET_OUT);
-    ticket->since_us = now_us(t);
+    count_waiting(l, -1);
+    histogram_add(&l->waited, now_us(l) - ticket->since_us);
+    set_state(l, ticket, is_granted ? TICKET_GRANTED : TICKET_OUT);
+    ticket->since_us = now_us(l);
     if (is_granted && ticket->is_exclusive) {
-        assert(t->holder == NULL);
-        t->holder = ticket;
+        assert(l->holder == NULL);
+        l->holder = ticket;
     } else if (is_granted) {
-        t->writing++;
+        l->writing++;
     }
     ticket->notify(ticket, is_granted);
 }
 
 /* Tickets that the callbacks add stay in the queue. */
-static void notify_queue(struct write_lock *t, struct list *queue, bool is_granted)
+static void notify_queue(struct write_lock *l, struct list *queue, bool is_granted)
 {
     struct list pending;
 
     list_take(&pending, queue);
     while (!list_empty(&pending)) {
-        notify_ticket(t, ticket_of(pending.next), is_granted);
+        notify_ticket(l, ticket_of(pending.next), is_granted);
     }
 }
 
-static void pass_on_if_possible(struct write_lock *t)
+static void pass_on_if_possible(struct write_lock *l)
 {
-    struct write_lock_ticket *holder = t->holder, *next = list_empty(&t->writes) ? next_transaction(t) : NULL;
+    struct write_lock_ticket *holder = l->holder, *next = list_empty(&l->writes) ? next_transaction(l) : NULL;
 
     if (holder->passes_on == NULL || next == NULL || next->is_for_validation ||
         !holder->passes_on(holder, next)) {
         return;
     }
-    back_off_holder(t);
-    set_state(t, holder, TICKET_PASSED_ON);
-    t->holder = NULL;
-    t->passed++;
-    metric_add(&t->counters[C_PASSED], 1);
-    notify_ticket(t, next, true);
+    back_off_holder(l);
+    set_state(l, holder, TICKET_PASSED_ON);
+    l->holder = NULL;
+    l->passed++;
+    metric_add(&l->counters[C_PASSED], 1);
+    notify_ticket(l, next, true);
 }
 
-void write_lock_poll(struct write_lock *t)
+void write_lock_poll(struct write_lock *l)
 {
-    if (t->waiting == 0) {
-        t->writes_first = false;
+    if (l->waiting == 0) {
+        l->writes_first = false;
         return;
     }
-    if (!consensus_leads(t->context->consensus)) {
-        notify_queue(t, &t->writes, false);
-        notify_queue(t, &t->transactions, false);
+    if (!consensus_leads(l->context->consensus)) {
+        notify_queue(l, &l->writes, false);
+        notify_queue(l, &l->transactions, false);
         return;
     }
-    if (admits_writes(t) && (t->writes_first || next_transaction(t) == NULL)) {
-        t->writes_first = false;
-        notify_queue(t, &t->writes, true);
+    if (admits_writes(l) && (l->writes_first || next_transaction(l) == NULL)) {
+        l->writes_first = false;
+        notify_queue(l, &l->writes, true);
     }
-    if (t->holder != NULL) {
-        pass_on_if_possible(t);
-    } else if (is_settled(t) && next_transaction(t) != NULL) {
-        notify_ticket(t, next_transaction(t), true);
-    } else if (list_empty(&t->writes) && yields_to_writes(t)) {
-        env_timer_start(t->context->env, t->soon, t->yield_until_us);
+    if (l->holder != NULL) {
+        pass_on_if_possible(l);
+    } else if (is_settled(l) && next_transaction(l) != NULL) {
+        notify_ticket(l, next_transaction(l), true);
+    } else if (list_empty(&l->writes) && yields_to_writes(l)) {
+        env_timer_start(l->context->env, l->timer, l->yield_until_us);
     }
 }
 
-static void on_soon(void *owner)
+static void on_timer(void *owner)
 {
     write_lock_poll(owner);
 }
 
-int write_lock_open(struct write_lock *t, struct error *e)
+int write_lock_open(struct write_lock *l, struct error *e)
 {
-    list_init(&t->writes);
-    list_init(&t->transactions);
-    memcpy(t->counters, counter_table, sizeof counter_table);
-    t->counters[H_WAITED].histogram = &t->waited;
-    t->soon = env_timer_new(t->context->env, on_soon, t);
-    return t->soon != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for the turn");
+    list_init(&l->writes);
+    list_init(&l->transactions);
+    memcpy(l->counters, counter_table, sizeof counter_table);
+    l->counters[H_WAITED].histogram = &l->waited;
+    l->timer = env_timer_new(l->context->env, on_timer, l);
+    return l->timer != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for the turn");
 }
 
-void write_lock_close(struct write_lock *t)
+void write_lock_close(struct write_lock *l)
 {
-    env_timer_free(t->context->env, t->soon);
+    env_timer_free(l->context->env, l->timer);
 }
 
 /* ---- invariants ---- */
 
-const char *write_lock_check_state(const struct write_lock *t, uint64_t writes)
+const char *write_lock_check_state(const struct write_lock *l, uint64_t writes)
 {
-    const struct list *const queues[] = {&t->writes, &t->transactions};
+    const struct list *const queues[] = {&l->writes, &l->transactions};
     uint64_t waiting = 0;
 
-    if (t->broken != NULL) {
-        return t->broken;
+    if (l->broken != NULL) {
+        return l->broken;
     }
     for (unsigned i = 0; i < sizeof queues / sizeof queues[0]; i++) {
         LIST_EACH (queues[i], link) {
             const struct write_lock_ticket *ticket = ticket_of(link);
 
-            if (ticket->state != TICKET_WAITING || ticket->is_exclusive != (queues[i] == &t->transactions)) {
+            if (ticket->state != TICKET_WAITING || ticket->is_exclusive != (queues[i] == &l->transactions)) {
                 return "turn: a ticket waits in the queue of its kind";
             }
             waiting++;
         }
     }
-    if (waiting != t->waiting) {
+    if (waiting != l->waiting) {
         return "turn: the count of waiting tickets is that of the queues";
     }
-    if ((t->holder != NULL || t->passed > 0) && t->writing > 0) {
+    if ((l->holder != NULL || l->passed > 0) && l->writing > 0) {
         return "turn: no single write has the turn beside an exclusive ticket";
     }
     /* The ticket of write_lock_share() stands for at least one COMMIT, which has no ticket of its own. */
-    return t->writing > writes ? "turn: a single write that has the turn is in a trial or in the batcher"
+    return l->writing > writes ? "turn: a single write that has the turn is in a trial or in the batcher"
                                : NULL;
 }
 
-const char *write_lock_check_exclusive(const struct write_lock *t, const struct write_lock_ticket *holder,
+const char *write_lock_check_exclusive(const struct write_lock *l, const struct write_lock_ticket *holder,
                                        uint64_t waiting, uint64_t passed)
 {
     uint64_t queued = 0;
 
-    if (holder != t->holder) {
+    if (holder != l->holder) {
         return "turn: the holder is the ticket of an open transaction, or that of the COMMITs";
     }
-    if (passed != t->passed) {
+    if (passed != l->passed) {
         return "turn: each ticket that has passed the turn on is that of a pending COMMIT";
     }
-    LIST_EACH (&t->transactions, link) {
+    LIST_EACH (&l->transactions, link) {
         queued++;
     }
     return queued != waiting ? "turn: each exclusive ticket in the queue has an owner that waits" : NULL;

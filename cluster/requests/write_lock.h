@@ -71,35 +71,35 @@ struct write_lock {
         uint64_t client, until_us;
     } backoff[WRITE_LOCK_BACKOFFS_MAX];
     const char *broken; /* see transitions.h */
-    struct env_timer *soon;
+    struct env_timer *timer;
     struct histogram waited;
     struct metric counters[WRITE_LOCK_COUNTERS];
 };
 
-int write_lock_open(struct write_lock *t, struct error *e); /* Q_NOMEM */
-void write_lock_close(struct write_lock *t);                /* also safe if T was never opened */
+int write_lock_open(struct write_lock *l, struct error *e); /* Q_NOMEM */
+void write_lock_close(struct write_lock *l);                /* also safe if T was never opened */
 
 /* Requests the turn for a single write. Returns true if the write may proceed now: it has the turn, or needs
  * none because it changes only keys, members or the tables of stores. */
-bool write_lock_take_for(struct write_lock *t, struct write_lock_ticket *ticket,
+bool write_lock_take_for(struct write_lock *l, struct write_lock_ticket *ticket,
                          const struct command *command);
 /* Requests the turn for a transaction. */
-void write_lock_wait(struct write_lock *t, struct write_lock_ticket *ticket);
+void write_lock_wait(struct write_lock *l, struct write_lock_ticket *ticket);
 /* Like write_lock_wait(), but returns true, without a callback, if the ticket gets the turn at once. */
-bool write_lock_take(struct write_lock *t, struct write_lock_ticket *ticket);
+bool write_lock_take(struct write_lock *l, struct write_lock_ticket *ticket);
 /* For the holder: turns TICKET, which must be unused, into the ticket of a single write that has the turn. */
-void write_lock_share(struct write_lock *t, struct write_lock_ticket *ticket);
+void write_lock_share(struct write_lock *l, struct write_lock_ticket *ticket);
 /* If TICKET, that of a single write, has the turn: no further single write gets it until TICKET leaves. */
-void write_lock_block_writes(struct write_lock *t, struct write_lock_ticket *ticket);
+void write_lock_block_writes(struct write_lock *l, struct write_lock_ticket *ticket);
 /* How many single writes have the turn. */
-static inline uint64_t write_lock_writers(const struct write_lock *t)
+static inline uint64_t write_lock_writers(const struct write_lock *l)
 {
-    return t->writing;
+    return l->writing;
 }
 /* For the holder, before it leaves with COMMITS commits. If more than half as many single writes are waiting,
  * the same number of further writes may go before the next COMMITs, provided that they arrive within some
  * milliseconds. */
-void write_lock_yield_to_writes(struct write_lock *t, uint64_t commits);
+void write_lock_yield_to_writes(struct write_lock *l, uint64_t commits);
 static inline bool write_lock_is_requested(const struct write_lock_ticket *ticket)
 {
     return ticket->state == TICKET_WAITING || ticket->state == TICKET_GRANTED;
@@ -117,41 +117,41 @@ static inline bool write_lock_is_granted(const struct write_lock_ticket *ticket)
     return ticket->state == TICKET_GRANTED;
 }
 /* Releases the turn or leaves the queue. The ticket may be in any state. */
-void write_lock_release(struct write_lock *t, struct write_lock_ticket *ticket);
+void write_lock_release(struct write_lock *l, struct write_lock_ticket *ticket);
 /* Call when a write leaves although it may still be applied. The next transaction then waits until the
  * current log, and the entry that runs at the head, are applied. */
-void write_lock_wait_for_log(struct write_lock *t);
+void write_lock_wait_for_log(struct write_lock *l);
 
 /* Call after a change of leadership, after entries were applied, and about every 50 ms. */
-void write_lock_poll(struct write_lock *t);
-static inline uint64_t write_lock_waiters(const struct write_lock *t)
+void write_lock_poll(struct write_lock *l);
+static inline uint64_t write_lock_waiters(const struct write_lock *l)
 {
-    return t->waiting;
+    return l->waiting;
 }
 /* The exclusive ticket that has the turn, or NULL. */
-static inline const struct write_lock_ticket *write_lock_holder(const struct write_lock *t)
+static inline const struct write_lock_ticket *write_lock_holder(const struct write_lock *l)
 {
-    return t->holder;
+    return l->holder;
 }
 /* How long an exclusive transaction has had the turn; UINT64_MAX if none has it. */
-uint64_t write_lock_held_ms(const struct write_lock *t);
+uint64_t write_lock_held_ms(const struct write_lock *l);
 /* True if that time counts as long: it is a fifth of the limit. */
-bool write_lock_is_held_long(const struct write_lock *t);
+bool write_lock_is_held_long(const struct write_lock *l);
 /* The option transaction-turn. */
-uint64_t write_lock_limit_ms(const struct write_lock *t);
+uint64_t write_lock_limit_ms(const struct write_lock *l);
 /* True if a ticket waits that is not patient. */
-bool write_lock_is_wanted(const struct write_lock *t);
+bool write_lock_is_wanted(const struct write_lock *l);
 /* True if TICKET, which waits, is passed over because its party rests. */
-bool write_lock_is_backing_off(const struct write_lock *t, const struct write_lock_ticket *ticket);
+bool write_lock_is_backing_off(const struct write_lock *l, const struct write_lock_ticket *ticket);
 /* True if a transaction has had the turn for too long, and a write is waiting. EXCUSED_MS of its time do not
  * count, unless the operator has set the limit. Its time begins when its predecessors have ended. */
-bool write_lock_is_overdue(const struct write_lock *t, uint64_t excused_ms);
+bool write_lock_is_overdue(const struct write_lock *l, uint64_t exempt_ms);
 
 /* As replica_check_state(). WRITES is at least the number of commands between the turn and their answer. */
-const char *write_lock_check_state(const struct write_lock *t, uint64_t writes);
+const char *write_lock_check_state(const struct write_lock *l, uint64_t writes);
 /* The same for the owner of all exclusive tickets. HOLDER is its ticket that has the turn, or NULL. WAITING
  * is the number of its tickets that wait, and PASSED of those that have passed the turn on. */
-const char *write_lock_check_exclusive(const struct write_lock *t, const struct write_lock_ticket *holder,
+const char *write_lock_check_exclusive(const struct write_lock *l, const struct write_lock_ticket *holder,
                                        uint64_t waiting, uint64_t passed);
 
 #endif

@@ -34,11 +34,11 @@ void concurrent_poll(struct transactions *ts, uint64_t now)
 bool concurrent_may_run(struct txn *t)
 {
     struct transactions *ts = t->owner;
-    uint64_t needs = 0;
+    uint64_t min_index = 0;
 
     bool may = txn_delay_checkpoints(t) &&
-               read_locks_take(&ts->locks, &t->locks, t->part->attempt.run.left, txn_now_ms(t), &needs);
-    open_transaction_need(t->open, needs);
+               read_locks_take(&ts->locks, &t->locks, t->part->attempt.run.left, txn_now_ms(t), &min_index);
+    open_transaction_need(t->open, min_index);
     return may;
 }
 
@@ -143,12 +143,12 @@ bool concurrent_commit_ended(struct txn *t, const struct batcher_answer *respons
     int rv = response->error.code != Q_OK
                  ? Q_UNKNOWN
                  : result_open(response->result, response->len, RESULT_SQL, &body, &why);
-    bool done = rv == 0 && stream_result_next(&body, &result) && result.outcome.end == OUTCOME_DONE;
+    bool has_committed = rv == 0 && stream_result_next(&body, &result) && result.outcome.end == OUTCOME_DONE;
     bool again = rv == Q_CONFLICT && txn_is_in_term(t) &&
                  txn_now_ms(t) - t->wait_began_ms < t->part->attempt.body->timeout_ms;
 
     metric_add(&t->owner->counters[C_REVALIDATED], again);
-    validation_queue_ended(&t->owner->validation_queue, &t->validation, done, again);
+    validation_queue_ended(&t->owner->validation_queue, &t->validation, has_committed, again);
     return again;
 }
 

@@ -37,18 +37,18 @@ bool early_lock_is_wanted(struct early_lock *e, struct early_lock_holder holder)
 
 /* A transaction with the turn waits for no lock, because the lock's holder may wait for the turn. */
 enum early_lock_next early_lock_before_read(struct early_lock *e, struct early_lock_holder holder,
-                                            struct read_locks *locks, struct lock_owner *owner)
+                                            struct read_locks *locks, struct read_lock_owner *owner)
 {
     bool has_lock = write_lock_is_granted(e->ticket),
          wants_lock = !has_lock && early_lock_is_wanted(e, holder);
-    uint64_t keys[PREDICTOR_READS_EACH], needs = 0;
+    uint64_t keys[PREDICTOR_READS_EACH], min_index = 0;
     unsigned count = predictor_locks(e->predictor, &e->trace, !has_lock && !wants_lock, keys);
 
     if (!read_locks_take_keys(locks, owner, keys, count, !has_lock && !e->skips_locks,
-                              env_now_ms(e->context->env), &needs)) {
+                              env_now_ms(e->context->env), &min_index)) {
         return EARLY_LOCK_WAIT_FOR_READ_LOCK;
     }
-    open_transaction_need(e->open, needs);
+    open_transaction_need(e->open, min_index);
     if (has_lock && update_prediction(e) == PREDICT_READS) {
         write_lock_release(e->context->write_lock, e->ticket);
     }
@@ -60,7 +60,7 @@ bool early_lock_is_overdue(struct early_lock *e)
     const struct write_lock *write_lock = e->context->write_lock;
     bool is_long = write_lock_is_held_long(write_lock);
 
-    e->is_report = e->is_report || is_long;
+    e->has_held_long = e->has_held_long || is_long;
     return e->ticket->is_low_priority ? is_long && write_lock_is_wanted(write_lock)
                                       : write_lock_is_overdue(write_lock, 0);
 }

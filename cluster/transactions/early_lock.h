@@ -21,7 +21,7 @@ struct early_lock {
 
     bool skips_locks; /* true if it waits for neither an early turn nor a lock any more; the caller may set it
                        */
-    bool is_report;   /* read-only: true if it has had the turn for long; its end then frees its reads */
+    bool has_held_long; /* read-only: true if it has had the turn for long; its end then frees its reads */
 };
 
 /* The transaction that has the turn; zeroed if there is none. */
@@ -35,7 +35,7 @@ enum early_lock_next { EARLY_LOCK_READ, EARLY_LOCK_WAIT_FOR_READ_LOCK, EARLY_LOC
 /* Call before the reads of a request. Takes their locks for OWNER, and releases a turn that the transaction
  * no longer needs. Returns what the caller does next. */
 enum early_lock_next early_lock_before_read(struct early_lock *e, struct early_lock_holder holder,
-                                            struct read_locks *locks, struct lock_owner *owner);
+                                            struct read_locks *locks, struct read_lock_owner *owner);
 /* True if E should ask for the turn, or go on waiting for it. */
 bool early_lock_is_wanted(struct early_lock *e, struct early_lock_holder holder);
 /* Call about every 50 ms while E has the turn. Returns true if it must release the turn. */

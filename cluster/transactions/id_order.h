@@ -11,7 +11,7 @@
 /* The transaction that wants to commit, and is not running. The caller sets all but IS_NEEDED. */
 struct id_order_wait {
     struct open_transaction *open;
-    const struct lock_owner *locks;
+    const struct read_lock_owner *locks;
     uint64_t waited_ms, timeout_ms; /* of its request */
     bool is_needed;                 /* starts false; true once another transaction was ORDER_NEEDED */
 };
@@ -19,7 +19,7 @@ struct id_order_wait {
 /* Another open concurrent transaction, which has not begun to commit. */
 struct id_order_other {
     struct open_transaction *open;
-    const struct lock_owner *locks;
+    const struct read_lock_owner *locks;
     enum open_transaction_state state;
     uint64_t age_ms, idle_ms; /* since its BEGIN; since its last request arrived */
 };

@@ -19,7 +19,7 @@ struct large_commit {
     bool has_run; /* true after the DONE of RUN */
 };
 
-static bool is_in_its_term(const struct large_commit *l)
+static bool is_in_term(const struct large_commit *l)
 {
     return consensus_leads(l->context->consensus) && consensus_term(l->context->consensus) == l->term;
 }
@@ -67,7 +67,7 @@ static void submit_last_step(struct replica_request *whole, struct replica_reque
         error_set(&refused.error, Q_SQL, "%s", stream_failure_text(STREAM_ENDED));
     }
     l->run.ran.disk_bytes += COMMIT_COPIES * whole->len;
-    if (l->is_cancelled || !is_in_its_term(l) ||
+    if (l->is_cancelled || !is_in_term(l) ||
         command_decode(step->command, step->len, &decoded, &refused.error) != 0 ||
         trials_push(l->context->trials, &l->run, &decoded, &refused.error) != 0) {
         on_run(&l->run, &refused);
@@ -80,7 +80,7 @@ static void on_done(struct replica_request *whole, const struct replica_answer *
     struct batcher_answer reply = {
         .error = response->error, .result = response->result, .len = response->len, .index = response->index};
 
-    if (l->last_step == NULL && !is_in_its_term(l)) {
+    if (l->last_step == NULL && !is_in_term(l)) {
         reply.error = trials_not_leader;
     }
     l->commit->done(l->commit, &reply);

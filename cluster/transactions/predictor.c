@@ -42,9 +42,9 @@ bool predictor_sees_write(struct cursor steps)
 
 /* Finds or creates the record of KEY, and moves it to the front of its set. It is valid until the next call.
  */
-static struct read_record *record_of(struct predictor *f, uint64_t key)
+static struct read_record *record_of(struct predictor *p, uint64_t key)
 {
-    struct read_record *set = f->record[key % PREDICTOR_SETS];
+    struct read_record *set = p->record[key % PREDICTOR_SETS];
     unsigned way = 0;
 
     while (way < PREDICTOR_WAYS - 1 && set[way].key != key) {
@@ -61,7 +61,7 @@ static unsigned readers_of(const struct read_record *r)
     return r->seen - (unsigned)__builtin_popcountll(r->writers);
 }
 
-static enum prediction judge_record(const struct read_record *r)
+static enum prediction prediction_of(const struct read_record *r)
 {
     if (r->guarded > 0) {
         return readers_of(r) >= PREDICTOR_MIXED_READERS ? PREDICT_RISKY : PREDICT_WRITES;
@@ -72,10 +72,10 @@ static enum prediction judge_record(const struct read_record *r)
     return r->seen >= PREDICTOR_READERS ? PREDICT_READS : PREDICT_UNKNOWN;
 }
 
-static void count_transaction(struct predictor *f, const struct predictor_trace *trace, bool has_written)
+static void count_transaction(struct predictor *p, const struct predictor_trace *trace, bool has_written)
 {
     for (unsigned i = 0; i < trace->reads; i++) {
-        struct read_record *r = record_of(f, trace->read[i].key);
+        struct read_record *r = record_of(p, trace->read[i].key);
 
         r->writers = r->writers << 1 | has_written;
         r->seen = (uint8_t)(r->seen + (r->seen < HISTORY));
@@ -96,7 +96,7 @@ static bool has_read(const struct predictor_trace *trace, uint64_t key)
     return has;
 }
 
-static void add_read(struct predictor *f, struct predictor_trace *trace, const struct step *step)
+static void add_read(struct predictor *p, struct predictor_trace *trace, const struct step *step)
 {
     const uint64_t shape = sql_values_shape(read_locks_start_of(step->statement.sql)),
                    parts[] = {trace->account, trace->last_shape, shape};
@@ -109,7 +109,7 @@ static void add_read(struct predictor *f, struct predictor_trace *trace, const s
         }
         trace->read[trace->reads++] =
             (struct traced_read){key, shape, read_locks_table_of(read_locks_start_of(step->statement.sql))};
-        trace->keeps_lock = trace->keeps_lock || readers_of(record_of(f, key)) < PREDICTOR_READERS;
+        trace->keeps_lock = trace->keeps_lock || readers_of(record_of(p, key)) < PREDICTOR_READERS;
     }
     if (trace->nexts < PREDICTOR_READS_EACH) {
         trace->next[trace->nexts].key = key;
@@ -117,19 +117,19 @@ static void add_read(struct predictor *f, struct predictor_trace *trace, const s
     }
 }
 
-static void add_write(struct predictor *f, struct predictor_trace *trace, const struct step *step)
+static void add_write(struct predictor *p, struct predictor_trace *trace, const struct step *step)
 {
     uint32_t table = read_locks_table_of(read_locks_start_of(step->statement.sql));
 
     trace->will_write = true;
     for (unsigned i = 0; table != 0 && i < trace->reads; i++) {
         if (trace->read[i].table == table) {
-            record_of(f, trace->read[i].key)->locked = PREDICTOR_LOCKED;
+            record_of(p, trace->read[i].key)->locked = PREDICTOR_LOCKED;
         }
     }
 }
 
-void predictor_add_request(struct predictor *f, struct predictor_trace *trace, struct cursor steps)
+void predictor_add_request(struct predictor *p, struct predictor_trace *trace, struct cursor steps)
 {
     bool may_write = false;
     struct step step;
@@ -142,34 +142,34 @@ void predictor_add_request(struct predictor *f, struct predictor_trace *trace, s
         }
         may_write = may_write || step_may_write(&step);
         if (is_write(&step)) {
-            add_write(f, trace, &step);
+            add_write(p, trace, &step);
         } else if (step_is_statement(step.kind) && !trace->will_write) {
-            add_read(f, trace, &step);
+            add_read(p, trace, &step);
         }
     }
 }
 
-enum prediction predictor_predict(struct predictor *f, const struct predictor_trace *trace)
+enum prediction predictor_predict(struct predictor *p, const struct predictor_trace *trace)
 {
     enum prediction highest = trace->keeps_lock || trace->nexts == 0 ? PREDICT_MIXED : PREDICT_READS;
 
     for (unsigned i = 0; i < trace->nexts; i++) {
-        enum prediction next = judge_record(record_of(f, trace->next[i].key));
+        enum prediction next = prediction_of(record_of(p, trace->next[i].key));
 
         highest = next > highest ? next : highest;
     }
     return trace->will_write ? PREDICT_WRITES : highest;
 }
 
-unsigned predictor_locks(struct predictor *f, const struct predictor_trace *trace, bool scouts,
+unsigned predictor_locks(struct predictor *p, const struct predictor_trace *trace, bool locks_new_reads,
                          uint64_t ret_keys[PREDICTOR_READS_EACH])
 {
     unsigned count = 0;
 
     for (unsigned i = 0; i < trace->nexts; i++) {
-        const struct read_record *r = record_of(f, trace->next[i].key);
+        const struct read_record *r = record_of(p, trace->next[i].key);
 
-        if (scouts && r->seen == 0) {
+        if (locks_new_reads && r->seen == 0) {
             ret_keys[count++] = r->key;
         } else if (r->locked > 0) {
             ret_keys[count++] = trace->next[i].lock;
@@ -185,21 +185,21 @@ bool predictor_follows(const struct predictor_trace *trace, const struct predict
 
 /* ---- learning ---- */
 
-void predictor_learn_write(struct predictor *f, struct predictor_trace *trace)
+void predictor_learn_write(struct predictor *p, struct predictor_trace *trace)
 {
     trace->will_write = true;
-    count_transaction(f, trace, true);
+    count_transaction(p, trace, true);
 }
 
-void predictor_learn_reader(struct predictor *f, const struct predictor_trace *trace, unsigned weight)
+void predictor_learn_reader(struct predictor *p, const struct predictor_trace *trace, unsigned weight)
 {
     for (; weight > 0; weight--) {
-        count_transaction(f, trace, false);
+        count_transaction(p, trace, false);
     }
 }
 
 /* The later reads are guarded, too, so that none of them releases the turn. */
-void predictor_learn_conflict(struct predictor *f, const struct predictor_trace *trace, struct cursor sql)
+void predictor_learn_conflict(struct predictor *p, const struct predictor_trace *trace, struct cursor sql)
 {
     uint64_t shape = sql_values_shape(read_locks_start_of(sql));
     unsigned first = 0;
@@ -208,7 +208,7 @@ void predictor_learn_conflict(struct predictor *f, const struct predictor_trace 
         first++;
     }
     for (unsigned i = first < trace->reads ? first : 0; i < trace->reads; i++) {
-        struct read_record *r = record_of(f, trace->read[i].key);
+        struct read_record *r = record_of(p, trace->read[i].key);
 
         r->guarded += r->guarded < GUARDED_MAX ? PREDICTOR_GUARDED : 0;
     }

@@ -63,22 +63,22 @@ struct predictor_trace {
 bool predictor_sees_write(struct cursor steps);
 
 /* Call once for each request of the transaction, with its remaining STEPS. */
-void predictor_add_request(struct predictor *f, struct predictor_trace *trace, struct cursor steps);
+void predictor_add_request(struct predictor *p, struct predictor_trace *trace, struct cursor steps);
 /* The forecast for the current request. It can change while the request waits. */
-enum prediction predictor_predict(struct predictor *f, const struct predictor_trace *trace);
+enum prediction predictor_predict(struct predictor *p, const struct predictor_trace *trace);
 /* Returns how many reads of the current request need a lock, and their keys (read_locks.h). With SCOUTS, a
  * new read has one lock for all its values, so that the first transaction shows where it leads. */
-unsigned predictor_locks(struct predictor *f, const struct predictor_trace *trace, bool scouts,
+unsigned predictor_locks(struct predictor *p, const struct predictor_trace *trace, bool locks_new_reads,
                          uint64_t ret_keys[PREDICTOR_READS_EACH]);
 /* True if EARLIER has not written, and has run the last new read of TRACE: its end will tell about that read.
  */
 bool predictor_follows(const struct predictor_trace *trace, const struct predictor_trace *earlier);
 
 /* Call at the first write of the transaction. */
-void predictor_learn_write(struct predictor *f, struct predictor_trace *trace);
+void predictor_learn_write(struct predictor *p, struct predictor_trace *trace);
 /* Call when the client has ended a transaction that only read. It counts as WEIGHT transactions. */
-void predictor_learn_reader(struct predictor *f, const struct predictor_trace *trace, unsigned weight);
+void predictor_learn_reader(struct predictor *p, const struct predictor_trace *trace, unsigned weight);
 /* Call after a conflict. SQL is the read whose answer has changed, or empty if that is not known. */
-void predictor_learn_conflict(struct predictor *f, const struct predictor_trace *trace, struct cursor sql);
+void predictor_learn_conflict(struct predictor *p, const struct predictor_trace *trace, struct cursor sql);
 
 #endif

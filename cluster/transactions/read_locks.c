@@ -54,7 +54,7 @@ static bool has_returning(struct cursor sql)
     return sql_text_is(sql_text_in(sql), VERB_UPDATE | VERB_DELETE) && text_holds(sql, "returning");
 }
 
-static const struct text_history *habit_of(struct read_locks *l, const struct step *step)
+static const struct text_history *history_of(struct read_locks *l, const struct step *step)
 {
     struct cursor sql = step->statement.sql;
     uint64_t text = XXH3_64bits(sql.p, cursor_left(&sql));
@@ -76,7 +76,7 @@ static const struct text_history *habit_of(struct read_locks *l, const struct st
     return history;
 }
 
-static bool has_written(const struct lock_owner *owner, uint32_t table)
+static bool has_written(const struct read_lock_owner *owner, uint32_t table)
 {
     bool has = false;
 
@@ -91,7 +91,7 @@ static uint8_t *rank_credit_of(struct read_locks *l, uint32_t table)
     return &l->rank_credit[table % READ_LOCKS_SLOTS];
 }
 
-static void note_step(struct read_locks *l, struct lock_owner *owner, const struct step *step,
+static void note_step(struct read_locks *l, struct read_lock_owner *owner, const struct step *step,
                       const struct text_history *history)
 {
     uint64_t table = row_ids_bit(history->table);
@@ -110,7 +110,7 @@ static void note_step(struct read_locks *l, struct lock_owner *owner, const stru
     }
 }
 
-static void learn(struct read_locks *l, const struct lock_owner *owner)
+static void learn(struct read_locks *l, const struct read_lock_owner *owner)
 {
     for (unsigned i = 0; i < owner->reads; i++) {
         struct text_history *history = &l->history[owner->read[i] % READ_LOCKS_SLOTS];
@@ -150,7 +150,7 @@ static void unlock(struct read_locks *l, struct read_lock *lock)
     lock->owner = NULL;
 }
 
-static void stop_waiting(struct lock_owner *owner)
+static void stop_waiting(struct read_lock_owner *owner)
 {
     if (owner->waits_for != NULL) {
         owner->waits_for = NULL;
@@ -158,7 +158,7 @@ static void stop_waiting(struct lock_owner *owner)
     }
 }
 
-bool read_locks_waits_for(const struct lock_owner *waiter, const struct lock_owner *owner)
+bool read_locks_waits_for(const struct read_lock_owner *waiter, const struct read_lock_owner *owner)
 {
     while (waiter != NULL && waiter != owner) {
         waiter = waiter->waits_for;
@@ -166,30 +166,30 @@ bool read_locks_waits_for(const struct lock_owner *waiter, const struct lock_own
     return waiter == owner;
 }
 
-static bool is_patient(const struct lock_owner *owner)
+static bool has_long_limits(const struct read_lock_owner *owner)
 {
     return owner->waits_longer || (owner->waits_at != NULL && *owner->waits_at > RANKS_NONE);
 }
 
-static uint64_t total_wait_ms(const struct lock_owner *owner)
+static uint64_t total_wait_ms(const struct read_lock_owner *owner)
 {
-    return is_patient(owner) ? READ_LOCKS_LONG_ALL_MS : READ_LOCKS_ALL_MS;
+    return has_long_limits(owner) ? READ_LOCKS_LONG_ALL_MS : READ_LOCKS_ALL_MS;
 }
 
-static bool passes(const struct lock_owner *owner, const struct lock_owner *holder)
+static bool ignores_holder(const struct read_lock_owner *owner, const struct read_lock_owner *holder)
 {
     return holder->is_delayed && owner->tables == 0;
 }
 
 /* OVERDUE is an idle holder that loses the lock if it has it. Returns false if OWNER must wait. */
-static bool take_lock(struct read_locks *l, struct lock_owner *owner, uint64_t key,
-                      const struct lock_owner *overdue)
+static bool take_lock(struct read_locks *l, struct read_lock_owner *owner, uint64_t key,
+                      const struct read_lock_owner *overdue)
 {
     struct read_lock *held = *place_of(l, key);
 
     assert(owner->waits_for == NULL);
     if (held != NULL && held->owner != overdue) {
-        if (read_locks_waits_for(held->owner, owner) || passes(owner, held->owner) ||
+        if (read_locks_waits_for(held->owner, owner) || ignores_holder(owner, held->owner) ||
             owner->waited_ms >= total_wait_ms(owner)) {
             return true;
         }
@@ -208,16 +208,17 @@ static bool take_lock(struct read_locks *l, struct lock_owner *owner, uint64_t k
 }
 
 /* Ends the wait of OWNER, or returns false if it must wait on. *RET_OVERDUE is for take_lock(). */
-static bool end_wait(struct lock_owner *owner, uint64_t now_ms, const struct lock_owner **ret_overdue)
+static bool end_wait(struct read_lock_owner *owner, uint64_t now_ms,
+                     const struct read_lock_owner **ret_overdue)
 {
-    const struct lock_owner *overdue = owner->waits_for;
+    const struct read_lock_owner *overdue = owner->waits_for;
     uint64_t waited_ms = owner->since_ms != 0 ? now_ms + 1 - owner->since_ms : 0;
-    uint64_t holder_ms = is_patient(owner) ? READ_LOCKS_LONG_HOLDER_MS : READ_LOCKS_HOLDER_MS;
+    uint64_t holder_ms = has_long_limits(owner) ? READ_LOCKS_LONG_HOLDER_MS : READ_LOCKS_HOLDER_MS;
     bool is_holder_idle =
         overdue != NULL && waited_ms >= holder_ms && now_ms - overdue->active_ms >= holder_ms;
 
     owner->active_ms = now_ms;
-    if (overdue != NULL && !is_holder_idle && !passes(owner, overdue) &&
+    if (overdue != NULL && !is_holder_idle && !ignores_holder(owner, overdue) &&
         owner->waited_ms + waited_ms < total_wait_ms(owner)) {
         return false;
     }
@@ -228,15 +229,16 @@ static bool end_wait(struct lock_owner *owner, uint64_t now_ms, const struct loc
     return true;
 }
 
-static void raise_needs(const struct read_locks *l, uint64_t key, uint64_t *needs)
+static void raise_min_index(const struct read_locks *l, uint64_t key, uint64_t *min_index)
 {
-    *needs = l->written_at[key % READ_LOCKS_SLOTS] > *needs ? l->written_at[key % READ_LOCKS_SLOTS] : *needs;
+    *min_index = l->written_at[key % READ_LOCKS_SLOTS] > *min_index ? l->written_at[key % READ_LOCKS_SLOTS]
+                                                                    : *min_index;
 }
 
-bool read_locks_take_keys(struct read_locks *l, struct lock_owner *owner, const uint64_t *keys,
-                          unsigned count, bool may_wait, uint64_t now_ms, uint64_t *needs)
+bool read_locks_take_keys(struct read_locks *l, struct read_lock_owner *owner, const uint64_t *keys,
+                          unsigned count, bool may_wait, uint64_t now_ms, uint64_t *min_index)
 {
-    const struct lock_owner *overdue;
+    const struct read_lock_owner *overdue;
 
     owner->waits_longer = true;
     if (!may_wait) {
@@ -250,15 +252,15 @@ bool read_locks_take_keys(struct read_locks *l, struct lock_owner *owner, const 
             owner->since_ms = now_ms + 1;
             return false;
         }
-        raise_needs(l, keys[i], needs);
+        raise_min_index(l, keys[i], min_index);
     }
     return true;
 }
 
-bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct cursor steps, uint64_t now_ms,
-                     uint64_t *needs)
+bool read_locks_take(struct read_locks *l, struct read_lock_owner *owner, struct cursor steps,
+                     uint64_t now_ms, uint64_t *min_index)
 {
-    const struct lock_owner *overdue;
+    const struct read_lock_owner *overdue;
     struct step step;
 
     if (!end_wait(owner, now_ms, &overdue)) {
@@ -268,7 +270,7 @@ bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct curs
         if (step.kind != STEP_READ && step.kind != STEP_WRITE) {
             continue;
         }
-        const struct text_history *history = habit_of(l, &step);
+        const struct text_history *history = history_of(l, &step);
         note_step(l, owner, &step, history);
         bool locks_table = history->inserts && *rank_credit_of(l, history->table) != RANKS_NONE;
         if (history->credit == 0 && !locks_table) {
@@ -281,12 +283,12 @@ bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct curs
             owner->since_ms = now_ms + 1;
             return false;
         }
-        raise_needs(l, key, needs);
+        raise_min_index(l, key, min_index);
     }
     return true;
 }
 
-bool read_locks_release(struct read_locks *l, struct lock_owner *owner, bool committed, uint64_t index)
+bool read_locks_release(struct read_locks *l, struct read_lock_owner *owner, bool committed, uint64_t index)
 {
     bool was_awaited = false;
 
@@ -308,7 +310,7 @@ bool read_locks_release(struct read_locks *l, struct lock_owner *owner, bool com
     }
     stop_waiting(owner);
     LIST_EACH_SAFE (&l->waiting, link) {
-        struct lock_owner *waiter = CONTAINER_OF(link, struct lock_owner, link);
+        struct read_lock_owner *waiter = CONTAINER_OF(link, struct read_lock_owner, link);
 
         if (waiter->waits_for == owner) {
             stop_waiting(waiter);

@@ -39,12 +39,12 @@ enum {
 
 struct read_lock {
     struct read_lock *next; /* the next lock in the same slot */
-    struct lock_owner *owner;
+    struct read_lock_owner *owner;
     uint64_t key;
 };
 
 /* The locks of one transaction. Starts zeroed. */
-struct lock_owner {
+struct read_lock_owner {
     bool needs_order; /* set by the owner before the release: open_transaction_needs_order() */
     bool is_delayed;  /* set by the owner: true while it runs a long statement, or waits for one */
 
@@ -57,7 +57,7 @@ struct lock_owner {
     uint64_t read[READ_LOCKS_EACH];    /* hashes of texts */
     uint32_t written[READ_LOCKS_EACH]; /* hashes of tables */
     unsigned locks, reads, tables;
-    struct lock_owner *waits_for;
+    struct read_lock_owner *waits_for;
     struct list link; /* in the list of waiting owners */
     uint64_t since_ms, waited_ms, active_ms;
 };
@@ -79,11 +79,11 @@ struct read_locks {
 void read_locks_init(struct read_locks *l);
 /* Takes the locks of STEPS (steps.h), and raises *NEEDS to the index that the steps should see. Returns false
  * if OWNER must wait. It then calls again with the same steps, after a release or when time has passed. */
-bool read_locks_take(struct read_locks *l, struct lock_owner *owner, struct cursor steps, uint64_t now_ms,
-                     uint64_t *needs);
+bool read_locks_take(struct read_locks *l, struct read_lock_owner *owner, struct cursor steps,
+                     uint64_t now_ms, uint64_t *min_index);
 /* As read_locks_take(), for COUNT KEYS. Without MAY_WAIT, OWNER takes only the locks that are free. */
-bool read_locks_take_keys(struct read_locks *l, struct lock_owner *owner, const uint64_t *keys,
-                          unsigned count, bool may_wait, uint64_t now_ms, uint64_t *needs);
+bool read_locks_take_keys(struct read_locks *l, struct read_lock_owner *owner, const uint64_t *keys,
+                          unsigned count, bool may_wait, uint64_t now_ms, uint64_t *min_index);
 /* The key of the lock of STATEMENT, which is encoded as in a command. */
 uint64_t read_locks_key_of(struct cursor statement);
 /* The start of SQL that is examined. The limit bounds the time on the loop. */
@@ -91,23 +91,23 @@ struct cursor read_locks_start_of(struct cursor sql);
 /* A case-insensitive hash of the first name after FROM, INTO or UPDATE; 0 if there is none. */
 uint32_t read_locks_table_of(struct cursor sql);
 /* Records that OWNER is not idle, although it takes no lock. */
-static inline void read_locks_keep(struct lock_owner *owner, uint64_t now_ms)
+static inline void read_locks_keep(struct read_lock_owner *owner, uint64_t now_ms)
 {
     owner->active_ms = now_ms;
 }
 /* True if WAITER waits for a lock of OWNER, directly or through others. */
-bool read_locks_waits_for(const struct lock_owner *waiter, const struct lock_owner *owner);
-static inline bool read_locks_is_waiting(const struct lock_owner *owner)
+bool read_locks_waits_for(const struct read_lock_owner *waiter, const struct read_lock_owner *owner);
+static inline bool read_locks_is_waiting(const struct read_lock_owner *owner)
 {
     return owner->waits_for != NULL;
 }
 /* True if OWNER has taken a lock since its last release. */
-static inline bool read_locks_has_taken(const struct lock_owner *owner)
+static inline bool read_locks_has_taken(const struct read_lock_owner *owner)
 {
     return owner->locks > 0;
 }
 /* Releases OWNER's locks; may be called twice. COMMITTED is true if the transaction has run to its end. INDEX
  * is that of its entry, or 0 if it has none. Returns true if another transaction was waiting for OWNER. */
-bool read_locks_release(struct read_locks *l, struct lock_owner *owner, bool committed, uint64_t index);
+bool read_locks_release(struct read_locks *l, struct read_lock_owner *owner, bool committed, uint64_t index);
 
 #endif

@@ -92,7 +92,7 @@ struct txn {
 
     struct open_transaction *open;
     struct write_lock_ticket ticket; /* patient while it is DEFERRED, and not expected to write */
-    struct lock_owner locks;
+    struct read_lock_owner locks;
     struct chain_link chain;
     struct id_order_wait order;
     struct listing listing;            /* its LARGE is owned here */

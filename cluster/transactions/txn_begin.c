@@ -78,11 +78,11 @@ void txn_begin_retry(struct txn *t)
     }
 }
 
-static void on_lock(struct write_lock_ticket *ticket, bool has)
+static void on_lock(struct write_lock_ticket *ticket, bool is_granted)
 {
     struct txn *t = CONTAINER_OF(ticket, struct txn, ticket);
 
-    if (!has || !txn_is_in_term(t)) {
+    if (!is_granted || !txn_is_in_term(t)) {
         txn_abort(t, STREAM_OTHER_LEADER);
         return;
     }

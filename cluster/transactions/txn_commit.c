@@ -87,11 +87,11 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     if (end_as_replay(t, response) || concurrent_retry_after_trial(t, response)) {
         return;
     }
-    bool done = report_result(t, response, &why);
-    part->has_key = done;
-    part->attempt.may_have_written = part->attempt.may_have_written || done;
-    t->entry_index = done ? response->index : 0;
-    txn_end(t, done ? C_COMMITTED : C_FAILED);
+    bool has_committed = report_result(t, response, &why);
+    part->has_key = has_committed;
+    part->attempt.may_have_written = part->attempt.may_have_written || has_committed;
+    t->entry_index = has_committed ? response->index : 0;
+    txn_end(t, has_committed ? C_COMMITTED : C_FAILED);
     write_lock_poll(
         part->attempt.context->write_lock); /* the next transaction runs while this one is answered */
     transaction_part_finish(part, NULL);

@@ -51,7 +51,7 @@ static void learn_from_end(const struct txn *t, enum txn_counter how)
                                  open_transaction_work(t->open).conflict);
     } else if (t->kind == TXN_DEFERRED && how != C_FAILED) {
         predictor_learn_reader(&t->owner->predictor, &t->early->trace,
-                               t->early->is_report ? PREDICTOR_READERS : 1);
+                               t->early->has_held_long ? PREDICTOR_READERS : 1);
     }
 }
 

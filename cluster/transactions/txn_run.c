@@ -121,10 +121,10 @@ void txn_run_finish(struct txn *t)
 static void run_done(struct env_work *work)
 {
     struct txn *t = CONTAINER_OF(work, struct txn, work);
-    const struct open_transaction_work done = open_transaction_work(t->open);
+    const struct open_transaction_work progress = open_transaction_work(t->open);
 
     assert(t->state == TXN_RUNNING);
-    attempt_note_index(&t->part->attempt, done.index);
+    attempt_note_index(&t->part->attempt, progress.index);
     t->exempt_ms = txn_exempt_ms(t);
     t->owner->exclusive_runs -= t->is_on_thread && t->kind == TXN_EXCLUSIVE;
     if (t->is_on_thread && work->thread == ENV_SIDE_TRIAL) {
@@ -132,7 +132,7 @@ static void run_done(struct env_work *work)
     }
     t->is_on_thread = false;
     if (t->kind == TXN_EXCLUSIVE) {
-        exclusive_renew_timeout(t, done.rows_affected);
+        exclusive_renew_timeout(t, progress.rows_affected);
     }
     txn_run_finish(t);
 }

@@ -15,7 +15,7 @@ static const struct transitions transitions[COMMIT_STATES] = {
     TRANSITIONS_FROM("commits", COMMIT_PENDING, COMMIT_WAITING, COMMIT_OUT),
 };
 
-static void poll_commits(struct validation_queue *q);
+static void poll_queue(struct validation_queue *q);
 
 static void set_state(struct validation_queue *q, struct queued_commit *c, enum commit_state state)
 {
@@ -109,7 +109,7 @@ static void round_done(struct env_work *work)
     if (write_lock_waiters(q->context->write_lock) > 0 && !q->keeps_lock) {
         release_lock(q);
     }
-    poll_commits(q);
+    poll_queue(q);
 }
 
 /* A single COMMIT needs no check if nothing was applied since its snapshot. */
@@ -186,7 +186,7 @@ static void run_steps(struct validation_queue *q, bool is_new)
     q->is_polling = false;
 }
 
-static void poll_commits(struct validation_queue *q)
+static void poll_queue(struct validation_queue *q)
 {
     run_steps(q, false);
 }
@@ -208,7 +208,7 @@ static void on_lock(struct write_lock_ticket *ticket, bool is_granted)
 void validation_queue_add(struct validation_queue *q, struct queued_commit *c)
 {
     queue_commit(q, c, &q->waiting);
-    poll_commits(q);
+    poll_queue(q);
 }
 
 bool validation_queue_withdraw(struct validation_queue *q, struct queued_commit *c)
@@ -218,22 +218,23 @@ bool validation_queue_withdraw(struct validation_queue *q, struct queued_commit 
     }
     set_state(q, c, COMMIT_OUT);
     list_remove(&c->link);
-    poll_commits(q);
+    poll_queue(q);
     return true;
 }
 
-void validation_queue_ended(struct validation_queue *q, struct queued_commit *c, bool done, bool again)
+void validation_queue_ended(struct validation_queue *q, struct queued_commit *c, bool has_committed,
+                            bool validates_again)
 {
     assert(q->pending > 0);
     q->pending--;
-    q->validator_is_current = q->validator_is_current && done;
-    if (again) {
+    q->validator_is_current = q->validator_is_current && has_committed;
+    if (validates_again) {
         c->was_refused = true;
         queue_commit(q, c, &q->refused);
     } else {
         set_state(q, c, COMMIT_OUT);
     }
-    poll_commits(q);
+    poll_queue(q);
 }
 
 void validation_queue_init(struct validation_queue *q)

@@ -75,7 +75,8 @@ void validation_queue_add(struct validation_queue *q, struct queued_commit *c);
 bool validation_queue_withdraw(struct validation_queue *q, struct queued_commit *c);
 /* Call when C's entry is applied, or its outcome will never be known. DONE is true if C has committed. AGAIN
  * is true if C must be checked again. */
-void validation_queue_ended(struct validation_queue *q, struct queued_commit *c, bool done, bool again);
+void validation_queue_ended(struct validation_queue *q, struct queued_commit *c, bool has_committed,
+                            bool validates_again);
 
 static inline bool validation_queue_idle(const struct validation_queue *q)
 {

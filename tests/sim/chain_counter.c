@@ -17,7 +17,7 @@ bool __wrap_chain_pass_on(struct chain_link *link, struct chain_link *next)
 {
     bool has_passed = __real_chain_pass_on(link, next);
 
-    counts->paths[PATH_TURN_PASSED_ON] += has_passed;
+    counts->paths[PATH_LOCK_PASSED_ON] += has_passed;
     counts->paths[PATH_CHAIN_GREW] += has_passed && link->predecessor != NULL;
     return has_passed;
 }

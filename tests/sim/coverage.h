@@ -76,15 +76,15 @@
     X(COMMITTED_AT_ONCE, "batch or single write of a stream committed")                                      \
     X(READ_ONLY, "read-only transaction read to its end")                                                    \
     X(DEFERRED_CONFLICT, "deferred transaction had a conflict at its first write")                           \
-    X(TURN_PASSED_ON, "turn passed on at a pending COMMIT")                                                  \
+    X(LOCK_PASSED_ON, "turn passed on at a pending COMMIT")                                                  \
     X(CHAIN_GREW, "turn passed on by a transaction whose predecessor was pending")                           \
     X(DOWN_IN_CHAIN, "leader killed right after it had passed the turn on")                                  \
     X(ORPHANED, "transaction lost its predecessor")                                                          \
     X(ROLLED_BACK, "transaction rolled back by its client")                                                  \
     X(ROLLED_BACK_BY_SQL, "transaction rolled back by a failing statement")                                  \
-    X(NO_TURN, "BEGIN or single statement refused")                                                          \
+    X(LOCK_TIMEOUT, "BEGIN or single statement refused")                                                     \
     X(ENDED_BY_ELECTION, "transaction ended by a change of leader")                                          \
-    X(ENDED_BY_TURN, "transaction ended, as its turn was over")                                              \
+    X(LOCK_OVERDUE, "transaction ended, as its turn was over")                                               \
     X(ENDED_BY_TIME, "transaction ended, as its time was over")                                              \
     X(ENDED_BY_SIZE, "transaction ended, as it was too large")                                               \
     X(ENDED_BY_WORK, "transaction ended, as it took too many instructions")                                  \
@@ -100,7 +100,7 @@
     X(LONG_REFUSED, "long write refused, and nothing was done")                                              \
     X(LONG_LEFT, "long write left by its client")                                                            \
     X(LONG_MIGRATED, "migration committed")                                                                  \
-    X(LONG_KEPT_TURN, "migration committed after more than a turn")                                          \
+    X(LONG_KEPT_LOCK, "migration committed after more than a turn")                                          \
     X(LONG_LISTED, "long write listed by a follower")                                                        \
     X(LONG_ENDED, "long write ended by the operator")                                                        \
     X(LONG_ENDED_MIGRATION, "migration ended by the operator")                                               \

@@ -282,7 +282,7 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->compact_bytes = life->swarm.compact_bytes;
     config->log_keep_bytes = life->swarm.keep_bytes;
     config->snapshot_rate = life->swarm.snapshot_rate;
-    config->transaction_turn_ms = life->swarm.has_default_turn ? 0 : life->swarm.turn_ms;
+    config->transaction_turn_ms = life->swarm.has_default_lock_limit ? 0 : life->swarm.lock_limit_ms;
     config->transaction_timeout_ms = config->transaction_turn_ms * 3;
     config->transactions = life->swarm.deferred ? STREAM_BEGINS_DEFERRED : STREAM_BEGINS_EXCLUSIVE;
     config->transaction_bytes = life->swarm.transaction_bytes;
@@ -403,7 +403,7 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     }
     if (life->swarm.transactions) {
         life->streams = stream_clients_new(&life->group, &life->ledger, &life->coverage, seed,
-                                           life->swarm.turn_ms, life->swarm.deferred);
+                                           life->swarm.lock_limit_ms, life->swarm.deferred);
     }
     life->wide = wide_client_new(&life->group, &life->coverage, seed);
     if (life->swarm.long_writes) {

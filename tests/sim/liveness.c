@@ -28,7 +28,7 @@ static bool is_in(unsigned set, const struct group_node *node)
 /* A write waits for one open transaction at most. */
 static uint64_t request_ms(const struct liveness *l)
 {
-    return REQUEST_MS + (l->swarm->transactions || l->swarm->long_writes ? l->swarm->turn_ms : 0);
+    return REQUEST_MS + (l->swarm->transactions || l->swarm->long_writes ? l->swarm->lock_limit_ms : 0);
 }
 
 uint64_t liveness_sending_us(const struct group *g, const struct swarm *swarm)

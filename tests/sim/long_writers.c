@@ -100,8 +100,8 @@ static void count_paths(const struct long_writer *w, enum long_fate fate)
 
     if (fate == LONG_FATE_DONE && is_migration(w)) {
         paths[PATH_LONG_MIGRATED]++;
-        paths[PATH_LONG_KEPT_TURN] +=
-            j->swarm->has_default_turn && w->takes_ms > j->swarm->turn_ms && ms > j->swarm->turn_ms;
+        paths[PATH_LONG_KEPT_LOCK] += j->swarm->has_default_lock_limit &&
+                                      w->takes_ms > j->swarm->lock_limit_ms && ms > j->swarm->lock_limit_ms;
     } else if (fate == LONG_FATE_DONE) {
         paths[PATH_LONG_DONE]++;
         paths[PATH_LONG_FORWARDED] += w->call.node != group_leader(j->group);
@@ -163,7 +163,7 @@ static void judge_failure(const struct long_writer *w, const struct stream *stre
     struct long_judge *j = w->all->judge;
 
     if (stream->phase == STREAM_FAILED && stream->failure == STREAM_LOCK_OVERDUE && w->is_patient &&
-        j->swarm->has_default_turn && long_judge_is_calm(j)) {
+        j->swarm->has_default_lock_limit && long_judge_is_calm(j)) {
         group_fail(j->group, "migration %u loses its turn in a calm cluster", w->number);
     }
 }
@@ -283,7 +283,7 @@ static void begin_write(struct long_writer *w)
     snprintf(w->account, sizeof w->account, "%u", w->number);
     w->takes_ms = DRAW(&w->rng, takes_ms);
     if (is_migration(w) && rng_between(&w->rng, 1, long_judge_is_calm(j) ? 2 : 5) == 1) {
-        w->takes_ms = (unsigned)j->swarm->turn_ms * 6 / 5;
+        w->takes_ms = (unsigned)j->swarm->lock_limit_ms * 6 / 5;
     }
     w->timeout_ms = DRAW(&w->rng, timeouts_ms);
     w->is_patient = rng_between(&w->rng, 0, 2) != 0;

@@ -61,8 +61,8 @@ struct nemesis {
     int64_t jumped_ms[GROUP_MAX]; /* the sum of the jumps of each wall clock */
     int64_t jumped_max_ms;        /* the highest that such a sum has been */
     uint64_t silent_until_us;     /* a connection may be silent until then */
-    bool awaits_passed_turn;
-    uint64_t turns_passed; /* at the last look */
+    bool awaits_passed_lock;
+    uint64_t locks_passed; /* at the last look */
     struct episode episode;
     struct liveness liveness;
     struct voters voters;

@@ -32,7 +32,7 @@ void nemesis_play(struct nemesis *n, enum fault fault);
 void nemesis_heal(struct nemesis *n, unsigned nodes);
 
 /* Call it after each event. */
-void nemesis_look_at_turn(struct nemesis *n);
+void nemesis_poll_write_lock(struct nemesis *n);
 
 /* With fewer voters no clock is far ahead: one step later, that clock could be the only one. */
 enum { NEMESIS_CLOCK_VOTERS = 3 };

@@ -236,7 +236,7 @@ static void begin_changing(struct nemesis *n)
 
 void nemesis_look(struct nemesis *n)
 {
-    nemesis_look_at_turn(n);
+    nemesis_poll_write_lock(n);
     if (!voters_look(&n->voters)) {
         return;
     }

@@ -36,7 +36,7 @@ static void kill_node(struct nemesis *n, struct group_node *node)
 void act_KILL(struct nemesis *n)
 {
     kill_node(n, nemesis_victim(n));
-    n->awaits_passed_turn = n->swarm->transactions;
+    n->awaits_passed_lock = n->swarm->transactions;
 }
 
 static void kill_leader(struct errand *errand)
@@ -49,15 +49,15 @@ static void kill_leader(struct errand *errand)
     }
 }
 
-void nemesis_look_at_turn(struct nemesis *n)
+void nemesis_poll_write_lock(struct nemesis *n)
 {
-    uint64_t passed = n->coverage->paths[PATH_TURN_PASSED_ON];
+    uint64_t passed = n->coverage->paths[PATH_LOCK_PASSED_ON];
 
-    if (n->awaits_passed_turn && passed > n->turns_passed) {
-        n->awaits_passed_turn = false;
+    if (n->awaits_passed_lock && passed > n->locks_passed) {
+        n->awaits_passed_lock = false;
         errand_new(n, nemesis_between(n, 1, 2000), kill_leader);
     }
-    n->turns_passed = passed;
+    n->locks_passed = passed;
 }
 
 static void take_all_down(struct nemesis *n, struct rng *rng)

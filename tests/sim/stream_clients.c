@@ -61,7 +61,7 @@ struct stream_clients {
     struct coverage *coverage;
     struct invariants *invariants;
     const struct ledger *ledger;
-    uint64_t turn_us;
+    uint64_t lock_limit_us;
     bool ready, stopped;
     int64_t acknowledged; /* the highest position that was committed */
     struct transaction_list transactions;
@@ -114,7 +114,7 @@ static void end_transaction(struct client *c)
 
 static void go_on(struct client *c)
 {
-    uint64_t turn_us = c->all->turn_us;
+    uint64_t lock_limit_us = c->all->lock_limit_us;
     bool open = c->stream.phase != STREAM_AUTOCOMMIT;
 
     c->from = c->to;
@@ -126,7 +126,7 @@ static void go_on(struct client *c)
         new_stream(c);
         end_transaction(c);
     } else if (open && one_in(c, SLEEP_IN)) {
-        act_within(c, turn_us / 2, turn_us * 4);
+        act_within(c, lock_limit_us / 2, lock_limit_us * 4);
     } else {
         pause_within(c, PAUSE_US);
     }
@@ -138,7 +138,7 @@ static void count_failure(struct client *c, enum stream_failure failure)
 {
     static const enum path paths[STREAM_FAILURES] = {
         [STREAM_OTHER_LEADER] = PATH_ENDED_BY_ELECTION,
-        [STREAM_LOCK_OVERDUE] = PATH_ENDED_BY_TURN,
+        [STREAM_LOCK_OVERDUE] = PATH_LOCK_OVERDUE,
         [STREAM_TIME_OVER] = PATH_ENDED_BY_TIME,
         [STREAM_TOO_LARGE] = PATH_ENDED_BY_SIZE,
         [STREAM_TOO_MANY_INSTRUCTIONS] = PATH_ENDED_BY_WORK,
@@ -153,7 +153,7 @@ static void count_end(struct client *c, const struct reply *last)
     struct coverage *coverage = c->all->coverage;
 
     if (reply_is_refusal(&t->statement[1].reply)) {
-        coverage_path(coverage, PATH_NO_TURN);
+        coverage_path(coverage, PATH_LOCK_TIMEOUT);
     } else if (transaction_is_committed(t)) {
         coverage_path(coverage, t->kind == TRANSACTION_OPEN || t->kind == TRANSACTION_CONCURRENT
                                     ? PATH_COMMITTED
@@ -476,7 +476,7 @@ static void act(void *ctx)
 }
 
 struct stream_clients *stream_clients_new(struct group *group, const struct ledger *ledger,
-                                          struct coverage *coverage, uint64_t seed, uint64_t turn_ms,
+                                          struct coverage *coverage, uint64_t seed, uint64_t lock_limit_ms,
                                           bool defers)
 {
     struct stream_clients *all = calloc(1, sizeof *all);
@@ -487,7 +487,7 @@ struct stream_clients *stream_clients_new(struct group *group, const struct ledg
     *all = (struct stream_clients){.group = group,
                                    .ledger = ledger,
                                    .coverage = coverage,
-                                   .turn_us = turn_ms * 1000,
+                                   .lock_limit_us = lock_limit_ms * 1000,
                                    .transactions.defers = defers};
     list_init(&all->attempts);
     for (unsigned i = 0; i < CLIENTS; i++) {

@@ -15,7 +15,7 @@ struct stream_clients;
 
 /* TURN_MS: the nodes' transaction_turn_ms. GROUP and COVERAGE are kept. */
 struct stream_clients *stream_clients_new(struct group *group, const struct ledger *ledger,
-                                          struct coverage *coverage, uint64_t seed, uint64_t turn_ms,
+                                          struct coverage *coverage, uint64_t seed, uint64_t lock_limit_ms,
                                           bool defers);
 /* No new transactions; those under way end. */
 void stream_clients_stop(struct stream_clients *all);

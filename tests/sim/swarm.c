@@ -18,7 +18,7 @@ enum {
     TRANSACTIONS_IN = 3,
     LONG_WRITES_IN = 4,
     EXCLUSIVE_IN = 3,
-    DEFAULT_TURN_MS = 5000,
+    DEFAULT_LOCK_LIMIT_MS = 5000,
     CALM_US = 25000000,
 };
 
@@ -117,7 +117,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
     s->stores = rng_between(&rng, 1, STORES_IN) == 1 && !s->upgrade;
     s->other_sqlite = rng_between(&rng, 1, UPGRADE_IN) == 1;
     s->transactions = rng_between(&rng, 1, TRANSACTIONS_IN) == 1;
-    s->turn_ms = scaled(&rng, 200, 4);
+    s->lock_limit_ms = scaled(&rng, 200, 4);
     s->transaction_bytes = PICK(&rng, 0, 0, 1500);
     s->encrypted = rng_between(&rng, 1, ENCRYPTED_IN) == 1;
     s->rules_2 = rng_between(&rng, 1, UPGRADE_IN) == 1 && s->transactions && !s->upgrade && !s->stores;
@@ -134,8 +134,8 @@ void swarm_draw_long_writes(struct swarm *s)
     struct rng rng;
 
     rng_init(&rng, s->seed ^ UINT64_C(0x4c4f4e47));
-    s->has_default_turn = !one_in(&rng, 3);
-    s->turn_ms = s->has_default_turn ? DEFAULT_TURN_MS : s->turn_ms;
+    s->has_default_lock_limit = !one_in(&rng, 3);
+    s->lock_limit_ms = s->has_default_lock_limit ? DEFAULT_LOCK_LIMIT_MS : s->lock_limit_ms;
     s->calm_us = s->member_request_us == 0 && !s->upgrade && !s->rules_2 ? CALM_US : 0;
 }
 
@@ -156,12 +156,12 @@ void swarm_print(const struct swarm *s)
         }
     }
     if (s->transactions) {
-        printf("; transactions with a turn of %" PRIu64 " ms%s", s->turn_ms,
+        printf("; transactions with a turn of %" PRIu64 " ms%s", s->lock_limit_ms,
                s->rules_2 ? ", at first by rules 2" : "");
     }
     if (s->long_writes) {
         printf("; long writes, with %s turn, and calm for %" PRIu64 " s",
-               s->has_default_turn ? "the default" : "a chosen", s->calm_us / 1000000);
+               s->has_default_lock_limit ? "the default" : "a chosen", s->calm_us / 1000000);
     }
     puts(s->deferred ? "; BEGIN is deferred" : "");
 }

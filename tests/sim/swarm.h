@@ -24,10 +24,10 @@ struct swarm {
     bool rules_2;       /* or with the rules of the third, which has no concurrent transactions */
     bool stores;        /* there are workers (workers.h) */
     bool transactions;  /* there are clients with streams (stream_clients.h) */
-    uint64_t turn_ms, transaction_bytes;
+    uint64_t lock_limit_ms, transaction_bytes;
     bool deferred;                      /* the nodes have transactions = deferred */
     bool long_writes;                   /* some statements take seconds (long_writers.h) */
-    bool has_default_turn;              /* TURN_MS is the product's default, which a migration may exceed */
+    bool has_default_lock_limit;        /* TURN_MS is the product's default, which a migration may exceed */
     uint64_t calm_us;                   /* no act is played before this time */
     bool encrypted;                     /* see disk_keys.h */
     bool large;                         /* a snapshot of the database has several chunks */

@@ -125,7 +125,7 @@ CLUSTER_TEST(the_next_transaction_writes_while_the_commit_before_it_is_pending, 
     expect_rows("rows 110,20");
 }
 
-CLUSTER_TEST(a_deferred_transaction_gets_the_turn_in_the_same_way, set_up)
+CLUSTER_TEST(a_deferred_transaction_gets_the_write_lock_in_the_same_way, set_up)
 {
     run(b, leader, "PRAGMA transactions = deferred");
     begin_both(ADD, "BEGIN; UPDATE t SET x = x * 10 WHERE id = 1");
@@ -274,7 +274,7 @@ static void stall_followers(bool stalls)
 CLUSTER_TEST(all_later_transactions_fail_with_a_refused_commit_and_the_next_one_succeeds,
              set_up_one_in_flight)
 {
-    cluster_needs_head();
+    cluster_needs_speculative_state();
     add_trigger_to_queue();
     begin_both("INSERT INTO u VALUES (4)", "BEGIN; " ADD);
     queue_up(c, "BEGIN; INSERT INTO u VALUES (5); COMMIT");
@@ -341,7 +341,7 @@ CLUSTER_TEST(a_successor_reads_what_the_entry_of_its_predecessor_has_written_bes
     assert_int_equal(b->value, c->value + 1);
 }
 
-CLUSTER_TEST(a_reader_that_has_inherited_and_lost_the_turn_keeps_its_snapshot, set_up)
+CLUSTER_TEST(a_reader_that_has_inherited_and_lost_the_write_lock_keeps_its_snapshot, set_up)
 {
     run(b, leader, "PRAGMA transactions = deferred");
     begin_both(ADD, "BEGIN; " X);
@@ -407,7 +407,7 @@ CLUSTER_TEST(the_next_transaction_sees_what_a_feed_has_written_through_another_s
     expect_tally_after_insert();
 }
 
-CLUSTER_TEST(a_feed_without_triggers_lets_the_turn_pass_on, set_up)
+CLUSTER_TEST(a_feed_without_triggers_allows_passing_the_lock_on, set_up)
 {
     count_feed_with("SELECT 1");
     begin_both("INSERT INTO u VALUES (5)", "BEGIN");
@@ -417,7 +417,7 @@ CLUSTER_TEST(a_feed_without_triggers_lets_the_turn_pass_on, set_up)
     assert_false(b->waits);
 }
 
-CLUSTER_TEST(a_concurrent_commit_is_checked_against_what_the_trigger_of_a_feed_has_written, set_up)
+CLUSTER_TEST(a_concurrent_commit_is_validated_against_what_the_trigger_of_a_feed_has_written, set_up)
 {
     count_feed();
     assert_int_equal(run(a, leader, "BEGIN CONCURRENT; INSERT INTO u VALUES (5)"), 0);
@@ -432,7 +432,7 @@ CLUSTER_TEST(a_concurrent_commit_is_checked_against_what_the_trigger_of_a_feed_h
     expect_rows("rows 10,21,30,5");
 }
 
-CLUSTER_TEST(a_concurrent_commit_is_checked_against_what_the_feed_of_a_key_has_written, set_up)
+CLUSTER_TEST(a_concurrent_commit_is_validated_against_what_the_feed_of_a_key_has_written, set_up)
 {
     count_feed();
     expect_done(ask_sql(&client.b, leader, COMMAND_SQL_EXECUTE, "CALL changes.enable_keys('ns')"));

@@ -373,7 +373,7 @@ static bool settled(void)
     return true;
 }
 
-void cluster_needs_head(void)
+void cluster_needs_speculative_state(void)
 {
     if (build_pinned() == 0) {
         skip();

@@ -100,6 +100,6 @@ void cluster_forget_said(void);
 struct replica_check cluster_check(struct group_node *node);
 
 /* Skips the test in a build with the system's SQLite, whose leader runs one entry at a time. */
-void cluster_needs_head(void);
+void cluster_needs_speculative_state(void);
 
 #endif

@@ -77,7 +77,7 @@ TEST_CASE_WITH(a_checkpoint_that_would_end_readers_waits_longer_but_not_twice_in
     assert_int_equal(checkpoint_wait_ms(true), 0);
 }
 
-TEST_CASE_WITH(the_transaction_with_the_turn_waits_only_for_the_checkpoint_itself, set_up, NULL)
+TEST_CASE_WITH(the_transaction_with_the_write_lock_waits_only_for_the_checkpoint_itself, set_up, NULL)
 {
     drain_run(&scene.drain, &scene.work, true);
     assert_false(drain_enter(&scene.drain, false));

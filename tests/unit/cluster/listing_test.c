@@ -6,7 +6,7 @@
 #include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/streamer.h"
 
-enum { TURN_MS = 50, TIMEOUT_MS = 10000, SPLIT_BYTES = 512, INSERTS = 40 };
+enum { LOCK_LIMIT_MS = 50, TIMEOUT_MS = 10000, SPLIT_BYTES = 512, INSERTS = 40 };
 
 static struct streamer a;
 static struct group_node *leader;
@@ -18,7 +18,7 @@ static struct {
 
 static void lower_limits(UNUSED struct group_node *node, struct replica_config *config)
 {
-    config->transaction_turn_ms = TURN_MS;
+    config->transaction_turn_ms = LOCK_LIMIT_MS;
     config->split_bytes = SPLIT_BYTES;
 }
 
@@ -40,7 +40,7 @@ static struct long_write_view commit_without_majority(void)
 
     cluster_cut(leader, true);
     ask_stream(&a, leader, "COMMIT");
-    cluster_run_ms(4 * (uint64_t)TURN_MS);
+    cluster_run_ms(4 * (uint64_t)LOCK_LIMIT_MS);
     assert_int_equal(replica_long_writes(leader->replica, writes), 1);
     return writes[0];
 }

@@ -119,7 +119,7 @@ TEST_CASE(a_conflict_guards_its_read_and_the_later_ones_for_a_while)
     assert_int_equal(begin(LOGIN ";" PAGE ";" STOCK), PREDICT_READS);
 }
 
-TEST_CASE(known_reads_after_an_unknown_one_do_not_release_the_turn)
+TEST_CASE(known_reads_after_an_unknown_one_do_not_release_the_write_lock)
 {
     reset();
     only_read(LOGIN ";" PAGE, PREDICTOR_READERS);
@@ -128,7 +128,7 @@ TEST_CASE(known_reads_after_an_unknown_one_do_not_release_the_turn)
     assert_int_equal(next(PAGE), PREDICT_MIXED);
 }
 
-TEST_CASE(a_request_that_shows_its_end_needs_no_forecast)
+TEST_CASE(a_request_that_shows_its_end_needs_no_prediction)
 {
     reset();
 
@@ -153,7 +153,7 @@ TEST_CASE(a_flood_of_new_reads_replaces_only_those_that_are_not_used)
     assert_int_equal(begin(STOCK), PREDICT_UNKNOWN);
 }
 
-TEST_CASE(scouts_of_a_new_read_share_one_lock_until_the_first_has_ended)
+TEST_CASE(transactions_with_a_new_read_share_one_lock_until_the_first_has_ended)
 {
     uint64_t first[PREDICTOR_READS_EACH], second[PREDICTOR_READS_EACH];
 

@@ -10,16 +10,16 @@
 #define RANK     "SELECT count(*) FROM trial WHERE id < 7"
 
 static struct read_locks locks;
-static struct lock_owner a, b;
+static struct read_lock_owner a, b;
 
 static void reset(void)
 {
     memset(&locks, 0, sizeof locks);
-    a = b = (struct lock_owner){.ranked = 0};
+    a = b = (struct read_lock_owner){.ranked = 0};
     read_locks_init(&locks);
 }
 
-static bool may_run(struct lock_owner *owner, const char *sql, uint64_t now_ms)
+static bool may_run(struct read_lock_owner *owner, const char *sql, uint64_t now_ms)
 {
     struct steps steps = {.bytes.max = SIZE_MAX};
     uint64_t needs = 0;
@@ -46,20 +46,20 @@ static uint64_t wait_ms(const char *sql, const char *work)
 
 static void commit_alone(const char *sql)
 {
-    struct lock_owner owner = {.ranked = 0};
+    struct read_lock_owner owner = {.ranked = 0};
 
     assert_true(may_run(&owner, sql, 0));
     read_locks_release(&locks, &owner, true, 1);
 }
 
-TEST_CASE(a_holder_that_sleeps_loses_its_lock)
+TEST_CASE(an_idle_holder_loses_its_lock)
 {
     reset();
 
     assert_int_equal(wait_ms(READ_ONE, NULL), READ_LOCKS_HOLDER_MS);
 }
 
-TEST_CASE(a_holder_at_work_keeps_its_lock_until_the_other_has_waited_its_limit)
+TEST_CASE(an_active_holder_keeps_its_lock_until_the_other_has_waited_its_limit)
 {
     reset();
 

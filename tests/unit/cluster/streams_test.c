@@ -8,7 +8,7 @@
 #include "cluster/streams/streams.h"
 #include "tests/unit/cluster/streamer.h"
 
-enum { TURN_MS = 5000, TIMEOUT_MS = 10000 };
+enum { LOCK_LIMIT_MS = 5000, TIMEOUT_MS = 10000 };
 
 static struct streamer a, b, copy;
 static struct group_node *leader, *follower, *other;
@@ -56,7 +56,7 @@ static void commit_at_once(struct stream_request *request, const struct stream_a
     ask_stream(&a, leader, "COMMIT");
 }
 
-CLUSTER_TEST(a_client_may_send_its_next_request_from_the_callback_of_an_answer, set_up)
+CLUSTER_TEST(a_client_may_send_its_next_request_from_the_callback_of_a_response, set_up)
 {
     ask_stream(&a, leader, "BEGIN; INSERT INTO t VALUES (2)")->request.done = commit_at_once;
 
@@ -92,12 +92,12 @@ CLUSTER_TEST(a_waiting_transaction_never_begins_after_its_client_has_sent_anothe
     assert_false(b.waits);
     assert_int_equal(run(&a, leader, "COMMIT"), 0);
     ask_stream(&a, leader, "INSERT INTO t VALUES (3)");
-    cluster_run_ms(TURN_MS / 2);
+    cluster_run_ms(LOCK_LIMIT_MS / 2);
     assert_false(a.waits);
     expect_rows("rows 1,3");
 }
 
-CLUSTER_TEST(a_transaction_that_has_lost_its_turn_refuses_all_until_its_end, set_up)
+CLUSTER_TEST(a_transaction_that_has_lost_the_write_lock_refuses_all_until_its_end, set_up)
 {
     run(&a, follower, "BEGIN; INSERT INTO t VALUES (2)");
 
@@ -111,21 +111,21 @@ CLUSTER_TEST(a_transaction_that_has_lost_its_turn_refuses_all_until_its_end, set
     expect_rows("rows 1,3,6");
 }
 
-CLUSTER_TEST(a_client_that_has_made_others_wait_lets_them_pass_for_as_long, set_up)
+CLUSTER_TEST(a_client_that_has_made_others_wait_backs_off_for_as_long, set_up)
 {
     run(&a, leader, "BEGIN");
     run(&b, leader, "INSERT INTO t VALUES (2)");
     run(&a, leader, "ROLLBACK");
 
     ask_stream(&a, leader, "BEGIN");
-    cluster_run_ms(TURN_MS / 2);
+    cluster_run_ms(LOCK_LIMIT_MS / 2);
 
     assert_int_equal(run(&b, leader, "BEGIN; INSERT INTO t VALUES (3); COMMIT"), 0);
     assert_true(a.waits);
     assert_int_equal(code_of(&a), 0);
 }
 
-CLUSTER_TEST(a_transaction_that_is_stopped_in_a_statement_releases_the_turn_at_once, set_up)
+CLUSTER_TEST(a_transaction_that_is_stopped_in_a_statement_releases_the_write_lock_at_once, set_up)
 {
     run(&a, leader, "BEGIN");
     copy = a;
@@ -140,7 +140,7 @@ CLUSTER_TEST(a_transaction_that_is_stopped_in_a_statement_releases_the_turn_at_o
     expect_rows("rows 1");
 }
 
-CLUSTER_TEST(a_write_that_times_out_in_the_log_releases_the_turn, set_up)
+CLUSTER_TEST(a_write_that_times_out_in_the_log_releases_the_write_lock, set_up)
 {
     cluster_cut(leader, true);
     client.a.request.timeout_ms = 100;
@@ -152,7 +152,7 @@ CLUSTER_TEST(a_write_that_times_out_in_the_log_releases_the_turn, set_up)
     assert_int_equal(a.value, 2);
 }
 
-CLUSTER_TEST(a_concurrent_transaction_that_becomes_exclusive_waits_for_the_turn, set_up)
+CLUSTER_TEST(a_concurrent_transaction_that_becomes_exclusive_waits_for_the_write_lock, set_up)
 {
     run(&a, leader, "BEGIN CONCURRENT; INSERT INTO t VALUES (2)");
     run(&b, leader, "BEGIN");
@@ -180,7 +180,7 @@ CLUSTER_TEST(a_transaction_begins_after_the_concurrent_commits_before_it, set_up
     assert_int_equal(b.value, 2);
 }
 
-CLUSTER_TEST(a_concurrent_commit_that_gets_no_turn_in_time_fails, set_up)
+CLUSTER_TEST(a_concurrent_commit_that_gets_no_write_lock_in_time_fails, set_up)
 {
     run(&a, leader, "BEGIN CONCURRENT; INSERT INTO t VALUES (2)");
     run(&b, leader, "BEGIN");
@@ -224,7 +224,7 @@ CLUSTER_TEST(a_commit_beside_the_first_statement_waits_until_the_leader_is_confi
     expect_rows("rows 1,2");
 }
 
-CLUSTER_TEST(a_repeated_statement_of_a_transaction_runs_once, set_up)
+CLUSTER_TEST(a_retried_statement_of_a_transaction_runs_once, set_up)
 {
     run(&a, follower, "BEGIN");
     copy = a;
@@ -237,7 +237,7 @@ CLUSTER_TEST(a_repeated_statement_of_a_transaction_runs_once, set_up)
     expect_rows("rows 2");
 }
 
-CLUSTER_TEST(the_next_leader_tells_the_outcome_of_a_repeated_commit, set_up)
+CLUSTER_TEST(the_next_leader_reports_the_outcome_of_a_retried_commit, set_up)
 {
     run(&a, follower, "BEGIN; UPDATE t SET x = x + 1");
     copy = a;
@@ -293,7 +293,7 @@ CLUSTER_TEST(a_write_that_has_failed_is_not_done_by_an_attempt_that_comes_late, 
     expect_rows("rows 2");
 }
 
-CLUSTER_TEST(a_write_that_got_no_turn_is_not_done_by_an_attempt_that_comes_late, set_up)
+CLUSTER_TEST(a_write_that_got_no_write_lock_is_not_done_by_an_attempt_that_comes_late, set_up)
 {
     run(&b, follower, "BEGIN");
     copy = a;
@@ -306,7 +306,7 @@ CLUSTER_TEST(a_write_that_got_no_turn_is_not_done_by_an_attempt_that_comes_late,
     expect_rows("rows 1");
 }
 
-CLUSTER_TEST(a_repeat_that_gets_no_turn_tells_that_its_write_was_done, set_up)
+CLUSTER_TEST(a_retry_that_gets_no_write_lock_reports_that_its_write_was_done, set_up)
 {
     copy = a;
     run(&copy, other, "UPDATE t SET x = x + 1 RETURNING x");
@@ -351,7 +351,7 @@ static void expect_first_failure(const char *sql, uint32_t code)
     expect_rows("rows 1");
 }
 
-CLUSTER_TEST(a_repeat_does_not_tell_that_a_write_was_skipped_which_was_done, set_up)
+CLUSTER_TEST(a_retry_does_not_report_that_a_write_was_skipped_which_was_done, set_up)
 {
     copy = a;
     assert_int_equal(run(&a, follower, IF_ONE "INSERT INTO t VALUES (2)"), 0);
@@ -375,7 +375,7 @@ CLUSTER_TEST(a_write_that_was_skipped_behind_a_read_of_with_is_not_done_late, se
                          SQLITE_ERROR);
 }
 
-CLUSTER_TEST(a_write_that_was_skipped_behind_a_long_answer_is_not_done_late, set_up)
+CLUSTER_TEST(a_write_that_was_skipped_behind_a_long_response_is_not_done_late, set_up)
 {
     static const char sql[] = "SELECT zeroblob(20000) | " IF_ONE "INSERT INTO t VALUES (3)";
     run(&b, leader, "INSERT INTO t VALUES (2)");
@@ -412,7 +412,7 @@ CLUSTER_TEST(a_write_that_has_failed_with_or_rollback_is_not_done_late, set_up)
     expect_first_failure("INSERT OR ROLLBACK INTO t VALUES (2)", SQLITE_CONSTRAINT_UNIQUE);
 }
 
-CLUSTER_TEST(a_repeat_tells_of_the_write_behind_a_transaction_that_sql_has_rolled_back, set_up)
+CLUSTER_TEST(a_retry_reports_the_write_behind_a_transaction_that_sql_has_rolled_back, set_up)
 {
     static const char sql[] = "INSERT OR ROLLBACK INTO t VALUES (1) | INSERT INTO t VALUES (5) RETURNING x";
     run(&a, follower, "BEGIN");
@@ -426,7 +426,7 @@ CLUSTER_TEST(a_repeat_tells_of_the_write_behind_a_transaction_that_sql_has_rolle
     expect_rows("rows 1,5");
 }
 
-CLUSTER_TEST(a_transaction_that_got_no_turn_is_not_done_late, set_up)
+CLUSTER_TEST(a_transaction_that_got_no_write_lock_is_not_done_late, set_up)
 {
     run(&b, follower, "BEGIN");
     copy = a;
@@ -441,7 +441,7 @@ CLUSTER_TEST(a_transaction_that_got_no_turn_is_not_done_late, set_up)
     expect_rows("rows 1");
 }
 
-CLUSTER_TEST(the_last_answer_of_an_open_transaction_outlasts_those_of_many_others, set_up)
+CLUSTER_TEST(the_last_response_of_an_open_transaction_outlasts_those_of_many_others, set_up)
 {
     run(&a, leader, "BEGIN");
     copy = a;
@@ -459,7 +459,7 @@ CLUSTER_TEST(the_last_answer_of_an_open_transaction_outlasts_those_of_many_other
 
 /* ---- a BEGIN that fails ---- */
 
-static uint32_t run_without_turn(const char *sql)
+static uint32_t run_without_lock(const char *sql)
 {
     b.stream.id[1]++; /* a client that has made others wait would rest */
     run(&b, leader, "BEGIN");
@@ -470,21 +470,21 @@ static uint32_t run_without_turn(const char *sql)
     return code;
 }
 
-CLUSTER_TEST(the_statements_behind_a_begin_that_got_no_turn_do_not_run_alone, set_up)
+CLUSTER_TEST(the_statements_behind_a_begin_that_got_no_write_lock_do_not_run_alone, set_up)
 {
-    assert_int_equal(run_without_turn("BEGIN"), SQLITE_BUSY);
+    assert_int_equal(run_without_lock("BEGIN"), SQLITE_BUSY);
     assert_int_equal(run(&a, other, "INSERT INTO t VALUES (2)"), SQLITE_ABORT);
     assert_int_equal(run(&a, other, "SAVEPOINT s"), SQLITE_ABORT);
     assert_int_equal(run(&a, other, "BEGIN; INSERT INTO t VALUES (3); COMMIT"), 0);
 
-    assert_int_equal(run_without_turn("SAVEPOINT s"), SQLITE_BUSY);
+    assert_int_equal(run_without_lock("SAVEPOINT s"), SQLITE_BUSY);
     assert_int_equal(run(&a, other, "SAVEPOINT inner"), SQLITE_ABORT);
     assert_int_equal(run(&a, other, "INSERT INTO t VALUES (4)"), SQLITE_ABORT);
     assert_int_equal(run(&a, other, "ROLLBACK TO s"), 0);
     assert_int_equal(run(&a, other, "RELEASE s"), SQLITE_ABORT);
 
-    assert_int_equal(run_without_turn("BEGIN IMMEDIATE | INSERT INTO t VALUES (5) | COMMIT"), SQLITE_ABORT);
-    assert_int_equal(run_without_turn("BEGIN IMMEDIATE"), SQLITE_BUSY);
+    assert_int_equal(run_without_lock("BEGIN IMMEDIATE | INSERT INTO t VALUES (5) | COMMIT"), SQLITE_ABORT);
+    assert_int_equal(run_without_lock("BEGIN IMMEDIATE"), SQLITE_BUSY);
     assert_int_equal(a.stream.phase, STREAM_AUTOCOMMIT);
     expect_rows("rows 1,3");
 }
@@ -549,7 +549,7 @@ static void send_and_hold(struct group_node *node, const char *sql)
 /* Other clients are served, and the large write is not done. Then runs the HELD work. */
 static void expect_service(void)
 {
-    cluster_run_ms(TURN_MS + 1000);
+    cluster_run_ms(LOCK_LIMIT_MS + 1000);
     expect_done(ask_put(&client.a, follower, "key", "value"));
     expect_rows("rows 1");
     env_run(leader->env, held);

@@ -441,7 +441,7 @@ static void refuse_next_trial(enum error_code code)
 
 /* ---- at the head ---- */
 
-TEST_CASE_WITH(a_write_goes_to_the_head_without_a_trial, set_up, tear_down)
+TEST_CASE_WITH(a_write_runs_speculatively_without_a_trial, set_up, tear_down)
 {
     assert_int_equal(push(0, "UPDATE t SET a = 1"), 0);
 
@@ -452,7 +452,7 @@ TEST_CASE_WITH(a_write_goes_to_the_head_without_a_trial, set_up, tear_down)
     assert_int_equal(scene.store.tries, 0);
 }
 
-TEST_CASE_WITH(a_write_whose_data_may_keep_the_turn_beyond_its_limit_is_listed, set_up, tear_down)
+TEST_CASE_WITH(a_write_whose_data_may_keep_the_write_lock_beyond_its_limit_is_listed, set_up, tear_down)
 {
     static char sql[256 * 1024];
 
@@ -475,8 +475,7 @@ TEST_CASE_WITH(a_commit_whose_calls_have_not_run_has_only_the_time_of_a_single_w
     assert_int_equal(last_pushed()->time_ms, TRIALS_SHORT_MS);
 }
 
-TEST_CASE_WITH(a_key_and_a_commit_have_a_second_at_the_head_unless_the_operator_allows_less, set_up,
-               tear_down)
+TEST_CASE_WITH(a_key_and_a_commit_have_a_second_to_run_unless_the_operator_allows_less, set_up, tear_down)
 {
     push(0, NULL);
     assert_int_equal(last_pushed()->time_ms, TRIALS_LEAST_MS);
@@ -492,7 +491,7 @@ TEST_CASE_WITH(a_key_and_a_commit_have_a_second_at_the_head_unless_the_operator_
     assert_says(scene.write[2].said.text, "write-time-max");
 }
 
-TEST_CASE_WITH(explain_is_in_no_write_whose_answer_is_kept, set_up, tear_down)
+TEST_CASE_WITH(explain_is_in_no_write_whose_response_is_kept, set_up, tear_down)
 {
     static const char with[] = "INSERT INTO t VALUES (1); /* why? */ Explain SELECT a FROM t";
 
@@ -539,7 +538,7 @@ TEST_CASE_WITH(a_refusal_that_depends_on_a_pending_entry_waits_for_it_and_is_los
     assert_int_equal(scene.write[1].said.code, Q_NOT_LEADER);
 }
 
-TEST_CASE_WITH(who_leaves_during_the_pause_gets_the_refusal, set_up, tear_down)
+TEST_CASE_WITH(a_client_that_leaves_during_the_pause_gets_the_refusal, set_up, tear_down)
 {
     struct error e;
     push(0, "UPDATE t SET a = 1");
@@ -551,7 +550,7 @@ TEST_CASE_WITH(who_leaves_during_the_pause_gets_the_refusal, set_up, tear_down)
     assert_int_equal(scene.write[0].answers, 0);
 }
 
-TEST_CASE_WITH(what_a_disk_has_no_room_for_runs_again_and_saves, set_up, tear_down)
+TEST_CASE_WITH(what_a_disk_has_no_space_for_runs_again_and_saves, set_up, tear_down)
 {
     push(0, "DELETE FROM t");
     assert_false(last_pushed()->saves);
@@ -564,7 +563,7 @@ TEST_CASE_WITH(what_a_disk_has_no_room_for_runs_again_and_saves, set_up, tear_do
     assert_int_equal(scene.write[0].said.code, Q_NO_SPACE);
 }
 
-TEST_CASE_WITH(a_write_without_room_goes_to_the_leader_that_is_about_to_take_over, set_up, tear_down)
+TEST_CASE_WITH(a_write_without_space_goes_to_the_leader_that_is_about_to_take_over, set_up, tear_down)
 {
     scene.hands_over = true;
     push(0, "UPDATE t SET a = 1");
@@ -576,7 +575,7 @@ TEST_CASE_WITH(a_write_without_room_goes_to_the_leader_that_is_about_to_take_ove
     assert_int_equal(scene.write[0].said.code, Q_NOT_LEADER);
 }
 
-TEST_CASE_WITH(a_run_that_the_disk_has_made_too_long_may_be_repeated, set_up, tear_down)
+TEST_CASE_WITH(a_run_that_the_disk_has_made_too_long_may_be_retried, set_up, tear_down)
 {
     push(0, "UPDATE t SET a = 1");
     scene.now_us += 6000 * 1000;
@@ -591,7 +590,7 @@ TEST_CASE_WITH(a_run_that_the_disk_has_made_too_long_may_be_repeated, set_up, te
 
 /* ---- dry runs ---- */
 
-TEST_CASE_WITH(a_dry_run_ends_with_what_its_trial_answered, set_up, tear_down)
+TEST_CASE_WITH(a_dry_run_ends_with_what_its_trial_returned, set_up, tear_down)
 {
     scene.write[0].dry = true;
     push(0, "UPDATE t SET a = 1");
@@ -655,7 +654,7 @@ static void push_long(unsigned i)
     scene.store.next = (struct trial){.end = TRIAL_PASSED, .cost.elapsed_ns = 3000 * MS};
 }
 
-TEST_CASE_WITH(a_long_write_returns_to_the_head_with_four_times_the_time_of_its_trial, set_up, tear_down)
+TEST_CASE_WITH(a_long_write_runs_again_with_four_times_the_time_of_its_trial, set_up, tear_down)
 {
     push_long(0);
 
@@ -666,7 +665,7 @@ TEST_CASE_WITH(a_long_write_returns_to_the_head_with_four_times_the_time_of_its_
     assert_int_equal(last_pushed()->time_ms, 12000);
 }
 
-TEST_CASE_WITH(a_write_that_others_have_made_larger_is_tried_again_while_they_go_on, set_up, tear_down)
+TEST_CASE_WITH(a_write_that_others_have_made_larger_is_tried_again_while_they_continue, set_up, tear_down)
 {
     scene.write[0].is_patient = true;
     push_long(0);
@@ -682,7 +681,7 @@ TEST_CASE_WITH(a_write_that_others_have_made_larger_is_tried_again_while_they_go
     assert_int_equal(scene.store.tries, 2);
 }
 
-TEST_CASE_WITH(a_write_that_needs_no_trial_has_all_its_time_at_the_head, set_up, tear_down)
+TEST_CASE_WITH(a_write_that_needs_no_trial_has_all_its_time_in_its_speculative_run, set_up, tear_down)
 {
     scene.write[0].is_patient = true;
     push_long(0);
@@ -708,7 +707,7 @@ TEST_CASE_WITH(a_write_that_its_trial_refuses_is_not_in_the_log, set_up, tear_do
     assert_int_equal(scene.write[0].said.code, Q_TOO_BIG);
 }
 
-TEST_CASE_WITH(an_operator_ends_a_write_at_the_head_but_not_in_the_log, set_up, tear_down)
+TEST_CASE_WITH(an_operator_ends_a_write_in_its_speculative_run_but_not_in_the_log, set_up, tear_down)
 {
     push_long(0);
     finish(&scene.long_work);
@@ -741,7 +740,7 @@ TEST_CASE_WITH(long_writes_are_tried_one_by_one_with_pauses_between_them, set_up
     assert_int_equal(scene.batcher.count, 2);
 }
 
-TEST_CASE_WITH(a_long_trial_does_not_hold_the_turn, set_up, tear_down)
+TEST_CASE_WITH(a_long_trial_does_not_hold_the_write_lock, set_up, tear_down)
 {
     push_long(0);
     assert_non_null(scene.long_work);
@@ -856,7 +855,7 @@ static void push_long_and_repeat(void)
     assert_int_equal(scene.batcher.count, 0);
 }
 
-TEST_CASE_WITH(the_repeat_of_a_long_write_runs_only_after_that_is_applied, set_up, tear_down)
+TEST_CASE_WITH(the_retry_of_a_long_write_runs_only_after_that_is_applied, set_up, tear_down)
 {
     push_long_and_repeat();
     finish(&scene.long_work);
@@ -868,7 +867,7 @@ TEST_CASE_WITH(the_repeat_of_a_long_write_runs_only_after_that_is_applied, set_u
     assert_false(scene.batcher.pushed[1]->is_long);
 }
 
-TEST_CASE_WITH(an_operator_ends_a_long_write_together_with_its_repeat, set_up, tear_down)
+TEST_CASE_WITH(an_operator_ends_a_long_write_together_with_its_retry, set_up, tear_down)
 {
     push_long_and_repeat();
 
@@ -901,7 +900,7 @@ static void end_long_write_with_key(void)
     trials_end(&scene.write[0].command);
 }
 
-TEST_CASE_WITH(the_repeat_of_an_ended_write_is_refused_for_a_minute, set_up, tear_down)
+TEST_CASE_WITH(the_retry_of_an_ended_write_is_refused_for_a_minute, set_up, tear_down)
 {
     end_long_write_with_key();
 
@@ -911,7 +910,7 @@ TEST_CASE_WITH(the_repeat_of_an_ended_write_is_refused_for_a_minute, set_up, tea
     assert_int_equal(push(1, "UPDATE t SET a = 1"), 0);
 }
 
-TEST_CASE_WITH(the_repeat_of_an_ended_write_runs_in_a_later_term, set_up, tear_down)
+TEST_CASE_WITH(the_retry_of_an_ended_write_runs_in_a_later_term, set_up, tear_down)
 {
     end_long_write_with_key();
 
@@ -920,7 +919,7 @@ TEST_CASE_WITH(the_repeat_of_an_ended_write_runs_in_a_later_term, set_up, tear_d
     assert_int_equal(push(1, "UPDATE t SET a = 1"), 0);
 }
 
-TEST_CASE_WITH(a_repeat_that_stops_waiting_has_an_unknown_outcome, set_up, tear_down)
+TEST_CASE_WITH(a_retry_that_stops_waiting_has_an_unknown_outcome, set_up, tear_down)
 {
     struct error e;
     push_long_and_repeat();
@@ -940,7 +939,7 @@ TEST_CASE_WITH(a_long_trial_that_is_refused_causes_no_pause, set_up, tear_down)
     assert_non_null(scene.long_work);
 }
 
-TEST_CASE_WITH(a_long_write_is_refused_if_the_wal_is_filled_although_it_has_the_turn, set_up, tear_down)
+TEST_CASE_WITH(a_long_write_is_refused_if_the_wal_is_filled_although_it_has_the_write_lock, set_up, tear_down)
 {
     scene.store.wal_max = 1000;
     scene.store.wal_bytes = 600;
@@ -957,7 +956,7 @@ TEST_CASE_WITH(a_long_write_is_refused_if_the_wal_is_filled_although_it_has_the_
     assert_non_null(strstr(scene.write[0].said.text, "wal-max"));
 }
 
-TEST_CASE_WITH(the_trial_of_a_patient_write_does_not_end_with_its_timeout, set_up, tear_down)
+TEST_CASE_WITH(the_trial_of_a_write_without_a_chosen_timeout_outlasts_the_default_one, set_up, tear_down)
 {
     scene.write[0].is_patient = true;
     push_long(0);
@@ -978,7 +977,7 @@ TEST_CASE_WITH(a_long_trial_ends_with_the_leadership, set_up, tear_down)
     assert_int_equal(scene.write[0].answers, 1);
 }
 
-TEST_CASE_WITH(a_trial_that_hangs_is_answered_and_costs_the_leadership_only_when_another_waits, set_up,
+TEST_CASE_WITH(a_trial_that_hangs_is_refused_and_costs_the_leadership_only_when_another_waits, set_up,
                tear_down)
 {
     push_long(0);
@@ -1003,7 +1002,7 @@ TEST_CASE_WITH(a_trial_that_waits_for_the_disk_is_not_blamed, set_up, tear_down)
     assert_int_equal(scene.write[0].answers, 0);
 }
 
-TEST_CASE_WITH(who_leaves_while_it_is_tried_ends_the_trial, set_up, tear_down)
+TEST_CASE_WITH(a_client_that_leaves_ends_the_trial_of_its_write, set_up, tear_down)
 {
     struct error e;
     push_long(0);

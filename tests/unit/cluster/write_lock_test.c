@@ -13,7 +13,7 @@ struct consensus {
 
 struct client {
     struct write_lock_ticket ticket;
-    enum { NOT_CALLED, HAS_TURN, SENT_AWAY } state;
+    enum { NOT_NOTIFIED, HAS_LOCK, REFUSED } state;
 };
 
 static struct {
@@ -69,17 +69,17 @@ static int set_up(void **state)
     return write_lock_open(&scene.write_lock, NULL);
 }
 
-#define TURN_TEST(name) TEST_CASE_WITH(name, set_up, NULL)
+#define LOCK_TEST(name) TEST_CASE_WITH(name, set_up, NULL)
 
-static void on_called(struct write_lock_ticket *ticket, bool is_granted)
+static void on_notified(struct write_lock_ticket *ticket, bool is_granted)
 {
-    CONTAINER_OF(ticket, struct client, ticket)->state = is_granted ? HAS_TURN : SENT_AWAY;
+    CONTAINER_OF(ticket, struct client, ticket)->state = is_granted ? HAS_LOCK : REFUSED;
 }
 
 static void begin(unsigned i, uint64_t client)
 {
     scene.client[i] =
-        (struct client){.ticket = {.notify = on_called, .is_exclusive = true, .client = client}};
+        (struct client){.ticket = {.notify = on_notified, .is_exclusive = true, .client = client}};
     write_lock_wait(&scene.write_lock, &scene.client[i].ticket);
     write_lock_poll(&scene.write_lock);
 }
@@ -93,49 +93,49 @@ static bool send_write(unsigned i, const char *sql, bool is_low_priority)
     command_put_sql(&bytes, COMMAND_SQL_EXECUTE, 0, 1);
     command_put_statement(&bytes, sql, strlen(sql), 0);
     assert_int_equal(command_decode(bytes.data, bytes.len, &command, NULL), 0);
-    scene.client[i] = (struct client){.ticket = {.notify = on_called, .is_low_priority = is_low_priority}};
-    bool goes_on = write_lock_take_for(&scene.write_lock, &scene.client[i].ticket, &command);
+    scene.client[i] = (struct client){.ticket = {.notify = on_notified, .is_low_priority = is_low_priority}};
+    bool may_proceed = write_lock_take_for(&scene.write_lock, &scene.client[i].ticket, &command);
     buf_close(&bytes);
-    return goes_on;
+    return may_proceed;
 }
 
-static void leave(unsigned i)
+static void release(unsigned i)
 {
     write_lock_release(&scene.write_lock, &scene.client[i].ticket);
     write_lock_poll(&scene.write_lock);
 }
 
-static void pass(unsigned seconds)
+static void wait_seconds(unsigned seconds)
 {
     scene.now_us += (uint64_t)seconds * SECOND_US;
     write_lock_poll(&scene.write_lock);
 }
 
-TURN_TEST(a_transaction_waits_until_the_writes_before_it_have_ended)
+LOCK_TEST(a_transaction_waits_until_the_writes_before_it_have_ended)
 {
     assert_true(send_write(0, "DELETE FROM t", false));
     begin(1, 1);
     assert_false(send_write(2, "DELETE FROM t", false));
-    assert_int_equal(scene.client[1].state, NOT_CALLED);
-    leave(0);
-    assert_int_equal(scene.client[1].state, HAS_TURN);
-    assert_int_equal(scene.client[2].state, NOT_CALLED);
+    assert_int_equal(scene.client[1].state, NOT_NOTIFIED);
+    release(0);
+    assert_int_equal(scene.client[1].state, HAS_LOCK);
+    assert_int_equal(scene.client[2].state, NOT_NOTIFIED);
 }
 
-TURN_TEST(it_also_waits_for_a_write_that_was_given_up_in_the_log)
+LOCK_TEST(it_also_waits_for_a_write_that_was_withdrawn_in_the_log)
 {
     assert_true(send_write(0, "DELETE FROM t", false));
     scene.consensus.last = 7;
     write_lock_wait_for_log(&scene.write_lock);
-    leave(0);
+    release(0);
     begin(1, 1);
-    assert_int_equal(scene.client[1].state, NOT_CALLED);
+    assert_int_equal(scene.client[1].state, NOT_NOTIFIED);
     scene.applied.index = 7;
     write_lock_poll(&scene.write_lock);
-    assert_int_equal(scene.client[1].state, HAS_TURN);
+    assert_int_equal(scene.client[1].state, HAS_LOCK);
 }
 
-TURN_TEST(a_wrong_transition_is_reported_and_stops_nothing)
+LOCK_TEST(a_wrong_transition_is_reported_and_stops_nothing)
 {
     struct command recount = {.op = COMMAND_RECOUNT};
 
@@ -148,19 +148,19 @@ TURN_TEST(a_wrong_transition_is_reported_and_stops_nothing)
         strstr(write_lock_check_state(&scene.write_lock, 2), "TICKET_GRANTED is followed only by"));
 }
 
-TURN_TEST(single_writes_go_before_the_next_transaction)
+LOCK_TEST(single_writes_go_before_the_next_transaction)
 {
     begin(0, 1);
     begin(1, 2);
     assert_false(send_write(2, "DELETE FROM t", false));
-    leave(0);
-    assert_int_equal(scene.client[2].state, HAS_TURN);
-    assert_int_equal(scene.client[1].state, NOT_CALLED);
-    leave(2);
-    assert_int_equal(scene.client[1].state, HAS_TURN);
+    release(0);
+    assert_int_equal(scene.client[2].state, HAS_LOCK);
+    assert_int_equal(scene.client[1].state, NOT_NOTIFIED);
+    release(2);
+    assert_int_equal(scene.client[1].state, HAS_LOCK);
 }
 
-TURN_TEST(reads_and_procedures_of_stores_need_no_turn)
+LOCK_TEST(reads_and_procedures_of_stores_need_no_write_lock)
 {
     begin(0, 1);
     assert_true(send_write(1, "CALL queue.put('q', 1); SELECT 1", false));
@@ -169,78 +169,78 @@ TURN_TEST(reads_and_procedures_of_stores_need_no_turn)
     assert_false(send_write(2, "CALL my_procedure()", false));
 }
 
-TURN_TEST(a_turn_is_over_after_its_time_if_more_than_a_job_waits)
+LOCK_TEST(the_holder_is_overdue_after_its_limit_if_more_than_a_job_waits)
 {
     begin(0, 1);
     assert_false(send_write(1, "CALL nightly_job()", true));
-    pass(4);
+    wait_seconds(4);
     assert_false(send_write(2, "DELETE FROM t", false));
     assert_false(write_lock_is_overdue(&scene.write_lock, 0));
-    pass(1);
+    wait_seconds(1);
     assert_true(write_lock_is_overdue(&scene.write_lock, 0));
-    leave(2);
+    release(2);
     assert_false(write_lock_is_overdue(&scene.write_lock, 0));
 }
 
-TURN_TEST(a_party_rests_for_as_long_as_it_has_made_others_wait)
+LOCK_TEST(a_client_backs_off_for_as_long_as_it_has_made_others_wait)
 {
     begin(0, 1);
     assert_false(send_write(1, "DELETE FROM t", false));
-    pass(3);
-    leave(0);
-    leave(1);
+    wait_seconds(3);
+    release(0);
+    release(1);
     begin(0, 1);
     assert_true(send_write(1, "DELETE FROM t", false));
-    leave(1);
+    release(1);
     begin(2, 2);
-    assert_int_equal(scene.client[2].state, HAS_TURN);
-    leave(2);
-    pass(2);
-    assert_int_equal(scene.client[0].state, NOT_CALLED);
-    pass(1);
-    assert_int_equal(scene.client[0].state, HAS_TURN);
+    assert_int_equal(scene.client[2].state, HAS_LOCK);
+    release(2);
+    wait_seconds(2);
+    assert_int_equal(scene.client[0].state, NOT_NOTIFIED);
+    wait_seconds(1);
+    assert_int_equal(scene.client[0].state, HAS_LOCK);
 }
 
-TURN_TEST(its_transactions_that_already_wait_rest_too)
+LOCK_TEST(its_transactions_that_already_wait_back_off_too)
 {
     begin(0, 1);
     begin(1, 1);
     begin(2, 2);
-    pass(5);
-    leave(0);
-    assert_int_equal(scene.client[2].state, HAS_TURN);
-    leave(2);
-    pass(5);
-    assert_int_equal(scene.client[1].state, HAS_TURN);
+    wait_seconds(5);
+    release(0);
+    assert_int_equal(scene.client[2].state, HAS_LOCK);
+    release(2);
+    wait_seconds(5);
+    assert_int_equal(scene.client[1].state, HAS_LOCK);
 }
 
-TURN_TEST(it_does_not_rest_for_its_own_transactions)
+LOCK_TEST(it_does_not_back_off_for_its_own_transactions)
 {
     begin(0, 1);
     begin(1, 1);
-    pass(3);
-    leave(0);
-    leave(1);
+    wait_seconds(3);
+    release(0);
+    release(1);
     begin(2, 1);
-    assert_int_equal(scene.client[2].state, HAS_TURN);
+    assert_int_equal(scene.client[2].state, HAS_LOCK);
 }
 
-TURN_TEST(all_that_wait_are_sent_away_when_the_node_leads_no_longer)
+LOCK_TEST(all_waiters_are_refused_when_the_node_leads_no_longer)
 {
     begin(0, 1);
     begin(1, 2);
     assert_false(send_write(2, "DELETE FROM t", false));
     scene.consensus.leads = false;
     write_lock_poll(&scene.write_lock);
-    assert_int_equal(scene.client[1].state, SENT_AWAY);
-    assert_int_equal(scene.client[2].state, SENT_AWAY);
+    assert_int_equal(scene.client[1].state, REFUSED);
+    assert_int_equal(scene.client[2].state, REFUSED);
     assert_int_equal(write_lock_waiters(&scene.write_lock), 0);
 }
 
-static void ask_for_commits(void)
+static void request_for_validation(void)
 {
     scene.client[0] =
-        (struct client){.ticket = {.notify = on_called, .is_exclusive = true, .is_for_validation = true}};
+        (struct client){.ticket = {.notify = on_notified, .is_exclusive = true, .is_for_validation = true}};
     write_lock_wait(&scene.write_lock, &scene.client[0].ticket);
     write_lock_poll(&scene.write_lock);
 }
@@ -248,42 +248,42 @@ static void ask_for_commits(void)
 /* So many COMMITS leave the turn to two single writes. These end, and the next COMMITs ask for it. */
 static void alternate(uint64_t commits)
 {
-    ask_for_commits();
+    request_for_validation();
     assert_false(send_write(1, "DELETE FROM t", false));
     assert_false(send_write(2, "DELETE FROM t", false));
     write_lock_yield_to_writes(&scene.write_lock, commits);
-    leave(0);
-    ask_for_commits();
-    leave(1);
-    leave(2);
+    release(0);
+    request_for_validation();
+    release(1);
+    release(2);
 }
 
-TURN_TEST(many_single_writes_go_twice_between_two_rounds_of_commits)
+LOCK_TEST(many_single_writes_go_twice_between_two_rounds_of_commits)
 {
     alternate(2);
 
     assert_true(send_write(1, "DELETE FROM t", false));
     assert_true(send_write(2, "DELETE FROM t", false));
     assert_false(send_write(3, "DELETE FROM t", false));
-    leave(1);
-    leave(2);
-    assert_int_equal(scene.client[0].state, HAS_TURN);
+    release(1);
+    release(2);
+    assert_int_equal(scene.client[0].state, HAS_LOCK);
 }
 
-TURN_TEST(commits_wait_only_briefly_for_single_writes_that_do_not_come)
+LOCK_TEST(commits_wait_only_briefly_for_single_writes_that_do_not_arrive)
 {
     alternate(2);
-    assert_int_equal(scene.client[0].state, NOT_CALLED);
+    assert_int_equal(scene.client[0].state, NOT_NOTIFIED);
 
     scene.now_us += SECOND_US / 100;
     write_lock_poll(&scene.write_lock);
 
-    assert_int_equal(scene.client[0].state, HAS_TURN);
+    assert_int_equal(scene.client[0].state, HAS_LOCK);
 }
 
-TURN_TEST(many_commits_do_not_wait_for_few_single_writes)
+LOCK_TEST(many_commits_do_not_wait_for_few_single_writes)
 {
     alternate(8);
 
-    assert_int_equal(scene.client[0].state, HAS_TURN);
+    assert_int_equal(scene.client[0].state, HAS_LOCK);
 }
