@@ -115,7 +115,7 @@ int attempt_conflict(struct attempt *a, enum replay replay, struct error *e)
                      replay == REPLAY_NO_ANSWER ? STREAM_ANSWER_NOT_KEPT : STREAM_NUMBER_USED);
 }
 
-/* Extracts the stored answer. RET_RESULT stays empty if there is no row, or no table yet. */
+/* Extracts the stored response. RET_RESULT stays empty if there is no row, or no table yet. */
 static int read_kept(struct attempt *a, const struct replica_answer *answer, struct cursor *ret_result,
                      struct error *e)
 {

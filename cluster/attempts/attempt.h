@@ -2,7 +2,7 @@
  * what this one did.
  *
  * Each write of a request has an idempotency key (storage/execute/idempotency.h), made from the account, the
- * stream, the request's number and the step. So a repeat finds the first answer on any node, even after a
+ * stream, the request's number and the step. So a retry finds the first response on any node, even after a
  * change of leader. An attempt that skips a write also takes its key (skip_record.h).
  *
  * Threads: loop only, except for the ENCODE of attempt_encode(). */

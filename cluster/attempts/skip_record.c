@@ -4,7 +4,7 @@
 
 #include "storage/execute/idempotency.h"
 
-enum { OUTCOMES_MAX = IDEMPOTENCY_ANSWER_MAX - 256 }; /* leaves room for the rest of the result */
+enum { OUTCOMES_MAX = IDEMPOTENCY_ANSWER_MAX - 256 }; /* leaves space for the rest of the result */
 
 static struct cursor outcomes_from(const struct stream_run *run, size_t at)
 {

@@ -1,10 +1,11 @@
-/* stream_request_body: the content of a stream's request and of its answer, and their encoding between nodes.
+/* stream_request_body: the content of a stream's request and of its response, and their encoding between
+ * nodes.
  *
  * Format, little-endian.
  *     Request:  the stream (storage/command/stream.h), u64 account, u8 has_rights, u32 the permissions,
  *               blob the procedures, blob sender, u8 level, u64 timeout_ms, then the steps. With
  *               ABILITY_LONG_WRITES, 128 may be added to the level: a requester then precedes the steps
- *     Answer without an error:  the stream, then the outcomes */
+ *     Response without an error:  the stream, then the outcomes */
 #ifndef QUORATE_CLUSTER_ATTEMPTS_STREAM_REQUEST_BODY_H
 #define QUORATE_CLUSTER_ATTEMPTS_STREAM_REQUEST_BODY_H
 
@@ -27,21 +28,21 @@ struct stream_request_body {
     struct cursor steps;
     uint64_t account;     /* a nonzero hash of its name; 0: none. An account cannot reach another's streams */
     bool has_rights;      /* false: the request has all rights */
-    struct rights rights; /* without RIGHT_EXECUTE it only reads, and never takes the turn */
+    struct rights rights; /* without RIGHT_EXECUTE it only reads, and never takes the write lock */
     struct cursor sender; /* for the audit, as in command_add_sender() */
     enum read_level level; /* for reads outside of a transaction */
-    uint64_t timeout_ms; /* for each wait: for a leader, for the turn, for a step outside of a transaction */
+    uint64_t timeout_ms;   /* for each wait: a leader, the write lock, a step outside of a transaction */
     struct requester requester;
 };
 
 struct stream_answer {
-    /* Q_OK: each step has an outcome, which includes any SQL error. After any other code, the caller repeats
+    /* Q_OK: each step has an outcome, which includes any SQL error. After any other code, the caller retries
      * the request on any node, or calls stream_skip_request().
-     * Q_UNKNOWN: something may have been written. A repeat returns the outcome, and does nothing twice.
+     * Q_UNKNOWN: something may have been written. A retry returns the outcome, and does nothing twice.
      * Q_NO_LEADER, Q_TIMEOUT, Q_BUSY, Q_CLOSED, Q_NOMEM: this attempt wrote nothing.
      * Q_CONFLICT: another request had this number or, with REPLAY_NO_ANSWER, the request was done and its
-     * answer was too long to be kept. A repeat does not help.
-     * Q_TOO_BIG, Q_CORRUPT: caused by the steps. A repeat does not help. */
+     * response was too long to be kept. A retry does not help. Q_TOO_BIG, Q_CORRUPT: caused by the steps. A
+     * retry does not help. */
     struct error error;
     enum replay replay;
     struct stream stream;   /* for the next request */
@@ -57,7 +58,7 @@ int stream_request_body_get(struct cursor bytes, struct stream_request_body *ret
 void stream_answer_put(const struct stream_answer *answer, struct buf *b, struct rpc_reply *ret_reply);
 /* RET_ANSWER is borrowed from REPLY. */
 void stream_answer_get(const struct rpc_reply *reply, struct stream_answer *ret_answer);
-/* Call if something may have been written: changes an error that a repeat can resolve to Q_UNKNOWN. */
+/* Call if something may have been written: changes an error that a retry can resolve to Q_UNKNOWN. */
 void stream_answer_mark_unknown(struct error *error);
 
 #endif

@@ -2,11 +2,11 @@
  * operator can end one until it is in the log.
  *
  * While there are any, the leader sends the list to all members several times a second. A node that has
- * forwarded such a write learns in this way that it should go on waiting.
+ * forwarded such a write learns in this way that it should continue to wait.
  *
  * FRAME_LONG_WRITES, little-endian, for nodes with ABILITY_LONG_WRITES. A u8 count, then for each write:
  * u64 id, u8 stage, u64 age_ms, u8 is_inherited, blob account, blob sql. Then, to the end of the frame, the
- * u64 numbers of the receiver's calls that are long writes or their repeats.
+ * u64 numbers of the receiver's calls that are long writes or their retries.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_REQUESTS_LONG_WRITES_H
@@ -22,10 +22,10 @@ enum {
 };
 
 enum long_write_stage {
-    LONG_WRITE_WAITING,     /* for another long write, or for the turn */
+    LONG_WRITE_WAITING,     /* for another long write, or for the write lock */
     LONG_WRITE_TRIAL,       /* the leader tries it; it delays only large writes */
-    LONG_WRITE_TRANSACTION, /* in an open transaction, which has the turn */
-    LONG_WRITE_APPLYING,    /* it runs at the head or is in the log; other writes wait */
+    LONG_WRITE_TRANSACTION, /* in an open transaction, which has the write lock */
+    LONG_WRITE_APPLYING,    /* it runs speculatively, or is in the log; other writes wait */
     LONG_WRITE_STAGES
 };
 
@@ -96,7 +96,7 @@ static inline bool long_write_is_listed(const struct long_write *w)
     return w->id != 0;
 }
 
-/* True if another write in this node's own list has the key of W, and is not a repeat. */
+/* True if another write in this node's own list has the key of W, and is not a retry. */
 bool long_writes_has_first_of(const struct long_writes *l, const struct long_write *w);
 
 /* The age of the oldest write in this node's own list, or 0. */

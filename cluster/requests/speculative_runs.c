@@ -22,7 +22,7 @@ static void drop_done(struct env_work *work)
     CONTAINER_OF(work, struct speculative_runs, drop)->is_dropping = false;
 }
 
-/* The pages of the last run may fill a large temporary file. */
+/* Drops the pages of a run whose entry was not appended. They may fill a large temporary file. */
 static void drop_pages(struct speculative_runs *s)
 {
     assert(!s->is_dropping);

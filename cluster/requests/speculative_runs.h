@@ -1,5 +1,9 @@
-/* speculative_runs: runs each entry of the batcher at the head, before the batcher appends it. This module
- * chooses the limits of memory and disk, and notices a run that cannot be stopped.
+/* speculative_runs: executes each entry of the batcher before the batcher appends it to the log.
+ *
+ * Such a *speculative run* uses the speculative state: the leader's database with the entries that are not
+ * committed yet (storage/engine/speculative_state.h). This module chooses the limits of memory and disk for
+ * the run, gives the outcome to batcher_ran(), and notices a run that *hangs*: one that cannot be stopped at
+ * its time limit. The batcher must start only one run at a time.
  *
  * Threads: loop only; the entries run on the apply thread. */
 #ifndef QUORATE_CLUSTER_REQUESTS_SPECULATIVE_RUNS_H
@@ -8,9 +12,8 @@
 #include "cluster/context/context.h"
 #include "raft_glue/batcher.h"
 
-enum {
-    SPECULATIVE_RUNS_HANG_MS = 1000
-}; /* a write hangs if it exceeds all the time that it may get by this much */
+/* A write hangs if it exceeds all the time that it may get by this much. */
+enum { SPECULATIVE_RUNS_HANG_MS = 1000 };
 
 /* The owner provides the memory and sets the first part; the rest starts zeroed. */
 struct speculative_runs {
@@ -28,9 +31,9 @@ struct speculative_runs {
     struct speculative_outcome outcome;
     int rv;
     struct error error;
-    atomic_uint position;
-    uint32_t seen_position;        /* at the last tick */
-    uint64_t seen_ms, reported_ms; /* since when it is there; when HANGS was last called */
+    atomic_uint position;          /* of the command that is running; the thread sets it */
+    uint32_t seen_position;        /* POSITION at the last tick */
+    uint64_t seen_ms, reported_ms; /* when that last changed; when HANGS was last called */
 };
 
 /* The run() of struct batcher_config. CTX is the context. */

@@ -26,12 +26,12 @@ enum {
     COUNTED_BELOW = 256 * 1024 * 1024, /* with less disk space, the bytes of a trial are counted exactly */
     SIDE_AFTER_MS = 1000,              /* from this age of a long trial on, others get a side trial */
     SIDE_BYTES = 64 * 1024 * 1024,     /* the limit of a side trial */
-    SETTLE_US = 2000,                  /* between two looks at whether earlier writes have left the turn */
+    SETTLE_US = 2000,                  /* between two polls for earlier writes to release the write lock */
     MEASURE_US = 1500000,              /* until the node has measured its disk without the files of a trial */
     LONG_STATEMENTS = 10000,           /* they take about TRIALS_SHORT_MS */
-    COMMAND_BYTES_PER_MS = 2 * 1024,   /* at the head, a write gets more time for the data that it brings */
+    COMMAND_BYTES_PER_MS = 2 * 1024,   /* a speculative run gets more time for the data of its write */
     DISK_BYTES_PER_MS = 32 * 1024,     /* and a COMMIT for the pages that its transaction has not written */
-    TRIAL_TIMES = 4,                   /* its time at the head, as a multiple of that of its trial */
+    TRIAL_TIMES = 4,                   /* the time of a speculative run, as a multiple of that of the trial */
     PAUSE_TIMES = 3,                   /* the pause of a refusal, as a multiple of the wasted time */
     PAUSE_MAX_US = 3000000,
     MS = 1000000,
@@ -167,7 +167,7 @@ static enum long_write_stage stage_of(struct long_write *listed)
     return trials_stage(CONTAINER_OF(listed, const struct trials_command, listed));
 }
 
-/* The answer of an ended write may get lost, and its client then repeats it. */
+/* The response to a cancelled write may get lost, and its client then retries the write. */
 static void note_ended(struct trials *t, uint64_t key)
 {
     memmove(t->ended + 1, t->ended, sizeof t->ended - sizeof t->ended[0]);
@@ -175,7 +175,7 @@ static void note_ended(struct trials *t, uint64_t key)
         .key = key, .term = consensus_term(t->context->consensus), .at_ms = env_now_ms(t->context->env)};
 }
 
-/* Only this term counts, because another leader may have done a repeat. */
+/* Only this term counts, because another leader may have applied a retry. */
 static bool was_ended(const struct trials *t, uint64_t key)
 {
     for (unsigned i = 0; key != 0 && i < LONG_WRITES_MAX; i++) {
@@ -250,7 +250,7 @@ static void list_running_statement(const struct trials *t, struct trials_run *ru
     }
 }
 
-/* Returns true if C repeats a long write, and now waits for it. */
+/* Returns true if C is a retry of a long write, and now waits for it. */
 static bool waits_as_retry(struct trials *t, struct trials_command *c)
 {
     if (c->listed.key == 0 || !long_writes_has_first_of(t->context->long_writes, &c->listed)) {
@@ -272,7 +272,7 @@ static bool has_default_limit(const struct trials_command *c)
     return c->requester.is_patient && c->time_max_ms == UINT64_MAX;
 }
 
-/* The time limit of a trial: half of the remaining time, because the run at the head takes as long again. */
+/* The time limit of a trial: half of the remaining time, because the speculative run takes as long again. */
 static uint64_t time_for(const struct trials *t, const struct trials_command *c)
 {
     uint64_t now = env_now_ms(t->context->env), left = c->deadline_ms > now ? (c->deadline_ms - now) / 2 : 1;
@@ -345,8 +345,8 @@ static void end_pauses(struct trials *t)
     }
 }
 
-/* C has passed a limit behind entry INDEX, which may be 0. A COMMIT has no pause while its transaction
- * keeps the turn. */
+/* C has exceeded a limit behind entry INDEX, which may be 0. A COMMIT has no pause while its transaction
+ * keeps the write lock. */
 static void refuse(struct trials *t, struct trials_command *c, const struct write_cost *cost, uint64_t index)
 {
     uint64_t now = env_now_us(t->context->env);
@@ -375,7 +375,7 @@ static void refuse(struct trials *t, struct trials_command *c, const struct writ
     write_lock_release(t->context->write_lock, &c->ticket);
 }
 
-/* Returns true if C has lacked room, and gets another run with BATCH_SAVES. */
+/* Returns true if C has lacked disk space, and gets another run with BATCH_SAVES. */
 static bool may_save_space(struct trials_command *c, const struct write_cost *cost)
 {
     bool may = cost->why.code == Q_NO_SPACE && !c->writing.saves && !c->can_be_smaller;
@@ -393,7 +393,7 @@ static void count_waiting(struct trials *t, int more)
     metric_set(&t->counters[G_WAITING], (int64_t)t->count);
 }
 
-/* The place in the queue of long trials behind the commands that keep the turn. */
+/* The place in the queue of long trials behind the commands that keep the write lock. */
 static struct list *behind_keepers(struct trials *t)
 {
     struct list *link = t->waiting.next;
@@ -484,7 +484,7 @@ static void move_to_trial(struct trials *t, struct trials_command *c)
     }
 }
 
-/* C has passed a limit at the head, in the entry INDEX. */
+/* C has exceeded a limit in the speculative run of entry INDEX. */
 static void settle_run(struct trials *t, struct trials_command *c, const struct write_cost *cost,
                        uint64_t index)
 {
@@ -522,7 +522,7 @@ static void on_written(struct batcher_command *writing, const struct batcher_ans
     trials_poll(t);
 }
 
-/* C has the turn, or needs none. */
+/* C has the write lock, or needs none. */
 static int admit(struct trials *t, struct trials_command *c, struct error *e)
 {
     if (!c->needs_trial) {
@@ -610,7 +610,7 @@ static bool works_on_whole_tables(const struct command *decoded)
              (step == LOAD_PIECE && load_piece_has_schema(decoded->load.bytes))));
 }
 
-/* Sets the kind of C, and the time of its first run at the head. */
+/* Sets the kind of C, and the time of its first speculative run. */
 static void plan_first_run(const struct trials *t, struct trials_command *c, const struct command *decoded)
 {
     bool is_sql = command_is_sql(decoded->op);
@@ -619,7 +619,7 @@ static void plan_first_run(const struct trials *t, struct trials_command *c, con
     c->writing.ignores_options = works_on_whole_tables(decoded) || (c->is_own_work && !c->can_be_smaller);
     c->time_max_ms = max_ms > 0 && !c->writing.ignores_options ? max_ms : UINT64_MAX;
     c->speculative_ms = TRIALS_SHORT_MS + data_ms;
-    /* A write that may keep the turn beyond its limit must be in the list of long writes. */
+    /* A write that may keep the write lock beyond its limit must be in the list of long writes. */
     c->writing.is_long = is_sql && (decoded->statements >= LONG_STATEMENTS ||
                                     data_ms >= write_lock_limit_ms(t->context->write_lock));
     c->kind = is_sql ? TRIALS_STATEMENTS : TRIALS_OTHER;
@@ -689,7 +689,7 @@ static void run_on_thread(struct env_work *work)
                         &run->trial, &run->error);
 }
 
-/* Answers a dry run with the result of its trial. */
+/* Responds to a dry run with the result of its trial. */
 static void complete_dry_run(struct trials *t, struct trials_command *c)
 {
     const struct buf *result = &c->run->results;
@@ -703,7 +703,7 @@ static void complete_dry_run(struct trials *t, struct trials_command *c)
     trials_complete(t, c, &response);
 }
 
-/* C has passed its trial, and returns to the head. */
+/* C has passed its trial, and gets another speculative run. */
 static void pass(struct trials *t, struct trials_command *c, const struct trial *trial)
 {
     if (trial->end == TRIAL_SKIPPED) {
@@ -721,7 +721,7 @@ static void pass(struct trials *t, struct trials_command *c, const struct trial 
     request_lock_again(t, c);
 }
 
-/* After its trial, C goes to the head, waits for another trial, or is answered. */
+/* After its trial, C gets a speculative run, waits for another trial, or gets its response. */
 static void settle_trial(struct trials *t, struct trials_command *c, const struct trial *trial)
 {
     const struct write_cost *cost = &trial->cost;
@@ -788,7 +788,7 @@ static void set_limits(struct trials *t, struct trials_run *run, const struct tr
                   .running = &run->running},
         .time_ms = clocks_time_ms(t->context->clocks),
         .instructions = store_instructions_max(t->context->store),
-        /* A write that will probably pass a limit should do so here, where it delays nobody. */
+        /* A write that will probably exceed a limit should do so here, where it delays nobody. */
         .may_skip = has_default_limit(c) && !is_exact && !c->has_outgrown && c->kind != TRIALS_DRY,
         .exact = is_exact,
         .saves = c->writing.saves,
@@ -865,7 +865,7 @@ static void watch_run(struct trials *t, struct trials_run *run)
 }
 
 /* The snapshot of a long trial keeps the WAL from being emptied, like that of a long read. If other
- * writes fill it, they must wait during the next trial. Writes of keys and stores go on even then. */
+ * writes fill it, they must wait during the next trial. Writes of keys and stores continue even then. */
 static void watch_wal(struct trials *t)
 {
     struct trials_run *run = &t->long_run;
@@ -940,7 +940,7 @@ static void update_left(struct trials *t)
     }
 }
 
-/* A repeat goes on when its first write has ended, and finds that one's result by the key. Callbacks may
+/* A retry continues when its first write has ended, and finds that one's result by the key. Callbacks may
  * withdraw other commands. */
 static void resume_retries(struct trials *t)
 {
@@ -1002,7 +1002,7 @@ static bool waits_for_version(struct trials *t)
     return batcher_writes_header(t->context->batcher);
 }
 
-/* The next long trial must see the room that this write takes. */
+/* The next long trial must see the disk space that this write takes. */
 static bool is_any_writing(const struct trials *t)
 {
     LIST_EACH (&t->passed, item) {
@@ -1013,8 +1013,8 @@ static bool is_any_writing(const struct trials *t)
     return false;
 }
 
-/* Makes further single writes wait for the commands that keep the turn. Returns true if the earlier ones are
- * done. */
+/* Makes further single writes wait for the commands that keep the write lock. Returns true if the earlier
+ * ones are done. */
 static bool bar_writes(struct trials *t)
 {
     const struct list *end = behind_keepers(t);
@@ -1027,7 +1027,7 @@ static bool bar_writes(struct trials *t)
            write_lock_writers(t->context->write_lock) <= keepers;
 }
 
-/* The command that gets the next side trial, or NULL. None passes a command that keeps the turn. */
+/* The command that gets the next side trial, or NULL. None passes a command that keeps the write lock. */
 static struct trials_command *next_for_side(const struct trials *t)
 {
     LIST_EACH (&t->waiting, link) {
@@ -1040,8 +1040,8 @@ static struct trials_command *next_for_side(const struct trials *t)
     return NULL;
 }
 
-/* C is the next command for RUN. If it keeps the turn, it waits neither for the trial of a command that does
- * not, nor for its pause. */
+/* C is the next command for RUN. If it keeps the write lock, it waits neither for the trial of a command that
+ * does not, nor for its pause. */
 static void poll_run(struct trials *t, struct trials_run *run, struct trials_command *c)
 {
     bool is_urgent = c->keeps_lock;
@@ -1104,7 +1104,7 @@ static void on_timer(void *owner)
 
 /* ---- Withdrawal, lifecycle and status ---- */
 
-/* The client of C stops waiting, but the entry goes on, and makes others wait. */
+/* The client of C stops waiting, but the entry continues, and makes others wait. */
 static void keep_listed(struct trials *t, struct trials_command *c)
 {
     long_writes_remove(&t->left);
@@ -1277,7 +1277,7 @@ const char *trials_check_state(const struct trials *t)
         const struct trials_command *c = CONTAINER_OF(item, struct trials_command, link);
 
         if (c->stage != TRIALS_WRITING && (c->stage != TRIALS_BEFORE_LOCK || c->needs_trial)) {
-            return "trials: a long write that has passed waits for the turn, or is in the batcher";
+            return "trials: a long write that has passed waits for the write lock, or is in the batcher";
         }
     }
     const char *broken = check_run(&t->long_run);

@@ -1,36 +1,39 @@
-/* trials: a client's write on its way to the batcher, which runs each entry at the head before it appends it.
- * That run decides whether a write keeps its limits. This module decides how long the write may make others
- * wait there, and tries a write that needs more beside the writer first.
+/* trials: takes a client's write to the batcher, and decides how long it may make other writes wait.
  *
- *     push ──> turn ──> at the head ──> log ──> done
- *               ^          |   `── passes a limit ──> pause ──> done
- *               |          v needs more time            ^
- *               `──────  trial ── passes a limit ───────'
+ *     speculative run   the leader executes each entry before it appends it (speculative_runs.h). That run
+ *                       decides whether a write keeps its limits, and other writes wait for it
+ *     long write        a write that needs more time in that run than it first gets (long_writes.h)
+ *     trial run         or trial: executing a long write on a private snapshot, while other writes continue
  *
- * At the head, a statement first gets TRIALS_SHORT_MS, and more if it brings much data. A write that needs
- * more is a long write (long_writes.h). It gives up the turn (write_lock.h), and is tried on a private
- * snapshot, so that it delays nobody if it is refused. Then it returns to the head with four times the time
- * of its trial. If other writes have made it larger than that, it is tried again. The run of an open
- * transaction counts as the trial of its COMMIT, but for its calls. A plain change of the schema needs none.
+ *     push ──> write lock ──> speculative run ──> log ──> done
+ *                  ^                |   `── exceeds a limit ──> pause ──> done
+ *                  |                v needs more time             ^
+ *                  `──────────── trial ── exceeds a limit ────────'
  *
- * A refusal waits for three times the time that the write has wasted at the head. So clients that repeat such
- * writes take at most a quarter of that time from the others.
+ * In its speculative run, a statement first gets TRIALS_SHORT_MS, and more if it brings much data. A write
+ * that needs more releases the write lock (write_lock.h) and gets a trial, so that it delays no other write
+ * if it is refused. Its next speculative run gets four times the time of its trial. If other writes have made
+ * it larger than that, it is tried again. The run of an open transaction counts as the trial of its COMMIT,
+ * except for its calls. A plain change of the schema needs no trial.
  *
- * A write for which the disk has no room runs once more with BATCH_SAVES (storage/command/batch.h), so that a
- * table can always be dropped.
+ * A refusal waits for three times the time that the write has wasted in speculative runs. So clients that
+ * retry such writes take at most a quarter of that time from the others.
+ *
+ * A write for which the disk has no space runs once more with BATCH_SAVES (storage/command/batch.h), so that
+ * a table can always be dropped.
  *
  * Long writes are tried one at a time. After each that passes, the next waits for the same length of time, up
  * to TRIALS_SIDE_MS. A COMMIT without RELEASE_LOCK, and a write beside which the WAL has filled up, keep the
- * turn. So they go first, and a trial that is in their way begins again. A new leader starts no trial before
- * it has applied the entries that were in its log.
+ * write lock. So they go first, and a trial that is in their way begins again. A new leader starts no trial
+ * before it has applied the entries that were in its log.
  *
  * A long trial may take minutes. After its first second, each further long write gets a side trial, with
  * small limits of time and bytes. Only a write that needs more waits for the long trial. A dry run gets a
  * side trial at once.
  *
- * A client that has lost its node repeats its write with the same idempotency key. If the first one is a long
- * write, the repeat waits for it, and an operator ends both. Otherwise the client could be told that nothing
- * was done, while the first one goes on.
+ * A client that has lost its node retries its write with the same idempotency key. If the first attempt is a
+ * long write, the retry waits for it, and an operator cancels both together. Otherwise the client could be
+ * told that nothing was stored, while the first attempt continues.
  *
  * Threads: loop only; trials run on ENV_TRIAL and ENV_SIDE_TRIAL. */
 #ifndef QUORATE_CLUSTER_REQUESTS_TRIALS_H
@@ -46,7 +49,7 @@ struct trials;
 
 enum {
     TRIALS_SHORT_MS = 50,
-    TRIALS_LEAST_MS = 1000, /* the least time at the head of any other write */
+    TRIALS_LEAST_MS = 1000, /* the least time for the speculative run of any other write */
     TRIALS_SIDE_MS = 5000,
     TRIALS_HANG_MS = 1000, /* a trial hangs if it exceeds its time limit by this much */
 };
@@ -67,13 +70,13 @@ struct trials_command {
     /* True for the node's own work. Unless it can be smaller, it has the default limits, as a load has:
      * nobody could make it fit the options. */
     bool is_own_work;
-    /* True for the last step of a COMMAND_RECORDED in parts, whose transaction has the turn. */
+    /* True for the last step of a COMMAND_RECORDED in parts, whose transaction has the write lock. */
     bool runs_commit;
     struct {
         uint64_t elapsed_ns;
-        uint64_t disk_bytes; /* an estimate of the room that it needs */
+        uint64_t disk_bytes; /* an estimate of the disk space that it needs */
         bool lacks_calls; /* true if it has calls that have not run yet: it gets the time of a single write */
-        bool only_calls;  /* true if its account may only call: its trial then never keeps the turn */
+        bool only_calls;  /* true if its account may only call: its trial then never keeps the write lock */
     } ran;                /* for a COMMAND_RECORDED: the cost of its transaction */
     struct requester requester; /* its account is kept until DONE */
     struct long_write listed;   /* the caller sets only FROM and CALL */
@@ -82,7 +85,7 @@ struct trials_command {
      * node. */
     void (*done)(struct trials_command *, const struct batcher_answer *);
     /* For a COMMIT; may be NULL. Called at most once, if it needs a trial: its transaction must then release
-     * the turn. After the trial, the COMMIT asks for the turn as a single write, and is refused with
+     * the write lock. After the trial, the COMMIT requests the lock as a single write, and is refused with
      * Q_CONFLICT if its base has changed. */
     void (*release_lock)(struct trials_command *);
     uint64_t tried_ns; /* read-only: the time of the last trial that it has passed, or 0 */
@@ -99,16 +102,16 @@ struct trials_command {
            TRIALS_REFUSED      /* refuse() */
     } stage;
     enum { TRIALS_STATEMENTS, TRIALS_COMMIT, TRIALS_DRY, TRIALS_OTHER } kind;
-    struct trials_run *run;      /* of its last trial */
-    bool needs_trial;            /* true if it is tried when it has the turn */
-    bool keeps_lock;             /* true if other writes wait during its trial */
-    bool has_released_lock;      /* true after RELEASE_LOCK */
-    bool is_large;               /* true if it needs more than a side trial */
-    bool has_outgrown;           /* true if it has needed far more time at the head than in its trial */
-    uint64_t speculative_ms;     /* the time that it needs at the head */
-    uint64_t time_max_ms;        /* the limit that the operator has set for it; UINT64_MAX: none */
-    uint64_t since_us, began_ms; /* when it arrived; when its last run or trial began */
-    uint64_t wasted_us, wasted_until_us; /* at the head */
+    struct trials_run *run;              /* of its last trial */
+    bool needs_trial;                    /* true if it is tried when it has the write lock */
+    bool keeps_lock;                     /* true if other writes wait during its trial */
+    bool has_released_lock;              /* true after RELEASE_LOCK */
+    bool is_large;                       /* true if it needs more than a side trial */
+    bool has_outgrown;                   /* true if its speculative run has taken far longer than its trial */
+    uint64_t speculative_ms;             /* the time that its speculative run needs */
+    uint64_t time_max_ms;                /* the limit that the operator has set for it; UINT64_MAX: none */
+    uint64_t since_us, began_ms;         /* when it arrived; when its last run or trial began */
+    uint64_t wasted_us, wasted_until_us; /* in speculative runs */
     struct trials_refusal *refusal;      /* REFUSED: owned */
     struct row_ids_write *ids;           /* owns the bytes of WRITING if they differ from BYTES */
     struct batcher_command writing;
@@ -129,7 +132,7 @@ int trials_withdraw(struct trials_command *c, struct error *e);
 /* For an operator: withdraws C, and calls its DONE with Q_SQL. Returns false if C is in the log, or runs
  * together with others. */
 bool trials_end(struct trials_command *c);
-/* True if C is listed as a long write, or as the repeat of one. */
+/* True if C is listed as a long write, or as the retry of one. */
 static inline bool trials_is_long(const struct trials_command *c)
 {
     return long_write_is_listed(&c->listed);
@@ -138,7 +141,7 @@ static inline bool trials_is_long(const struct trials_command *c)
 enum long_write_stage trials_stage(const struct trials_command *c);
 /* True if C, whose DONE is still to come, has its trial or waits for it. */
 bool trials_is_being_tried(const struct trials_command *c);
-/* True if C runs at the head, or may be in the log. */
+/* True if C is in its speculative run, or may be in the log. */
 bool trials_has_begun(const struct trials_command *c);
 
 /* Call after a change of leadership, and after entries were applied. */

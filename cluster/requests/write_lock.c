@@ -9,7 +9,7 @@
 #include "storage/stores/stores.h"
 
 enum {
-    LIMIT_MS = 5000, /* the default time limit of a turn */
+    LIMIT_MS = 5000, /* the default of write_lock_limit_ms() */
     LONG_SHARE = 5,  /* a wait counts as long from one fifth of that limit */
     YIELD_US = 8000, /* the longest time for which COMMITs let single writes pass */
 };
@@ -25,10 +25,10 @@ static const struct metric counter_table[WRITE_LOCK_COUNTERS] = {
 };
 
 static const struct transitions transitions[TICKET_STATES] = {
-    TRANSITIONS_FROM("turn", TICKET_OUT, TICKET_WAITING, TICKET_GRANTED),
-    TRANSITIONS_FROM("turn", TICKET_WAITING, TICKET_GRANTED, TICKET_OUT),
-    TRANSITIONS_FROM("turn", TICKET_GRANTED, TICKET_PASSED_ON, TICKET_OUT),
-    TRANSITIONS_FROM("turn", TICKET_PASSED_ON, TICKET_OUT),
+    TRANSITIONS_FROM("write_lock", TICKET_OUT, TICKET_WAITING, TICKET_GRANTED),
+    TRANSITIONS_FROM("write_lock", TICKET_WAITING, TICKET_GRANTED, TICKET_OUT),
+    TRANSITIONS_FROM("write_lock", TICKET_GRANTED, TICKET_PASSED_ON, TICKET_OUT),
+    TRANSITIONS_FROM("write_lock", TICKET_PASSED_ON, TICKET_OUT),
 };
 
 static void set_state(struct write_lock *l, struct write_lock_ticket *ticket,
@@ -60,7 +60,7 @@ static struct write_lock_ticket *ticket_of(const struct list *link)
     return CONTAINER_OF(link, struct write_lock_ticket, link);
 }
 
-/* ---- which commands need the turn ---- */
+/* ---- which commands need the lock ---- */
 
 static bool is_read_or_store_call(struct sql_text statement)
 {
@@ -88,7 +88,7 @@ static bool is_for_stores(const struct command *command)
     return command_is_sql(command->op);
 }
 
-/* Decides by the kind of command alone. A COMMIT needs no turn, because its transaction already has it. */
+/* Decides by the kind of command alone. A COMMIT needs no ticket, because its transaction holds the lock. */
 static bool may_need_lock(const struct command *command)
 {
     enum load_step step = command->load.step;
@@ -101,7 +101,7 @@ static bool may_need_lock(const struct command *command)
     }
 }
 
-/* ---- taking and leaving ---- */
+/* ---- taking and releasing ---- */
 
 static bool yields_to_writes(const struct write_lock *l)
 {
@@ -113,7 +113,7 @@ bool write_lock_is_backing_off(const struct write_lock *l, const struct write_lo
     return ticket->is_for_validation ? yields_to_writes(l) : ticket->not_before_us > now_us(l);
 }
 
-/* The transaction that has waited longest and does not rest, or NULL. */
+/* The transaction that has waited longest and is not backing off, or NULL. */
 static struct write_lock_ticket *next_transaction(const struct write_lock *l)
 {
     LIST_EACH (&l->transactions, link) {
@@ -175,6 +175,7 @@ static bool is_settled(const struct write_lock *l)
            (applied >= l->index || applied >= batcher_last_index(l->context->batcher));
 }
 
+/* Gives TICKET the end of the backoff of its client, if there is one. */
 static void find_backoff(const struct write_lock *l, struct write_lock_ticket *ticket)
 {
     for (unsigned i = 0; i < WRITE_LOCK_BACKOFFS_MAX; i++) {
@@ -225,8 +226,8 @@ void write_lock_block_writes(struct write_lock *l, struct write_lock_ticket *tic
     }
 }
 
-/* When the oldest ticket in QUEUE began to wait; UINT64_MAX if there is none. Ignores patient tickets and,
- * unless CLIENT is 0, the tickets of CLIENT. */
+/* When the oldest ticket in QUEUE began to wait; UINT64_MAX if there is none. Ignores tickets of low priority
+ * and, unless CLIENT is 0, the tickets of CLIENT. */
 static uint64_t wanted_since_us(const struct list *queue, uint64_t client)
 {
     LIST_EACH (queue, link) {
@@ -247,6 +248,7 @@ static uint64_t others_wait_since_us(const struct write_lock *l, uint64_t client
     return write < transaction ? write : transaction;
 }
 
+/* Starts a backoff for the client of the holder, if it has made other clients wait for a long time. */
 static void back_off_holder(struct write_lock *l)
 {
     uint64_t since = others_wait_since_us(l, l->holder->client), now = now_us(l);
@@ -344,7 +346,7 @@ bool write_lock_is_overdue(const struct write_lock *l, uint64_t exempt_ms)
            write_lock_is_wanted(l);
 }
 
-/* ---- granting the turn ---- */
+/* ---- granting the lock ---- */
 
 static void notify_ticket(struct write_lock *l, struct write_lock_ticket *ticket, bool is_granted)
 {
@@ -449,20 +451,21 @@ const char *write_lock_check_state(const struct write_lock *l, uint64_t writes)
             const struct write_lock_ticket *ticket = ticket_of(link);
 
             if (ticket->state != TICKET_WAITING || ticket->is_exclusive != (queues[i] == &l->transactions)) {
-                return "turn: a ticket waits in the queue of its kind";
+                return "write_lock: a ticket waits in the queue of its kind";
             }
             waiting++;
         }
     }
     if (waiting != l->waiting) {
-        return "turn: the count of waiting tickets is that of the queues";
+        return "write_lock: the count of waiting tickets is that of the queues";
     }
     if ((l->holder != NULL || l->passed > 0) && l->writing > 0) {
-        return "turn: no single write has the turn beside an exclusive ticket";
+        return "write_lock: no single write has the lock beside an exclusive ticket";
     }
-    /* The ticket of write_lock_share() stands for at least one COMMIT, which has no ticket of its own. */
-    return l->writing > writes ? "turn: a single write that has the turn is in a trial or in the batcher"
-                               : NULL;
+    /* The ticket of write_lock_share() represents at least one COMMIT, which has no ticket of its own. */
+    return l->writing > writes
+               ? "write_lock: a single write that has the lock is in a trial or in the batcher"
+               : NULL;
 }
 
 const char *write_lock_check_exclusive(const struct write_lock *l, const struct write_lock_ticket *holder,
@@ -471,13 +474,14 @@ const char *write_lock_check_exclusive(const struct write_lock *l, const struct 
     uint64_t queued = 0;
 
     if (holder != l->holder) {
-        return "turn: the holder is the ticket of an open transaction, or that of the COMMITs";
+        return "write_lock: the holder is the ticket of an open transaction, or that of the COMMITs";
     }
     if (passed != l->passed) {
-        return "turn: each ticket that has passed the turn on is that of a pending COMMIT";
+        return "write_lock: each ticket that has passed the lock on is that of a pending COMMIT";
     }
     LIST_EACH (&l->transactions, link) {
         queued++;
     }
-    return queued != waiting ? "turn: each exclusive ticket in the queue has an owner that waits" : NULL;
+    return queued != waiting ? "write_lock: each exclusive ticket in the queue has an owner that waits"
+                             : NULL;
 }

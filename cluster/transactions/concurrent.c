@@ -7,10 +7,10 @@
 #include "storage/row_ids/row_ids.h"
 
 enum {
-    /* Row ids are watched this long after the last concurrent transaction (row_ids.h). */
+    /* Row ids are tracked for this long after the last concurrent transaction. */
     WATCH_IDS_MS = 10000,
-    TRIAL_RUNS_MAX = 3, /* after this many trials, a COMMIT that others overtake again has a conflict */
-    ACTIVE_MS = 10,     /* this long after its last request, a transaction is expected to commit soon */
+    TRIAL_RUNS_MAX = 3, /* see concurrent_retry_after_trial(); after this many retries it is a conflict */
+    ACTIVE_MS = 10,     /* for this long after a request, a transaction is expected to commit soon */
 };
 
 /* ---- statements ---- */
@@ -58,6 +58,7 @@ void concurrent_upgrade(struct txn *t)
 
 /* ---- waiting for lower row ids ---- */
 
+/* True if another open concurrent transaction should commit before T. */
 static bool must_yield(struct txn *t)
 {
     uint64_t now = txn_now_ms(t);
@@ -118,7 +119,7 @@ bool concurrent_validated(struct txn *t, enum validation_result how)
     return false;
 }
 
-/* Half the number of concurrent transactions with active clients, including T. */
+/* Waits for half of the concurrent transactions that are committing or will soon, including T. */
 uint32_t concurrent_group_size(const struct txn *t)
 {
     uint64_t now = txn_now_ms(t);
@@ -133,8 +134,8 @@ uint32_t concurrent_group_size(const struct txn *t)
     return (active + 1) / 2;
 }
 
-/* Reports the end of a concurrent COMMIT to validation_queue.h. Returns true if the COMMIT will be checked
- * again, because its predecessor was not done. */
+/* Q_CONFLICT from the log means that the base of the COMMIT was wrong, because an earlier COMMIT has failed
+ * or another write came between. The results may still be valid. */
 bool concurrent_commit_ended(struct txn *t, const struct batcher_answer *response)
 {
     struct stream_result result;
@@ -152,8 +153,7 @@ bool concurrent_commit_ended(struct txn *t, const struct batcher_answer *respons
     return again;
 }
 
-/* Returns false unless the COMMIT of T was refused because others have written during its trial. It is then
- * validated again, with the time that it needs. */
+/* The next submission gets the time that the trial run has measured, so it usually needs no further one. */
 bool concurrent_retry_after_trial(struct txn *t, const struct batcher_answer *response)
 {
     struct cursor body;

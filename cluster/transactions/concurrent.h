@@ -10,7 +10,7 @@
  *    leader then validates it again, while its request has time left.
  *
  * It is upgraded (exclusive.h) if a step needs the write lock, as a change of the schema does, or if its
- * validation is too slow. A function that takes T may end T, unless it only takes locks or counts.
+ * validation is too slow.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_CONCURRENT_H
@@ -35,8 +35,8 @@ void concurrent_upgrade(struct txn *t);
 bool concurrent_validated(struct txn *t, enum validation_result how);
 /* The number of commands that should share a log entry with the COMMIT of T. */
 uint32_t concurrent_group_size(const struct txn *t);
-/* Reports the RESPONSE to T's COMMIT to the validation queue. Returns true if the COMMIT is validated again.
- */
+/* Reports RESPONSE to the validation queue. Returns true if the COMMIT of T is validated again; T may then
+ * have ended already. */
 bool concurrent_commit_ended(struct txn *t, const struct batcher_answer *response);
 /* Returns false, and does nothing, unless the COMMIT of T released the write lock for a trial run, and was
  * then refused because others wrote meanwhile. Otherwise the COMMIT is validated again, or fails with a

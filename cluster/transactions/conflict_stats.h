@@ -1,6 +1,6 @@
-/* conflict_stats: records, for the status and the metrics, the statements whose results had changed when
- * their concurrent transactions were checked. Statements that differ only in their values share an entry, and
- * values are not stored.
+/* conflict_stats: counts conflicts by the statement whose result had changed in the validation, for the
+ * status and the metrics. Statements that differ only in their values share an entry, and values are not
+ * stored.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_CONFLICT_STATS_H

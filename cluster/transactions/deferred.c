@@ -3,9 +3,8 @@
 #include "cluster/transactions/exclusive.h"
 #include "cluster/transactions/txn_end.h"
 
-enum {
-    READ_MARGIN_MS = 150, /* with a tenth of its timeout: what a read keeps for a poll and its own run */
-};
+/* A read stops waiting for locks this long, plus a tenth of its timeout, before it would time out. */
+enum { READ_MARGIN_MS = 150 };
 
 void deferred_init(struct txn *t, struct early_lock *early)
 {
@@ -31,7 +30,7 @@ struct early_lock_holder deferred_lock_holder(const struct transactions *ts)
                                       .runs_long = txn_runs_long(t)};
 }
 
-/* Returns true if T, which is deferred, has the turn now. Otherwise on_lock() continues. */
+/* Returns true if T holds the write lock now. Otherwise T waits for it, and deferred_on_lock() continues. */
 static bool take_lock(struct txn *t)
 {
     if (write_lock_is_granted(&t->ticket)) {
@@ -45,12 +44,13 @@ static bool take_lock(struct txn *t)
     return true;
 }
 
-/* As for an exclusive BEGIN, the wait for the turn does not count for the transaction's timeout. */
+/* As for an exclusive BEGIN, the wait for the write lock does not count toward the transaction's timeout. */
 static void exempt_wait(struct txn *t)
 {
     t->renewed_ms += txn_now_ms(t) - t->wait_began_ms;
 }
 
+/* T stops waiting for the write lock. The next transactions_wake() resumes it. */
 static void leave_queue(struct txn *t)
 {
     exempt_wait(t);
@@ -71,7 +71,7 @@ void deferred_on_lock(struct txn *t)
 
 /* ---- reads ---- */
 
-/* Returns false if T must wait for a lock or for the turn. */
+/* Returns false if T must wait for a read lock or for the write lock. */
 static bool may_read(struct txn *t)
 {
     struct transactions *ts = t->owner;
@@ -92,7 +92,7 @@ bool deferred_may_run(struct txn *t)
 
 /* ---- the first write ---- */
 
-/* T keeps its locks: otherwise the next transaction would read the row that T is about to change. */
+/* T keeps its read locks. Otherwise the next transaction would read the row that T is about to change. */
 void deferred_upgrade(struct txn *t)
 {
     txn_set_state(t, TXN_BLOCKED);
@@ -104,7 +104,7 @@ void deferred_upgrade(struct txn *t)
     }
 }
 
-/* Fails the first write of T. As in SQLite, the client may repeat it. But if further steps follow, T fails:
+/* As in SQLite, the client may retry the write. But if further steps follow in the request, T fails, because
  * they would run without that write. */
 bool deferred_refuse_write(struct txn *t, uint64_t ms)
 {
@@ -125,7 +125,8 @@ bool deferred_refuse_write(struct txn *t, uint64_t ms)
 
 /* ---- polling ---- */
 
-/* Lets the unknown reads in the queue run without the turn, so that a write waits for only one of them. */
+/* Lets the transactions that wait for the write lock only because their reads are unknown continue without
+ * it. A write then waits for only one of them. */
 static void dismiss_unknown_reads(struct transactions *ts)
 {
     LIST_EACH (&ts->all, link) {
@@ -138,7 +139,8 @@ static void dismiss_unknown_reads(struct transactions *ts)
     }
 }
 
-/* Ends the early turn of T if it is over, or has come too late. */
+/* T holds the write lock, and has not written. It releases the lock if it has held it for too long, or if a
+ * result that it has read has already changed. */
 static void review_early_lock(struct txn *t)
 {
     bool is_over = early_lock_is_overdue(t->early);
@@ -152,8 +154,8 @@ static void review_early_lock(struct txn *t)
     }
 }
 
-/* Ends a wait of T's read that no longer makes sense. A read does not fail for want of the turn or a lock: it
- * runs shortly before its timeout. */
+/* A read of T waits for a lock. This ends the wait if the request would soon time out, or if the write lock
+ * is no longer worth waiting for. */
 static void review_wait(struct txn *t)
 {
     uint64_t timeout_ms = t->part->attempt.body->timeout_ms;

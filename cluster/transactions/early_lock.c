@@ -7,6 +7,7 @@ bool early_lock_is_delayed(const struct context *c, struct early_lock_holder hol
     return holder.runs_long || long_writes_delay_others(c->long_writes);
 }
 
+/* Returns the prediction. Once a write is likely, the ticket has normal priority. */
 static enum prediction update_prediction(struct early_lock *e)
 {
     enum prediction prediction = predictor_predict(e->predictor, &e->trace);
@@ -35,7 +36,8 @@ bool early_lock_is_wanted(struct early_lock *e, struct early_lock_holder holder)
            !write_lock_is_backing_off(write_lock, e->ticket);
 }
 
-/* A transaction with the turn waits for no lock, because the lock's holder may wait for the turn. */
+/* A transaction that holds the write lock waits for no read lock, because the holder of that read lock may be
+ * waiting for the write lock. */
 enum early_lock_next early_lock_before_read(struct early_lock *e, struct early_lock_holder holder,
                                             struct read_locks *locks, struct read_lock_owner *owner)
 {

@@ -1,6 +1,9 @@
-/* early_lock: decides when a deferred transaction takes the turn (write_lock.h) before a read, which reads it
- * locks instead (read_locks.h), and when it loses that turn. It takes the turn if it is likely to write
- * (predictor.h). It can lose an early turn at any time, and then reads on.
+/* early_lock: decides which locks a deferred transaction takes before it reads.
+ *
+ * An *early lock* is the write lock, held by a deferred transaction that has not written yet. Nothing that it
+ * reads can change then, so its first write has no conflict. It takes an early lock if it is likely to write,
+ * or if its reads are unknown (predictor.h). It also takes read locks (read_locks.h) for the reads that the
+ * predictor names. It can lose an early lock at any time, and then continues to read without locks.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_EARLY_LOCK_H
@@ -16,31 +19,31 @@ struct early_lock {
     struct context *context;
     struct predictor *predictor;
     struct open_transaction *open;
-    struct write_lock_ticket *ticket; /* patient until the transaction is expected to write */
+    struct write_lock_ticket *ticket; /* has low priority until the transaction is expected to write */
     struct predictor_trace trace;
 
-    bool skips_locks; /* true if it waits for neither an early turn nor a lock any more; the caller may set it
-                       */
-    bool has_held_long; /* read-only: true if it has had the turn for long; its end then frees its reads */
+    bool skips_locks;   /* true if it no longer waits for any lock before a read; the caller may set it */
+    bool has_held_long; /* read-only. If it then ends without a write, its reads count as known at once */
 };
 
-/* The transaction that has the turn; zeroed if there is none. */
+/* The transaction that holds the write lock; zeroed if there is none. */
 struct early_lock_holder {
     const struct early_lock *early; /* NULL unless it is deferred, and has not written */
-    bool runs_long;                 /* true if its statement has run for long */
+    bool runs_long;                 /* true if its statement has run for a long time */
 };
 
 enum early_lock_next { EARLY_LOCK_READ, EARLY_LOCK_WAIT_FOR_READ_LOCK, EARLY_LOCK_ASK };
 
-/* Call before the reads of a request. Takes their locks for OWNER, and releases a turn that the transaction
- * no longer needs. Returns what the caller does next. */
+/* Call before the reads of a request. Takes their read locks for OWNER, and releases an early lock that the
+ * transaction no longer needs. Returns whether the caller reads, waits for a read lock, or requests the write
+ * lock. */
 enum early_lock_next early_lock_before_read(struct early_lock *e, struct early_lock_holder holder,
                                             struct read_locks *locks, struct read_lock_owner *owner);
-/* True if E should ask for the turn, or go on waiting for it. */
+/* True if E should request the write lock, or continue to wait for it. */
 bool early_lock_is_wanted(struct early_lock *e, struct early_lock_holder holder);
-/* Call about every 50 ms while E has the turn. Returns true if it must release the turn. */
+/* Call about every 50 ms while E holds an early lock. Returns true if it must release the lock. */
 bool early_lock_is_overdue(struct early_lock *e);
-/* True if a wait for the turn is a wait for a long statement. */
+/* True if waiting for the write lock means waiting for a long statement. */
 bool early_lock_is_delayed(const struct context *c, struct early_lock_holder holder);
 
 #endif

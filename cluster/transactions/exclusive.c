@@ -24,8 +24,8 @@ void exclusive_renew_timeout(struct txn *t, uint64_t rows)
     }
 }
 
-/* True if T is exclusive, and must give way to a waiting write. If its account may only call, it holds the
- * write lock just to validate its reads. */
+/* If the account of T may only call procedures, T holds the lock just to validate its reads, and gets a
+ * shorter time. */
 bool exclusive_is_overdue(const struct txn *t)
 {
     const struct write_lock *write_lock = t->owner->context->write_lock;
@@ -35,7 +35,6 @@ bool exclusive_is_overdue(const struct txn *t)
                           : write_lock_is_overdue(write_lock, txn_exempt_ms(t)));
 }
 
-/* True if T has the turn, and other clients want it now, or probably will before T ends. */
 bool exclusive_is_contended(const struct txn *t)
 {
     return t->kind == TXN_EXCLUSIVE &&
@@ -50,7 +49,8 @@ uint32_t exclusive_group_size(const struct txn *t)
                                      : 0;
 }
 
-/* Without a successor, the COMMIT of T would wait in vain for others. */
+/* If no successor takes the lock, no further COMMIT can join the entry, so the batcher must not wait for
+ * one. */
 void exclusive_offer_lock(struct txn *t)
 {
     struct context *c = t->owner->context;
@@ -61,8 +61,9 @@ void exclusive_offer_lock(struct txn *t)
     }
 }
 
-/* True if the connection of T has all that was written, but for the COMMITs of its chain. Otherwise:
- * 1. T takes its snapshot. Then a put into a queue is acknowledged, which needs no turn.
+/* True if the connection of T contains every write so far: its snapshot lacks only the COMMITs of its chain.
+ * Without this condition:
+ * 1. T takes its snapshot. Then a put into a queue, which needs no write lock, is acknowledged.
  * 2. Another transaction begins, and inherits that snapshot.
  * 3. It misses the message, and what a trigger of that put has written. */
 static bool has_all_other_writes(const struct txn *t)
@@ -100,7 +101,7 @@ void exclusive_settle_request(struct txn *t)
         stream_run_rewind(run, &t->first_step);
         stream_fail(&run->stream, is_known ? STREAM_ORPHANED : STREAM_CHANGED);
     } else if (t->chain.has_inherited) {
-        attempt_note_index(&part->attempt,
-                           txn_applied_index(t->owner)); /* it has seen more than its snapshot */
+        /* T has seen the writes of its predecessors, which its snapshot lacks. */
+        attempt_note_index(&part->attempt, txn_applied_index(t->owner));
     }
 }

@@ -1,8 +1,8 @@
 /* exclusive: what is specific to an exclusive transaction. It holds the write lock, so no other SQL write
  * can run, and its COMMIT needs no validation.
  *
- * 1. Its BEGIN waits for the write lock (txn_begin.h). A concurrent or deferred transaction that gets the
- * lock later is *upgraded*, and is exclusive from then on.
+ * 1. Its BEGIN waits for the write lock (txn_begin.h). A concurrent or deferred transaction that is upgraded
+ *    continues at step 2.
  * 2. Its statements take no further lock (txn_run.h).
  * 3. Once its COMMIT is queued for the log (txn_commit.h), it offers the lock to the next transaction, its
  *    *successor*. The successor sees the writes of that COMMIT before they are committed, so each response

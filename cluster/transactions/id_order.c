@@ -1,9 +1,10 @@
 #include "cluster/transactions/id_order.h"
 
-/* If a COMMIT is sure to cause a conflict, it waits while the other transaction has been idle for less than
- * the first limit, up to the second. Otherwise it waits up to the third, and only for a transaction that is
- * younger than the first. */
-enum { IDLE_MS = 1000, ALL_MS = 5000, UNSURE_MS = 100 };
+enum {
+    IDLE_MS = 1000,  /* no COMMIT waits for a transaction that has been idle for this long */
+    ALL_MS = 5000,   /* the longest wait if the COMMIT would certainly cause a conflict */
+    UNSURE_MS = 100, /* the longest wait otherwise, and only for a transaction younger than IDLE_MS */
+};
 
 bool id_order_yields(struct id_order_wait *wait, const struct id_order_other *other)
 {

@@ -1,5 +1,6 @@
-/* id_order: decides whether a concurrent transaction lets another one commit first, because that one has a
- * lower row id (storage/row_ids/row_ids.h). No result depends on this: the check of the COMMIT decides.
+/* id_order: decides whether a concurrent transaction lets another one commit first, because that one has
+ * reserved a lower row id (storage/row_ids/row_ids.h). This only avoids conflicts; validation enforces the
+ * order of ids.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_ID_ORDER_H
@@ -13,7 +14,7 @@ struct id_order_wait {
     struct open_transaction *open;
     const struct read_lock_owner *locks;
     uint64_t waited_ms, timeout_ms; /* of its request */
-    bool is_needed;                 /* starts false; true once another transaction was ORDER_NEEDED */
+    bool is_needed; /* starts false; true once the order with another transaction was ORDER_NEEDED */
 };
 
 /* Another open concurrent transaction, which has not begun to commit. */

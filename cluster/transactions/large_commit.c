@@ -5,8 +5,8 @@
 
 #include "cluster/requests/requests.h"
 
-/* The disk needs room for the rows of a bulk load, for their changes in the feed, and for both again in the
- * WAL. */
+/* The disk needs free space for the rows of a bulk load, for their changes in the feed, and for both again in
+ * the WAL. */
 enum { COMMIT_COPIES = 5 };
 
 struct large_commit {
@@ -43,10 +43,10 @@ static void release_lock(struct trials_command *run)
     commit->release_lock(commit);
 }
 
-/* The step that runs the COMMIT goes into the log in the term of its transaction, or never:
+/* The last step goes into the log in the term of its transaction, or never. Otherwise:
  * 1. The leader sends the parts, and loses its term.
- * 2. The next leader finds no answer of the COMMIT, and tells the client that nothing was done.
- * 3. The client runs the transaction again. A step that still arrived would now store the rows twice. */
+ * 2. The next leader finds no key of the COMMIT, and tells the client that nothing was stored.
+ * 3. The client runs the transaction again. The last step still arrives, and stores the rows twice. */
 static void submit_last_step(struct replica_request *whole, struct replica_request *step)
 {
     struct large_commit *l = CONTAINER_OF(whole, struct large_commit, whole);

@@ -1,5 +1,6 @@
-/* large_commit: sends the COMMIT of an exclusive transaction that is too large for one entry in parts
- * (cluster/requests/large.h). The transaction keeps the turn meanwhile.
+/* large_commit: sends a COMMIT that is too large for one log entry in parts (cluster/requests/large.h). The
+ * *last step* is the command that executes all parts together. The transaction must be exclusive, and keeps
+ * the write lock meanwhile.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_LARGE_COMMIT_H
@@ -13,9 +14,9 @@ struct large_commit;
  * The caller must free() RET_LARGE, in DONE or later. Errors: Q_NOMEM. */
 int large_commit_send(struct context *context, struct trials_command *commit, uint64_t timeout_ms,
                       struct large_commit **ret_large, struct error *e);
-/* The step that runs the COMMIT, while it is on its way into the log; else NULL. */
+/* Returns the last step while it is on its way into the log, and otherwise NULL. */
 struct trials_command *large_commit_last_step(struct large_commit *l);
-/* Makes the COMMIT fail when its parts are sent. Returns false if its last step has begun. */
+/* Makes the COMMIT fail once its parts are sent. Returns false if its last step has begun. */
 bool large_commit_cancel(struct large_commit *l);
 
 #endif

@@ -1,5 +1,6 @@
 /* leader_check: finds out, without blocking the caller, whether this node was still the leader at a given
- * moment. One round trip to a majority serves all callers that asked before it began.
+ * moment. A *round* is one round trip to a majority, as for Raft's read index. It confirms the leader for all
+ * moments before it began.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_LEADER_CHECK_H

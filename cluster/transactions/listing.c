@@ -49,7 +49,7 @@ void listing_poll(struct listing *l, struct listing_state state)
 
     l->locked_ms = l->has_lock ? l->locked_ms : now;
     l->has_lock = state.has_lock;
-    if (!state.has_lock && !state.commits) { /* a deferred transaction may lose the turn, and read on */
+    if (!state.has_lock && !state.commits) { /* a deferred transaction may have lost its early lock */
         long_writes_remove(&l->write);
         return;
     }

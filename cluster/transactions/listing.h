@@ -1,6 +1,6 @@
-/* listing: shows a transaction among the long writes (long_writes.h), where an operator can end it. That is
- * so if it has had the turn for longer than the limit (write_lock_limit_ms()), in any mode and state; and
- * earlier if it is a migration, or if its COMMIT is long.
+/* listing: shows a transaction in the list of long writes (long_writes.h), where an operator can cancel it.
+ * A transaction of any kind is listed once it has held the write lock for write_lock_limit_ms(). A migration,
+ * or a transaction whose COMMIT is a long write, is listed earlier.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_LISTING_H
@@ -12,7 +12,7 @@
 /* The caller embeds one in each transaction, starts it zeroed, and sets the first part. */
 struct listing {
     struct context *context;
-    /* Called if an operator ends the transaction while trials.h does not have its COMMIT. */
+    /* Called if an operator cancels the transaction while trials.h does not have its COMMIT. */
     void (*stop)(struct listing *, enum stream_failure);
     char account[LONG_WRITE_ACCOUNT_MAX];
     struct trials_command *commit; /* from its push until its DONE; else NULL */
@@ -22,7 +22,7 @@ struct listing {
 
     /* Private. */
     bool has_lock;      /* at the last poll */
-    uint64_t locked_ms; /* with HAS_LOCK: the first poll at which it had the turn */
+    uint64_t locked_ms; /* with HAS_LOCK: the first poll at which it held the write lock */
 };
 
 /* The state of a transaction at a poll. */

@@ -13,14 +13,14 @@ enum {
     STEPS_EXAMINED = 128, /* bounds the time on the loop */
 };
 
-/* ---- texts ---- */
+/* ---- steps ---- */
 
 static bool is_write(const struct step *step)
 {
     return step_may_write(step) && step->kind != STEP_OTHER;
 }
 
-/* A ROLLBACK with a condition is usually for a failure. */
+/* A ROLLBACK with a condition usually runs only after a failure, so it does not count. */
 static bool ends_transaction(const struct step *step)
 {
     return step->kind == STEP_COMMIT || (step->kind == STEP_ROLLBACK && cursor_left(&step->condition) == 0);
@@ -40,8 +40,8 @@ bool predictor_sees_write(struct cursor steps)
 
 /* ---- records ---- */
 
-/* Finds or creates the record of KEY, and moves it to the front of its set. It is valid until the next call.
- */
+/* Finds or creates the record of KEY, and moves it to the front of its set. The pointer is valid until the
+ * next call. */
 static struct read_record *record_of(struct predictor *p, uint64_t key)
 {
     struct read_record *set = p->record[key % PREDICTOR_SETS];
@@ -198,7 +198,7 @@ void predictor_learn_reader(struct predictor *p, const struct predictor_trace *t
     }
 }
 
-/* The later reads are guarded, too, so that none of them releases the turn. */
+/* The later reads are guarded, too, so that none of them releases the write lock. */
 void predictor_learn_conflict(struct predictor *p, const struct predictor_trace *trace, struct cursor sql)
 {
     uint64_t shape = sql_values_shape(read_locks_start_of(sql));

@@ -11,8 +11,8 @@
 enum { CREDIT_FULL = 255 };
 /* The loop reads only the start of a request and of each text. A missed lock can only cause a conflict. */
 enum { STEPS_EXAMINED = 64, TEXT_EXAMINED = 16 * 1024 };
-/* A rank credit above these values counts down the INSERTs without a rank until the table is no longer
- * locked. */
+/* The two lowest values of a table's rank credit. A higher value counts the commits that may still insert
+ * without ranking before the table is no longer locked. */
 enum { RANKS_UNKNOWN, RANKS_NONE };
 
 void read_locks_init(struct read_locks *l)
@@ -54,6 +54,7 @@ static bool has_returning(struct cursor sql)
     return sql_text_is(sql_text_in(sql), VERB_UPDATE | VERB_DELETE) && text_holds(sql, "returning");
 }
 
+/* Returns what is known about the text of STEP. A new text replaces the one in its slot. */
 static const struct text_history *history_of(struct read_locks *l, const struct step *step)
 {
     struct cursor sql = step->statement.sql;
@@ -207,7 +208,7 @@ static bool take_lock(struct read_locks *l, struct read_lock_owner *owner, uint6
     return true;
 }
 
-/* Ends the wait of OWNER, or returns false if it must wait on. *RET_OVERDUE is for take_lock(). */
+/* Ends the wait of OWNER, or returns false if it must continue to wait. *RET_OVERDUE is for take_lock(). */
 static bool end_wait(struct read_lock_owner *owner, uint64_t now_ms,
                      const struct read_lock_owner **ret_overdue)
 {

@@ -1,25 +1,25 @@
-/* read_locks: makes conflicts between concurrent transactions rare. A transaction that reads a row in order
- * to change it locks the read, that is, its text together with its values. A second transaction with the same
- * read waits, and then sees what the first has committed. No result depends on a lock: the check of the
- * COMMIT decides (validation_queue.h).
+/* read_locks: makes conflicts between concurrent transactions, and between deferred ones, rare.
  *
- * A read is locked if its text is new, or if transactions with that text have recently written to its table.
- * An UPDATE or a DELETE with RETURNING is locked, too. A transaction continues without the lock if waiting
- * would deadlock, or if it has waited READ_LOCKS_ALL_MS in total. It takes the lock from a holder that has
- * sent nothing for READ_LOCKS_HOLDER_MS of that wait.
+ * A *read lock* is an exclusive lock on the text and the values of a read, not on rows. A transaction takes
+ * one if it probably reads a row in order to change it. A second transaction with the same read waits, and
+ * then sees what the first has committed. Correctness does not depend on these locks: validation decides.
  *
- * A read that aggregates a table to which its transaction has written waits longer: without the lock, a
- * conflict is almost certain. Wagtail's search index has such a read.
+ * A concurrent transaction locks:
+ *   - a read whose text is new, or after which transactions have recently written to the same table;
+ *   - an UPDATE or a DELETE with RETURNING;
+ *   - the table of an INSERT, until the first INSERT into it has committed, and if transactions have recently
+ *     ranked rows there. A transaction *ranks* a row if it inserts the row, and then counts the rows of that
+ *     table with a `<`, as Optuna does. That needs row ids in the order of commits. A transaction that
+ *     NEEDS_ORDER counts as ranking in all tables into which it has inserted.
+ * A deferred transaction locks the reads that predictor.h names.
  *
- * A transaction *ranks* a row if it inserts the row, and then counts the rows of that table with a `<`.
- * Optuna numbers its trials this way. That needs row ids in the order of commits. So an INSERT locks its
- * table if transactions have recently ranked rows there, and waits longer for that lock. An INSERT also locks
- * a table until the first INSERT into it has committed. A transaction that NEEDS_ORDER counts as ranking in
- * all tables into which it has inserted.
+ * A transaction continues without the lock if waiting would deadlock, or if it has waited READ_LOCKS_ALL_MS
+ * in total. It takes the lock from a holder that has been idle for READ_LOCKS_HOLDER_MS of that wait. If it
+ * has only read, it does not wait for a holder that a long statement delays.
  *
- * A deferred transaction locks the reads that predictor.h names, and always waits longer.
- *
- * A transaction that has only read does not wait for a holder that a long statement delays.
+ * The two long limits apply to a deferred transaction, to the lock of a table with ranked rows, and to a read
+ * that aggregates a table to which its transaction has written, as Wagtail's search index does. Without the
+ * lock, a conflict is almost certain in the last two cases.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_READ_LOCKS_H
@@ -77,8 +77,9 @@ struct read_locks {
 };
 
 void read_locks_init(struct read_locks *l);
-/* Takes the locks of STEPS (steps.h), and raises *NEEDS to the index that the steps should see. Returns false
- * if OWNER must wait. It then calls again with the same steps, after a release or when time has passed. */
+/* Takes the locks of STEPS (steps.h), and raises *MIN_INDEX to the log index that the steps should see.
+ * Returns false if OWNER must wait. It then calls again with the same steps, after a release or when time has
+ * passed. */
 bool read_locks_take(struct read_locks *l, struct read_lock_owner *owner, struct cursor steps,
                      uint64_t now_ms, uint64_t *min_index);
 /* As read_locks_take(), for COUNT KEYS. Without MAY_WAIT, OWNER takes only the locks that are free. */

@@ -1,6 +1,6 @@
-/* reruns: a new leader gives priority to the clients whose transactions were lost with the old leader. A
- * client that reruns its transaction at once then gets the same rows and row ids, so its application need not
- * notice.
+/* reruns: a *rerun* is a client's second try at a whole transaction that was lost with the old leader. For a
+ * moment, a new leader lets only reruns begin transactions that may write. A client that reruns at once is
+ * then likely to get the same rows and row ids, so its application need not notice the failover.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_RERUNS_H

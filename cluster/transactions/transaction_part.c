@@ -7,7 +7,7 @@
 #include "storage/execute/idempotency.h"
 
 enum {
-    KEPT_RESPONSE_MAX = IDEMPOTENCY_ANSWER_MAX - 256, /* leaves room for the rest of the result */
+    KEPT_RESPONSE_MAX = IDEMPOTENCY_ANSWER_MAX - 256, /* leaves space for the rest of the result */
 };
 
 enum step_kind transaction_part_next_step(const struct transaction_part *part)
@@ -19,8 +19,6 @@ enum step_kind transaction_part_next_step(const struct transaction_part *part)
     return step.kind;
 }
 
-/* Encodes what a repeat needs: the stream's settings, and the outcomes before the COMMIT. Encodes nothing if
- * that is too long. */
 void transaction_part_put_response(const struct transaction_part *part, struct buf *response)
 {
     const struct stream_run *run = &part->attempt.run;
@@ -58,7 +56,6 @@ int transaction_part_take_response(struct transaction_part *part, struct cursor 
     return 0;
 }
 
-/* Answers a request whose transaction has ended. */
 void transaction_part_finish(struct transaction_part *part, const struct error *failed)
 {
     assert(part != NULL);

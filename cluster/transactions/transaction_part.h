@@ -11,16 +11,16 @@
 
 #include "cluster/attempts/attempt.h"
 
-/* The part of an attempt that belongs to one transaction. The caller fills the first part. */
+/* The caller sets the first group of fields. */
 struct transaction_part {
     struct attempt attempt;
-    /* If FAILED is NULL, the steps or the transaction have ended. Otherwise the attempt has failed as a
-     * whole, and the transaction is gone. May be called inside transactions_run(). */
+    /* Called once, possibly inside transactions_run(). If FAILED is NULL, the steps or the transaction have
+     * ended, and each step that ran has an outcome. Otherwise the attempt has failed as a whole. */
     void (*done)(struct transaction_part *, const struct error *failed);
 
     /* Read-only, valid in DONE. */
     struct stream_run_mark start; /* the state of the run before the part's first step */
-    uint32_t key_step;            /* the step of the COMMIT's key */
+    uint32_t key_step;            /* the step number in the idempotency key of the COMMIT */
     bool has_key;                 /* true if this attempt or another has taken that key */
 
     /* Private. */

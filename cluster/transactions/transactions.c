@@ -37,7 +37,7 @@ static bool may_begin_unconfirmed(const struct transaction_part *part)
     return applier_position(c->applier)->term == part->term && requests_may_read(c->requests);
 }
 
-/* Why this node does not have the transaction of STREAM. */
+/* Returns why this node does not have the transaction of STREAM. */
 static enum stream_failure failure_of(const struct transactions *ts, const struct stream *stream)
 {
     unsigned at = stream->transaction % TRANSACTIONS_FAILURES_KEPT;
@@ -61,6 +61,8 @@ static void fail_unknown(struct transaction_part *part)
     part->done(part, NULL);
 }
 
+/* A linearizable read has looked up the idempotency key of the part's COMMIT, or has only confirmed the
+ * leader. RESULT is what an earlier attempt has stored, or NULL if none has committed. */
 static void on_recalled(struct attempt *a, const struct cursor *result, const struct error *failed)
 {
     struct transaction_part *part = CONTAINER_OF(a, struct transaction_part, attempt);
@@ -127,12 +129,13 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
         if (t != NULL) {
             txn_abort(t, STREAM_LOST); /* its client has continued without it */
         }
-        /* A late attempt at a concurrent transaction that commits nothing blocks no other transaction. */
+        /* This may be a delayed attempt at a request that another attempt has completed. If so, it must not
+         * begin a transaction that blocks others. A concurrent one that commits nothing is harmless. */
         bool may_be_late = a->summary.writes_before > a->run.number + 1 &&
                            (open || a->summary.writes_after_end || txn_begin_kind(part) != TXN_CONCURRENT);
         /* A COMMIT's key is looked up before its transaction is reported as lost. Otherwise:
-         * 1. The old leader commits the transaction, and its answer is lost.
-         * 2. The client repeats the COMMIT here, and is told that the transaction was rolled back.
+         * 1. The old leader commits the transaction, and its response is lost.
+         * 2. The client retries the COMMIT here, and is told that the transaction was rolled back.
          * 3. The client runs the transaction again, which stores its rows twice. */
         if (a->summary.commits || may_be_late) {
             attempt_recall(a, part->key_step, on_recalled);
@@ -158,7 +161,7 @@ void transactions_abandon(struct transaction_part *part)
         txn_cancel_begin(t);
         part->done(part, &left);
     } else if (t->kind == TXN_DEFERRED && t->state == TXN_BLOCKED && part->key_step != ATTEMPT_OPEN_BEFORE) {
-        txn_end(t, C_FAILED); /* its BEGIN has no answer yet, so a repeat begins it again */
+        txn_end(t, C_FAILED); /* its BEGIN has no response yet, so a retry begins it again */
         transaction_part_finish(part, &left);
     } else {
         t->abandoned_ms = txn_now_ms(t);
@@ -183,7 +186,7 @@ void transactions_fail_stream(struct transactions *ts, const struct stream_reque
         struct transaction_part *part = txn_cancel_begin(t);
         struct error e;
 
-        /* After the error of stop_transaction(), the client's node would send the request again. */
+        /* txn_abort() would respond with Q_NOT_LEADER, and the client's node would retry the request. */
         attempt_conflict(&part->attempt, REPLAY_OTHER, &e);
         part->done(part, &e);
     }
@@ -200,7 +203,8 @@ static void wake_one(struct txn *t)
     }
 }
 
-/* Callbacks may end other transactions, and add new ones. */
+/* A resumed transaction may end others or add new ones, so this takes them from a private list one at a
+ * time. */
 void transactions_wake(struct context *c)
 {
     struct transactions *ts = c->transactions;
@@ -226,7 +230,7 @@ static void on_leader_confirmed(struct leader_check *l)
     transactions_wake(l->context);
 }
 
-/* Tells read_locks.h whether it makes sense to wait for T. */
+/* Tells read_locks.h whether a long statement delays T, and when a deferred T was last active. */
 static void review_read_locks(struct txn *t, bool is_lock_delayed)
 {
     bool needs_write_lock = write_lock_is_requested(&t->ticket) || t->state == TXN_COMMITTING;
@@ -237,7 +241,7 @@ static void review_read_locks(struct txn *t, bool is_lock_delayed)
     }
 }
 
-/* The COMMITs of concurrent transactions share the turn from their check on. */
+/* A concurrent COMMIT counts as holding the write lock from its validation on. */
 static void update_listing(struct txn *t)
 {
     listing_poll(&t->listing,
@@ -304,7 +308,7 @@ void transactions_init(struct transactions *ts)
 void transactions_close(struct transactions *ts)
 {
     while (!list_empty(&ts->all)) {
-        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each turn removes the first item of the list */
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each iteration removes the first item of the list */
         txn_free(CONTAINER_OF(ts->all.next, struct txn, link));
     }
     validation_queue_close(&ts->validation_queue);

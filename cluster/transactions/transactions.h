@@ -19,8 +19,8 @@
  *     concurrent.h       writes without the write lock, and is validated at its COMMIT
  *
  * A transaction exists in one term of one leader, and its COMMIT goes into that leader's log or into none. So
- * a leader that has neither the transaction nor the idempotency key of its COMMIT
- * (cluster/attempts/attempt.h) knows that the transaction was rolled back.
+ * a leader that has neither the transaction nor the idempotency key of its COMMIT (attempt.h) knows that the
+ * transaction was rolled back.
  *
  * Threads: loop only; txn_run.h says where statements run. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_TRANSACTIONS_H
@@ -41,9 +41,9 @@ void transactions_close(struct transactions *ts);
 void transactions_run(struct transactions *ts, struct transaction_part *part);
 /* True if this node has a transaction of the stream ID that is neither aborted nor ended. */
 bool transactions_has(const struct transactions *ts, const uint8_t id[STREAM_ID_BYTES], uint64_t account);
-/* Call when the client of PART has disconnected. If PART is waiting to begin, it ends now, with Q_TIMEOUT.
- * The statement of a migration is stopped after some seconds, unless transactions_resume() reports a retry.
- */
+/* Call when the client of PART has disconnected. If the BEGIN of PART still waits, PART ends now, with
+ * Q_TIMEOUT. A migration, a trial run or a deferred wait for the write lock is stopped after some seconds,
+ * unless transactions_resume() reports a retry. */
 void transactions_abandon(struct transaction_part *part);
 void transactions_resume(struct transaction_part *part);
 /* Fails the transaction of BODY's stream, because its client no longer knows the transaction's state. */

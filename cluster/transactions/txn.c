@@ -3,12 +3,12 @@
 #include "cluster/context/handover.h"
 
 enum {
-    ABANDONED_MS = 3000, /* for the client of a running migration to repeat its request, after it has left */
-    LONG_MS = 250,       /* no transaction that may only read waits for a statement that has run this long */
+    ABANDONED_MS = 3000, /* the time that a disconnected client has to retry its request */
+    LONG_MS = 250,       /* see txn_runs_long() */
 };
 
 /* A request that needs a thread passes through RUNNING and BLOCKED in one event. COMMITTING is followed by
- * BLOCKED if the check of the COMMIT needs the turn. */
+ * BLOCKED if the transaction must be upgraded before its COMMIT is validated. */
 const struct transitions txn_transitions[TXN_STATES] = {
     TRANSITIONS_FROM("transactions", TXN_WAITING, TXN_RUNNING),
     TRANSITIONS_FROM("transactions", TXN_IDLE, TXN_RUNNING, TXN_DISCARDING),
@@ -44,14 +44,13 @@ bool txn_runs_long(const struct txn *t)
     return t->is_on_thread && txn_now_ms(t) - t->run_ms >= LONG_MS;
 }
 
-/* True if the client of T's request has left, and has not repeated it in time. */
 bool txn_is_abandoned(const struct txn *t)
 {
     return t->abandoned_ms != 0 && txn_now_ms(t) - t->abandoned_ms >= ABANDONED_MS;
 }
 
-/* The time for which the statements of a migration have run. It counts neither for the turn nor for the
- * timeout of the transaction. A request has at most its own timeout, unless its client is patient. */
+/* A run is exempt for at most its request's timeout, if the client has chosen one. The total is at most the
+ * default time limit of a long write. */
 uint64_t txn_exempt_ms(const struct txn *t)
 {
     uint64_t running = 0, most = long_writes_patience_ms(t->owner->context);

@@ -27,77 +27,76 @@
 #include "cluster/transactions/transaction_part.h"
 #include "cluster/transactions/txn_table.h"
 
-/* The states, with what holds in each between two events (transactions_check_state()). In all but the first
- * and the last, the transaction is open: it counts in the totals, and has the turn if it is exclusive and not
- * stopped. */
+/* The states, with what holds in each between two events (txn_invariants.h). A transaction is *open* in all
+ * but the first and the last. An open exclusive transaction holds the write lock, unless it is aborted or its
+ * COMMIT has given the lock up. */
 enum txn_state {
-    /* It has not begun, and has nothing. It is in the list of blocked transactions or, if it is exclusive, in
-     * the queue of the turn. */
+    /* It has not begun, and holds nothing. It is in the list of blocked transactions or, if it is exclusive,
+     * in the queue of the write lock. */
     TXN_WAITING,
-    /* It has no request. If it has run a statement, it is in the drain if it is concurrent, and the leader is
-     * confirmed if it did not begin as concurrent. */
+    /* It has no request. If it has run a statement, a concurrent one delays checkpoints, and for one that
+     * began as another kind a majority has confirmed the leader. */
     TXN_IDLE,
-    /* It is in the list of blocked transactions: it waits for entries to be applied, the drain, a lock or
-     * lower ids. Or it is in the queue of the turn: a concurrent one without locks and outside of the drain,
-     * or a deferred one. */
+    /* Its request waits in the list of blocked transactions: for entries to be applied, for a checkpoint, for
+     * a read lock, or for transactions with lower row ids. Or it waits in the queue of the write lock; a
+     * concurrent one then holds no read lock, and does not delay checkpoints. */
     TXN_BLOCKED,
-    /* A thread uses OPEN, END and the steps. A concurrent transaction is in the drain. It may be stopped. */
+    /* A thread uses OPEN, END and the steps of its request. It may be aborted. */
     TXN_RUNNING,
-    /* It is in the list of blocked transactions until a majority confirms the leader, or until its
-       predecessors (chain.h) have ended. It may be stopped. */
+    /* Its request waits in the list of blocked transactions until a majority confirms the leader, or until
+     * the COMMITs of its predecessors have ended (chain.h). It may be aborted. */
     TXN_CONFIRMING,
-    /* It has left the drain. If it is concurrent, validation_queue.h has its COMMIT. The leader is confirmed
-     * as in IDLE. If it is exclusive, a thread may read OPEN to encode the COMMIT, and it may have passed the
-     * turn on afterwards. If it has released the turn, it has neither the turn nor a place in
-     * validation_queue.h. */
+    /* Its COMMIT is being validated or encoded, or is pending. It does not delay checkpoints, and the leader
+     * is confirmed as in IDLE. The COMMIT of a concurrent one is in the validation queue, unless it
+     * HAS_RELEASED_LOCK. For an exclusive one, a thread may read OPEN to encode the COMMIT. */
     TXN_COMMITTING,
-    /* It has ended, and has no request, turn, lock or place. A thread uses OPEN. */
+    /* It has ended, has no request, and holds no lock. A thread frees OPEN. */
     TXN_DISCARDING,
     TXN_STATES
 };
 
-/* The leader's state of one transaction. */
 struct txn {
-    struct list link, same_id, blocked;
+    struct list link, same_id, blocked; /* in the lists ALL, BY_ID and BLOCKED of its owner */
     struct transactions *owner;
-    enum txn_state state;          /* only set_state() changes it */
+    enum txn_state state;          /* only txn_set_state() changes it */
     struct transaction_part *part; /* the current request; NULL while IDLE or DISCARDING */
 
     uint8_t id[STREAM_ID_BYTES];
     uint64_t account, request; /* of its stream; REQUEST is the number of the current or the next request */
     uint64_t term, number;
-    uint64_t since_ms;                 /* when it began to wait, then when it began */
-    uint64_t renewed_ms, renewed_rows; /* when its time limit began, and the rows that it had changed then */
-    uint64_t wait_began_ms;       /* when its request began to wait for the turn, a check or a majority */
+    uint64_t since_ms;                 /* when it was created; once it is open, when it began */
+    uint64_t renewed_ms, renewed_rows; /* when its timeout last started, and the rows changed until then */
+    uint64_t wait_began_ms;       /* when its request began to wait for a lock, validation or a majority */
     uint64_t active_ms;           /* when its last request arrived */
-    enum txn_kind kind, began_as; /* they differ if it has become exclusive */
-    bool delays_checkpoints;      /* true between drain_enter() and drain_leave() */
-    bool is_confirmed, is_aborted;
-    bool is_submitted;           /* true if its COMMIT is on its way into the log, as one command */
-    bool only_calls;             /* true if the account of its last request may not write tables */
-    bool has_released_lock;      /* COMMITTING: for the trial of its COMMIT, or because it is cancelled */
-    bool is_cancelled;           /* COMMITTING: an operator has ended it before trials.h had its COMMIT */
+    enum txn_kind kind, began_as; /* they differ after an upgrade */
+    bool delays_checkpoints;      /* see txn_delay_checkpoints() */
+    bool is_confirmed;            /* true once a majority has confirmed the leader after BEGAN */
+    bool is_aborted;              /* true if it fails when its current request ends; see txn_abort() */
+    bool is_submitted;            /* true if it is exclusive, and its COMMIT is pending as a single command */
+    bool only_calls;              /* true if the account of its last request may only call procedures */
+    bool has_released_lock;       /* COMMITTING: for a trial run of its COMMIT, or because it is cancelled */
+    bool is_cancelled;           /* COMMITTING: an operator has cancelled it before trials.h had its COMMIT */
     bool is_on_thread;           /* RUNNING: true unless the request needs no thread */
-    bool waits_for_ids;          /* true if it is BLOCKED by lower ids */
-    enum stream_failure failure; /* valid if STOPPED or IS_CANCELLED */
-    struct leader_moment began;
-    uint64_t read_index;        /* the commit index at BEGAN */
-    uint64_t entry_index;       /* the log index of its COMMIT, once that is done */
-    uint64_t run_ms;            /* when its last run on a thread began */
-    uint64_t exempt_ms;         /* of the runs that have ended: see excused_ms() */
-    uint64_t renewed_exempt_ms; /* excused_ms() at RENEWED_MS */
-    uint64_t tried_ns;          /* the time of the trial of its COMMIT, if that was refused afterwards */
-    unsigned trial_runs;        /* the number of such trials */
-    uint64_t abandoned_ms;      /* when the client of its request left; 0 if it waits */
+    bool waits_for_ids;          /* BLOCKED: true if transactions with lower row ids should commit first */
+    enum stream_failure failure; /* valid if IS_ABORTED or IS_CANCELLED */
+    struct leader_moment began;  /* when it was created */
+    uint64_t read_index;         /* its first statement waits until this entry is applied */
+    uint64_t entry_index;        /* the log index of its COMMIT, once that has succeeded */
+    uint64_t run_ms;             /* when its last run on a thread began */
+    uint64_t exempt_ms;          /* txn_exempt_ms() at the end of its last run */
+    uint64_t renewed_exempt_ms;  /* txn_exempt_ms() at RENEWED_MS */
+    uint64_t tried_ns;           /* the duration of the last trial run after which its COMMIT was refused */
+    unsigned trial_runs;         /* the number of such trial runs */
+    uint64_t abandoned_ms;       /* when the client of its request disconnected; 0 if it is connected */
 
-    struct open_transaction *open;
-    struct write_lock_ticket ticket; /* patient while it is DEFERRED, and not expected to write */
+    struct open_transaction *open;   /* owned: its statements and its snapshot */
+    struct write_lock_ticket ticket; /* has low priority while it is deferred, and not expected to write */
     struct read_lock_owner locks;
     struct chain_link chain;
     struct id_order_wait order;
     struct listing listing;            /* its LARGE is owned here */
     struct stream_run_mark first_step; /* of its current request */
-    struct early_lock *early;          /* NULL unless it began as deferred */
+    struct early_lock *early;          /* owned; NULL unless it began as deferred */
     struct env_work work;
     uint64_t time_ms, disk_bytes; /* the inputs of WORK; END is its output */
     enum open_transaction_end end;
@@ -125,6 +124,7 @@ static inline bool txn_is_open(const struct txn *t)
     return t->state != TXN_WAITING && t->state != TXN_DISCARDING;
 }
 
+/* True if T holds the write lock, or has passed it on to a successor. */
 static inline bool txn_has_had_lock(const struct txn *t)
 {
     return write_lock_is_granted(&t->ticket) || write_lock_is_passed_on(&t->ticket);
@@ -138,6 +138,8 @@ static inline void txn_block(struct txn *t)
     }
 }
 
+/* Call before a concurrent or deferred transaction uses its snapshot. From then on, a checkpoint waits
+ * briefly for T (cluster/disk/drain.h). Returns false if T must wait for a checkpoint first. */
 static inline bool txn_delay_checkpoints(struct txn *t)
 {
     t->delays_checkpoints =
@@ -145,6 +147,7 @@ static inline bool txn_delay_checkpoints(struct txn *t)
     return t->delays_checkpoints;
 }
 
+/* Lets checkpoints proceed without waiting for T. */
 static inline void txn_allow_checkpoints(struct txn *t)
 {
     if (t->delays_checkpoints) {

@@ -19,12 +19,13 @@
 
 enum {
     BYTES_MAX = 256 * 1024 * 1024,
-    /* The bytes of an entry besides the statements: headers, the answer, rights and sender. */
+    /* The bytes of an entry besides the statements: headers, the response, rights and sender. */
     ENTRY_EXTRA = BATCH_HEADER_MAX + IDEMPOTENCY_ANSWER_MAX + RIGHTS_CALLS_MAX + COMMAND_SENDER_MAX + 256,
 };
 
 /* ---- waiting to begin ---- */
 
+/* Opens T, gives its BEGIN an outcome, and runs the remaining steps of the request. */
 static void begin_now(struct txn *t)
 {
     struct transactions *ts = t->owner;
@@ -40,7 +41,7 @@ static void begin_now(struct txn *t)
         concurrent_begin(t);
     } else if (!txn_is_confirmed(t) &&
                (t->kind == TXN_READ_ONLY || write_lock_waiters(ts->context->write_lock) == 0)) {
-        /* Otherwise the entry of another transaction will confirm the leader. */
+        /* If other writers wait, a log entry will confirm the leader without a round trip of its own. */
         leader_check_ask(&ts->leader_check, &t->began);
     }
     steps->stream.phase = STREAM_OPEN;
@@ -78,6 +79,8 @@ void txn_begin_retry(struct txn *t)
     }
 }
 
+/* The NOTIFY of a transaction's ticket. T has waited for the write lock to begin, to be upgraded, or, if it
+ * is deferred, to read. */
 static void on_lock(struct write_lock_ticket *ticket, bool is_granted)
 {
     struct txn *t = CONTAINER_OF(ticket, struct txn, ticket);
@@ -86,7 +89,7 @@ static void on_lock(struct write_lock_ticket *ticket, bool is_granted)
         txn_abort(t, STREAM_OTHER_LEADER);
         return;
     }
-    open_transaction_track_rw_set(t->open); /* others want the turn, too, so it may get a successor */
+    open_transaction_track_rw_set(t->open); /* the lock is contended, so T may get a successor */
     if (t->kind == TXN_DEFERRED) {
         deferred_on_lock(t);
     } else if (t->state != TXN_WAITING) {
@@ -99,7 +102,8 @@ static void on_lock(struct write_lock_ticket *ticket, bool is_granted)
     }
 }
 
-/* Fails the BEGIN. The stream continues without a transaction only if its client is prepared for that. */
+/* If the client may continue as if the BEGIN had succeeded, the stream enters a failed transaction. Its later
+ * statements would otherwise be committed one by one. */
 void txn_begin_refuse(struct transaction_part *part, const struct error *why)
 {
     struct stream_run *run = &part->attempt.run;
@@ -116,15 +120,16 @@ void txn_begin_refuse(struct transaction_part *part, const struct error *why)
 
 /* ---- creating ---- */
 
-/* An account that may only call must not keep the writers of tables waiting. */
+/* True if the account may only call procedures. Its transaction is concurrent, so that it cannot block the
+ * accounts that write tables. */
 static bool only_calls(const struct transaction_part *part)
 {
     return stream_run_only_calls(&part->attempt.run) &&
            command_version_has(command_version_next(part->owner->context), ABILITY_CALLS_AT_COMMIT);
 }
 
-/* The kind of the transaction that PART begins, if that may write. Until the command version has the ability,
- * it is exclusive, which is also correct. So is a deferred one whose first request writes. */
+/* Exclusive is always correct. It is used while the command version lacks the requested kind, and for a
+ * deferred transaction whose first request already writes. */
 enum txn_kind txn_begin_kind(const struct transaction_part *part)
 {
     unsigned version = applier_position(part->owner->context->applier)->command_version;
@@ -144,6 +149,7 @@ enum txn_kind txn_begin_kind(const struct transaction_part *part)
                : TXN_EXCLUSIVE;
 }
 
+/* Creates a WAITING transaction for PART. Errors: Q_NOMEM. */
 static int create_transaction(struct transaction_part *part, bool writes, struct error *e)
 {
     struct transactions *ts = part->owner;
@@ -210,7 +216,6 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     return 0;
 }
 
-/* IS_CONFIRMED is true if a majority has confirmed the leader since the request arrived. */
 void txn_begin(struct transaction_part *part, bool is_confirmed)
 {
     struct transactions *ts = part->owner;

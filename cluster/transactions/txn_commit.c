@@ -11,7 +11,8 @@
 
 /* ---- the result ---- */
 
-/* The COMMIT was applied with ANSWER, or refused with WHY. Returns true if it has committed. */
+/* Gives the COMMIT's step its outcome: the error WHY if that is set, and otherwise the result in RESPONSE.
+ * Returns true if T has committed. */
 static bool report_result(struct txn *t, const struct batcher_answer *response, struct error *why)
 {
     struct stream_run *run = &t->part->attempt.run;
@@ -43,7 +44,8 @@ static bool report_result(struct txn *t, const struct batcher_answer *response, 
     return true;
 }
 
-/* Ends T if an earlier attempt had taken the COMMIT's key. Returns false if this COMMIT was the first. */
+/* Ends T if an earlier attempt had taken the idempotency key of the COMMIT, and responds as that attempt did.
+ * Returns false if this attempt was the first. */
 static bool end_as_replay(struct txn *t, const struct batcher_answer *response)
 {
     struct transaction_part *part = t->part;
@@ -62,6 +64,7 @@ static bool end_as_replay(struct txn *t, const struct batcher_answer *response)
     return true;
 }
 
+/* The COMMIT was applied or refused, or this node will never learn its outcome. */
 static void on_committed(struct trials_command *command, const struct batcher_answer *response)
 {
     struct txn *t = CONTAINER_OF(command, struct txn, commit);
@@ -92,8 +95,8 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     part->attempt.may_have_written = part->attempt.may_have_written || has_committed;
     t->entry_index = has_committed ? response->index : 0;
     txn_end(t, has_committed ? C_COMMITTED : C_FAILED);
-    write_lock_poll(
-        part->attempt.context->write_lock); /* the next transaction runs while this one is answered */
+    /* The next transaction runs while this response is sent. */
+    write_lock_poll(part->attempt.context->write_lock);
     transaction_part_finish(part, NULL);
 }
 
@@ -116,12 +119,13 @@ static void release_lock_for_trial(struct trials_command *command)
     release_lock(CONTAINER_OF(command, struct txn, commit));
 }
 
-/* The number of COMMITs for which that of T waits, to share their entry. */
+/* The number of commands that should share a log entry, and so a sync, with the COMMIT of T. */
 static uint32_t group_size(const struct txn *t)
 {
     return t->kind == TXN_CONCURRENT ? concurrent_group_size(t) : exclusive_group_size(t);
 }
 
+/* Queues the COMMIT for the log. Errors: those of trials_push() and large_commit_send(). */
 static int push_commit(struct txn *t, const struct command *decoded, struct error *e)
 {
     struct context *c = t->owner->context;
@@ -139,7 +143,7 @@ static struct txn *transaction_of(struct attempt *a)
     return CONTAINER_OF(a, struct transaction_part, attempt)->transaction;
 }
 
-/* May run on a thread. */
+/* Encodes the writes, the response and the idempotency key as one command. May run on a thread. */
 static int encode_commit(struct attempt *a, struct error *e)
 {
     struct txn *t = transaction_of(a);
@@ -178,7 +182,7 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
         .done = on_committed,
         .release_lock = t->kind == TXN_CONCURRENT || t->only_calls ? release_lock_for_trial : NULL,
     };
-    bool is_too_late = !txn_is_in_term(t); /* the next leader may have told the client of a rollback */
+    bool is_too_late = !txn_is_in_term(t); /* the next leader may have reported a rollback */
     if (is_too_late) {
         refused.error = trials_not_leader;
     } else if (failed != NULL) {
@@ -193,8 +197,9 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
     on_committed(&t->commit, &refused);
 }
 
-/* No timeout withdraws a COMMIT, so this node knows its outcome for as long as it is the leader. A concurrent
- * one fits into an entry, and is encoded at once: it must reach the log in the order of the checks. */
+/* No timeout withdraws a COMMIT, so this node learns its outcome for as long as it leads. A concurrent COMMIT
+ * fits into one entry, and is encoded inside this call, because it must reach the log in the order of
+ * validation. */
 static void submit_commit(struct txn *t)
 {
     size_t bytes = t->kind == TXN_EXCLUSIVE ? open_transaction_work(t->open).bytes : 0;
@@ -227,7 +232,7 @@ void txn_commit(struct txn *t)
     }
 }
 
-/* A COMMIT that is being checked, encoded or sent in parts fails when that step has ended. */
+/* A COMMIT that is being validated, encoded or sent in parts fails when that step has ended. */
 void txn_commit_abort_for_operator(struct listing *listing, enum stream_failure failure)
 {
     struct txn *t = CONTAINER_OF(listing, struct txn, listing);

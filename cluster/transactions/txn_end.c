@@ -31,7 +31,8 @@ static void on_discarded(struct env_work *work)
     txn_free(CONTAINER_OF(work, struct txn, work));
 }
 
-/* A snapshot has four descriptors, so the snapshots of readers must not pile up behind a long statement. */
+/* Frees T after a thread has released its snapshot, which can block. A snapshot holds four file descriptors,
+ * so those of readers must not pile up behind a long statement on ENV_TRANSACTION. */
 static void discard(struct txn *t)
 {
     bool on_reader = t->kind != TXN_EXCLUSIVE && t->owner->exclusive_runs > 0;
@@ -44,6 +45,7 @@ static void discard(struct txn *t)
     env_run(t->owner->context->env, &t->work);
 }
 
+/* Tells the predictor about a deferred transaction that has had a conflict, or has only read. */
 static void learn_from_end(const struct txn *t, enum txn_counter how)
 {
     if (t->began_as == TXN_DEFERRED && how == C_CONFLICT) {
@@ -55,8 +57,6 @@ static void learn_from_end(const struct txn *t, enum txn_counter how)
     }
 }
 
-/* Ends T, which has begun. The caller must not use T afterwards. Releasing its snapshot takes a while, so
- * that runs on a thread. finish_part() resumes the transactions that waited for T. */
 void txn_end(struct txn *t, enum txn_counter how)
 {
     struct transactions *ts = t->owner;
@@ -90,14 +90,13 @@ void txn_end(struct txn *t, enum txn_counter how)
 
 /* ---- failures ---- */
 
-/* Returns the text of the statement, like conflict_stats_add(). */
+/* Counts the conflict of T. Returns the statement whose result has changed, as conflict_stats_add() does. */
 static const char *record_conflict(const struct txn *t)
 {
     return conflict_stats_add(&t->owner->conflicts, open_transaction_work(t->open).conflict,
                               env_wall_ms(t->owner->context->env));
 }
 
-/* Ends T, and remembers the failure for its client's next request. */
 void txn_end_failed(struct txn *t, enum stream_failure failure)
 {
     struct transactions *ts = t->owner;
@@ -113,7 +112,6 @@ void txn_end_failed(struct txn *t, enum stream_failure failure)
     txn_end(t, failure == STREAM_CONFLICT ? C_CONFLICT : C_FAILED);
 }
 
-/* Fails T and its current request. If T's term is over, the request is sent to the next leader. */
 void txn_fail_request(struct txn *t, enum stream_failure failure)
 {
     struct transaction_part *part = t->part;
@@ -125,7 +123,6 @@ void txn_fail_request(struct txn *t, enum stream_failure failure)
     transaction_part_finish(part, is_deposed ? &trials_not_leader : NULL);
 }
 
-/* Fails a COMMIT that has stored nothing, which ends the transaction. */
 void txn_fail_commit(struct txn *t, enum stream_failure failure)
 {
     struct transaction_part *part = t->part;
@@ -148,7 +145,6 @@ void txn_fail_commit(struct txn *t, enum stream_failure failure)
     transaction_part_finish(part, NULL);
 }
 
-/* Frees T, which has not begun, and returns its request. */
 struct transaction_part *txn_cancel_begin(struct txn *t)
 {
     struct transaction_part *part = t->part;
@@ -160,7 +156,7 @@ struct transaction_part *txn_cancel_begin(struct txn *t)
     return part;
 }
 
-/* A running transaction releases the turn at once, before its statement has stopped: it can no longer
+/* A running transaction can release the write lock before its statement has stopped, because it can no longer
  * commit. */
 void txn_abort(struct txn *t, enum stream_failure failure)
 {

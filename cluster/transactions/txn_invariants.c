@@ -3,11 +3,11 @@
 #include "cluster/context/handover.h"
 #include "cluster/transactions/txn.h"
 
-/* What the transactions have, for a comparison with the counts that other modules keep. */
+/* What all transactions hold, to be compared with the counts that other modules keep. */
 struct totals {
     unsigned open, of_kind[TXN_KINDS], delay_checkpoints, blocked;
     unsigned commits[COMMIT_STATES];
-    unsigned holders, queued;               /* exclusive tickets that have the turn; that wait for it */
+    unsigned holders, queued;               /* exclusive tickets that hold the write lock; that wait for it */
     unsigned passed;                        /* tickets that have passed it on */
     const struct write_lock_ticket *holder; /* one of the HOLDERS */
 };
@@ -25,12 +25,12 @@ static const char *check_waits(const struct txn *t)
     }
     if (write_lock_is_queued(&t->ticket) && (!may_queue || t->waits_for_ids)) {
         return "transactions: only an exclusive BEGIN and a BLOCKED concurrent or deferred transaction wait "
-               "for the turn";
+               "for the write lock";
     }
     if (read_locks_is_waiting(&t->locks) && (t->state != TXN_BLOCKED || write_lock_is_requested(&t->ticket) ||
                                              (t->kind == TXN_CONCURRENT && !t->delays_checkpoints))) {
-        return "transactions: a transaction that waits for a lock is BLOCKED without the turn, and in the "
-               "drain if it is concurrent";
+        return "transactions: a transaction that waits for a read lock is BLOCKED without the write lock, "
+               "and delays checkpoints if it is concurrent";
     }
     if (t->waits_for_ids && t->state != TXN_DISCARDING &&
         (t->state != TXN_BLOCKED || t->kind != TXN_CONCURRENT)) {
@@ -46,13 +46,17 @@ static const char *check_deferred(const struct txn *t)
 
     if (t->kind == TXN_EXCLUSIVE ? has_lock == (t->is_aborted || t->has_released_lock)
                                  : has_lock && (t->is_aborted || t->early->skips_locks)) {
-        return "transactions: a deferred transaction that writes has the turn, and one that reads on has not";
+        return "transactions: a deferred transaction that writes has the write lock, and one that skips "
+               "locks has not";
     }
     if (t->kind == TXN_EXCLUSIVE) {
-        return t->delays_checkpoints ? "transactions: the first write leaves the drain" : NULL;
+        return t->delays_checkpoints
+                   ? "transactions: a deferred transaction delays no checkpoint after its first write"
+                   : NULL;
     }
     return t->state == TXN_COMMITTING || (t->is_on_thread && !t->delays_checkpoints)
-               ? "transactions: a deferred transaction reads only in the drain, and has nothing to commit"
+               ? "transactions: a deferred transaction delays checkpoints while it reads, and has nothing to "
+                 "commit"
                : NULL;
 }
 
@@ -63,7 +67,8 @@ static const char *check_resources(const struct txn *t)
 
     if (txn_has_had_lock(t) !=
         (t->kind == TXN_EXCLUSIVE && txn_is_open(t) && !t->is_aborted && !t->has_released_lock)) {
-        return "transactions: a transaction has the turn exactly while it is exclusive, open and not stopped";
+        return "transactions: a transaction has the write lock exactly while it is exclusive, open and not "
+               "aborted";
     }
     if (t->kind != t->began_as &&
         (t->kind != TXN_EXCLUSIVE || t->began_as == TXN_READ_ONLY || t->state == TXN_WAITING)) {
@@ -71,16 +76,16 @@ static const char *check_resources(const struct txn *t)
                "exclusive";
     }
     if (read_locks_has_taken(&t->locks) && !may_lock) {
-        return "transactions: only a concurrent transaction has locks, until it asks for the turn";
+        return "transactions: only a concurrent transaction has read locks, until it requests the write lock";
     }
     if (t->delays_checkpoints && (!may_lock || t->state == TXN_COMMITTING || t->waits_for_ids)) {
-        return "transactions: only a concurrent transaction is in the drain, until it waits for others or "
+        return "transactions: only a concurrent transaction delays checkpoints, until it waits for others or "
                "commits";
     }
     if ((t->validation.state != COMMIT_OUT) !=
         (is_concurrent && t->state == TXN_COMMITTING && !t->has_released_lock)) {
-        return "transactions: commits has the COMMIT of a concurrent transaction exactly while that is "
-               "COMMITTING";
+        return "transactions: the validation queue has the COMMIT of a concurrent transaction exactly while "
+               "that is COMMITTING";
     }
     return NULL;
 }
@@ -90,7 +95,7 @@ static const char *check_statements(const struct txn *t)
 {
     if (t->state == TXN_RUNNING) {
         return t->kind == TXN_CONCURRENT && !t->delays_checkpoints
-                   ? "transactions: a concurrent transaction runs only in the drain"
+                   ? "transactions: a concurrent transaction delays checkpoints while it runs"
                    : NULL;
     }
     if (t->state == TXN_DISCARDING || t->validation.state == COMMIT_VALIDATING || t->end == OPEN_ENDED) {
@@ -98,12 +103,12 @@ static const char *check_statements(const struct txn *t)
     }
     bool has_run = open_transaction_work(t->open).has_run;
     if (t->state == TXN_IDLE && has_run && t->kind == TXN_CONCURRENT && !t->delays_checkpoints) {
-        return "transactions: a concurrent transaction stays in the drain between its requests";
+        return "transactions: a concurrent transaction delays checkpoints between its requests";
     }
     if ((t->state == TXN_IDLE || t->state == TXN_COMMITTING) && has_run && t->began_as != TXN_CONCURRENT &&
         !t->is_confirmed) {
-        return "transactions: a majority confirms the leader before an exclusive or reading transaction "
-               "answers";
+        return "transactions: a majority confirms the leader before a transaction responds, unless it began "
+               "as concurrent";
     }
     if (t->state == TXN_COMMITTING && (t->end != OPEN_COMMITS || t->kind == TXN_READ_ONLY)) {
         return "transactions: only a transaction that writes, and whose next step is its COMMIT, is "
@@ -121,14 +126,14 @@ static const char *check_transaction(const struct txn *t)
     }
     if (t->is_aborted && t->state != TXN_RUNNING && t->state != TXN_CONFIRMING &&
         t->state != TXN_DISCARDING) {
-        return "transactions: a stopped transaction ends with its request";
+        return "transactions: an aborted transaction ends with its request";
     }
     if ((t->has_released_lock || t->is_cancelled) && t->state != TXN_COMMITTING &&
         t->state != TXN_DISCARDING) {
-        return "transactions: only a COMMIT releases the turn, or is cancelled";
+        return "transactions: only a COMMIT releases the write lock, or is cancelled";
     }
     if (write_lock_is_passed_on(&t->ticket) ? t->state != TXN_COMMITTING : t->chain.successor != NULL) {
-        return "transactions: only a pending COMMIT has passed the turn on, and has a successor";
+        return "transactions: only a pending COMMIT has passed the write lock on, and has a successor";
     }
     const char *broken = check_waits(t);
     if (broken == NULL) {
@@ -177,7 +182,7 @@ static const char *check_totals(const struct transactions *ts, const struct tota
     if (totals->open != ts->context->handover->open || totals->open != metric_get(&ts->counters[G_OPEN])) {
         return "transactions: the handover and the gauge count the open transactions";
     }
-    return totals->holders > 1 ? "transactions: one exclusive transaction has the turn, or the COMMITs"
+    return totals->holders > 1 ? "transactions: one transaction or the validation queue holds the write lock"
                                : NULL;
 }
 

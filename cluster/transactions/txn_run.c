@@ -18,7 +18,7 @@ bool txn_is_confirmed(struct txn *t)
     return t->is_confirmed;
 }
 
-/* True if a majority must confirm the leader before the client is answered. Otherwise:
+/* True if a majority must confirm the leader before the client gets its response. Otherwise:
  * 1. This node is deposed without noticing, and the new leader acknowledges a write.
  * 2. A transaction begins here, reads the old rows, and ends without a log entry.
  * 3. Its client acts on rows that lack an acknowledged write. */
@@ -30,8 +30,9 @@ static bool txn_must_confirm(struct txn *t)
            !txn_is_confirmed(t);
 }
 
-/* A concurrent transaction that begins with a read may end without an entry. If it is the only one, no other
- * transaction's entry will confirm the leader for it. */
+/* True if the confirmation should start together with the next run of T. A concurrent transaction that begins
+ * with a read may end without a log entry. If it is the only one, no entry of another will confirm the leader
+ * for it. */
 static bool confirms_early(const struct txn *t)
 {
     return t->began_as != TXN_CONCURRENT ||
@@ -48,7 +49,8 @@ static void begin_confirming(struct txn *t)
 
 /* ---- after a run ---- */
 
-/* The next step of T is its COMMIT, or needs the turn. */
+/* The next step of T is its COMMIT, or T is concurrent and its next step needs the write lock. A concurrent
+ * COMMIT resumes the transactions that have let it go first. */
 static void commit_or_upgrade(struct txn *t)
 {
     struct transactions *ts = t->owner;
@@ -67,7 +69,6 @@ static void commit_or_upgrade(struct txn *t)
     }
 }
 
-/* The steps of T's request have ended, or the next one is its COMMIT. */
 void txn_run_finish(struct txn *t)
 {
     struct transaction_part *part = t->part;
@@ -104,7 +105,7 @@ void txn_run_finish(struct txn *t)
     } else if (txn_must_confirm(t)) {
         begin_confirming(t);
         if (!leader_check_has_entry(&t->owner->leader_check, &t->began)) {
-            leader_check_ask(&t->owner->leader_check, &t->began); /* with an entry, the next poll asks */
+            leader_check_ask(&t->owner->leader_check, &t->began); /* else that entry will confirm it */
         }
         return;
     } else if (t->end != OPEN_CONTINUES) {
@@ -139,6 +140,7 @@ static void run_done(struct env_work *work)
 
 /* ---- starting a run ---- */
 
+/* A transaction that is known to be slow leaves the threads that are reserved for short work (base/env.h). */
 static void run_on_thread(struct env_work *work)
 {
     struct txn *t = CONTAINER_OF(work, struct txn, work);
@@ -150,7 +152,7 @@ static void run_on_thread(struct env_work *work)
     t->end = open_transaction_run(t->open, &t->part->attempt.run, t->time_ms, t->disk_bytes);
 }
 
-/* Acquires what the next steps of T need. Returns false if T must wait. */
+/* Takes the locks that the next steps of T need. Returns false if T must wait. */
 static bool may_run(struct txn *t)
 {
     if (txn_applied_index(t->owner) < t->read_index) {
@@ -176,7 +178,6 @@ static enum env_thread choose_thread(const struct txn *t)
                                                                                        : ENV_READER;
 }
 
-/* Sends the request of T to a thread, or leaves it blocked. */
 void txn_run_resume(struct txn *t)
 {
     struct context *c = t->owner->context;

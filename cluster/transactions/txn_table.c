@@ -1,9 +1,6 @@
 #include "cluster/transactions/txn_table.h"
 
-enum {
-    /* Defaults of settings. */
-    TIMEOUT_MS = 30000,
-};
+enum { TIMEOUT_MS = 30000 }; /* the default */
 
 uint64_t txn_timeout_ms(const struct context *c)
 {

@@ -15,13 +15,14 @@
 #include "raft_glue/applier.h"
 
 enum {
-    TRANSACTIONS_READ_ONLY_MAX = 32,   /* read-only transactions that are open at a time */
+    TRANSACTIONS_READ_ONLY_MAX = 32,   /* read-only transactions that may be open at once */
     TRANSACTIONS_CONCURRENT_MAX = 256, /* concurrent and deferred ones together */
     TRANSACTIONS_FAILURES_KEPT = 256,
 };
 
 enum txn_kind { TXN_READ_ONLY, TXN_EXCLUSIVE, TXN_CONCURRENT, TXN_DEFERRED, TXN_KINDS };
 
+/* The first four are the ways in which a transaction can end. */
 enum txn_counter {
     C_COMMITTED,
     C_ROLLED_BACK,
@@ -41,17 +42,18 @@ struct transactions {
     struct context *context;
     struct conflict_stats conflicts; /* read-only */
 
-    /* Private. */
+    /* Private to this folder. */
     struct list all, by_id[UINT8_MAX + 1]; /* BY_ID: by the first byte of the stream id */
-    struct list blocked; /* transactions that wait for anything but the turn, a thread or the log */
+    struct list blocked; /* transactions that wait for anything but the write lock, a thread or the log */
     bool is_waking;      /* true only inside transactions_wake() */
     bool wakes_again;    /* true if a transaction has released something that a blocked one may wait for */
     uint64_t numbers;    /* the last transaction number that was assigned */
     unsigned open[TXN_KINDS]; /* open transactions, by the kind as which they began */
     unsigned exclusive_runs;  /* exclusive transactions that are on a thread */
     bool uses_side_thread;    /* true while a transaction runs on ENV_SIDE_TRIAL */
-    const char *broken;       /* see transitions.h */
+    const char *broken;       /* the first forbidden transition (base/transitions.h) */
     uint64_t concurrent_ms;   /* when a concurrent transaction was last open */
+    /* transactions_wake() and txn_run_resume(), for the modules that those two depend on. */
     void (*wake)(struct context *);
     void (*resume)(struct txn *);
     struct validation_queue validation_queue;

@@ -6,6 +6,7 @@
 #include "cluster/transactions/txn_end.h"
 #include "cluster/transactions/txn_run.h"
 
+/* Fails the BEGIN of T, which has waited MS, with the reason for the wait. */
 static void time_out_begin(struct txn *t, uint64_t ms)
 {
     struct error e;
@@ -22,7 +23,8 @@ static void time_out_begin(struct txn *t, uint64_t ms)
     txn_begin_refuse(txn_cancel_begin(t), &e);
 }
 
-/* Returns true if T has ended. */
+/* T is CONFIRMING. Ends it if its term is over or its request IS_LATE, and returns true then. Otherwise asks
+ * the majority again. */
 static bool end_if_unconfirmed(struct txn *t, bool is_late)
 {
     static const struct error late = {.code = Q_TIMEOUT,
@@ -49,8 +51,8 @@ static bool is_timed_out(const struct txn *t)
     return txn_now_ms(t) - t->renewed_ms >= txn_timeout_ms(c) + exempt;
 }
 
-/* For a deferred transaction in the queue of the turn. Returns true if it has left it. One whose client has
- * left would take the turn, and leave it unused for seconds. */
+/* T is deferred, and waits for the write lock. Returns true if it has left the queue. If its client has
+ * disconnected, it must not get the lock, which it would leave unused for seconds. */
 static bool time_out_deferred_wait(struct txn *t)
 {
     uint64_t ms = txn_now_ms(t) - t->active_ms;
@@ -59,7 +61,7 @@ static bool time_out_deferred_wait(struct txn *t)
         txn_fail_request(t, STREAM_LOST);
         return true;
     }
-    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only a request can need the turn */
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only a request can need the write lock */
     if (t->end != OPEN_NEEDS_WRITE_LOCK || ms < t->part->attempt.body->timeout_ms) {
         return false;
     }
@@ -69,8 +71,8 @@ static bool time_out_deferred_wait(struct txn *t)
     return true;
 }
 
-/* Like a single write, a COMMIT that has released the turn is tried only while its client waits. Returns true
- * if T has ended. */
+/* Like a single write, a COMMIT that has released the write lock has its trial run only while its client
+ * waits. Returns true if T has ended. */
 static bool end_abandoned_trial(struct txn *t)
 {
     struct error ignored;
@@ -84,7 +86,6 @@ static bool end_abandoned_trial(struct txn *t)
     return true;
 }
 
-/* Returns true if T may be freed, and other transactions with it. */
 bool txn_timeouts_enforce(struct txn *t)
 {
     uint64_t ms = txn_now_ms(t) - t->since_ms;

@@ -9,10 +9,10 @@
 enum { ROUND_MAX = 64 };
 
 static const struct transitions transitions[COMMIT_STATES] = {
-    TRANSITIONS_FROM("commits", COMMIT_OUT, COMMIT_WAITING),
-    TRANSITIONS_FROM("commits", COMMIT_WAITING, COMMIT_VALIDATING, COMMIT_OUT),
-    TRANSITIONS_FROM("commits", COMMIT_VALIDATING, COMMIT_PENDING, COMMIT_WAITING, COMMIT_OUT),
-    TRANSITIONS_FROM("commits", COMMIT_PENDING, COMMIT_WAITING, COMMIT_OUT),
+    TRANSITIONS_FROM("validation_queue", COMMIT_OUT, COMMIT_WAITING),
+    TRANSITIONS_FROM("validation_queue", COMMIT_WAITING, COMMIT_VALIDATING, COMMIT_OUT),
+    TRANSITIONS_FROM("validation_queue", COMMIT_VALIDATING, COMMIT_PENDING, COMMIT_WAITING, COMMIT_OUT),
+    TRANSITIONS_FROM("validation_queue", COMMIT_PENDING, COMMIT_WAITING, COMMIT_OUT),
 };
 
 static void poll_queue(struct validation_queue *q);
@@ -112,7 +112,7 @@ static void round_done(struct env_work *work)
     poll_queue(q);
 }
 
-/* A single COMMIT needs no check if nothing was applied since its snapshot. */
+/* A lone COMMIT needs no validation if nothing was applied since its snapshot. */
 static void start_round(struct validation_queue *q)
 {
     struct queued_commit *c = take_next(q);
@@ -140,10 +140,10 @@ static void start_round(struct validation_queue *q)
     env_run(q->context->env, &q->work);
 }
 
-/* ---- the turn ---- */
+/* ---- the write lock ---- */
 
-/* Returns false if nothing more can be done now. IS_NEW is true if the turn was just granted: a round then
- * starts even if others are waiting. */
+/* Requests or releases the write lock, or starts a round. Returns false if there is nothing to do now. IS_NEW
+ * is true if the lock was just granted: a round then starts even if others are waiting. */
 static bool take_step(struct validation_queue *q, bool is_new)
 {
     struct write_lock *write_lock = q->context->write_lock;
@@ -253,7 +253,7 @@ void validation_queue_close(struct validation_queue *q)
 
 /* ---- invariants ---- */
 
-/* Returns the length of LIST, and clears *ARE_IN_STATE if one of its commits is not in STATE. */
+/* Returns the length of LIST, and clears *ARE_IN_STATE if one of its COMMITs is not in STATE. */
 static unsigned count_commits(const struct list *list, enum commit_state state, bool *are_in_state)
 {
     unsigned count = 0;
@@ -268,21 +268,21 @@ static unsigned count_commits(const struct list *list, enum commit_state state, 
 static const char *check_lock(const struct validation_queue *q)
 {
     if (q->has_lock != write_lock_is_granted(&q->ticket)) {
-        return "commits: has_turn says whether the ticket is granted";
+        return "validation_queue: has_lock says whether the ticket is granted";
     }
     if (write_lock_is_granted(&q->shared_ticket) != (q->pending > 0 && !q->has_lock)) {
-        return "commits: pending COMMITs have the turn, alone or as a single write";
+        return "validation_queue: pending COMMITs hold the write lock, alone or as a single write";
     }
     if (q->has_lock) {
         return q->is_validating || q->pending > 0
                    ? NULL
-                   : "commits: the turn is kept only for a round, or for pending COMMITs";
+                   : "validation_queue: the write lock is kept only for a round, or for pending COMMITs";
     }
     if (q->is_validating || q->validator_is_current || q->keeps_lock) {
-        return "commits: a round, an open head and keeps_turn need the turn";
+        return "validation_queue: a round, a current validator and keeps_lock need the write lock";
     }
     return write_lock_is_requested(&q->ticket) != has_waiting(q)
-               ? "commits: the ticket waits exactly while a COMMIT waits"
+               ? "validation_queue: the ticket waits exactly while a COMMIT waits"
                : NULL;
 }
 
@@ -299,16 +299,16 @@ const char *validation_queue_check_state(const struct validation_queue *q,
     }
     if (!are_in_state || waiting + refused != count[COMMIT_WAITING] ||
         validating != count[COMMIT_VALIDATING]) {
-        return "commits: a COMMIT is in the list of its state";
+        return "validation_queue: a COMMIT is in the list of its state";
     }
     if (q->pending != count[COMMIT_PENDING]) {
-        return "commits: the count is that of the pending COMMITs";
+        return "validation_queue: the count is that of the pending COMMITs";
     }
     if (q->is_validating != (validating > 0) || validating > ROUND_MAX) {
-        return "commits: a round has between 1 and ROUND_MAX COMMITs";
+        return "validation_queue: a round has between 1 and ROUND_MAX COMMITs";
     }
     if (q->keeps_lock && q->pending == 0 && !q->is_validating) {
-        return "commits: keeps_turn ends with the pending COMMITs";
+        return "validation_queue: keeps_lock ends with the pending COMMITs";
     }
-    return q->is_polling ? "commits: is_polling is true only inside a call" : check_lock(q);
+    return q->is_polling ? "validation_queue: is_polling is true only inside a call" : check_lock(q);
 }

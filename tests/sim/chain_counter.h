@@ -1,5 +1,6 @@
-/* chain_counter: counts for the coverage how often the turn is passed on (cluster/transactions/chain.h),
- * which no client can see. The linker puts it between the product's modules. */
+/* chain_counter: counts for the coverage how often the write lock is passed on
+ * (cluster/transactions/chain.h), which no client can see. The linker puts it between the product's
+ * modules. */
 #ifndef QUORATE_TESTS_SIM_CHAIN_COUNTER_H
 #define QUORATE_TESTS_SIM_CHAIN_COUNTER_H
 

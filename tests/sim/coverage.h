@@ -76,15 +76,15 @@
     X(COMMITTED_AT_ONCE, "batch or single write of a stream committed")                                      \
     X(READ_ONLY, "read-only transaction read to its end")                                                    \
     X(DEFERRED_CONFLICT, "deferred transaction had a conflict at its first write")                           \
-    X(LOCK_PASSED_ON, "turn passed on at a pending COMMIT")                                                  \
-    X(CHAIN_GREW, "turn passed on by a transaction whose predecessor was pending")                           \
-    X(DOWN_IN_CHAIN, "leader killed right after it had passed the turn on")                                  \
+    X(LOCK_PASSED_ON, "write lock passed on at a pending COMMIT")                                            \
+    X(CHAIN_GREW, "write lock passed on by a transaction whose predecessor was pending")                     \
+    X(DOWN_IN_CHAIN, "leader killed right after it had passed the write lock on")                            \
     X(ORPHANED, "transaction lost its predecessor")                                                          \
     X(ROLLED_BACK, "transaction rolled back by its client")                                                  \
     X(ROLLED_BACK_BY_SQL, "transaction rolled back by a failing statement")                                  \
     X(LOCK_TIMEOUT, "BEGIN or single statement refused")                                                     \
     X(ENDED_BY_ELECTION, "transaction ended by a change of leader")                                          \
-    X(LOCK_OVERDUE, "transaction ended, as its turn was over")                                               \
+    X(LOCK_OVERDUE, "transaction aborted for holding the write lock too long")                               \
     X(ENDED_BY_TIME, "transaction ended, as its time was over")                                              \
     X(ENDED_BY_SIZE, "transaction ended, as it was too large")                                               \
     X(ENDED_BY_WORK, "transaction ended, as it took too many instructions")                                  \
@@ -92,15 +92,15 @@
     X(REPEAT_COMMITTED, "COMMIT repeated, and told that it is done")                                         \
     X(REPEAT_REFUSED, "COMMIT repeated, and told that it is not done")                                       \
     X(SKIPPED, "request of a stream left without an answer")                                                 \
-    X(SPECULATIVE_BEHIND_PENDING, "entry run at the head behind a pending one")                              \
-    X(SPECULATIVE_REFUSED, "entry stopped at a limit of the head")                                           \
+    X(SPECULATIVE_BEHIND_PENDING, "entry run speculatively behind a pending one")                            \
+    X(SPECULATIVE_REFUSED, "entry stopped at a limit of its speculative run")                                \
     X(LONG_DONE, "long write done")                                                                          \
     X(LONG_FORWARDED, "long write done through a follower")                                                  \
     X(LONG_PATIENT, "long write of a patient client done after its timeout")                                 \
     X(LONG_REFUSED, "long write refused, and nothing was done")                                              \
     X(LONG_LEFT, "long write left by its client")                                                            \
     X(LONG_MIGRATED, "migration committed")                                                                  \
-    X(LONG_KEPT_LOCK, "migration committed after more than a turn")                                          \
+    X(LONG_KEPT_LOCK, "migration committed after the limit of the write lock")                               \
     X(LONG_LISTED, "long write listed by a follower")                                                        \
     X(LONG_ENDED, "long write ended by the operator")                                                        \
     X(LONG_ENDED_MIGRATION, "migration ended by the operator")                                               \

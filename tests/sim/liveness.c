@@ -92,7 +92,7 @@ static void on_answer(struct replica_request *request, const struct replica_answ
 
 static void ask(struct probe *p)
 {
-    static const char sql[] = "DROP TABLE IF EXISTS probe"; /* needs the turn, and changes nothing */
+    static const char sql[] = "DROP TABLE IF EXISTS probe"; /* needs the write lock, and changes nothing */
     struct cursor name = cursor_of("probe", strlen("probe"));
 
     buf_clear(&p->command);

@@ -164,7 +164,7 @@ static void judge_failure(const struct long_writer *w, const struct stream *stre
 
     if (stream->phase == STREAM_FAILED && stream->failure == STREAM_LOCK_OVERDUE && w->is_patient &&
         j->swarm->has_default_lock_limit && long_judge_is_calm(j)) {
-        group_fail(j->group, "migration %u loses its turn in a calm cluster", w->number);
+        group_fail(j->group, "migration %u loses the write lock in a calm cluster", w->number);
     }
 }
 

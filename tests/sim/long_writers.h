@@ -2,7 +2,7 @@
  * requests, dry runs, changes of the schema, and migrations in open transactions. Some are patient, and some
  * leave before their answer. No request is repeated. The account of a write is its number in long_judge.h.
  *
- * In a calm cluster with the default turn, a patient migration must not lose its turn. */
+ * In a calm cluster with the default limits, a migration without a timeout must keep the write lock. */
 #ifndef QUORATE_TESTS_SIM_LONG_WRITERS_H
 #define QUORATE_TESTS_SIM_LONG_WRITERS_H
 

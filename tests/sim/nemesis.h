@@ -62,7 +62,7 @@ struct nemesis {
     int64_t jumped_max_ms;        /* the highest that such a sum has been */
     uint64_t silent_until_us;     /* a connection may be silent until then */
     bool awaits_passed_lock;
-    uint64_t locks_passed; /* at the last look */
+    uint64_t locks_passed; /* at the last poll */
     struct episode episode;
     struct liveness liveness;
     struct voters voters;

@@ -32,7 +32,7 @@ static void kill_node(struct nemesis *n, struct group_node *node)
     nemesis_finish(n, FAULT_KILL);
 }
 
-/* Beside transactions, a leader also dies when it next passes the turn on. */
+/* Beside transactions, a leader also dies when it next passes the write lock on. */
 void act_KILL(struct nemesis *n)
 {
     kill_node(n, nemesis_victim(n));

@@ -1,5 +1,6 @@
-/* rush: the last seconds of each round of the stream clients. They do not pause then, so the turn is passed
- * on. Any other write ends a chain of transactions, so the other clients rest for a part of that time. */
+/* rush: the last seconds of each round of the stream clients. They do not pause then, so the write lock is
+ * passed on. Any other write ends a chain of transactions, so the other clients pause for a part of that
+ * time. */
 #ifndef QUORATE_TESTS_SIM_RUSH_H
 #define QUORATE_TESTS_SIM_RUSH_H
 

@@ -62,7 +62,8 @@ int __wrap_store_run_speculatively(struct store *s, const struct store_entry *en
         return 0;
     }
     if (ret_outcome->cost.bytes > limits->write.bytes || store_shown_index(s) >= entry->index) {
-        group_fail(group, "entry %" PRIu64 " has passed its limit at the head, or is visible", entry->index);
+        group_fail(group, "entry %" PRIu64 " has exceeded its limit in its speculative run, or is visible",
+                   entry->index);
     }
     const struct passed_run *before = last_run_at(s, entry->index - 1);
     const struct passed_run run = {.store = s,

@@ -1,10 +1,9 @@
-/* head_judge: an entry is in the log only if its leader has run exactly these bytes, within the limits, on
- * exactly the state before it. That state was applied when the run began, or the same store had run the entry
- * that the log has at the index before.
+/* speculation_oracle: an entry is in the log only if its leader has run exactly these bytes, within the
+ * limits, on exactly the state before it. That state was applied when the run began, or the same store had
+ * run the entry that the log has at the index before.
  *
  * The linker puts this module between the product's own modules, at store_run_speculatively() and
- * consensus_submit(). That the run gave the rows of every other node follows from the digests (invariants.h).
- */
+ * consensus_submit(). The digests show that the run gave the same rows as on other nodes (invariants.h). */
 #ifndef QUORATE_TESTS_SIM_SPECULATION_ORACLE_H
 #define QUORATE_TESTS_SIM_SPECULATION_ORACLE_H
 

@@ -259,7 +259,7 @@ static void take_answer(struct client *c, const struct stream_answer *answer)
         count_end(c, last);
     }
     if (t->is_deferred && t->cut == t->first && c->to == t->first + 1 && c->stream.phase == STREAM_OPEN &&
-        t->statement[t->first].reply.code == SQLITE_BUSY) { /* it has had no turn, and may try again */
+        t->statement[t->first].reply.code == SQLITE_BUSY) { /* it did not get the write lock, and may retry */
         t->statement[--c->to].reply = (struct reply){.end = OUTCOME_SKIPPED};
         t->cut = t->count;
     }

@@ -1,6 +1,6 @@
 /* stream_clients: clients that run transactions (transaction.h) on streams, each request at any node. They
- * send one statement or several, sleep past their turn, go away, and repeat a request after an error, a
- * silence or a lost answer, also while the first attempt is still under way. Checked at once:
+ * send one statement or several, hold the write lock too long, disconnect, and retry a request after an
+ * error, a silence or a lost answer, also while the first attempt is still under way. Checked at once:
  *   - a transaction that the server has ended refuses every statement until the client ends it;
  *   - a repeat tells the outcome of each COMMIT, and never takes back an acknowledgement;
  *   - a transaction sees all that were acknowledged before it began, and a reading one the right sum;
@@ -13,7 +13,7 @@
 
 struct stream_clients;
 
-/* TURN_MS: the nodes' transaction_turn_ms. GROUP and COVERAGE are kept. */
+/* LOCK_LIMIT_MS: the nodes' transaction_turn_ms. GROUP and COVERAGE are kept. */
 struct stream_clients *stream_clients_new(struct group *group, const struct ledger *ledger,
                                           struct coverage *coverage, uint64_t seed, uint64_t lock_limit_ms,
                                           bool defers);

@@ -27,7 +27,7 @@ struct swarm {
     uint64_t lock_limit_ms, transaction_bytes;
     bool deferred;                      /* the nodes have transactions = deferred */
     bool long_writes;                   /* some statements take seconds (long_writers.h) */
-    bool has_default_lock_limit;        /* TURN_MS is the product's default, which a migration may exceed */
+    bool has_default_lock_limit;        /* a migration may exceed the product's default */
     uint64_t calm_us;                   /* no act is played before this time */
     bool encrypted;                     /* see disk_keys.h */
     bool large;                         /* a snapshot of the database has several chunks */

@@ -92,7 +92,7 @@ bool transaction_is_committed(const struct transaction *t);
 struct reply reply_of(const struct outcome *outcome);
 /* The next value of its rows, which is number AT among them. */
 void reply_add(struct reply *r, unsigned at, const struct value *value);
-/* Whether it failed for a reason that plain SQLite does not have, such as a lost turn. */
+/* Whether it failed for a reason that plain SQLite does not have, such as a lost write lock. */
 bool reply_is_refusal(const struct reply *r);
 
 #endif

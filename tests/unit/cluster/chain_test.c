@@ -1,4 +1,5 @@
-/* The turn is passed on while a COMMIT is pending: what the next transaction may learn, and when it fails. */
+/* The write lock is passed on while a COMMIT is pending: what the next transaction may learn, and when it
+ * fails. */
 #include <inttypes.h>
 #include <sqlite3.h>
 
@@ -59,7 +60,7 @@ static void expect_rows(const char *shown)
                  shown);
 }
 
-/* S waits for the turn. The round of another transaction confirms the leader for it. */
+/* S waits for the write lock. The round of another transaction confirms the leader for it. */
 static void queue_up(struct streamer *s, const char *sql)
 {
     ask_stream(s, leader, sql);
@@ -69,7 +70,8 @@ static void queue_up(struct streamer *s, const char *sql)
     assert_true(s->waits);
 }
 
-/* A has the turn before B, and has run SQL. It got the turn from D, so its footprint is known. */
+/* A holds the write lock before B, and has run SQL. It got the lock from D, so its read and write set is
+ * known. */
 static void begin_both(const char *sql, const char *of_b)
 {
     run(d, leader, "BEGIN");
@@ -227,7 +229,7 @@ static struct asker *put_message(void)
     return ask_sql(&client.b, leader, COMMAND_SQL_EXECUTE, "CALL queue.put('q', 'body')");
 }
 
-/* A put needs no turn, and now changes the table of the transactions. */
+/* A put needs no write lock, and now changes the table of the transactions. */
 static void add_trigger_to_queue(void)
 {
     expect_done(put_message());

@@ -1,4 +1,5 @@
-/* A COMMIT that keeps the turn beyond its limit is listed, and an operator can end it until it is in the log.
+/* A COMMIT that keeps the write lock beyond its limit is listed, and an operator can cancel it until it is in
+ * the log.
  */
 #include <sqlite3.h>
 

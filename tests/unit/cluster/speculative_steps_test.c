@@ -1,5 +1,5 @@
-/* Two writes are on their way, the second behind the pending first. A fault comes at each step of the
- * simulator in turn. The judge is what their clients and a reader were told. */
+/* Two writes are on their way, the second behind the pending first. A fault occurs at each step of the
+ * simulator, one step per run. The oracle checks the responses that their clients and a reader got. */
 #include "cluster/integrity/content_check.h"
 #include "cluster/replica/replica_impl.h"
 #include "cluster/vacuum/vacuum.h"

@@ -1,4 +1,4 @@
-/* Streams and open transactions on a whole cluster: the turn, failed transactions, and repeated requests. */
+/* Streams and open transactions on a whole cluster: the write lock, failed transactions, and retries. */
 #include <sqlite3.h>
 
 #include "cluster/integrity/fence.h"
@@ -132,7 +132,7 @@ CLUSTER_TEST(a_transaction_that_is_stopped_in_a_statement_releases_the_write_loc
     copy.stream.request++;
     ask_stream(&a, leader, "UPDATE t SET x = 2");
 
-    ask_stream(&copy, leader, "SELECT 1"); /* the client has continued without the answer */
+    ask_stream(&copy, leader, "SELECT 1"); /* the client has continued without the response */
 
     assert_null(replica_check_state(leader->replica));
     assert_int_equal(code_of(&copy), SQLITE_ABORT);
@@ -170,7 +170,7 @@ CLUSTER_TEST(a_concurrent_transaction_that_becomes_exclusive_waits_for_the_write
 CLUSTER_TEST(a_transaction_begins_after_the_concurrent_commits_before_it, set_up)
 {
     run(&a, leader, "BEGIN CONCURRENT; INSERT INTO t VALUES (2)");
-    run(&b, leader, "UPDATE t SET x = x"); /* so the COMMIT needs a check */
+    run(&b, leader, "UPDATE t SET x = x"); /* so the COMMIT needs validation */
 
     ask_stream(&a, leader, "COMMIT");
     ask_stream(&b, leader, "BEGIN; SELECT count(*) FROM t");
@@ -323,7 +323,7 @@ CLUSTER_TEST(a_retry_that_gets_no_write_lock_reports_that_its_write_was_done, se
 
 #define IF_ONE "SELECT assert(count(*) = 1, 'conflict', 'no') FROM t; "
 
-/* The next leader has no answers in its memory. */
+/* The next leader has no responses in its memory. */
 static void change_leader(void)
 {
     struct group_node *before = leader;
@@ -461,7 +461,7 @@ CLUSTER_TEST(the_last_response_of_an_open_transaction_outlasts_those_of_many_oth
 
 static uint32_t run_without_lock(const char *sql)
 {
-    b.stream.id[1]++; /* a client that has made others wait would rest */
+    b.stream.id[1]++; /* a client that has made others wait would back off */
     run(&b, leader, "BEGIN");
     a.request.body.timeout_ms = 200;
     uint32_t code = run(&a, follower, sql);

@@ -439,7 +439,7 @@ static void refuse_next_trial(enum error_code code)
     scene.store.next = (struct trial){.end = TRIAL_REFUSED, .cost.why.code = code};
 }
 
-/* ---- at the head ---- */
+/* ---- speculative runs ---- */
 
 TEST_CASE_WITH(a_write_runs_speculatively_without_a_trial, set_up, tear_down)
 {
@@ -645,7 +645,7 @@ TEST_CASE_WITH(more_than_may_wait_are_refused, set_up, tear_down)
 
 /* ---- long writes ---- */
 
-/* Write I needs more time than it has at the head. Its trial passes after 3 s. */
+/* Write I needs more time than its speculative run has. Its trial passes after 3 s. */
 static void push_long(unsigned i)
 {
     push(i, "UPDATE t SET a = 1");

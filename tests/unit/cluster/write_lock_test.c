@@ -1,4 +1,4 @@
-/* Who gets the turn, and when. Consensus, the applier and the clock are played by the test. */
+/* Which ticket gets the write lock, and when. The test fakes consensus, the applier and the clock. */
 #include "cluster/requests/write_lock.h"
 
 #include "raft_glue/applier.h"
@@ -84,7 +84,7 @@ static void begin(unsigned i, uint64_t client)
     write_lock_poll(&scene.write_lock);
 }
 
-/* Whether it may go on at once. */
+/* Returns true if the write may proceed at once. */
 static bool send_write(unsigned i, const char *sql, bool is_low_priority)
 {
     struct buf bytes = {.max = SIZE_MAX};
@@ -245,7 +245,7 @@ static void request_for_validation(void)
     write_lock_poll(&scene.write_lock);
 }
 
-/* So many COMMITS leave the turn to two single writes. These end, and the next COMMITs ask for it. */
+/* That many COMMITS release the lock to two single writes. These end, and the next COMMITs request it. */
 static void alternate(uint64_t commits)
 {
     request_for_validation();

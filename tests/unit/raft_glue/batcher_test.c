@@ -713,7 +713,7 @@ BATCHER_TEST(a_new_entry_before_a_dropped_one_gets_its_result)
     expect(s, 2, Q_OK, "result 0");
 }
 
-/* Runs at the head. */
+/* Speculative runs. */
 
 /* N commands are in a run that has not ended. */
 static void hold(struct scene *s, unsigned n)
