@@ -1,4 +1,4 @@
-/* txn_commit: takes the COMMIT of a transaction that has written through the log, and responds to it.
+/* txn_commit: commits a transaction that has written: submits its COMMIT to the log, and responds.
  *
  *     txn_commit() ──> validation, if concurrent ──> encoding ──> trials_push() ──> log ──> on_committed()
  *

@@ -161,7 +161,6 @@ static bool may_run(struct txn *t)
     if (t->kind == TXN_READ_ONLY || t->kind == TXN_EXCLUSIVE || t->end == OPEN_IS_LONG) {
         return true;
     }
-
     return t->kind == TXN_DEFERRED ? deferred_may_run(t) : concurrent_may_run(t);
 }
 
