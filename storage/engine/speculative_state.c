@@ -47,28 +47,28 @@ static void free_pending(struct pending *p)
 }
 
 /* The writer has noted the row ids of pending entries, but no snapshot has their rows yet. */
-static void hold_ids_clock(const struct speculative_state *a)
+static void hold_ids_clock(const struct speculative_state *s)
 {
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): an entry leaves the list before it is freed */
-    struct pending *first = list_empty(&a->pending) ? NULL : pending_of(a->pending.next);
+    struct pending *first = list_empty(&s->pending) ? NULL : pending_of(s->pending.next);
 
-    row_ids_hold_clock(a->shared->row_ids, first != NULL ? &first->ids : NULL);
+    row_ids_hold_clock(s->shared->row_ids, first != NULL ? &first->ids : NULL);
 }
 
 /* Its caches and its digest are those of a state that is gone. */
-static void close_writer(struct speculative_state *a)
+static void close_writer(struct speculative_state *s)
 {
-    writer_free(a->writer);
-    a->writer = NULL;
+    writer_free(s->writer);
+    s->writer = NULL;
 }
 
-void speculative_state_drop(struct speculative_state *a, uint64_t index)
+void speculative_state_drop(struct speculative_state *s, uint64_t index)
 {
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): an entry leaves the list before it is freed */
-    while (!list_empty(&a->pending) && pending_of(a->pending.prev)->news.position.index >= index) {
-        close_writer(a);
-        free_pending(pending_of(a->pending.prev));
-        hold_ids_clock(a);
+    while (!list_empty(&s->pending) && pending_of(s->pending.prev)->news.position.index >= index) {
+        close_writer(s);
+        free_pending(pending_of(s->pending.prev));
+        hold_ids_clock(s);
     }
 }
 
@@ -76,102 +76,102 @@ int speculative_state_new(const struct store_config *config, const struct connec
                           struct store_shared *shared, const struct store_position *position,
                           struct speculative_state **ret_state, struct error *e)
 {
-    struct speculative_state *a = malloc(sizeof *a);
+    struct speculative_state *s = malloc(sizeof *s);
 
-    if (a == NULL) {
+    if (s == NULL) {
         return error_set(e, Q_NOMEM, "out of memory");
     }
-    *a = (struct speculative_state){
+    *s = (struct speculative_state){
         .config = config, .shared = shared, .stored.position = *position, .place = *place};
-    list_init(&a->pending);
-    list_init(&a->layers);
-    if (page_writer_new(place, &a->pages, e) ||
-        speculative_vfs_new(place->vfs, a->pages, &a->layers, connection_cache_bytes(place, CONNECTION_PAGES),
-                            &a->vfs, e)) {
-        speculative_state_free(a);
+    list_init(&s->pending);
+    list_init(&s->layers);
+    if (page_writer_new(place, &s->pages, e) ||
+        speculative_vfs_new(place->vfs, s->pages, &s->layers, connection_cache_bytes(place, CONNECTION_PAGES),
+                            &s->vfs, e)) {
+        speculative_state_free(s);
         return (int)e->code;
     }
-    commit_news_watch_sizes(page_writer_connection(a->pages), shared);
-    a->place.vfs = speculative_vfs_name(a->vfs);
-    *ret_state = a;
+    commit_news_watch_sizes(page_writer_connection(s->pages), shared);
+    s->place.vfs = speculative_vfs_name(s->vfs);
+    *ret_state = s;
     return 0;
 }
 
-void speculative_state_free(struct speculative_state *a)
+void speculative_state_free(struct speculative_state *s)
 {
-    if (a != NULL) {
-        speculative_state_drop(a, 0);
-        close_writer(a);
-        speculative_vfs_free(a->vfs);
-        page_writer_free(a->pages);
-        free(a);
+    if (s != NULL) {
+        speculative_state_drop(s, 0);
+        close_writer(s);
+        speculative_vfs_free(s->vfs);
+        page_writer_free(s->pages);
+        free(s);
     }
 }
 
-void speculative_state_keep_wal(struct speculative_state *a)
+void speculative_state_keep_wal(struct speculative_state *s)
 {
-    connection_keep_wal(page_writer_connection(a->pages));
+    connection_keep_wal(page_writer_connection(s->pages));
 }
 
-const struct store_position *speculative_state_position(const struct speculative_state *a)
+const struct store_position *speculative_state_position(const struct speculative_state *s)
 {
-    return list_empty(&a->pending) ? &a->stored.position : &pending_of(a->pending.prev)->news.position;
+    return list_empty(&s->pending) ? &s->stored.position : &pending_of(s->pending.prev)->news.position;
 }
 
 /* ---- before the log ---- */
 
 /* The writer has committed ENTRY. Returns false if P cannot be kept. While a layer is stored, its temporary
  * file and the WAL both have its pages. */
-static bool keep(struct speculative_state *a, struct pending *p, const struct store_entry *entry,
+static bool keep(struct speculative_state *s, struct pending *p, const struct store_entry *entry,
                  const struct speculative_limits *limits, const struct write_cost *cost)
 {
-    p->layer = speculative_vfs_seal(a->vfs, writer_connection(a->writer));
+    p->layer = speculative_vfs_seal(s->vfs, writer_connection(s->writer));
     if (p->layer == NULL ||
         (p->layer->spilled_bytes > 0 && p->layer->spilled_bytes + cost->bytes > limits->free_bytes)) {
         return false;
     }
     p->payload = XXH3_128bits(entry->p, entry->n);
-    p->news = *writer_news(a->writer);
+    p->news = *writer_news(s->writer);
     p->elapsed_ns = cost->elapsed_ns;
-    list_push(&a->pending, &p->link);
-    hold_ids_clock(a);
+    list_push(&s->pending, &p->link);
+    hold_ids_clock(s);
     return true;
 }
 
-static int run_pending(struct speculative_state *a, struct pending *p, const struct store_entry *entry,
+static int run_pending(struct speculative_state *s, struct pending *p, const struct store_entry *entry,
                        const struct speculative_limits *limits, struct speculative_outcome *outcome,
                        struct error *e)
 {
-    if (a->writer == NULL) {
-        TRY(writer_new_beside(a->config, &a->place, a->shared, WRITER_SPECULATES, &a->writer, e));
+    if (s->writer == NULL) {
+        TRY(writer_new_beside(s->config, &s->place, s->shared, WRITER_SPECULATES, &s->writer, e));
     }
-    int rv = writer_run_speculatively(a->writer, entry, limits, &p->results, outcome, e);
-    if (rv == 0 && outcome->end == SPECULATIVE_PASSED && keep(a, p, entry, limits, &outcome->cost)) {
+    int rv = writer_run_speculatively(s->writer, entry, limits, &p->results, outcome, e);
+    if (rv == 0 && outcome->end == SPECULATIVE_PASSED && keep(s, p, entry, limits, &outcome->cost)) {
         outcome->end = SPECULATIVE_PENDING;
-    } else if (rv != 0 || outcome->end == SPECULATIVE_PASSED || writer_is_spoiled(a->writer)) {
-        close_writer(a);
+    } else if (rv != 0 || outcome->end == SPECULATIVE_PASSED || writer_is_spoiled(s->writer)) {
+        close_writer(s);
     } else {
-        speculative_vfs_drop_open(a->vfs);
+        speculative_vfs_drop_open(s->vfs);
     }
     return rv;
 }
 
-static size_t pending_result_bytes(const struct speculative_state *a)
+static size_t pending_result_bytes(const struct speculative_state *s)
 {
     size_t bytes = 0;
 
-    LIST_EACH (&a->pending, link) {
+    LIST_EACH (&s->pending, link) {
         bytes += pending_of(link)->results.len;
     }
     return bytes;
 }
 
-int speculative_state_run(struct speculative_state *a, const struct store_entry *entry,
+int speculative_state_run(struct speculative_state *s, const struct store_entry *entry,
                           const struct speculative_limits *limits, struct speculative_outcome *ret_outcome,
                           struct error *e)
 {
-    assert(entry->index == speculative_state_position(a)->index + 1);
-    if (pending_result_bytes(a) > STORE_BUFFERED_RESULTS_MAX) {
+    assert(entry->index == speculative_state_position(s)->index + 1);
+    if (pending_result_bytes(s) > STORE_BUFFERED_RESULTS_MAX) {
         ret_outcome->end = SPECULATIVE_TOO_EARLY;
         return 0;
     }
@@ -182,9 +182,9 @@ int speculative_state_run(struct speculative_state *a, const struct store_entry 
     list_init(&p->link);
     buf_init(&p->results, SIZE_MAX / 2); /* each result has its own limit */
     p->layer = NULL;
-    p->ids = row_ids_moment(a->shared->row_ids);
-    int rv = run_pending(a, p, entry, limits, ret_outcome, e);
-    page_writer_end_reads(a->pages);
+    p->ids = row_ids_moment(s->shared->row_ids);
+    int rv = run_pending(s, p, entry, limits, ret_outcome, e);
+    page_writer_end_reads(s->pages);
     if (list_empty(&p->link)) {
         free_pending(p);
     }
@@ -198,31 +198,30 @@ int speculative_state_run(struct speculative_state *a, const struct store_entry 
  * 2. It appends a change of the configuration as entry 42, in the same term.
  * An entry whose new row ids went unnoted must be applied again, too, if a transaction now depends on them.
  */
-static bool stands_for(const struct speculative_state *a, const struct pending *p,
-                       const struct store_entry *entry)
+static bool is_run_of(const struct speculative_state *s, const struct pending *p,
+                      const struct store_entry *entry)
 {
     return p->news.position.index == entry->index && p->news.position.term == entry->term &&
            XXH128_isEqual(p->payload, XXH3_128bits(entry->p, entry->n)) &&
-           !(p->news.writes_clients_tables && row_ids_may_have_missed(a->shared->row_ids, &p->ids));
+           !(p->news.writes_clients_tables && row_ids_may_have_missed(s->shared->row_ids, &p->ids));
 }
 
-unsigned speculative_state_count(const struct speculative_state *a, const struct store_entry *entries,
+unsigned speculative_state_count(const struct speculative_state *s, const struct store_entry *entries,
                                  unsigned count)
 {
     unsigned n = 0;
 
-    for (const struct list *link = a->pending.next;
-         n < count && link != &a->pending && stands_for(a, pending_of(link), &entries[n]);
-         link = link->next) {
+    for (const struct list *link = s->pending.next;
+         n < count && link != &s->pending && is_run_of(s, pending_of(link), &entries[n]); link = link->next) {
         n++;
     }
     return n;
 }
 
-static int copy_results(const struct speculative_state *a, struct store_entry *entries, unsigned count,
+static int copy_results(const struct speculative_state *s, struct store_entry *entries, unsigned count,
                         struct buf *results, struct error *e)
 {
-    const struct list *link = a->pending.next;
+    const struct list *link = s->pending.next;
 
     for (struct store_entry *entry = entries; entry < entries + count; entry++, link = link->next) {
         const struct pending *p = pending_of(link);
@@ -236,23 +235,23 @@ static int copy_results(const struct speculative_state *a, struct store_entry *e
     return buf_check(results, "the results of a batch", e);
 }
 
-int speculative_state_store(struct speculative_state *a, struct store_entry *entries, unsigned count,
+int speculative_state_store(struct speculative_state *s, struct store_entry *entries, unsigned count,
                             struct buf *results, const struct commit_news **ret_news, struct error *e)
 {
     size_t at = results->len;
 
-    if (copy_results(a, entries, count, results, e) || page_writer_store(a->pages, &a->layers, count, e)) {
+    if (copy_results(s, entries, count, results, e) || page_writer_store(s->pages, &s->layers, count, e)) {
         results->len = at;
         return (int)e->code;
     }
     for (; count > 0; count--) {
-        struct pending *p = pending_of(list_pop(&a->pending));
+        struct pending *p = pending_of(list_pop(&s->pending));
 
-        commit_news_publish(&p->news, a->shared);
-        a->stored = p->news;
+        commit_news_publish(&p->news, s->shared);
+        s->stored = p->news;
         free_pending(p);
     }
-    hold_ids_clock(a);
-    *ret_news = &a->stored;
+    hold_ids_clock(s);
+    *ret_news = &s->stored;
     return 0;
 }

@@ -10,7 +10,7 @@ enum { WRITE_STATEMENTS_MAX = 1000, PARAMETER_BYTES = 32 }; /* of a single write
 
 /* The exact accesses in the union of the commits behind a transaction. Each other client can add a commit. A
  * widened range has rows that no commit has used, and so causes needless conflicts. */
-enum { BEHIND_EXACT_MAX = 1024 };
+enum { OVERTAKERS_EXACT_MAX = 1024 };
 
 struct id_range {
     int64_t first, last;
@@ -160,21 +160,21 @@ void row_ids_note(struct row_ids *ids, const struct access *write, const struct 
 /* ---- the order of ids ---- */
 
 /* Adds a commit with RW_SET to what must come behind HOLDER, if it passes HOLDER or depends on that. */
-static void put_behind(struct row_ids_holder *holder, const struct rw_set *rw_set)
+static void add_if_overtaker(struct row_ids_holder *holder, const struct rw_set *rw_set)
 {
-    bool passes = rw_set_overtakes(rw_set, &holder->reserved);
+    bool overtakes = rw_set_overtakes(rw_set, &holder->reserved);
 
-    if (!passes && !rw_set_depends(&holder->behind, rw_set, 0)) {
+    if (!overtakes && !rw_set_depends(&holder->overtakers, rw_set, 0)) {
         return;
     }
     /* A holder whose COMMIT is on its way is rarely checked again, so a coarse union will do. */
-    size_t exact_max = holder->seed == NULL ? BEHIND_EXACT_MAX : RW_SET_EXACT_MAX;
-    bool added = rw_set_add_all(&holder->behind, rw_set, exact_max);
-    for (size_t i = 0; added && passes && i < rw_set->count; i++) {
+    size_t exact_max = holder->seed == NULL ? OVERTAKERS_EXACT_MAX : RW_SET_EXACT_MAX;
+    bool added = rw_set_add_all(&holder->overtakers, rw_set, exact_max);
+    for (size_t i = 0; added && overtakes && i < rw_set->count; i++) {
         struct access access = rw_set->access[i];
 
         if (rw_set_overtakes(&(struct rw_set){.access = &access, .count = 1}, &holder->reserved)) {
-            added = rw_set_add(&holder->behind, access.table, ACCESS_OVERTAKES, 1, access.last - 1);
+            added = rw_set_add(&holder->overtakers, access.table, ACCESS_OVERTAKES, 1, access.last - 1);
         }
     }
     atomic_store(&holder->is_overtaken, true);
@@ -189,7 +189,7 @@ static void note_rw_set(struct row_ids *ids, const struct rw_set *rw_set, const 
         struct row_ids_holder *holder = CONTAINER_OF(link, struct row_ids_holder, link);
 
         if (holder != by) {
-            put_behind(holder, rw_set);
+            add_if_overtaker(holder, rw_set);
         }
     }
 }
@@ -251,8 +251,8 @@ bool row_ids_are_lost(struct row_ids *ids, const struct row_ids_holder *holder)
     if (!are_lost && row_ids_are_overtaken(holder)) {
         pthread_mutex_lock(&ids->lock);
         are_lost =
-            (own->is_unknown || rw_set_meets(&holder->behind, ACCESS_OVERTAKES, own, ACCESS_INSERTS)) &&
-            rw_set_depends(&holder->behind, own, tables_found_older(ids, holder));
+            (own->is_unknown || rw_set_meets(&holder->overtakers, ACCESS_OVERTAKES, own, ACCESS_INSERTS)) &&
+            rw_set_depends(&holder->overtakers, own, tables_found_older(ids, holder));
         pthread_mutex_unlock(&ids->lock);
     }
     return are_lost;
@@ -262,11 +262,11 @@ bool row_ids_would_overtake(struct row_ids *ids, const struct row_ids_holder *ho
                             const struct row_ids_holder *other, bool is_waiting)
 {
     pthread_mutex_lock(&ids->lock);
-    bool passes = rw_set_overtakes(&holder->rw_set, &other->reserved) &&
-                  (other->rank < holder->rank ||
-                   (!is_waiting && !rw_set_overtakes(&other->reserved, &holder->reserved)));
+    bool overtakes = rw_set_overtakes(&holder->rw_set, &other->reserved) &&
+                     (other->rank < holder->rank ||
+                      (!is_waiting && !rw_set_overtakes(&other->reserved, &holder->reserved)));
     pthread_mutex_unlock(&ids->lock);
-    return passes;
+    return overtakes;
 }
 
 /* ---- transactions ---- */
@@ -365,7 +365,7 @@ void row_ids_release(struct row_ids *ids, struct row_ids_holder *holder)
     }
     pthread_mutex_unlock(&ids->lock);
     rw_set_close(&holder->reserved);
-    rw_set_close(&holder->behind);
+    rw_set_close(&holder->overtakers);
     holder->rank = 0;
     holder->seed = NULL;
     holder->last = NULL;

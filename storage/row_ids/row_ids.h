@@ -48,9 +48,9 @@ struct row_ids_holder {
     atomic_bool is_taken; /* True if another row has taken one of the holder's ids. */
     atomic_bool is_overtaken;
     struct rw_set reserved;
-    struct rw_set behind; /* of the commits that have passed it, and of those that depend on them */
-    uint64_t rank;        /* orders the holders by their first reservation; 0: it has none */
-    const uint8_t *seed;  /* of its COMMIT, once that is noted */
+    struct rw_set overtakers; /* of the commits that have passed it, and of those that depend on them */
+    uint64_t rank;            /* orders the holders by their first reservation; 0: it has none */
+    const uint8_t *seed;      /* of its COMMIT, once that is noted */
     struct list link, noted;
     struct id_counter *last; /* of the last row_ids_reserve() */
 };

@@ -23,10 +23,10 @@ uint64_t rw_set_table(const char *name, size_t n)
     return token_hash_name(&(struct token){TOKEN_WORD, name, n});
 }
 
-void rw_set_close(struct rw_set *f)
+void rw_set_close(struct rw_set *set)
 {
-    free(f->access);
-    *f = (struct rw_set){.count = 0};
+    free(set->access);
+    *set = (struct rw_set){.count = 0};
 }
 
 /* Returns 0 if A and B have an id in common, 1 if they are adjacent, and so on. */
@@ -38,57 +38,57 @@ static uint64_t distance(const struct access *a, const struct access *b)
     return b->last < a->first ? (uint64_t)a->first - (uint64_t)b->last : 0;
 }
 
-static bool add_access(struct rw_set *f, struct access added, size_t exact_max)
+static bool add_access(struct rw_set *set, struct access added, size_t exact_max)
 {
     struct access *nearest = NULL;
 
-    for (size_t i = 0; i < f->count; i++) {
-        struct access *a = &f->access[i];
+    for (size_t i = 0; i < set->count; i++) {
+        struct access *a = &set->access[i];
 
         if (a->table == added.table && a->kind == added.kind &&
             (nearest == NULL || distance(a, &added) < distance(nearest, &added))) {
             nearest = a;
         }
     }
-    if (nearest != NULL && (distance(nearest, &added) <= 1 || f->count >= exact_max)) {
+    if (nearest != NULL && (distance(nearest, &added) <= 1 || set->count >= exact_max)) {
         nearest->first = added.first < nearest->first ? added.first : nearest->first;
         nearest->last = added.last > nearest->last ? added.last : nearest->last;
         return true;
     }
-    if (!array_grow(&f->access, f->count, &f->cap, sizeof added)) {
-        f->is_unknown = true;
+    if (!array_grow(&set->access, set->count, &set->cap, sizeof added)) {
+        set->is_unknown = true;
         return false;
     }
-    f->access[f->count++] = added;
+    set->access[set->count++] = added;
     return true;
 }
 
-bool rw_set_add(struct rw_set *f, uint64_t table, enum access_kind kind, int64_t first, int64_t last)
+bool rw_set_add(struct rw_set *set, uint64_t table, enum access_kind kind, int64_t first, int64_t last)
 {
-    return add_access(f, (struct access){table, kind, first, last}, RW_SET_EXACT_MAX);
+    return add_access(set, (struct access){table, kind, first, last}, RW_SET_EXACT_MAX);
 }
 
-bool rw_set_add_table(struct rw_set *f, uint64_t table, enum access_kind kind)
+bool rw_set_add_table(struct rw_set *set, uint64_t table, enum access_kind kind)
 {
-    return rw_set_add(f, table, kind, INT64_MIN, INT64_MAX);
+    return rw_set_add(set, table, kind, INT64_MIN, INT64_MAX);
 }
 
-bool rw_set_add_all(struct rw_set *f, const struct rw_set *more, size_t exact_max)
+bool rw_set_add_all(struct rw_set *set, const struct rw_set *more, size_t exact_max)
 {
     bool added = true;
 
-    f->is_unknown = f->is_unknown || more->is_unknown;
+    set->is_unknown = set->is_unknown || more->is_unknown;
     for (size_t i = 0; added && i < more->count; i++) {
-        added = add_access(f, more->access[i], exact_max);
+        added = add_access(set, more->access[i], exact_max);
     }
     return added;
 }
 
-void rw_set_undo(struct rw_set *f)
+void rw_set_undo(struct rw_set *set)
 {
-    for (size_t i = 0; i < f->count; i++) {
-        if (f->access[i].kind == ACCESS_INSERTS) {
-            rw_set_add_table(f, f->access[i].table, ACCESS_FREES);
+    for (size_t i = 0; i < set->count; i++) {
+        if (set->access[i].kind == ACCESS_INSERTS) {
+            rw_set_add_table(set, set->access[i].table, ACCESS_FREES);
         }
     }
 }
@@ -106,9 +106,9 @@ static bool meets(const struct access *a, const struct rw_set *b, unsigned kinds
     return false;
 }
 
-static bool is_empty(const struct rw_set *f)
+static bool is_empty(const struct rw_set *set)
 {
-    return !f->is_unknown && f->count == 0;
+    return !set->is_unknown && set->count == 0;
 }
 
 bool rw_set_depends(const struct rw_set *earlier, const struct rw_set *later, uint64_t found_older)
@@ -151,22 +151,22 @@ bool rw_set_overtakes(const struct rw_set *a, const struct rw_set *b)
     return false;
 }
 
-bool rw_set_only_inserts(const struct rw_set *f)
+bool rw_set_only_inserts(const struct rw_set *set)
 {
-    bool only = !f->is_unknown;
+    bool only = !set->is_unknown;
 
-    for (size_t i = 0; i < f->count; i++) {
-        only = only && (1U << f->access[i].kind & (KIND(READS) | KIND(CHANGES) | KIND(FREES))) == 0;
+    for (size_t i = 0; i < set->count; i++) {
+        only = only && (1U << set->access[i].kind & (KIND(READS) | KIND(CHANGES) | KIND(FREES))) == 0;
     }
     return only;
 }
 
-bool rw_set_scans_own_table(const struct rw_set *f)
+bool rw_set_scans_own_table(const struct rw_set *set)
 {
-    for (size_t i = 0; i < f->count; i++) {
-        const struct access *a = &f->access[i];
+    for (size_t i = 0; i < set->count; i++) {
+        const struct access *a = &set->access[i];
 
-        if (a->kind == ACCESS_READS && a->first == INT64_MIN && meets(a, f, depending[ACCESS_READS])) {
+        if (a->kind == ACCESS_READS && a->first == INT64_MIN && meets(a, set, depending[ACCESS_READS])) {
             return true;
         }
     }

@@ -42,13 +42,13 @@ enum { RW_SET_SLOTS = 64 };     /* a set of tables has one bit for all tables wi
 /* Returns a case-insensitive hash of a table's name. */
 uint64_t rw_set_table(const char *name, size_t n);
 
-void rw_set_close(struct rw_set *f);
+void rw_set_close(struct rw_set *set);
 /* These three return false if out of memory. F is then unknown. EXACT_MAX replaces RW_SET_EXACT_MAX. */
-bool rw_set_add(struct rw_set *f, uint64_t table, enum access_kind kind, int64_t first, int64_t last);
-bool rw_set_add_table(struct rw_set *f, uint64_t table, enum access_kind kind);
-bool rw_set_add_all(struct rw_set *f, const struct rw_set *more, size_t exact_max);
+bool rw_set_add(struct rw_set *set, uint64_t table, enum access_kind kind, int64_t first, int64_t last);
+bool rw_set_add_table(struct rw_set *set, uint64_t table, enum access_kind kind);
+bool rw_set_add_all(struct rw_set *set, const struct rw_set *more, size_t exact_max);
 /* Records that some of the writes in F were rolled back. */
-void rw_set_undo(struct rw_set *f);
+void rw_set_undo(struct rw_set *set);
 
 /* True if the rows may be others when LATER runs before EARLIER. FOUND_OLDER is a set of tables: the keys
  * that LATER has found there are known not to be from EARLIER. */
@@ -59,8 +59,8 @@ bool rw_set_meets(const struct rw_set *a, enum access_kind kind, const struct rw
 /* True if A inserts a higher id into some table than B does. */
 bool rw_set_overtakes(const struct rw_set *a, const struct rw_set *b);
 /* True if F reads and changes no row, other than through constraints. */
-bool rw_set_only_inserts(const struct rw_set *f);
+bool rw_set_only_inserts(const struct rw_set *set);
 /* True if F reads the whole of a table that it writes. Two such transactions always depend on each other. */
-bool rw_set_scans_own_table(const struct rw_set *f);
+bool rw_set_scans_own_table(const struct rw_set *set);
 
 #endif

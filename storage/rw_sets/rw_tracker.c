@@ -45,14 +45,14 @@ static struct words words_in(const char *sql)
 /* ---- the schema ---- */
 
 /* Returns the position of the first object whose name is not below NAME. */
-static size_t first_of(const struct rw_tracker *f, uint64_t name)
+static size_t first_of(const struct rw_tracker *t, uint64_t name)
 {
-    size_t from = 0, to = f->count;
+    size_t from = 0, to = t->count;
 
     while (from < to) {
         size_t middle = (from + to) / 2;
 
-        if (f->object[middle].name < name) {
+        if (t->object[middle].name < name) {
             from = middle + 1;
         } else {
             to = middle;
@@ -61,54 +61,54 @@ static size_t first_of(const struct rw_tracker *f, uint64_t name)
     return from;
 }
 
-static struct schema_object *find_object(const struct rw_tracker *f, uint64_t name, enum object_kind kind)
+static struct schema_object *find_object(const struct rw_tracker *t, uint64_t name, enum object_kind kind)
 {
-    for (size_t i = first_of(f, name); i < f->count && f->object[i].name == name; i++) {
-        if (f->object[i].kind == kind) {
-            return &f->object[i];
+    for (size_t i = first_of(t, name); i < t->count && t->object[i].name == name; i++) {
+        if (t->object[i].kind == kind) {
+            return &t->object[i];
         }
     }
     return NULL;
 }
 
 /* SQL may be NULL, and is copied. */
-static int add_object(struct rw_tracker *f, uint64_t name, enum object_kind kind, uint64_t other,
+static int add_object(struct rw_tracker *t, uint64_t name, enum object_kind kind, uint64_t other,
                       const char *sql, struct error *e)
 {
     struct schema_object added = {name, kind, other, sql != NULL ? strdup(sql) : NULL, 0};
-    size_t place = first_of(f, name);
+    size_t place = first_of(t, name);
 
-    if ((sql != NULL && added.sql == NULL) || !array_grow(&f->object, f->count, &f->cap, sizeof added)) {
+    if ((sql != NULL && added.sql == NULL) || !array_grow(&t->object, t->count, &t->cap, sizeof added)) {
         free(added.sql);
         return error_set(e, Q_NOMEM, "out of memory for the schema");
     }
-    memmove(&f->object[place + 1], &f->object[place], (f->count++ - place) * sizeof added);
-    f->object[place] = added;
+    memmove(&t->object[place + 1], &t->object[place], (t->count++ - place) * sizeof added);
+    t->object[place] = added;
     return 0;
 }
 
-static int add_constraints(struct rw_tracker *f, uint64_t table, const char *sql, struct error *e)
+static int add_constraints(struct rw_tracker *t, uint64_t table, const char *sql, struct error *e)
 {
     struct words w = words_in(sql);
     bool has_action = sql_text_has(sql_text_whole(sql), "cascade set");
 
     while (words_advance(&w)) {
         if (token_is(&w.next, "conflict")) {
-            TRY(add_object(f, table, OBJECT_CLAUSE, 0, NULL, e));
+            TRY(add_object(t, table, OBJECT_CLAUSE, 0, NULL, e));
         } else if (token_is(&w.next, "references") && words_advance(&w)) {
-            TRY(add_object(f, table, OBJECT_PARENT, name_of(w.next), NULL, e));
-            TRY(has_action ? add_object(f, name_of(w.next), OBJECT_CHILD, table, NULL, e) : 0);
+            TRY(add_object(t, table, OBJECT_PARENT, name_of(w.next), NULL, e));
+            TRY(has_action ? add_object(t, name_of(w.next), OBJECT_CHILD, table, NULL, e) : 0);
         }
     }
     return 0;
 }
 
 /* The virtual tables are known already. */
-static int add_if_shadow(struct rw_tracker *f, const char *name, struct error *e)
+static int add_if_shadow(struct rw_tracker *t, const char *name, struct error *e)
 {
     const char *bar = strrchr(name, '_');
     const struct schema_object *owner =
-        bar != NULL ? find_object(f, rw_set_table(name, (size_t)(bar - name)), OBJECT_VIRTUAL) : NULL;
+        bar != NULL ? find_object(t, rw_set_table(name, (size_t)(bar - name)), OBJECT_VIRTUAL) : NULL;
 
     if (owner == NULL) {
         return 0;
@@ -119,31 +119,31 @@ static int add_if_shadow(struct rw_tracker *f, const char *name, struct error *e
     if (!has_ids && !token_is_one_of(&suffix, "config data docsize idx node parent segdir segments stat")) {
         return 0;
     }
-    return add_object(f, rw_set_table(name, strlen(name)), has_ids ? OBJECT_ID_SHADOW : OBJECT_SHADOW,
+    return add_object(t, rw_set_table(name, strlen(name)), has_ids ? OBJECT_ID_SHADOW : OBJECT_SHADOW,
                       owner->name, NULL, e);
 }
 
 /* SQLite names a selected rowid after the INTEGER PRIMARY KEY, or else "rowid". */
-static int add_table(struct rw_tracker *f, sqlite3 *db, const char *name, const char *rowid, struct error *e)
+static int add_table(struct rw_tracker *t, sqlite3 *db, const char *name, const char *rowid, struct error *e)
 {
     uint64_t table = rw_set_table(name, strlen(name));
     sqlite3_stmt *select = NULL;
 
     if (rowid == NULL) {
-        TRY(add_object(f, table, OBJECT_UNIQUE, 0, NULL, e));
-        return add_object(f, table, OBJECT_TABLE, 0, NULL, e);
+        TRY(add_object(t, table, OBJECT_UNIQUE, 0, NULL, e));
+        return add_object(t, table, OBJECT_TABLE, 0, NULL, e);
     }
     char *sql = sqlite3_mprintf("SELECT %s FROM main.\"%w\"", rowid, name);
     int rv = sql != NULL ? statement_new(db, sql, &select, e) : error_set(e, Q_NOMEM, "out of memory");
     const char *key = rv == 0 ? sqlite3_column_name(select, 0) : NULL;
     key = key == NULL || sqlite3_stricmp(key, "rowid") == 0 ? rowid : key;
-    rv = rv != 0 ? rv : add_object(f, table, OBJECT_TABLE, rw_set_table(key, strlen(key)), NULL, e);
+    rv = rv != 0 ? rv : add_object(t, table, OBJECT_TABLE, rw_set_table(key, strlen(key)), NULL, e);
     sqlite3_finalize(select);
     sqlite3_free(sql);
     return rv;
 }
 
-static int add_schema_row(struct rw_tracker *f, sqlite3 *db, const struct digest *digest, sqlite3_stmt *row,
+static int add_schema_row(struct rw_tracker *t, sqlite3 *db, const struct digest *digest, sqlite3_stmt *row,
                           struct error *e)
 {
     const char *type = (const char *)sqlite3_column_text(row, 0);
@@ -157,66 +157,66 @@ static int add_schema_row(struct rw_tracker *f, sqlite3 *db, const struct digest
     if (strcmp(type, "index") == 0) {
         bool is_unique = sqlite3_strnicmp(sql, "CREATE INDEX", 12) != 0;
 
-        return is_unique ? add_object(f, table, OBJECT_UNIQUE, 0, NULL, e) : 0;
+        return is_unique ? add_object(t, table, OBJECT_UNIQUE, 0, NULL, e) : 0;
     }
     if (strcmp(type, "trigger") == 0) {
-        return add_object(f, table,
+        return add_object(t, table,
                           definition_trigger(sql_text_whole(sql)) != TRIGGER_ON_CHANGE
                               ? OBJECT_INSERT_TRIGGER
                               : OBJECT_CHANGE_TRIGGER,
                           0, sql, e);
     }
     if (sqlite3_column_int64(row, 3) == 0) {
-        return add_object(f, table, strcmp(type, "view") == 0 ? OBJECT_VIEW : OBJECT_VIRTUAL, 0, sql, e);
+        return add_object(t, table, strcmp(type, "view") == 0 ? OBJECT_VIEW : OBJECT_VIRTUAL, 0, sql, e);
     }
-    TRY(add_if_shadow(f, name, e));
-    TRY(add_constraints(f, table, sql, e));
-    return add_table(f, db, name, digest_table_rowid(digest, name), e);
+    TRY(add_if_shadow(t, name, e));
+    TRY(add_constraints(t, table, sql, e));
+    return add_table(t, db, name, digest_table_rowid(digest, name), e);
 }
 
-void rw_tracker_close(struct rw_tracker *f)
+void rw_tracker_close(struct rw_tracker *t)
 {
-    for (size_t i = 0; i < f->count; i++) {
-        free(f->object[i].sql);
+    for (size_t i = 0; i < t->count; i++) {
+        free(t->object[i].sql);
     }
-    free(f->object);
-    f->object = NULL;
-    f->count = f->cap = 0;
-    f->knows_schema = false;
+    free(t->object);
+    t->object = NULL;
+    t->count = t->cap = 0;
+    t->knows_schema = false;
 }
 
-int rw_tracker_update(struct rw_tracker *f, sqlite3 *db, const struct digest *digest, struct error *e)
+int rw_tracker_update(struct rw_tracker *t, sqlite3 *db, const struct digest *digest, struct error *e)
 {
     sqlite3_stmt *rows = NULL;
 
-    if (f->knows_schema && f->schema == digest_schema_sum(digest)) {
+    if (t->knows_schema && t->schema == digest_schema_sum(digest)) {
         return 0;
     }
-    rw_tracker_close(f);
+    rw_tracker_close(t);
     int rv = statement_new(
         db, "SELECT type, tbl_name, ifnull(sql, ''), rootpage FROM main.sqlite_schema ORDER BY 4", &rows, e);
     while (statement_next(rows, "reading the schema", &rv, e)) {
-        rv = add_schema_row(f, db, digest, rows, e);
+        rv = add_schema_row(t, db, digest, rows, e);
     }
     sqlite3_finalize(rows);
-    f->knows_schema = rv == 0;
-    f->schema = digest_schema_sum(digest);
+    t->knows_schema = rv == 0;
+    t->schema = digest_schema_sum(digest);
     return rv != 0 && sql_error_is_node_failure((enum error_code)rv) ? rv : 0;
 }
 
 /* ---- reads ---- */
 
-static void add_text(struct rw_tracker *f, const char *sql, unsigned depth);
+static void add_text(struct rw_tracker *t, const char *sql, unsigned depth);
 
 /* True the first time that the current statement reaches O. A conflict clause also holds in the triggers of
  * its statement, so they are read again after the first clause. */
-static bool visit(struct rw_tracker *f, struct schema_object *o, unsigned depth)
+static bool visit(struct rw_tracker *t, struct schema_object *o, unsigned depth)
 {
-    uint64_t mark = 2 * f->statements + f->has_clause;
+    uint64_t mark = 2 * t->statements + t->has_clause;
     bool is_first = o->visited != mark;
 
     o->visited = mark;
-    f->into->is_unknown = f->into->is_unknown || depth == DEPTH_MAX;
+    t->into->is_unknown = t->into->is_unknown || depth == DEPTH_MAX;
     return is_first && depth < DEPTH_MAX;
 }
 
@@ -265,44 +265,44 @@ static bool names_one_row(struct words w, const struct schema_object *table, int
     return ends_condition(w);
 }
 
-static bool is_shadow(const struct rw_tracker *f, uint64_t name)
+static bool is_shadow(const struct rw_tracker *t, uint64_t name)
 {
-    return find_object(f, name, OBJECT_SHADOW) != NULL || find_object(f, name, OBJECT_ID_SHADOW) != NULL;
+    return find_object(t, name, OBJECT_SHADOW) != NULL || find_object(t, name, OBJECT_ID_SHADOW) != NULL;
 }
 
 /* A virtual table reads each table that its definition names, such as that of content=. */
-static void read_whole(struct rw_tracker *f, uint64_t name, unsigned depth)
+static void read_whole(struct rw_tracker *t, uint64_t name, unsigned depth)
 {
-    struct schema_object *view = find_object(f, name, OBJECT_VIEW);
-    struct schema_object *module = find_object(f, name, OBJECT_VIRTUAL);
+    struct schema_object *view = find_object(t, name, OBJECT_VIEW);
+    struct schema_object *module = find_object(t, name, OBJECT_VIRTUAL);
 
-    if (module != NULL || find_object(f, name, OBJECT_TABLE) != NULL) {
-        rw_set_add_table(f->into, name, ACCESS_READS);
+    if (module != NULL || find_object(t, name, OBJECT_TABLE) != NULL) {
+        rw_set_add_table(t->into, name, ACCESS_READS);
     }
-    if (view != NULL && visit(f, view, depth)) {
-        add_text(f, view->sql, depth + 1);
+    if (view != NULL && visit(t, view, depth)) {
+        add_text(t, view->sql, depth + 1);
     }
-    if (module != NULL && visit(f, module, depth)) {
+    if (module != NULL && visit(t, module, depth)) {
         for (struct words w = words_in(module->sql); words_advance(&w);) {
-            read_whole(f, name_of(w.next), depth + 1);
+            read_whole(t, name_of(w.next), depth + 1);
         }
     }
 }
 
 /* W is at a word that may name a table. IS_FIRST is true if it follows FROM or UPDATE. */
-static void add_read(struct rw_tracker *f, const struct words *w, bool is_first, unsigned depth)
+static void add_read(struct rw_tracker *t, const struct words *w, bool is_first, unsigned depth)
 {
     uint64_t name = name_of(w->next);
-    const struct schema_object *table = find_object(f, name, OBJECT_TABLE);
+    const struct schema_object *table = find_object(t, name, OBJECT_TABLE);
     int64_t id;
 
     if (token_begins(&w->next, "sqlite_") || token_begins(&w->next, "pragma_") ||
-        token_names(&w->next, "dbstat") || is_shadow(f, name)) {
-        f->into->is_unknown = true;
+        token_names(&w->next, "dbstat") || is_shadow(t, name)) {
+        t->into->is_unknown = true;
     } else if (table != NULL && is_first && names_one_row(*w, table, &id)) {
-        rw_set_add(f->into, name, ACCESS_READS, id, id);
+        rw_set_add(t->into, name, ACCESS_READS, id, id);
     } else {
-        read_whole(f, name, depth);
+        read_whole(t, name, depth);
     }
 }
 
@@ -318,18 +318,18 @@ struct write {
 
 /* Adds what the constraints and the triggers of W read. The hook shows nothing of a row that a conflict
  * clause skips. In a client's INSERT with one clause, the count of changes shows it. */
-static void add_write(struct rw_tracker *f, struct write w, unsigned depth)
+static void add_write(struct rw_tracker *t, struct write w, unsigned depth)
 {
-    struct rw_set *into = f->into;
-    bool is_virtual = find_object(f, w.table, OBJECT_VIRTUAL) != NULL;
+    struct rw_set *into = t->into;
+    bool is_virtual = find_object(t, w.table, OBJECT_VIRTUAL) != NULL;
 
-    w.clauses += find_object(f, w.table, OBJECT_CLAUSE) != NULL;
-    f->has_clause = f->has_clause || w.clauses > 0;
-    into->is_unknown = into->is_unknown || is_shadow(f, w.table);
-    if (f->has_clause && (depth > 0 || !w.inserts || w.clauses > 1 || w.has_condition || is_virtual)) {
+    w.clauses += find_object(t, w.table, OBJECT_CLAUSE) != NULL;
+    t->has_clause = t->has_clause || w.clauses > 0;
+    into->is_unknown = into->is_unknown || is_shadow(t, w.table);
+    if (t->has_clause && (depth > 0 || !w.inserts || w.clauses > 1 || w.has_condition || is_virtual)) {
         rw_set_add_table(into, w.table, ACCESS_READS);
         rw_set_add_table(into, w.table, ACCESS_FREES);
-    } else if (f->has_clause) {
+    } else if (t->has_clause) {
         rw_set_add_table(into, w.table, ACCESS_FINDS);
     }
     if (is_virtual) {
@@ -338,19 +338,19 @@ static void add_write(struct rw_tracker *f, struct write w, unsigned depth)
     if (w.inserts && depth > 0) {
         rw_set_add_table(into, w.table, ACCESS_TAKES_ID);
     }
-    bool changes = !w.inserts || f->has_clause;
-    f->inserts_into = depth == 0 && !changes ? w.table : 0;
-    for (size_t i = first_of(f, w.table); i < f->count && f->object[i].name == w.table; i++) {
-        struct schema_object *o = &f->object[i];
+    bool changes = !w.inserts || t->has_clause;
+    t->inserts_into = depth == 0 && !changes ? w.table : 0;
+    for (size_t i = first_of(t, w.table); i < t->count && t->object[i].name == w.table; i++) {
+        struct schema_object *o = &t->object[i];
         bool fires =
             (o->kind == OBJECT_INSERT_TRIGGER && w.inserts) || (o->kind == OBJECT_CHANGE_TRIGGER && changes);
 
         if (o->kind == OBJECT_PARENT) {
             rw_set_add_table(into, o->other, ACCESS_FINDS);
-        } else if (fires && visit(f, o, depth)) {
-            add_text(f, o->sql, depth + 1);
-        } else if (o->kind == OBJECT_CHILD && changes && visit(f, o, depth)) {
-            add_write(f, (struct write){.table = o->other}, depth + 1);
+        } else if (fires && visit(t, o, depth)) {
+            add_text(t, o->sql, depth + 1);
+        } else if (o->kind == OBJECT_CHILD && changes && visit(t, o, depth)) {
+            add_write(t, (struct write){.table = o->other}, depth + 1);
         }
     }
 }
@@ -387,7 +387,7 @@ static bool next_plain_word(struct words *w, const struct token *before, struct 
 }
 
 /* Reads one statement of W. In a trigger, the first one includes the head. */
-static void add_statement(struct rw_tracker *f, struct words *w, unsigned depth)
+static void add_statement(struct rw_tracker *t, struct words *w, unsigned depth)
 {
     struct token before = {.kind = TOKEN_OTHER}, earlier = before;
     struct write write = {.table = 0};
@@ -411,8 +411,8 @@ static void add_statement(struct rw_tracker *f, struct words *w, unsigned depth)
         /* The name of a full-text table among its columns is a command. */
         if (is_first || is_listed || token_is_one_of(&before, "join in") ||
             (write.inserts && name_of(w->next) == write.table &&
-             find_object(f, write.table, OBJECT_VIRTUAL) != NULL)) {
-            add_read(f, w, is_first, depth);
+             find_object(t, write.table, OBJECT_VIRTUAL) != NULL)) {
+            add_read(t, w, is_first, depth);
         }
         bool is_clause = token_is(&w->next, "conflict") && token_is(&before, "on");
         write.clauses += is_clause;
@@ -421,14 +421,14 @@ static void add_statement(struct rw_tracker *f, struct words *w, unsigned depth)
         has_source = has_source || token_is(&w->next, "from");
     }
     if (write.table != 0) {
-        add_write(f, write, depth);
+        add_write(t, write, depth);
     }
 }
 
-static void add_text(struct rw_tracker *f, const char *sql, unsigned depth)
+static void add_text(struct rw_tracker *t, const char *sql, unsigned depth)
 {
     for (struct words w = words_in(sql); w.at < w.end;) {
-        add_statement(f, &w, depth);
+        add_statement(t, &w, depth);
     }
 }
 
@@ -452,79 +452,79 @@ static bool has_joined_parameter(const char *sql, const char *end, bool *ret_sub
     return false;
 }
 
-void rw_tracker_statement(struct rw_tracker *f, sqlite3_stmt *statement)
+void rw_tracker_statement(struct rw_tracker *t, sqlite3_stmt *statement)
 {
     const char *sql = sqlite3_sql(statement), *end = sql + strlen(sql);
     enum verb verb = sql_text_verb(sql_text_whole(sql));
 
-    f->inserts_into = 0;
-    if (f->into->is_unknown || ((verb & VERBS_CONTROL) != 0 && verb != VERB_ROLLBACK)) {
+    t->inserts_into = 0;
+    if (t->into->is_unknown || ((verb & VERBS_CONTROL) != 0 && verb != VERB_ROLLBACK)) {
         return;
     }
     bool has_parameters = sqlite3_bind_parameter_count(statement) > 0, subtracts = false;
-    if (!f->knows_schema || (verb & (VERBS_QUERY | VERBS_CHANGE | VERB_WITH)) == 0 ||
+    if (!t->knows_schema || (verb & (VERBS_QUERY | VERBS_CHANGE | VERB_WITH)) == 0 ||
         (has_parameters && has_joined_parameter(sql, end, &subtracts))) {
-        f->into->is_unknown = true;
+        t->into->is_unknown = true;
         return;
     }
     bool needs_values = has_parameters && verb != VERB_INSERT;
     char *with_values = needs_values ? sqlite3_expanded_sql(statement) : NULL;
     bool uses_values = with_values != NULL && !(subtracts && strstr(with_values, "--") != NULL);
-    f->statements++;
-    f->has_clause = false;
-    add_text(f, uses_values ? with_values : sql, 0);
+    t->statements++;
+    t->has_clause = false;
+    add_text(t, uses_values ? with_values : sql, 0);
     sqlite3_free(with_values);
 }
 
 /* A statement that has met a duplicate also fails after further inserts. */
-void rw_tracker_failed(struct rw_tracker *f, int code)
+void rw_tracker_failed(struct rw_tracker *t, int code)
 {
     bool is_duplicate = code == SQLITE_CONSTRAINT_UNIQUE || code == SQLITE_CONSTRAINT_PRIMARYKEY;
 
-    f->has_failed = true;
-    if (is_duplicate && f->inserts_into != 0) {
-        rw_set_add_table(f->into, f->inserts_into, ACCESS_FINDS);
+    t->has_failed = true;
+    if (is_duplicate && t->inserts_into != 0) {
+        rw_set_add_table(t->into, t->inserts_into, ACCESS_FINDS);
     } else {
-        f->into->is_unknown = true;
+        t->into->is_unknown = true;
     }
 }
 
 /* ---- rows ---- */
 
-static void add_row(const struct rw_tracker *f, struct access access)
+static void add_row(const struct rw_tracker *t, struct access access)
 {
-    if (f->into != NULL) {
-        rw_set_add(f->into, access.table, access.kind, access.first, access.last);
+    if (t->into != NULL) {
+        rw_set_add(t->into, access.table, access.kind, access.first, access.last);
     }
-    if (f->noted != NULL) {
-        f->noted(f->ctx, &access);
+    if (t->noted != NULL) {
+        t->noted(t->ctx, &access);
     }
 }
 
 void rw_tracker_row(void *tracker, const char *table, int operation, int64_t before, int64_t after)
 {
-    const struct rw_tracker *f = tracker;
+    const struct rw_tracker *t = tracker;
 
-    if (f->into == NULL && f->noted == NULL) {
+    if (t->into == NULL && t->noted == NULL) {
         return;
     }
     uint64_t name = rw_set_table(table, strlen(table));
-    if (is_shadow(f, name)) {
-        const struct schema_object *of_ids = find_object(f, name, OBJECT_ID_SHADOW);
+    if (is_shadow(t, name)) {
+        const struct schema_object *of_ids = find_object(t, name, OBJECT_ID_SHADOW);
 
         if (of_ids != NULL && operation == SQLITE_INSERT) {
-            add_row(f, (struct access){of_ids->other, ACCESS_INSERTS, after, after});
+            add_row(t, (struct access){of_ids->other, ACCESS_INSERTS, after, after});
         }
         return;
     }
     if (operation != SQLITE_INSERT) {
-        add_row(f, (struct access){name, ACCESS_CHANGES, before, before});
+        add_row(t, (struct access){name, ACCESS_CHANGES, before, before});
     }
     if (operation == SQLITE_DELETE ||
-        (operation == SQLITE_UPDATE && (before != after || find_object(f, name, OBJECT_UNIQUE) != NULL))) {
-        add_row(f, (struct access){name, ACCESS_FREES, INT64_MIN, INT64_MAX});
+        (operation == SQLITE_UPDATE && (before != after || find_object(t, name, OBJECT_UNIQUE) != NULL))) {
+        add_row(t, (struct access){name, ACCESS_FREES, INT64_MIN, INT64_MAX});
     }
     if (operation == SQLITE_INSERT || (operation == SQLITE_UPDATE && before != after)) {
-        add_row(f, (struct access){name, ACCESS_INSERTS, after, after});
+        add_row(t, (struct access){name, ACCESS_INSERTS, after, after});
     }
 }

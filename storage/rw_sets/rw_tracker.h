@@ -35,13 +35,13 @@ struct rw_tracker {
 
 /* Reads the schema if it has changed. Call before each command that the finder is to follow, while the
  * authorizer trusts the caller. Errors: failures of this node. */
-int rw_tracker_update(struct rw_tracker *f, sqlite3 *db, const struct digest *digest, struct error *e);
-void rw_tracker_close(struct rw_tracker *f);
+int rw_tracker_update(struct rw_tracker *t, sqlite3 *db, const struct digest *digest, struct error *e);
+void rw_tracker_close(struct rw_tracker *t);
 
 /* Call if INTO is set: before the first step of a client's STATEMENT, which has its values; and when
  * a write has failed with SQLite's extended CODE. */
-void rw_tracker_statement(struct rw_tracker *f, sqlite3_stmt *statement);
-void rw_tracker_failed(struct rw_tracker *f, int code);
+void rw_tracker_statement(struct rw_tracker *t, sqlite3_stmt *statement);
+void rw_tracker_failed(struct rw_tracker *t, int code);
 /* The callback for digest_watch_rows(), with the finder as its context. */
 void rw_tracker_row(void *tracker, const char *table, int operation, int64_t before, int64_t after);
 

@@ -28,14 +28,14 @@ struct speculative_vfs {
     uint32_t sealed; /* the frames before the open transaction */
 };
 
-struct head_file {
+struct speculative_file {
     sqlite3_file base;
     struct speculative_vfs *vfs;
 };
 
 static struct speculative_vfs *vfs_of(sqlite3_file *f)
 {
-    return ((struct head_file *)(void *)f)->vfs;
+    return ((struct speculative_file *)(void *)f)->vfs;
 }
 
 static const struct page_layer *layer_of(const struct list *link)
@@ -233,7 +233,7 @@ static int open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int
     if ((flags & (SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_WAL)) == 0) {
         return vfs_layer_pass(&v->layer, name, file, flags, ret_flags);
     }
-    *(struct head_file *)(void *)file = (struct head_file){
+    *(struct speculative_file *)(void *)file = (struct speculative_file){
         .base.pMethods = (flags & SQLITE_OPEN_WAL) != 0 ? &wal_methods : &database_methods, .vfs = v};
     if (ret_flags != NULL) {
         *ret_flags = flags;
@@ -247,8 +247,8 @@ int speculative_vfs_new(const char *under, struct page_writer *pages, struct lis
     static const sqlite3_io_methods unused = {.iVersion = 0};
     struct vfs_layer *layer;
 
-    TRY(vfs_layer_new(sizeof(struct speculative_vfs), under, "head", open_file, sizeof(struct head_file),
-                      &unused, &layer, e));
+    TRY(vfs_layer_new(sizeof(struct speculative_vfs), under, "speculative", open_file,
+                      sizeof(struct speculative_file), &unused, &layer, e));
     layer->vfs.xDelete = idle_delete;
     layer->vfs.xAccess = idle_access;
     struct speculative_vfs *v = *ret_vfs = (struct speculative_vfs *)(void *)layer;

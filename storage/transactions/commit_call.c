@@ -7,7 +7,7 @@
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
 
-#define OTHER_WAYS                                                                                           \
+#define ALTERNATIVES                                                                                         \
     "call the procedure before BEGIN or after COMMIT, or send it with the other statements in one batch "    \
     "without PRAGMA or SAVEPOINT"
 
@@ -33,7 +33,7 @@ int commit_call_check(struct cursor sql, uint8_t command_version, struct error *
     if (!command_version_has(command_version, ABILITY_CALLS_AT_COMMIT)) {
         return error_set(
             e, Q_SQL,
-            "CALL does not work in an open transaction until all members run this release: " OTHER_WAYS);
+            "CALL does not work in an open transaction until all members run this release: " ALTERNATIVES);
     }
     if (!sql_text_next(&script, &statement) || !call_statement_read(statement, &call)) {
         return error_set(e, Q_SQL, "invalid: write CALL NAME or CALL NAME(ARGUMENT, ...)");
@@ -41,11 +41,11 @@ int commit_call_check(struct cursor sql, uint8_t command_version, struct error *
     if (call.explains || !stores_find_by_version(call.name, call.name_len, command_version, &procedure)) {
         return error_set(e, Q_SQL,
                          "CALL does not work in an open transaction, except for the procedures of the "
-                         "stores: " OTHER_WAYS);
+                         "stores: " ALTERNATIVES);
     }
     if (is_called_for_result(&procedure)) {
         return error_set(
-            e, Q_SQL, "CALL does not work in an open transaction for %.*s, which returns rows: " OTHER_WAYS,
+            e, Q_SQL, "CALL does not work in an open transaction for %.*s, which returns rows: " ALTERNATIVES,
             (int)procedure.name.n, procedure.name.p);
     }
     return 0;

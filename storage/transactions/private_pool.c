@@ -384,12 +384,12 @@ bool private_lease_pass_on(struct private_lease *from, struct private_lease *to)
 
     pthread_mutex_lock(&pool->lock);
     assert(!from->running && !to->running);
-    bool passes = from->connection != NULL && has_current_settings(from->connection->pin, pool->shared);
-    if (passes) {
+    bool can_pass_on = from->connection != NULL && has_current_settings(from->connection->pin, pool->shared);
+    if (can_pass_on) {
         attach_connection(to, detach_connection(from));
     }
     pthread_mutex_unlock(&pool->lock);
-    return passes;
+    return can_pass_on;
 }
 
 struct private_connection *private_lease_borrow_from(struct private_lease *lease, struct private_lease *from)

@@ -123,15 +123,15 @@ int private_run_hash(const struct private_run *r, struct private_connection *c,
                      struct error *e)
 {
     const struct outcome *o = &result->outcome;
-    bool is_done = o->end == OUTCOME_DONE;
-    struct cursor shown = is_done ? o->items : o->text;
+    bool succeeded = o->end == OUTCOME_DONE;
+    struct cursor shown = succeeded ? o->items : o->text;
     uint8_t prefix[COMMAND_SEED_BYTES + 4 + 8 + 8];
 
     memcpy(prefix, r->seed, COMMAND_SEED_BYTES);
-    put_le32(prefix + COMMAND_SEED_BYTES, is_done ? 0 : o->code);
-    put_le64(prefix + COMMAND_SEED_BYTES + 4, is_done ? o->rows_affected : UINT64_MAX);
-    put_le64(prefix + COMMAND_SEED_BYTES + 12, is_done ? (uint64_t)result->status.counters.last_rowid : 0);
-    if (is_done && cursor_left(&shown) > 0) {
+    put_le32(prefix + COMMAND_SEED_BYTES, succeeded ? 0 : o->code);
+    put_le64(prefix + COMMAND_SEED_BYTES + 4, succeeded ? o->rows_affected : UINT64_MAX);
+    put_le64(prefix + COMMAND_SEED_BYTES + 12, succeeded ? (uint64_t)result->status.counters.last_rowid : 0);
+    if (succeeded && cursor_left(&shown) > 0) {
         cursor_bytes(&shown, ITEM_HEADER_BYTES);
     }
     return private_connection_hash(c, cursor_of(prefix, sizeof prefix), shown, ret_hash, e);

@@ -5,169 +5,169 @@
 
 #include "base/object.h"
 
-static void shorten(struct statement_log *t, uint32_t count)
+static void shorten(struct statement_log *log, uint32_t count)
 {
-    assert(count <= t->count);
-    while (t->count > count) {
-        free(t->item[--t->count].tables);
-        t->statements.len = t->item[t->count].at;
+    assert(count <= log->count);
+    while (log->count > count) {
+        free(log->item[--log->count].tables);
+        log->statements.len = log->item[log->count].at;
     }
 }
 
-void statement_log_close(struct statement_log *t)
+void statement_log_close(struct statement_log *log)
 {
-    shorten(t, 0);
-    free(t->item);
-    free(t->savepoint);
-    buf_close(&t->statements);
+    shorten(log, 0);
+    free(log->item);
+    free(log->savepoint);
+    buf_close(&log->statements);
 }
 
-size_t statement_log_memory(const struct statement_log *t)
+size_t statement_log_memory(const struct statement_log *log)
 {
-    return t->statements.len + t->count * sizeof *t->item;
+    return log->statements.len + log->count * sizeof *log->item;
 }
 
-struct cursor statement_log_statement(const struct statement_log *t, uint32_t i)
+struct cursor statement_log_statement(const struct statement_log *log, uint32_t i)
 {
-    size_t end = i + 1 < t->count ? t->item[i + 1].at : t->statements.len;
+    size_t end = i + 1 < log->count ? log->item[i + 1].at : log->statements.len;
 
-    return cursor_of(t->statements.data + t->item[i].at, end - t->item[i].at);
+    return cursor_of(log->statements.data + log->item[i].at, end - log->item[i].at);
 }
 
 /* Adds item I to the totals of the kept statements if SIGN is 1, and subtracts it if SIGN is UINT64_MAX
  * (-1). */
-static void count_kept(struct statement_log *t, uint32_t i, uint64_t sign)
+static void count_kept(struct statement_log *log, uint32_t i, uint64_t sign)
 {
-    const struct statement_log_cost *cost = &t->item[i].cost;
-    const struct cursor statement = statement_log_statement(t, i);
+    const struct statement_log_cost *cost = &log->item[i].cost;
+    const struct cursor statement = statement_log_statement(log, i);
 
-    assert(t->item[i].kept);
-    assert(sign == 1 || t->kept > 0);
-    t->kept += (uint32_t)sign;
-    t->kept_bytes += sign * (cursor_left(&statement) + COMMAND_RECORD_BYTES);
-    t->cost.instructions += sign * cost->instructions;
-    t->cost.elapsed_ns += sign * cost->elapsed_ns;
-    t->cost.rows_affected += sign * cost->rows_affected;
-    t->cost.effect += sign * cost->effect;
+    assert(log->item[i].kept);
+    assert(sign == 1 || log->kept > 0);
+    log->kept += (uint32_t)sign;
+    log->kept_bytes += sign * (cursor_left(&statement) + COMMAND_RECORD_BYTES);
+    log->cost.instructions += sign * cost->instructions;
+    log->cost.elapsed_ns += sign * cost->elapsed_ns;
+    log->cost.rows_affected += sign * cost->rows_affected;
+    log->cost.effect += sign * cost->effect;
 }
 
-static void put_statement(const struct statement_log *t, struct shared_texts *texts, struct buf *out,
+static void put_statement(const struct statement_log *log, struct shared_texts *texts, struct buf *out,
                           struct cursor statement)
 {
-    if (t->shares_texts) {
+    if (log->shares_texts) {
         shared_texts_put(texts, out, statement);
     } else {
         buf_put_bytes(out, statement.p, cursor_left(&statement));
     }
 }
 
-int statement_log_add(struct statement_log *t, const struct statement_log_item *item, struct cursor statement,
-                      struct error *e)
+int statement_log_add(struct statement_log *log, const struct statement_log_item *item,
+                      struct cursor statement, struct error *e)
 {
-    size_t at = t->statements.len;
+    size_t at = log->statements.len;
 
-    t->statements.max = SIZE_MAX;
-    put_statement(t, &t->texts, &t->statements, statement);
-    if (t->statements.failed != Q_OK || !array_grow(&t->item, t->count, &t->cap, sizeof *t->item)) {
+    log->statements.max = SIZE_MAX;
+    put_statement(log, &log->texts, &log->statements, statement);
+    if (log->statements.failed != Q_OK || !array_grow(&log->item, log->count, &log->cap, sizeof *log->item)) {
         free(item->tables);
-        t->statements.len = at;
+        log->statements.len = at;
         return error_set(e, Q_NOMEM, "out of memory for the transaction");
     }
-    t->item[t->count] = *item;
-    t->item[t->count].replayed = item->cost;
-    t->item[t->count++].at = at;
-    t->unvalidated += item->is_unvalidated;
+    log->item[log->count] = *item;
+    log->item[log->count].replayed = item->cost;
+    log->item[log->count++].at = at;
+    log->unvalidated += item->is_unvalidated;
     if (item->kept) {
-        count_kept(t, t->count - 1, 1);
+        count_kept(log, log->count - 1, 1);
     }
     return 0;
 }
 
-void statement_log_adopt(struct statement_log *t)
+void statement_log_adopt(struct statement_log *log)
 {
-    for (uint32_t i = 0; i < t->count; i++) {
-        if (t->item[i].kept) {
-            count_kept(t, i, UINT64_MAX);
-            t->item[i].cost = t->item[i].replayed;
-            count_kept(t, i, 1);
+    for (uint32_t i = 0; i < log->count; i++) {
+        if (log->item[i].kept) {
+            count_kept(log, i, UINT64_MAX);
+            log->item[i].cost = log->item[i].replayed;
+            count_kept(log, i, 1);
         }
     }
 }
 
 /* ---- savepoints ---- */
 
-int statement_log_save(struct statement_log *t, uint64_t name, struct error *e)
+int statement_log_save(struct statement_log *log, uint64_t name, struct error *e)
 {
-    if (!array_grow(&t->savepoint, t->savepoints, &t->savepoint_cap, sizeof *t->savepoint)) {
+    if (!array_grow(&log->savepoint, log->savepoints, &log->savepoint_cap, sizeof *log->savepoint)) {
         return error_set(e, Q_NOMEM, "out of memory for a savepoint");
     }
-    t->savepoint[t->savepoints++] = (struct statement_log_savepoint){name, t->count};
+    log->savepoint[log->savepoints++] = (struct statement_log_savepoint){name, log->count};
     return 0;
 }
 
-size_t statement_log_find_savepoint(const struct statement_log *t, uint64_t name)
+size_t statement_log_find_savepoint(const struct statement_log *log, uint64_t name)
 {
-    size_t depth = t->savepoints;
+    size_t depth = log->savepoints;
 
-    while (depth > 0 && t->savepoint[depth - 1].name != name) {
+    while (depth > 0 && log->savepoint[depth - 1].name != name) {
         depth--;
     }
     return depth;
 }
 
-void statement_log_release(struct statement_log *t)
+void statement_log_release(struct statement_log *log)
 {
-    assert(t->savepoints > 0);
-    t->savepoints--;
+    assert(log->savepoints > 0);
+    log->savepoints--;
 }
 
-void statement_log_undo(struct statement_log *t)
+void statement_log_undo(struct statement_log *log)
 {
-    assert(t->savepoints > 0);
-    uint32_t *first = &t->savepoint[t->savepoints - 1].before;
+    assert(log->savepoints > 0);
+    uint32_t *first = &log->savepoint[log->savepoints - 1].before;
     bool has_undone = false;
 
-    for (uint32_t i = *first; i < t->count; i++) {
-        if (t->item[i].kept) {
-            count_kept(t, i, UINT64_MAX);
-            t->item[i].kept = false;
+    for (uint32_t i = *first; i < log->count; i++) {
+        if (log->item[i].kept) {
+            count_kept(log, i, UINT64_MAX);
+            log->item[i].kept = false;
             has_undone = true;
         }
     }
-    if (!t->has_results) {
-        shorten(t, *first);
+    if (!log->has_results) {
+        shorten(log, *first);
     } else if (has_undone) {
-        t->item[*first].saves++;
-        t->item[t->count - 1].undoes++;
+        log->item[*first].saves++;
+        log->item[log->count - 1].undoes++;
     }
-    *first = t->count; /* the rows are now what they were at the savepoint */
+    *first = log->count; /* the rows are now what they were at the savepoint */
 }
 
 /* ---- COMMIT ---- */
 
-static void put_kept(const struct statement_log *t, enum statement_log_kind kind, struct buf *command,
+static void put_kept(const struct statement_log *log, enum statement_log_kind kind, struct buf *command,
                      struct buf *records)
 {
     struct shared_texts texts = {.at = {0}};
 
-    for (uint32_t i = 0; i < t->count; i++) {
-        if (t->item[i].kept && t->item[i].kind == kind) {
-            put_statement(t, &texts, command, statement_log_statement(t, i));
-            command_put_record(records, &t->item[i].record);
+    for (uint32_t i = 0; i < log->count; i++) {
+        if (log->item[i].kept && log->item[i].kind == kind) {
+            put_statement(log, &texts, command, statement_log_statement(log, i));
+            command_put_record(records, &log->item[i].record);
         }
     }
 }
 
-void statement_log_put_commit(const struct statement_log *t, struct command_recorded recorded,
+void statement_log_put_commit(const struct statement_log *log, struct command_recorded recorded,
                               struct buf *command)
 {
     struct buf records = {.max = SIZE_MAX};
 
-    command_put_sql(command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, t->kept);
-    put_kept(t, LOGGED_WRITE, command, &records);
-    put_kept(t, LOGGED_CALL, command, &records);
+    command_put_sql(command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, log->kept);
+    put_kept(log, LOGGED_WRITE, command, &records);
+    put_kept(log, LOGGED_CALL, command, &records);
     recorded.records = cursor_of(records.data, records.len);
-    recorded.effect = t->cost.effect;
+    recorded.effect = log->cost.effect;
     command_add_recorded(command, &recorded);
     command->failed = records.failed != Q_OK ? records.failed : command->failed;
     buf_close(&records);

@@ -62,30 +62,30 @@ struct statement_log {
     size_t cap, savepoint_cap;
 };
 
-void statement_log_close(struct statement_log *t);
+void statement_log_close(struct statement_log *log);
 /* Returns the trail's size in bytes. */
-size_t statement_log_memory(const struct statement_log *t);
+size_t statement_log_memory(const struct statement_log *log);
 /* Returns the statement of item I, encoded as in a command. Borrowed until the trail changes. */
-struct cursor statement_log_statement(const struct statement_log *t, uint32_t i);
+struct cursor statement_log_statement(const struct statement_log *log, uint32_t i);
 
 /* Takes ownership of ITEM's tables. Errors: Q_NOMEM. */
-int statement_log_add(struct statement_log *t, const struct statement_log_item *item, struct cursor statement,
-                      struct error *e);
+int statement_log_add(struct statement_log *log, const struct statement_log_item *item,
+                      struct cursor statement, struct error *e);
 /* Makes the costs of the last replay the costs of the kept items. */
-void statement_log_adopt(struct statement_log *t);
+void statement_log_adopt(struct statement_log *log);
 
 /* Errors: Q_NOMEM. */
-int statement_log_save(struct statement_log *t, uint64_t name, struct error *e);
+int statement_log_save(struct statement_log *log, uint64_t name, struct error *e);
 /* Returns the depth, from 1, of the innermost savepoint with this NAME, or 0 if there is none. */
-size_t statement_log_find_savepoint(const struct statement_log *t, uint64_t name);
+size_t statement_log_find_savepoint(const struct statement_log *log, uint64_t name);
 /* Ends the innermost savepoint. */
-void statement_log_release(struct statement_log *t);
+void statement_log_release(struct statement_log *log);
 /* Rolls back to the innermost savepoint, which stays open. */
-void statement_log_undo(struct statement_log *t);
+void statement_log_undo(struct statement_log *log);
 
 /* Writes the COMMIT of the kept statements, with the calls last. The caller sets all of RECORDED but records
  * and effect. */
-void statement_log_put_commit(const struct statement_log *t, struct command_recorded recorded,
+void statement_log_put_commit(const struct statement_log *log, struct command_recorded recorded,
                               struct buf *command);
 
 #endif

@@ -375,7 +375,7 @@ static bool reads_row(const struct rw_set *f, const char *name, int64_t id)
 
 /* Foreign keys are off, because a footprint does not count the lookup of a key as a read. Each constant id is
  * 7, so only a statement that scans can depend on row 8. */
-GENERATED_TEST(a_footprint_has_each_row_that_the_program_may_read)
+GENERATED_TEST(a_read_set_has_each_row_that_the_program_may_read)
 {
     struct rw_tracker tracker = {.into = NULL};
     unsigned narrow = 0;

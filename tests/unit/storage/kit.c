@@ -325,10 +325,10 @@ struct speculative_limits kit_wide_limits(void)
         .write = {.elapsed_ns = UINT64_MAX, .memory = 1 << 26, .bytes = 1 << 30}, .free_bytes = UINT64_MAX};
 }
 
-struct speculative_outcome kit_run_speculatively(struct kit *k, unsigned ahead,
+struct speculative_outcome kit_run_speculatively(struct kit *k, unsigned pending,
                                                  const struct speculative_limits *limits, struct buf *entry)
 {
-    struct store_entry run = {.index = kit_position(k).index + ahead + 1, .term = k->term};
+    struct store_entry run = {.index = kit_position(k).index + pending + 1, .term = k->term};
     struct buf bytes = new_buf();
     struct speculative_outcome outcome;
     struct error e;

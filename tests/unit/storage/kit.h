@@ -89,7 +89,7 @@ void kit_begin(struct kit *k);
 struct speculative_limits kit_wide_limits(void);
 /* Runs the entry at the head, behind AHEAD pending ones, and begins the next. Appends its bytes to ENTRY,
  * unless that is NULL. */
-struct speculative_outcome kit_run_speculatively(struct kit *k, unsigned ahead,
+struct speculative_outcome kit_run_speculatively(struct kit *k, unsigned pending,
                                                  const struct speculative_limits *limits, struct buf *entry);
 /* The result of command I of the last entry. */
 const char *kit_result(struct kit *k, unsigned i);

@@ -145,16 +145,16 @@ KIT_TEST(a_concurrent_transaction_leaves_the_shared_thread_to_count_a_large_tabl
     open_transaction_free(c.transaction);
 }
 
-TEST_CASE(the_hash_of_an_answer_depends_on_the_seed_of_its_transaction)
+TEST_CASE(the_hash_of_a_result_depends_on_the_seed_of_its_transaction)
 {
     static const uint8_t seeds[][COMMAND_SEED_BYTES] = {{1}, {1}, {2}};
-    const struct stream_result answer = {.outcome = {.end = OUTCOME_DONE, .rows_affected = 1}};
+    const struct stream_result result = {.outcome = {.end = OUTCOME_DONE, .rows_affected = 1}};
     struct private_connection *c = calloc(1, sizeof *c);
     uint8_t hash[3][PRIVATE_HASH_BYTES];
     struct error e;
 
     for (unsigned i = 0; i < 3; i++) {
-        assert_int_equal(private_run_hash(&(struct private_run){.seed = seeds[i]}, c, &answer, hash[i], &e),
+        assert_int_equal(private_run_hash(&(struct private_run){.seed = seeds[i]}, c, &result, hash[i], &e),
                          0);
     }
 
@@ -163,7 +163,7 @@ TEST_CASE(the_hash_of_an_answer_depends_on_the_seed_of_its_transaction)
     private_connection_free(c);
 }
 
-KIT_TEST(a_transaction_goes_on_after_the_wal_has_begun_anew, open_bank)
+KIT_TEST(a_transaction_continues_after_the_wal_has_restarted, open_bank)
 {
     struct client c = begin(k->s, true);
     ask(&c, "UPDATE account SET balance = 1; SAVEPOINT s; UPDATE account SET balance = 2");
@@ -181,7 +181,7 @@ KIT_TEST(a_transaction_goes_on_after_the_wal_has_begun_anew, open_bank)
 
 /* The WAL index has a region for each 4,096 pages, and the second transaction gets the connection of the
  * first. */
-KIT_TEST(a_connection_forgets_the_index_of_a_long_wal_that_has_begun_anew, open_bank)
+KIT_TEST(a_connection_forgets_the_index_of_a_long_wal_that_has_restarted, open_bank)
 {
     RUN(k, "INSERT INTO journal VALUES (zeroblob(18000000))", "UPDATE account SET balance = 1");
     struct client c = begin(k->s, false);
@@ -372,7 +372,7 @@ KIT_TEST(only_a_migration_may_change_more_pages_than_fit_into_its_memory, open_b
     expect_read(k, "SELECT sum(balance) FROM account", "rows ... | 30300");
 }
 
-KIT_TEST(a_write_that_passes_over_a_large_table_makes_a_migration, open_bank_with_small_cache)
+KIT_TEST(a_write_that_scans_a_large_table_makes_a_migration, open_bank_with_small_cache)
 {
     struct client c = begin_within(k->s, true, SMALL_MEMORY);
     assert_int_equal(ask(&c, "UPDATE account SET balance = 7 WHERE id = 1; SELECT sum(balance) FROM account"),
@@ -385,7 +385,7 @@ KIT_TEST(a_write_that_passes_over_a_large_table_makes_a_migration, open_bank_wit
     open_transaction_free(c.transaction);
 }
 
-KIT_TEST(a_migration_takes_back_more_pages_than_fit_into_its_memory, open_bank_with_small_cache)
+KIT_TEST(a_migration_rolls_back_more_pages_than_fit_into_its_memory, open_bank_with_small_cache)
 {
     struct client c = begin_within(k->s, true, SMALL_MEMORY);
     assert_int_equal(ask(&c, "CREATE TABLE new (x); UPDATE account SET balance = 1"), 0);

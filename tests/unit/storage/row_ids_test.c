@@ -3,11 +3,11 @@
 
 #include "tests/unit/test.h"
 
-static void change_and_insert(struct rw_set *f, int64_t account, int64_t id)
+static void change_and_insert(struct rw_set *set, int64_t account, int64_t id)
 {
-    assert_true(rw_set_add(f, rw_set_table("accounts", 8), ACCESS_READS, account, account));
-    assert_true(rw_set_add(f, rw_set_table("accounts", 8), ACCESS_CHANGES, account, account));
-    assert_true(rw_set_add(f, rw_set_table("history", 7), ACCESS_INSERTS, id, id));
+    assert_true(rw_set_add(set, rw_set_table("accounts", 8), ACCESS_READS, account, account));
+    assert_true(rw_set_add(set, rw_set_table("accounts", 8), ACCESS_CHANGES, account, account));
+    assert_true(rw_set_add(set, rw_set_table("history", 7), ACCESS_INSERTS, id, id));
 }
 
 /* The commits change the accounts 10, 20, 30 and so on. */

@@ -205,7 +205,7 @@ struct search {
     char order[CLIENTS * (LINES + 1) + 1]; /* the clients of the steps so far, as letters */
 };
 
-static void judge(const struct search *s)
+static void check_outcome(const struct search *s)
 {
     const char *query = s->play->is_independent ? ALL_ROWS("v") : ALL_ROWS("id");
     struct client client[CLIENTS] = {{.next = 0}};
@@ -241,7 +241,7 @@ static void try_each_step(struct search *s, unsigned steps)
         }
     }
     if (is_whole) {
-        judge(s);
+        check_outcome(s);
     }
 }
 

@@ -244,7 +244,7 @@ static void run_seed(uint64_t seed, uint8_t command_version, struct totals *tota
 
 static uint64_t first_seed = 1, seeds = 6;
 
-static void a_leader_that_runs_ahead_equals_a_follower_and_a_node_that_has_just_started(void **state)
+static void a_leader_that_runs_speculatively_equals_a_follower_and_a_node_that_has_just_started(void **state)
 {
     struct totals totals = {0};
 
@@ -256,7 +256,7 @@ static void a_leader_that_runs_ahead_equals_a_follower_and_a_node_that_has_just_
 }
 
 /* Entries of this command version run on the system's SQLite, which has no head. */
-static void a_leader_that_takes_each_run_back_equals_them_too(void **state)
+static void a_leader_that_rolls_each_run_back_equals_them_too(void **state)
 {
     struct totals totals = {0};
 
@@ -271,8 +271,8 @@ static void a_leader_that_takes_each_run_back_equals_them_too(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_leader_that_runs_ahead_equals_a_follower_and_a_node_that_has_just_started),
-        cmocka_unit_test(a_leader_that_takes_each_run_back_equals_them_too),
+        cmocka_unit_test(a_leader_that_runs_speculatively_equals_a_follower_and_a_node_that_has_just_started),
+        cmocka_unit_test(a_leader_that_rolls_each_run_back_equals_them_too),
     };
 
     first_seed = argc > 1 ? strtoull(argv[1], NULL, 10) : first_seed;

@@ -266,7 +266,7 @@ SCENE_TEST(no_client_finds_the_table_of_the_page_writer)
 
 /* ---- limits ---- */
 
-SCENE_TEST(a_write_without_an_end_is_refused_at_its_time)
+SCENE_TEST(an_endless_write_is_refused_at_its_time_limit)
 {
     s->limits.write.elapsed_ns = 1000 * MS;
     expect_refused(s, ENDLESS "INSERT INTO t (a) SELECT x FROM c", Q_SQL, "more than 1000 ms");
@@ -296,7 +296,7 @@ SCENE_TEST(the_time_limit_covers_a_trigger_on_the_feed_of_a_put)
     assert_true(s->ran.cost.too_long);
 }
 
-SCENE_TEST(the_command_that_passes_its_own_time_is_named)
+SCENE_TEST(the_command_that_exceeds_its_own_time_is_named)
 {
     s->limits.command_ns = (const uint64_t[]){UINT64_MAX, 100 * MS, UINT64_MAX};
     kit_add(&s->k, EXECUTE("INSERT INTO log " ENDLESS "SELECT x FROM c LIMIT 1000"));
@@ -309,7 +309,7 @@ SCENE_TEST(the_command_that_passes_its_own_time_is_named)
     assert_int_equal(s->ran.position, 1);
 }
 
-SCENE_TEST(a_write_that_passes_the_limit_of_instructions_is_refused)
+SCENE_TEST(a_write_that_exceeds_the_limit_of_instructions_is_refused)
 {
     s->k.instructions_max = 100000;
 
@@ -334,11 +334,11 @@ SCENE_TEST(a_write_can_be_stopped_at_any_place)
     kit_execute(&s->k, "INSERT INTO t (a) VALUES (1), (2), (3)");
     expect_write(&s->k, "CALL changes.enable('t')", "rows position | ...");
     for (unsigned i = 0; i < sizeof writes / sizeof writes[0]; i++) {
-        uint64_t looks = 0;
+        uint64_t polls = 0;
 
         do {
-            looks += 1 + looks / 64;
-            s->limits.write.elapsed_ns = looks * MS;
+            polls += 1 + polls / 64;
+            s->limits.write.elapsed_ns = polls * MS;
         } while (!passes(s, writes[i]) && s->ran.cost.too_long);
         assert_in_range(s->ran.end, SPECULATIVE_PENDING, SPECULATIVE_PASSED);
         expect_read(&s->k, "SELECT count(*) FROM t", "rows count(*) | 3");
@@ -429,7 +429,7 @@ SCENE_TEST(each_step_of_a_load_can_be_stopped_at_any_place)
 /* Such a run also stops in a write to the WAL, of which SQLite keeps the error for a while. */
 static void stop_runs_while_the_cache_spills(struct scene *s)
 {
-    uint64_t looks = 0;
+    uint64_t polls = 0;
 
     s->k.config.cache_bytes = 16 * 1024;
     kit_reopen(&s->k);
@@ -440,8 +440,8 @@ static void stop_runs_while_the_cache_spills(struct scene *s)
                        "INSERT INTO t (a, b) " ENDLESS "SELECT 'row ' || x, x FROM c LIMIT 1000;"
                        "INSERT INTO words (words) VALUES ('rebuild')");
     do {
-        looks += 1 + looks / 64;
-        s->limits.write.elapsed_ns = looks * MS;
+        polls += 1 + polls / 64;
+        s->limits.write.elapsed_ns = polls * MS;
         expect_next_write_to_work(s);
     } while (!passes(s, "DELETE FROM t WHERE id % 3 = 1") && s->ran.cost.too_long);
     assert_in_range(s->ran.end, SPECULATIVE_PENDING, SPECULATIVE_PASSED);
@@ -617,7 +617,7 @@ SCENE_TEST(a_read_that_needs_too_much_memory_fails_and_the_next_works)
     assert_true(kit_can_read(&s->k, QUERY("SELECT length(randomblob(6000000))")));
 }
 
-SCENE_TEST(who_asks_can_end_it)
+SCENE_TEST(the_caller_can_cancel_a_run)
 {
     static atomic_bool ends = true;
 
@@ -678,7 +678,7 @@ SCENE_TEST(a_write_that_is_large_only_by_the_pending_entry_before_it_is_refused)
     expect_read(&s->k, "SELECT id FROM p", "rows id:INTEGER | 2000000");
 }
 
-static void expect_refusal_for_room(struct scene *s)
+static void expect_refusal_for_space(struct scene *s)
 {
     static const char many[] = ENDLESS "INSERT INTO t (a) SELECT randomblob(1000) FROM c LIMIT 2000";
     struct stat wal;
@@ -693,17 +693,17 @@ static void expect_refusal_for_room(struct scene *s)
     assert_in_range(wal.st_size, 0, 1000 * 1000);
 }
 
-SCENE_TEST(a_write_that_needs_too_much_room_is_refused)
+SCENE_TEST(a_write_that_needs_too_much_space_is_refused)
 {
-    expect_refusal_for_room(s);
+    expect_refusal_for_space(s);
 }
 
-SCENE_TEST_UNDER(a_write_that_needs_too_much_room_is_refused_without_a_head, COMMAND_VERSION_3)
+SCENE_TEST_UNDER(a_write_that_needs_too_much_space_is_refused_without_a_speculative_state, COMMAND_VERSION_3)
 {
-    expect_refusal_for_room(s);
+    expect_refusal_for_space(s);
 }
 
-SCENE_TEST(a_table_can_be_dropped_with_little_room)
+SCENE_TEST(a_table_can_be_dropped_with_little_space)
 {
     kit_execute(&s->k, ENDLESS "INSERT INTO log SELECT randomblob(1000) FROM c LIMIT 3000");
     store_save_room(s->k.s, true);
@@ -713,7 +713,7 @@ SCENE_TEST(a_table_can_be_dropped_with_little_room)
     assert_in_range(s->ran.cost.bytes, 1, 200 * 1000);
 }
 
-SCENE_TEST(a_drop_that_may_save_room_takes_little)
+SCENE_TEST(a_drop_that_may_save_space_takes_little)
 {
     kit_execute(&s->k, ENDLESS "INSERT INTO t (a) SELECT randomblob(1000) FROM c LIMIT 3000");
     s->limits.write.bytes = MIB;
@@ -815,7 +815,7 @@ TEST_CASE(thousands_of_named_parameters_compile_slowly)
 
 /* ---- the estimates in entries of 0.4.0 ---- */
 
-SCENE_TEST(a_command_over_the_budget_of_its_entry_is_not_done)
+SCENE_TEST(a_command_over_the_budget_of_its_entry_is_not_executed)
 {
     kit_add(&s->k, put_command("n", "k", "v", KV_ALWAYS, 0));
     kit_add(

@@ -29,7 +29,7 @@ static void open_shop(struct kit *k)
     kit_put(k, "test", "k", "10");
 }
 
-static void open_by_rules_2(struct kit *k)
+static void open_at_version_2(struct kit *k)
 {
     kit_open_file(k);
     k->command_version = COMMAND_VERSION_2;
@@ -158,7 +158,7 @@ KIT_TEST(a_commit_that_would_store_other_values_stores_nothing, open_shop)
     }
 }
 
-KIT_TEST(a_commit_of_all_kinds_of_statements_is_done, open_shop)
+KIT_TEST(a_commit_of_all_kinds_of_statements_succeeds, open_shop)
 {
     static const char *const statements[] = {
         "CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT, at DEFAULT CURRENT_TIMESTAMP, n REAL)",
@@ -190,7 +190,7 @@ KIT_TEST(a_commit_of_all_kinds_of_statements_is_done, open_shop)
     expect_read(k, "SELECT x FROM t", "rows x | 7");
 }
 
-KIT_TEST(a_transaction_is_checked_if_the_rules_are_raised_before_its_commit, open_by_rules_2)
+KIT_TEST(a_transaction_is_checked_if_the_command_version_is_raised_before_its_commit, open_at_version_2)
 {
     struct client c = begin(k, true);
     ask(&c, "INSERT INTO t VALUES (1)");
@@ -208,7 +208,7 @@ KIT_TEST(a_transaction_is_checked_if_the_rules_are_raised_before_its_commit, ope
     expect_read(k, "SELECT x FROM t", "rows x | 1 | 3");
 }
 
-KIT_TEST(by_older_rules_the_leader_refuses_a_commit_whose_store_has_changed, open_by_rules_2)
+KIT_TEST(under_an_older_version_the_leader_refuses_a_commit_whose_store_has_changed, open_at_version_2)
 {
     struct client c = begin(k, true);
     assert_int_equal(ask(&c, "INSERT INTO t " KEY " RETURNING x"), 10);
@@ -249,7 +249,7 @@ KIT_TEST(a_transaction_that_has_read_a_store_fails_if_that_has_changed_and_its_s
     }
 }
 
-KIT_TEST(a_transaction_goes_on_if_only_stores_have_changed_that_it_has_not_read, open_shop)
+KIT_TEST(a_transaction_continues_if_only_stores_have_changed_that_it_has_not_read, open_shop)
 {
     RUN(k, "CALL queue.put('q', 'a')");
     struct client c = begin(k, true);
@@ -297,7 +297,7 @@ KIT_TEST(a_dry_run_leaves_no_rank, open_shop)
     expect_default_rank(k);
 }
 
-KIT_TEST(a_dry_run_leaves_no_rank_by_older_rules, open_by_rules_2)
+KIT_TEST(a_dry_run_leaves_no_rank_under_an_older_version, open_at_version_2)
 {
     dry_run(k, EXECUTE(SET_RANK));
 
@@ -321,7 +321,7 @@ KIT_TEST(a_command_that_fails_leaves_no_rank_to_the_next_in_its_entry, open_shop
     expect_answer(k, REQUEST(failures[0], BEST), "error ...; rows rowid... | 1");
 }
 
-KIT_TEST(a_setting_that_older_rules_have_left_goes_when_they_are_raised, open_by_rules_2)
+KIT_TEST(a_setting_that_an_older_version_has_left_goes_when_the_version_is_raised, open_at_version_2)
 {
     expect_write(k, SET_RANK "; INSERT INTO t VALUES (1), (1)", "error ...");
     expect_answer(k, REQUEST(BEST), "rows rowid... | 2");
