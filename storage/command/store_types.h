@@ -170,7 +170,7 @@ struct write_cost {
 /* The position of the work that an entry does besides its commands. */
 #define SPECULATIVE_NO_COMMAND UINT32_MAX
 
-/* The limits of an entry at the head. Its header has that of instructions. */
+/* The limits of an entry's speculative run. Its header has the limit of instructions. */
 struct speculative_limits {
     /* The memory is for each command, and the bytes are for all together. The time is for the work besides
      * the commands. */
@@ -183,14 +183,12 @@ struct speculative_limits {
 
 enum speculative_end {
     SPECULATIVE_PENDING, /* it has run, and the next entry can run behind it */
-    SPECULATIVE_PASSED,  /* it has run, but its pages were not kept: the next entry waits until it is applied
-                          */
+    SPECULATIVE_PASSED,  /* it has run without keeping its pages: the next waits until it is applied */
     /* After the other ends it must not go into the log. */
     SPECULATIVE_REFUSED,   /* it has passed a limit */
     SPECULATIVE_NOT_ALONE, /* a command needs an entry of its own: it rolls back, or has a large result */
     SPECULATIVE_TOO_EARLY, /* the entries before it must be applied first */
-    SPECULATIVE_CHANGES_SQLITE, /* its header changes the SQLite, so an entry without a client must come first
-                                 */
+    SPECULATIVE_CHANGES_SQLITE, /* its header changes the SQLite: an entry without a client must come first */
 };
 
 struct speculative_outcome {

@@ -39,7 +39,7 @@ enum stream_failure {
     STREAM_NOT_BEGUN, /* its BEGIN or SAVEPOINT has failed. Nodes without ABILITY_KEPT_FAILURES refuse it */
     /* Only of concurrent and deferred transactions. */
     STREAM_CONFLICT,     /* a statement has another answer now */
-    STREAM_LOCK_TIMEOUT, /* it needed the turn, and has waited for too long */
+    STREAM_LOCK_TIMEOUT, /* it needed the write lock, and has waited for too long */
     STREAM_ENDED,        /* by an operator. Nodes without ABILITY_LONG_WRITES refuse it */
     STREAM_ORPHANED,     /* its predecessor has failed. Nodes without ABILITY_FAILED_PREDECESSOR refuse it */
     STREAM_FAILURES

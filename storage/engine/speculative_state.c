@@ -55,7 +55,7 @@ static void hold_ids_clock(const struct speculative_state *s)
     row_ids_hold_clock(s->shared->row_ids, first != NULL ? &first->ids : NULL);
 }
 
-/* Its caches and its digest are those of a state that is gone. */
+/* Call it when the writer's caches and digest describe a state that was dropped. */
 static void close_writer(struct speculative_state *s)
 {
     writer_free(s->writer);
@@ -118,10 +118,11 @@ const struct store_position *speculative_state_position(const struct speculative
     return list_empty(&s->pending) ? &s->stored.position : &pending_of(s->pending.prev)->news.position;
 }
 
-/* ---- before the log ---- */
+/* ---- before the entry is appended ---- */
 
-/* The writer has committed ENTRY. Returns false if P cannot be kept. While a layer is stored, its temporary
- * file and the WAL both have its pages. */
+/* Makes P the pending entry for ENTRY, which the writer has just committed to its private WAL. Returns false
+ * if memory or disk space is lacking: while a layer is stored, its temporary file and the real WAL both
+ * contain its pages. */
 static bool keep(struct speculative_state *s, struct pending *p, const struct store_entry *entry,
                  const struct speculative_limits *limits, const struct write_cost *cost)
 {
@@ -191,13 +192,12 @@ int speculative_state_run(struct speculative_state *s, const struct store_entry 
     return rv;
 }
 
-/* ---- after the commit ---- */
+/* ---- after the entry is committed ---- */
 
-/* Index and term do not prove that an entry is the one that has run:
- * 1. The leader runs a batch as entry 42.
- * 2. It appends a change of the configuration as entry 42, in the same term.
- * An entry whose new row ids went unnoted must be applied again, too, if a transaction now depends on them.
- */
+/* True if P can be stored instead of applying ENTRY. Index and term do not prove that they are the same:
+ *     1. The leader runs a batch as entry 42.
+ *     2. It appends a change of the configuration as entry 42, in the same term.
+ * An entry must also be applied again if its new row ids were not noted, and ids are watched now. */
 static bool is_run_of(const struct speculative_state *s, const struct pending *p,
                       const struct store_entry *entry)
 {

@@ -327,8 +327,8 @@ static int use_writer(struct store *s, struct error *e)
     return writer_new_beside(&s->config, &s->place, &s->shared, WRITER_APPLIES, &s->writer, e);
 }
 
-/* Replaces the ordinary writer by the head. Returns false if there is none: only the pinned SQLite can write
- * pages. */
+/* Replaces the ordinary writer by the speculative state. Returns false if there is none: only the pinned
+ * SQLite can write pages. */
 static bool use_speculative_state(struct store *s)
 {
     struct speculative_state *speculative = NULL;
@@ -823,7 +823,7 @@ int store_apply(struct store *s, uint64_t index, uint64_t term, const void *p, s
     return store_apply_some(s, &entry, 1, results, &applied, e);
 }
 
-/* Without a head, the ordinary writer runs the entry and rolls it back. */
+/* Without a speculative state, the ordinary writer runs the entry and rolls it back. */
 static int run_and_take_back(struct store *s, const struct store_entry *entry,
                              const struct speculative_limits *limits, struct speculative_outcome *ret_outcome,
                              struct error *e)

@@ -71,7 +71,7 @@ void writer_keep_wal(struct writer *w);
 int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned count, struct buf *results,
                       unsigned *ret_applied, struct error *e);
 /* Ends with SPECULATIVE_PASSED, SPECULATIVE_REFUSED or SPECULATIVE_NOT_ALONE. If the entry passes, a writer
- * at the head commits it and appends its results. The other writer rolls it back in any case. */
+ * with WRITER_SPECULATES commits it and appends its results. The other writer rolls it back in any case. */
 int writer_run_speculatively(struct writer *w, const struct store_entry *entry,
                              const struct speculative_limits *limits, struct buf *results,
                              struct speculative_outcome *ret_outcome, struct error *e);

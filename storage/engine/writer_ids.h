@@ -1,5 +1,6 @@
 /* writer_ids: tells the leader's counters of row ids (row_ids.h) what the writer does: each new id, and the
- * footprint of each command that the leader has not noted before. It does nothing unless ids are watched.
+ * read and write set of each command that the leader has not noted before. It does nothing unless ids are
+ * watched.
  *
  * Threads: that of the writer. */
 #ifndef QUORATE_STORAGE_ENGINE_WRITER_IDS_H

@@ -31,7 +31,7 @@ struct sql {
     struct budget *budget;
     struct kept_statements *kept;      /* statement cache, which needs DIGEST; or NULL */
     struct given_ids *ids;             /* NULL on a reader, and without ABILITY_GIVEN_IDS */
-    struct rw_tracker *tracker;        /* NULL unless the statements are added to a footprint */
+    struct rw_tracker *tracker;        /* NULL unless a read and write set is recorded */
     struct shadow_guard *shadows;      /* NULL unless the command is not in the log yet */
     uint8_t command_version;           /* of the running command (abilities.h); 0 on a reader */
     const struct store_config *config; /* for its clock */

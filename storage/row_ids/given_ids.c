@@ -18,7 +18,7 @@ struct id_table {
     bool is_rtree, has_trigger;
     bool has_before_trigger; /* one fires before an INSERT */
     bool is_in_trigger;      /* a trigger of any table names it */
-    sqlite3_stmt *highest;   /* the highest id up to ?1, and the highest that AUTOINCREMENT has given */
+    sqlite3_stmt *highest;   /* selects the highest id up to ?1, and the counter of AUTOINCREMENT */
 };
 
 /* ---- describing a table ---- */
@@ -209,7 +209,8 @@ void given_ids_close(struct given_ids *ids)
 
 static int find_table(struct given_ids *ids, struct cursor name, struct id_table **ret_table, struct error *e)
 {
-    uint64_t schema = digest_schema_sum(ids->digest) + digest_command_version(ids->digest); /* both decide */
+    /* Either can change how a table is described. */
+    uint64_t schema = digest_schema_sum(ids->digest) + digest_command_version(ids->digest);
 
     if (ids->schema != schema) {
         given_ids_close(ids);
@@ -390,7 +391,8 @@ static bool is_safe(const struct insert_form *form, const struct id_table *t, co
            (form->is_plain && !may_set_ids && !insert_form_gives_id(form, &t->target));
 }
 
-/* True if a client has seen the ids, or an older node would use them. */
+/* True if the statement must use the given ids: a client has seen them, or a node of an older release would
+ * use them. */
 static bool is_decided(const struct given_ids *ids)
 {
     return ids->how == IDS_EXACT || (ids->how == IDS_AT_LEAST && !has_ids_as_sqlite(ids->digest));

@@ -1,14 +1,17 @@
-/* given_ids: lets an INSERT use row ids that the leader has reserved (row_ids.h), in place of the highest id
- * of its table plus one. It compiles the statement with a function in place of each id that is NULL or
- * missing (insert_form.h). The ids of one statement are consecutive. The first id comes from the first
- * parameter of the statement, if that is an integer with one of these names (ABILITY_GIVEN_IDS):
+/* given_ids: lets an INSERT use row ids that the leader has reserved (row_ids.h), instead of the highest id
+ * of its table plus one.
  *
- *     GIVEN_IDS_EXACT      this id, which a client has seen in its open transaction
- *     GIVEN_IDS_AT_LEAST   this id, or the one that SQLite would take if that is higher
+ * The module rewrites the statement, so that an SQL function supplies each id that is NULL or missing
+ * (insert_form.h). The ids of one statement are consecutive. The first id is the first parameter of the
+ * statement, if that is an integer with one of these names (ABILITY_GIVEN_IDS):
  *
- * Only a plain statement (insert_form.h) gets ids. If it can have several rows, it must not give an id, and
- * no trigger may name its table. SQLite chooses all other ids, and those in triggers, procedures and scripts,
- * and those of a table that both has a trigger and is filled by a trigger.
+ *     GIVEN_IDS_EXACT      use exactly this id, because a client has seen it in its open transaction
+ *     GIVEN_IDS_AT_LEAST   use this id, or the one that SQLite would choose if that is higher
+ *
+ * Only a plain INSERT or REPLACE (insert_form.h) gets ids. If it can insert several rows, it must not specify
+ * an id itself, and no trigger may name its table. SQLite chooses all other ids. That includes the ids of
+ * inserts in triggers, procedures and scripts, and those of a table that both has a trigger and is filled by
+ * a trigger.
  *
  * Threads: that of the connection. */
 #ifndef QUORATE_STORAGE_ROW_IDS_GIVEN_IDS_H
@@ -19,7 +22,7 @@
 
 #define GIVEN_IDS_EXACT    "[id]"
 #define GIVEN_IDS_AT_LEAST "[id or more]"
-#define GIVEN_IDS_MAX      (INT64_C(1) << 62) /* above it SQLite chooses */
+#define GIVEN_IDS_MAX      (INT64_C(1) << 62) /* SQLite chooses any higher ids */
 
 enum { GIVEN_IDS_TABLES = 32 };
 
@@ -29,7 +32,7 @@ struct given_ids {
      * HIGHEST, or 0 for none. If RESERVE is NULL, SQLite chooses. */
     int64_t (*reserve)(void *ctx, const char *table, int64_t highest, uint32_t count);
     void *ctx;
-    bool checks; /* True to check if an exact id is in use. */
+    bool checks; /* Set it to check whether an exact id is in use already. */
 
     /* The owner reads these after a statement. */
     bool is_taken;    /* True if CHECKS found an id in use. The owner clears it. */

@@ -8,8 +8,9 @@
 
 enum { WRITE_STATEMENTS_MAX = 1000, PARAMETER_BYTES = 32 }; /* of a single write that gets ids */
 
-/* The exact accesses in the union of the commits behind a transaction. Each other client can add a commit. A
- * widened range has rows that no commit has used, and so causes needless conflicts. */
+/* How many accesses a holder's union of overtakers stores exactly. Each other client can add a commit to it.
+ * Beyond the limit, ranges are widened. They then include rows that no commit has used, which causes needless
+ * conflicts. */
 enum { OVERTAKERS_EXACT_MAX = 1024 };
 
 struct id_range {
@@ -125,7 +126,7 @@ static int compare_with_range(const void *id, const void *range)
     return (*(const int64_t *)id > r->last) - (*(const int64_t *)id < r->first);
 }
 
-/* Later reservations in TABLE are above ID. Returns the counter, or NULL. */
+/* Makes later reservations in TABLE begin above ID. Returns the counter, or NULL. */
 static struct id_counter *count_id(struct row_ids *ids, uint64_t table, int64_t id)
 {
     struct id_counter *c = id < GIVEN_IDS_MAX ? counter_of(ids, table) : NULL;
@@ -159,7 +160,8 @@ void row_ids_note(struct row_ids *ids, const struct access *write, const struct 
 
 /* ---- the order of ids ---- */
 
-/* Adds a commit with RW_SET to what must come behind HOLDER, if it passes HOLDER or depends on that. */
+/* Adds a commit with RW_SET to the overtakers of HOLDER, if it overtakes HOLDER, or depends on an
+ * overtaker. */
 static void add_if_overtaker(struct row_ids_holder *holder, const struct rw_set *rw_set)
 {
     bool overtakes = rw_set_overtakes(rw_set, &holder->reserved);
@@ -167,7 +169,7 @@ static void add_if_overtaker(struct row_ids_holder *holder, const struct rw_set 
     if (!overtakes && !rw_set_depends(&holder->overtakers, rw_set, 0)) {
         return;
     }
-    /* A holder whose COMMIT is on its way is rarely checked again, so a coarse union will do. */
+    /* A holder whose COMMIT is pending is rarely validated again, so a coarse union is enough. */
     size_t exact_max = holder->seed == NULL ? OVERTAKERS_EXACT_MAX : RW_SET_EXACT_MAX;
     bool added = rw_set_add_all(&holder->overtakers, rw_set, exact_max);
     for (size_t i = 0; added && overtakes && i < rw_set->count; i++) {
@@ -232,7 +234,8 @@ bool row_ids_know_commit(struct row_ids *ids, const uint8_t seed[COMMAND_SEED_BY
     return knows;
 }
 
-/* A key that HOLDER has found in its snapshot is still that of the same row, unless a key was freed since. */
+/* Returns the tables in which each key that HOLDER has found belongs to a row of its first snapshot. A key
+ * still belongs to the same row, unless a key of that table was freed since. */
 static uint64_t tables_found_older(const struct row_ids *ids, const struct row_ids_holder *holder)
 {
     uint64_t tables = 0;
@@ -284,7 +287,7 @@ static void extend_top(struct id_counter *c, struct id_range *top, int64_t last)
     c->last = top->last = last > top->last ? last : top->last;
 }
 
-/* IS_SETTLED is true if no COMMIT is on its way. */
+/* IS_SETTLED is true if no COMMIT is pending. */
 static int64_t reserve_in(struct id_counter *c, struct row_ids_holder *holder, int64_t highest,
                           uint32_t count, bool is_settled)
 {

@@ -1,14 +1,20 @@
-/* row_ids: the leader's counters of row ids, one for each table, while transactions run concurrently. Without
- * them, each transaction would give its new row the same id.
+/* row_ids: the leader's counters of row ids, one for each table. Without them, concurrent transactions would
+ * give their new rows the same id.
  *
- * A transaction reserves ids, and keeps them until it ends. While ids are reserved, a single write also takes
- * its ids from the counter (given_ids.h). Any other new row may get a reserved id; the transaction that
- * reserved that id then cannot commit. A counter that nothing depends on restarts at the highest id of its
- * table, so a lone client gets the ids that SQLite would choose.
+ *     holder         a transaction that can reserve ids. It keeps them until it ends.
+ *     single write   a write outside of an open transaction
+ *     watch          Ids are watched while concurrent transactions are in use. Only then are writes noted.
+ *     note           to tell this module about a write. The *clock* counts the noted rows.
+ *     overtake       A commit overtakes a holder if it inserts a higher id than one that the holder has
+ *                    reserved in the same table.
  *
- * A commit *passes* a transaction if it has a higher id than one that the transaction has reserved. The
- * transaction can then commit only if it depends neither on that commit, nor on a later one that depends on
- * that commit, and so on (rw_set.h; decision 31 has the argument).
+ * While ids of a table are reserved, a single write also takes its ids from the counter (given_ids.h). Any
+ * other new row may get a reserved id, and the holder of that id then cannot commit. A counter that nothing
+ * depends on restarts at the highest id of its table, so a lone client gets the ids that SQLite would choose.
+ *
+ * A holder that was overtaken can commit only if it depends (rw_set.h) neither on the overtaking commit, nor
+ * on a later commit that depends on that one, directly or through others. "The order of row ids" in
+ * docs/internals/transactions.md proves that this is enough.
  *
  * Threads: any. */
 #ifndef QUORATE_STORAGE_ROW_IDS_ROW_IDS_H
@@ -24,7 +30,7 @@
 
 /* One per store. The caller owns the memory; the fields are private. */
 struct row_ids {
-    _Atomic uint64_t period; /* counts how often watching began or ended: it is odd while ids are watched */
+    _Atomic uint64_t period; /* how often watching began or ended; odd while ids are watched */
     _Atomic uint64_t clock;  /* counts the rows that were noted */
     _Atomic uint64_t held;   /* row_ids_hold_clock(): the clock plus 1, or 0 */
     atomic_uint holding;     /* the transactions in HOLDERS */
@@ -39,7 +45,7 @@ struct row_ids_holder {
     /* Set by the owner. */
     uint64_t seen, first_seen; /* row_ids_clock() at its snapshot, and at its first one */
     struct rw_set rw_set;
-    bool may_find_newer; /* True if its constraints may have found a row of a commit that has passed it. */
+    bool may_find_newer; /* True if its constraints may have found a row of an overtaking commit. */
 
     /* Read-only. */
     unsigned reservations;
@@ -48,7 +54,7 @@ struct row_ids_holder {
     atomic_bool is_taken; /* True if another row has taken one of the holder's ids. */
     atomic_bool is_overtaken;
     struct rw_set reserved;
-    struct rw_set overtakers; /* of the commits that have passed it, and of those that depend on them */
+    struct rw_set overtakers; /* the union of the overtaking commits and those that depend on them */
     uint64_t rank;            /* orders the holders by their first reservation; 0: it has none */
     const uint8_t *seed;      /* of its COMMIT, once that is noted */
     struct list link, noted;
@@ -66,14 +72,14 @@ static inline uint64_t row_ids_bit(uint32_t hash)
 void row_ids_init(struct row_ids *ids);
 void row_ids_close(struct row_ids *ids);
 
-/* WATCHES is true while transactions run concurrently; it is false at first. Turn it on before the first of
- * them takes a snapshot. One thread at a time. */
+/* Starts or stops watching; it is off at first. The caller must start it before a concurrent transaction
+ * takes its snapshot. One thread at a time. */
 void row_ids_watch(struct row_ids *ids, bool watches);
 static inline bool row_ids_watches(const struct row_ids *ids)
 {
     return atomic_load(&ids->period) % 2 == 1;
 }
-/* The clock up to which a new snapshot has the noted rows. Called while the writer is stopped. */
+/* Returns the clock up to which a new snapshot contains the noted rows. The writer must not be running. */
 static inline uint64_t row_ids_clock(const struct row_ids *ids)
 {
     uint64_t held = atomic_load(&ids->held);
@@ -81,7 +87,8 @@ static inline uint64_t row_ids_clock(const struct row_ids *ids)
     return held != 0 ? held - 1 : atomic_load(&ids->clock);
 }
 
-/* The writer at the head notes rows before they are in the database. These three account for that. */
+/* A speculative run (speculative_state.h) notes rows before the database contains them. The next three
+ * functions account for that. */
 struct row_ids_moment {
     uint64_t period, clock;
 };
@@ -89,7 +96,8 @@ static inline struct row_ids_moment row_ids_moment(const struct row_ids *ids)
 {
     return (struct row_ids_moment){atomic_load(&ids->period), atomic_load(&ids->clock)};
 }
-/* No snapshot has the rows that were noted after SINCE, until the next call. SINCE may be NULL. */
+/* Stops row_ids_clock() at SINCE, because no snapshot contains the rows that were noted later. NULL lets it
+ * advance again. */
 static inline void row_ids_hold_clock(struct row_ids *ids, const struct row_ids_moment *since)
 {
     atomic_store(&ids->held, since != NULL ? since->clock + 1 : 0);
@@ -108,11 +116,13 @@ static inline bool row_ids_are_held(const struct row_ids *ids)
     return atomic_load(&ids->holding) > 0;
 }
 
-/* Records the WRITE of one row: on the writer if BY is NULL, otherwise in the check of the COMMIT of BY. */
+/* Notes the WRITE of one row. BY is NULL for the writer, or else the holder whose COMMIT is being
+ * validated. */
 void row_ids_note(struct row_ids *ids, const struct access *write, const struct row_ids_holder *by);
-/* Records a command of the writer, before any snapshot has it. */
+/* Notes the read and write set of a command of the writer. Call it before any snapshot contains the
+ * command. */
 void row_ids_note_command(struct row_ids *ids, const struct rw_set *rw_set);
-/* Records the COMMIT of HOLDER, when its place in the log is decided. SEED identifies its command, and is
+/* Notes the COMMIT of HOLDER, once its position in the log is decided. SEED identifies its command, and is
  * kept. */
 void row_ids_note_commit(struct row_ids *ids, struct row_ids_holder *holder, const uint8_t *seed);
 /* True if the COMMIT with SEED was noted, so that the writer need not note it. */
@@ -122,10 +132,11 @@ static inline bool row_ids_are_overtaken(const struct row_ids_holder *holder)
 {
     return atomic_load(&holder->is_overtaken);
 }
-/* True if HOLDER cannot commit with its ids. For its owner only. */
+/* True if HOLDER cannot commit with its ids: another row has taken one, or it depends on a commit that has
+ * overtaken it. Only the owner of HOLDER may call this. */
 bool row_ids_are_lost(struct row_ids *ids, const struct row_ids_holder *holder);
-/* True if the COMMIT of HOLDER would pass OTHER, and OTHER should go first. IS_WAITING is true if the COMMIT
- * of OTHER is waiting, too. By these answers, no COMMITs wait for each other in a circle. */
+/* True if the COMMIT of HOLDER would overtake OTHER, and OTHER should commit first. IS_WAITING is true if the
+ * COMMIT of OTHER is waiting, too. COMMITs that wait according to this function cannot deadlock. */
 bool row_ids_would_overtake(struct row_ids *ids, const struct row_ids_holder *holder,
                             const struct row_ids_holder *other, bool is_waiting);
 
@@ -135,7 +146,7 @@ int64_t row_ids_reserve(struct row_ids *ids, struct row_ids_holder *holder, cons
                         int64_t highest, uint32_t count);
 /* Extends the last reservation of HOLDER: its statement has used the ids up to LAST. */
 void row_ids_extend(struct row_ids *ids, struct row_ids_holder *holder, int64_t last);
-/* May be called twice. */
+/* Releases the ids of HOLDER. May be called twice. */
 void row_ids_release(struct row_ids *ids, struct row_ids_holder *holder);
 
 /* A single write that is proposed but not yet applied. */

@@ -7,8 +7,8 @@
 
 #define KIND(name) (1U << ACCESS_##name)
 
-/* For each kind of access, the kinds of a later one that depend on it. An insert needs its keys to be free,
- * but two inserts that have both succeeded have different keys. */
+/* For each kind of access, the kinds of later accesses that depend on it. An insert needs its keys to be
+ * free, but two inserts that have both succeeded have different keys, and so are independent. */
 static const unsigned depending[ACCESS_KINDS] = {
     [ACCESS_READS] = KIND(INSERTS) | KIND(CHANGES),
     [ACCESS_INSERTS] = KIND(READS) | KIND(CHANGES) | KIND(FINDS) | KIND(FREES),

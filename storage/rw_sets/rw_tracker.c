@@ -19,7 +19,7 @@ struct schema_object {
         OBJECT_VIRTUAL,        /* with SQL */
         OBJECT_INSERT_TRIGGER, /* with SQL */
         OBJECT_CHANGE_TRIGGER, /* with SQL */
-        OBJECT_UNIQUE,         /* it has another key than its rowid */
+        OBJECT_UNIQUE,         /* it has a unique key besides its rowid */
         OBJECT_CLAUSE,         /* a constraint has ON CONFLICT */
         OBJECT_PARENT,         /* it references OTHER */
         OBJECT_CHILD,          /* OTHER references it, and a foreign key of OTHER has an action */
@@ -36,7 +36,7 @@ static uint64_t name_of(struct token t)
     return token_hash_name(&t);
 }
 
-/* Returns the words of SQL before the first one is read. */
+/* Returns a tokenizer that is positioned before the first word of SQL. */
 static struct words words_in(const char *sql)
 {
     return (struct words){.at = sql, .end = sql + strlen(sql), .rules = TOKEN_AS_SQLITE};
@@ -103,7 +103,7 @@ static int add_constraints(struct rw_tracker *t, uint64_t table, const char *sql
     return 0;
 }
 
-/* The virtual tables are known already. */
+/* Records NAME if it is a shadow table. The virtual tables must have been added already. */
 static int add_if_shadow(struct rw_tracker *t, const char *name, struct error *e)
 {
     const char *bar = strrchr(name, '_');
@@ -308,7 +308,7 @@ static void add_read(struct rw_tracker *t, const struct words *w, bool is_first,
 
 /* ---- writes ---- */
 
-/* What the words of one statement say about its write. */
+/* What the text of one statement says about its write. */
 struct write {
     uint64_t table; /* 0: it does not write */
     bool inserts;
@@ -386,7 +386,8 @@ static bool next_plain_word(struct words *w, const struct token *before, struct 
     return false;
 }
 
-/* Reads one statement of W. In a trigger, the first one includes the head. */
+/* Adds the accesses of the next statement of W. In a trigger, the first one includes the CREATE TRIGGER
+ * clause. */
 static void add_statement(struct rw_tracker *t, struct words *w, unsigned depth)
 {
     struct token before = {.kind = TOKEN_OTHER}, earlier = before;
@@ -476,7 +477,8 @@ void rw_tracker_statement(struct rw_tracker *t, sqlite3_stmt *statement)
     sqlite3_free(with_values);
 }
 
-/* A statement that has met a duplicate also fails after further inserts. */
+/* An insert that has failed on a duplicate key would also fail after further inserts. So it has only found a
+ * key, and the set stays known. */
 void rw_tracker_failed(struct rw_tracker *t, int code)
 {
     bool is_duplicate = code == SQLITE_CONSTRAINT_UNIQUE || code == SQLITE_CONSTRAINT_PRIMARYKEY;

@@ -1,10 +1,12 @@
-/* private_vfs: lets one SQLite connection change a database in WAL mode for itself alone, beside the real
- * writer.
+/* private_vfs: lets one SQLite connection write to a database in WAL mode while the real writer continues. No
+ * other connection sees its changes, and it can only roll them back.
  *
- * The connection gets a copy of the WAL index, so it sees one snapshot, and its locks are simulated, so it
- * neither waits for another connection nor blocks one. It can only roll back. If it spills its cache, the
- * pages that it appends to the WAL go to a temporary file instead. Nothing here keeps a checkpoint from
- * changing what it reads: another connection, the pin, must hold the same snapshot.
+ * The connection gets a copy of the WAL index, so it sees one snapshot. Its locks are simulated, so it
+ * neither waits for another connection nor blocks one. When its cache overflows, it *spills*: the pages that
+ * SQLite appends to the WAL go to a temporary file instead.
+ *
+ * This VFS does not keep a checkpoint from overwriting the snapshot. The caller must hold the same snapshot
+ * open on another connection (storage/transactions/pin.h).
  *
  * Threads: one at a time, together with its connection. */
 #ifndef QUORATE_STORAGE_SQLITE_PRIVATE_VFS_H

@@ -11,7 +11,8 @@
 #include "storage/sqlite/wal_chain.h"
 #include "storage/sqlite/wal_index.h"
 
-/* Then the WAL restarts: each frame of a page makes the next one slower to index. */
+/* The WAL restarts after this many frames, because each frame of a page makes the next one slower to
+ * index. */
 enum { FRAMES_MAX = 100 };
 
 struct speculative_vfs {
@@ -54,7 +55,7 @@ static int copy_slot(const struct page_layer *l, uint32_t slot, uint8_t *ret_pag
     return rc;
 }
 
-/* Reads a page as the open transaction has found it. */
+/* Reads a page as it was before the running transaction. */
 static int read_sealed(const struct speculative_vfs *v, uint32_t number, uint8_t *ret_page)
 {
     for (const struct list *link = v->layers->prev; link != v->layers; link = link->prev) {
@@ -109,7 +110,7 @@ static int database_size(sqlite3_file *f, sqlite3_int64 *ret_size)
     return SQLITE_OK;
 }
 
-/* The layers below the page writer know of damaged pages and of encryption. */
+/* Passes our own controls on to the VFS of the real database, which handles damaged pages and encryption. */
 static int database_control(sqlite3_file *f, int op, void *p)
 {
     return op >= VFS_LAYER_OWN_CONTROLS
@@ -149,8 +150,8 @@ static bool is_page_of(uint32_t frame, sqlite3_int64 at)
     return frame > 0 && at == wal_frame_offset(frame) + WAL_FRAME_HEADER_BYTES;
 }
 
-/* Besides pages, SQLite reads frames only to compute their checksums anew. Nothing verifies those, so the
- * number of the page is all that must survive. */
+/* Besides pages, SQLite reads whole frames only to recompute their checksums. Nothing verifies those, so a
+ * frame needs only the right page number. */
 static int wal_read(sqlite3_file *f, void *p, int n, sqlite3_int64 at)
 {
     const struct speculative_vfs *v = vfs_of(f);
@@ -195,7 +196,7 @@ static int wal_write(sqlite3_file *f, const void *p, int n, sqlite3_int64 at)
 
 /* ---- both: there is no disk, and no other connection ---- */
 
-/* Without it, SQLite would repeat the last frame of each commit. */
+/* Without this flag, SQLite would write the last frame of each commit twice. */
 static int characteristics(UNUSED sqlite3_file *f)
 {
     return SQLITE_IOCAP_POWERSAFE_OVERWRITE;

@@ -1,15 +1,15 @@
-/* speculative_vfs: shows one SQLite connection the database as it will be: the stored pages, and above them a
- * layer of pages for each transaction that the connection has committed since. No other connection sees
- * those.
+/* speculative_vfs: shows one SQLite connection the speculative state (speculative_state.h): the stored
+ * database, and on top of it one layer of pages (page_layer.h) for each transaction that the connection has
+ * committed since. No other connection sees the layers.
  *
- *     the open transaction     frames of a private WAL ──> the open layer
- *     sealed layers            newest ... oldest
- *     the database             read through the page writer
+ *     the open layer    the pages of the running transaction, which SQLite writes as frames of a private WAL
+ *     sealed layers     the pages of its committed transactions; a read tries the newest first
+ *     the database      all other pages, which are read through the page writer (page_writer.h)
  *
- * The connection is in WAL mode like any writer, so its spills, savepoints and rollbacks are the same. Its
- * WAL is no file. A frame of the open transaction is a slot of the open layer, and an older frame stands for
- * the newest version of its page. So the oldest layer can be stored and dropped at any time between two
- * transactions: the connection sees no difference.
+ * The connection is in WAL mode like any writer, so cache spills, savepoints and rollbacks behave the same.
+ * But its WAL is not a file. A frame of the running transaction is a slot of the open layer, and reading an
+ * older frame returns the newest sealed or stored version of its page. So the caller may store and drop the
+ * oldest layer between any two transactions, and the connection sees no difference.
  *
  * Threads: one at a time, together with its connection. */
 #ifndef QUORATE_STORAGE_SQLITE_SPECULATIVE_VFS_H
@@ -19,9 +19,9 @@
 
 struct speculative_vfs;
 
-/* PAGES and LAYERS are kept. LAYERS has the sealed layers, oldest first; the caller owns them. It may remove
- * a layer that it has not stored only while the connection is closed. A layer keeps LAYER_BYTES in memory.
- * UNDER, which opens temporary files, and errors: as vfs_layer_new(). */
+/* PAGES and LAYERS are kept. LAYERS lists the sealed layers, oldest first, and the caller owns them. It may
+ * remove a layer that it has not stored only while the connection is closed. Each layer keeps up to
+ * LAYER_BYTES in memory. UNDER is the VFS that opens temporary files. Errors: as vfs_layer_new(). */
 int speculative_vfs_new(const char *under, struct page_writer *pages, struct list *layers,
                         uint64_t layer_bytes, struct speculative_vfs **ret_vfs, struct error *e);
 /* Its connection must be closed already. Accepts NULL. */

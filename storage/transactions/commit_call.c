@@ -11,8 +11,8 @@
     "call the procedure before BEGIN or after COMMIT, or send it with the other statements in one batch "    \
     "without PRAGMA or SAVEPOINT"
 
-/* True if clients call P for its answer. A message that is taken but never seen would be unavailable to all
- * clients during its lease. */
+/* True if clients call P for its result. For example, a message that is taken from a queue but never returned
+ * would be unavailable to all clients until its lease expires. */
 static bool is_called_for_result(const struct stores_procedure *p)
 {
     static const char *const names[] = {"kv.get_and_touch", "log.take", "queue.take", "task.claim"};

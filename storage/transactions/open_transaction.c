@@ -18,38 +18,38 @@
 enum {
     MS = 1000000,
     SAVEPOINTS_MAX = 10000,
-    RESULT_LEAST = 4096,       /* bytes: room for an error */
+    RESULT_LEAST = 4096,       /* bytes: enough for an error message */
     CALL_INSTRUCTIONS = 20000, /* expected cost of a call */
-    CHEAP_NS = 20 * MS,        /* up to this cost, a trail is replayed for a checkpoint, a lock or the head */
-    BRIEF_NS = 25 * MS,        /* time that a transaction without the turn may occupy a shared thread */
+    CHEAP_NS = 20 * MS,        /* a replay is cheap if the statements have taken at most this time */
+    BRIEF_NS = 25 * MS,        /* how long a run without the write lock may occupy a shared thread */
     LONG_READ_NS = 2 * MS,     /* the tables of a longer read are recorded, so that a replay can skip it */
-    RESULTS_FACTOR = 2, /* the limit of a trail that has all answers, in multiples of concurrent_bytes() */
-    DISK_COPIES = 3, /* of a changed page at the COMMIT: the statement journal, the WAL, the database file */
-    /* A connection is passed on while it has at most this part of the limit of a transaction's memory. */
+    RESULTS_FACTOR = 2,        /* limit of a statement log with results, in multiples of concurrent_bytes() */
+    DISK_COPIES = 3,           /* a COMMIT writes a page to the statement journal, the WAL and the database */
+    /* A connection is passed on only while it uses at most 1/INHERITED_SHARE of the memory limit. */
     INHERITED_SHARE = 16,
     FULL_SHARES = 8, /* all open transactions together get this multiple of the limit of one */
 };
 
-/* The flags that may be true between two runs (open_transaction_check_state()):
+/* The flags that may be true between two runs, for each kind (open_transaction_check_state()):
  *
- *                                       reading   exclusive   became exclusive   concurrent   deferred
- *     is_concurrent                                                              always
- *     is_deferred                                                                             always
- *     has_rw_set                               may         may                always       may
- *     has_written, writes_use_stores              may         may                may
- *     is_long, is_interrupted           may                   may                may          may
- *     is_behind, trail.has_results                            may                may          may
+ *                                       read-only   exclusive   became exclusive   concurrent   deferred
+ *     is_concurrent                                                                always
+ *     is_deferred                                                                               always
+ *     has_rw_set                                    may         may                always       may
+ *     has_written, writes_use_stores                may         may                may
+ *     is_long, is_interrupted           may                     may                may          may
+ *     is_behind, has_results                                    may                may          may
  *     was_validated                                             may                may
  *
  *     is_interrupted      only with is_long
  *     writes_use_stores   only with has_written, and without base_covers
  *     may_hold            not while a concurrent transaction has was_validated, nor while one that has become
- *                         exclusive still has trail.has_results
- *     use_is_old          only if USE names the stores, the schema or the header; so does a false base_covers
+ *                         exclusive still has its results
+ *     use_is_old          only if USE names the stores, the schema or the database header; the same holds
+ *                         for a false base_covers
  *
- * The flags defers_keys, has_violations, sees_higher_ids and has_lost_its_ids follow the data, and occur with
- * all others.
- */
+ * has_results is a field of the statement log. The flags defers_keys, has_violations, sees_higher_ids and
+ * has_lost_its_ids depend on the data, and can occur with all others. */
 struct open_transaction {
     struct open_transaction_config config;
     struct private_lease lease;
@@ -57,39 +57,39 @@ struct open_transaction {
     struct statement_log statement_log;
     struct row_ids_holder ids;
 
-    uint64_t index, base; /* of the snapshot on which the trail last ran */
+    uint64_t index, base; /* of the snapshot on which the statement log last ran */
     uint64_t needs;       /* open_transaction_need() */
     uint32_t numbers;     /* statements that have run */
     uint64_t elapsed_ns;  /* of all of them */
     uint64_t memory;
-    uint64_t spilled;              /* the size of its connection's temporary file */
-    uint64_t written, freed;       /* bytes: to all temporary files; of the pages that it has freed */
+    uint64_t spilled;        /* the size of its connection's temporary file */
+    uint64_t written, freed; /* bytes written to temporary files; bytes of the pages that it has freed */
     _Atomic(const uint8_t *) runs; /* open_transaction_statement() */
     bool is_concurrent, is_deferred;
     bool may_hold, is_long, has_violations; /* as of the end of its last run */
     bool has_written;                       /* even if the write was rolled back */
     bool is_interrupted;                    /* SQLite may have rolled its connection back */
-    bool is_behind;                         /* a newer snapshot gave another answer */
+    bool is_behind;                         /* a replay on a newer snapshot gave a different result */
     bool defers_keys; /* a write had defer_foreign_keys, and end_deferral() has not followed */
     bool was_validated;
-    bool can_be_concurrent; /* it was concurrent with all answers, and has run no statement with the turn */
-    bool has_rw_set;        /* it began while ids were watched */
-    bool sees_higher_ids;   /* its snapshot may have a commit that has passed it (row_ids.h) */
+    bool can_be_concurrent; /* it became exclusive with all its results, and has run nothing since */
+    bool has_rw_set;        /* it began while row ids were watched (row_ids.h) */
+    bool sees_higher_ids;   /* its snapshot may contain a commit that has overtaken it (row_ids.h) */
     bool has_lost_its_ids;
     struct cursor conflict;
 
-    /* Of a successor. OFFERED has the connection of its predecessor until its next statement. */
+    /* For a successor. OFFERED holds the predecessor's connection until the next statement adopts it. */
     struct private_lease offered;
     uint64_t offered_base;
     bool has_offer, has_predecessor;
     bool is_inherited;        /* its last connection came from a predecessor */
-    uint64_t inherited_bytes; /* of that connection's memory */
-    bool tracks_rw_set;       /* also without HAS_RW_SET, but only since it got the turn */
+    uint64_t inherited_bytes; /* the memory that this connection used when it was inherited */
+    bool tracks_rw_set;       /* it records its read and write set since it got the write lock */
 
     struct table_use use; /* by all its statements, including failed and rolled-back ones */
     bool writes_use_stores;
     bool has_commit_effects; /* as in struct store_names, at its last statement */
-    bool base_covers;        /* the base covers everything that its checked answers depend on */
+    bool base_covers;        /* while the base is unchanged, no result that is validated can change */
     bool use_is_old;         /* a table in USE has changed between USE_INDEX and its snapshot */
     uint64_t use_index;      /* last snapshot that matches what its statements have seen */
 
@@ -181,7 +181,7 @@ static bool is_stopped(void *transaction)
     return private_run_is_stopped(&((struct open_transaction *)transaction)->limits);
 }
 
-/* True if a replay compares all that T has seen, and is worth its time. */
+/* True if a replay would compare everything that T has seen, and is worth its cost. */
 static bool can_move(const struct open_transaction *t)
 {
     return t->statement_log.has_results && t->statement_log.unvalidated == 0 && !t->is_behind &&
@@ -230,7 +230,7 @@ static bool knows_rw_set(const struct open_transaction *t)
     return t->has_rw_set || t->tracks_rw_set;
 }
 
-/* Makes C add what it runs to the footprint of T, until stop_tracking(). */
+/* Makes C add the rows that it uses to the read and write set of T, until stop_tracking(). */
 static int start_tracking(struct open_transaction *t, struct private_connection *c, bool with_reads,
                           struct error *e)
 {
@@ -263,7 +263,7 @@ void open_transaction_make_exclusive(struct open_transaction *t)
 {
     assert(t->is_deferred || (t->is_concurrent && !t->may_hold));
     if (t->is_deferred && t->needs == 0) {
-        t->statement_log.has_results = false; /* it has taken its snapshot with the turn */
+        t->statement_log.has_results = false; /* it took its snapshot under the write lock */
     } else {
         open_transaction_need_newest(t);
     }
@@ -283,7 +283,8 @@ bool open_transaction_make_concurrent(struct open_transaction *t)
 }
 
 /* True if something that T has used, and that the base does not cover, may differ on C. The database header
- * changes only with the turn. If the trail has all answers, its replay detects a difference anyway. */
+ * changes only under the write lock. If the statement log has all results, the replay detects any difference,
+ * so this returns false. */
 static bool has_use_changed(const struct open_transaction *t, const struct private_connection *c)
 {
     const struct table_use *use = &t->use;
@@ -295,16 +296,17 @@ static bool has_use_changed(const struct open_transaction *t, const struct priva
              touched_since(&t->limits.shared->touched, &use->tables, t->use_index)));
 }
 
-/* True if T is taking its first snapshot with the turn, on C, and has read too much to compare it. Any entry
- * may have changed what a deferred transaction has read. A concurrent one does not check its reads of stores.
- */
+/* True if C is the first snapshot that T takes under the write lock, and earlier reads of T cannot be
+ * validated because it has dropped their results. For a deferred transaction, any log entry since its
+ * snapshot may have changed those reads. For a concurrent one, only reads of the database header count here:
+ * the base covers the clients' tables, and its reads of the stores are not validated. */
 static bool has_unverified_reads(const struct open_transaction *t, const struct private_connection *c)
 {
     return t->needs > 0 && !t->statement_log.has_results && c->index != t->use_index &&
            (t->config.deferred || t->use.header);
 }
 
-/* Replays the trail on C, and adopts the new costs if the answers are the same. */
+/* Replays the statement log on C. If the results are the same, T adopts the new costs and the base of C. */
 static int replay_on(struct open_transaction *t, struct private_connection *c, struct private_replay *replay,
                      struct error *e)
 {
@@ -321,7 +323,7 @@ static int replay_on(struct open_transaction *t, struct private_connection *c, s
     int rv = private_run_replay(&t->limits, c, &t->statement_log, replay, e);
     stop_tracking(c);
     TRY(rv);
-    /* Higher ids can also come without an insert: by a load, or by a change of the schema. */
+    /* Higher row ids can also appear without an insert: through a load, or a change of the schema. */
     t->has_lost_its_ids = t->has_lost_its_ids || (c->ids.is_below && !row_ids_are_overtaken(&t->ids));
     if (replay->is_same) {
         uint64_t effect = t->statement_log.cost.effect;
@@ -337,7 +339,7 @@ static int replay_on(struct open_transaction *t, struct private_connection *c, s
     return 0;
 }
 
-/* Makes C, on which the trail has just given the same answers, the connection of T. */
+/* Makes C the connection of T. The statement log has just been replayed on C with the same results. */
 static void adopt_connection(struct open_transaction *t, struct private_connection *c, bool is_inherited)
 {
     private_lease_keep(&t->lease, c);
@@ -359,8 +361,8 @@ static void adopt_connection(struct open_transaction *t, struct private_connecti
     t->statement_log.has_results = t->statement_log.has_results && !t->limits.has_lock;
 }
 
-/* Moves T to the connection of its predecessor, if that is still there, and gives the same answers. Other
- * answers are no conflict yet: the predecessor may be lost. */
+/* Moves T to its predecessor's connection, if no checkpoint has taken that, and the replay gives the same
+ * results. A different result is not a conflict yet, because the predecessor may still fail. */
 static int move_to_offered(struct open_transaction *t, struct error *e)
 {
     struct private_replay replay = {.has_savepoints = true};
@@ -381,8 +383,8 @@ static int move_to_offered(struct open_transaction *t, struct error *e)
     return rv;
 }
 
-/* Moves T to the newest snapshot. If that gives other answers, T keeps its snapshot, or is stopped if it has
- * none. */
+/* Moves T to the newest snapshot. If the replay gives different results, T keeps its old snapshot, or fails
+ * if it has none. */
 static int move_to_newest(struct open_transaction *t, struct error *e)
 {
     struct private_replay replay = {.has_savepoints = true, .read_at = t->was_validated ? 0 : t->index};
@@ -426,17 +428,17 @@ static bool must_pause(struct open_transaction *t)
     return is_stopped(t) || t->limits.is_late || t->awaits_predecessor;
 }
 
-/* On success T must pause, or has a snapshot that contains all its changes. */
+/* Gives T a snapshot that contains all its changes, unless must_pause() is true afterwards. */
 static int need_snapshot(struct open_transaction *t, struct error *e)
 {
     if (t->has_offer) {
         TRY(move_to_offered(t, e));
     }
     t->needs = t->needs > t->index ? t->needs : 0;
-    /* A transaction that has read without the turn must not write on its old snapshot. Otherwise:
-     * 1. It reads a balance of 10, and another transaction commits 20.
-     * 2. It gets the turn, and stores 11.
-     * 3. Its COMMIT follows an old base and is refused, although its write has succeeded. */
+    /* A transaction that has read without the write lock must not write on its old snapshot. Otherwise:
+     *     1. It reads a balance of 10, and another transaction commits 20.
+     *     2. It gets the write lock, and stores 11.
+     *     3. Its COMMIT names an old base and is refused, although its write has succeeded. */
     if (t->needs > 0 && t->limits.has_lock) {
         private_lease_give_up(&t->lease, true);
     }
@@ -444,7 +446,7 @@ static int need_snapshot(struct open_transaction *t, struct error *e)
         private_lease_give_up(&t->lease, true);
     }
     if (t->lease.connection == NULL || (t->needs > 0 && can_move(t))) {
-        t->awaits_predecessor = t->has_predecessor; /* no snapshot has its changes yet */
+        t->awaits_predecessor = t->has_predecessor; /* no snapshot has the predecessor's writes */
         if (!t->awaits_predecessor) {
             TRY(move_to_newest(t, e));
         }
@@ -486,7 +488,7 @@ static uint64_t concurrent_bytes(const struct open_transaction *t)
     return t->lease.pool->config->concurrent_bytes;
 }
 
-/* Returns the bytes that each open transaction may take: MOST, or less if many are open. */
+/* Returns the bytes that each open transaction may use: MOST, or less if many are open. */
 static uint64_t share_of(const struct open_transaction *t, uint64_t most)
 {
     uint64_t share = FULL_SHARES * most / (atomic_load(&t->lease.pool->leases) + 1);
@@ -515,7 +517,8 @@ static int log_statement(struct open_transaction *t, const struct statement_log_
     return rv;
 }
 
-/* Records in ITEM, which is a read, what a replay may skip or need not compare. */
+/* Records in ITEM, which is a read, whether a replay skips it: always if it is a concurrent read of the
+ * stores alone, and otherwise if it is long and its tables are unchanged. */
 static int classify_read(struct open_transaction *t, struct statement_log_item *item, const struct step *step,
                          const struct table_use *use, const struct outcome *outcome, struct error *e)
 {
@@ -547,7 +550,7 @@ static bool is_needless(const struct open_transaction *t, const struct statement
            sql_text_is(sql_text_in(step->statement.sql), VERB_UPDATE | VERB_DELETE);
 }
 
-/* Stores in ITEM what a replay and the COMMIT need: its cost if it is kept, and the hash of its answer. */
+/* Stores in ITEM what a replay and the COMMIT need: its cost if it is kept, and the hash of its result. */
 static int describe_item(struct open_transaction *t, struct statement_log_item *item, const struct step *step,
                          const struct table_use *use, const struct stream_result *result, struct error *e)
 {
@@ -563,8 +566,8 @@ static int describe_item(struct open_transaction *t, struct statement_log_item *
     return item->kind == LOGGED_READ ? classify_read(t, item, step, use, &result->outcome, e) : 0;
 }
 
-/* Adds ITEM, which has run with RESULT, to the trail. The recorded statement names the ids that it has
- * reserved, so that it gets the same ones again. */
+/* Adds ITEM, which has run with RESULT, to the statement log. The recorded statement names the row ids that
+ * it has reserved, so that it gets the same ones in a replay and on every node. */
 static int record_item(struct open_transaction *t, struct statement_log_item *item, const struct step *step,
                        const struct table_use *use, const struct stream_result *result, struct error *e)
 {
@@ -601,7 +604,8 @@ static int64_t reserve_ids(void *ctx, const char *table, int64_t highest, uint32
     return row_ids_reserve(ids_of(t), &t->ids, table, highest, count);
 }
 
-/* The pages that a write frees are not changed here, but the COMMIT overwrites them. */
+/* Runs a write, and counts the pages that it frees. They do not change here, but the COMMIT overwrites them,
+ * which needs disk space. */
 static int run_counting_freed(struct open_transaction *t, const struct statement_log_item *item,
                               const struct step *step, struct stream_result *ret_result, struct error *e)
 {
@@ -650,8 +654,8 @@ static bool needs_to_write(const struct outcome *outcome)
            (outcome->code == SQLITE_READONLY || outcome->code == SQLITE_AUTH);
 }
 
-/* True if T would keep other COMMITs waiting for the head, or take more than its share of memory. That
- * includes a transaction that has dropped its answers because they were too large. */
+/* True if the validation of T would delay other COMMITs, or if T would use more than its share of memory.
+ * That includes a transaction that has dropped its results because its statement log grew too large. */
 static bool is_large(struct open_transaction *t, const struct step *next)
 {
     uint64_t share = share_of(t, concurrent_bytes(t));
@@ -677,17 +681,19 @@ static bool write_needs_lock(struct open_transaction *t, const struct step *step
             command_has_rows(&step->statement, COMMAND_MANY_PARAMETER, &rows) || is_large(t, step));
 }
 
-/* True if STEP, which has USE, needs nothing but the rows of the clients' tables. An inherited connection
- * lacks what the entries of the predecessors write besides: the audit, recorded changes and kept answers. */
+/* True if STEP, which uses the tables in USE, needs only the rows of the clients' tables. An inherited
+ * connection lacks what else the predecessors' log entries write: the audit, change feeds, and the responses
+ * that are stored for retries. */
 static bool needs_only_rows(const struct step *step, const struct table_use *use)
 {
     return !use->stores && !use->schema && !use->header &&
            (step->kind == STEP_READ || step_counts_changes(step->kind, step->statement.sql));
 }
 
-/* Makes T take a snapshot of its own for its next step, which has USE. Without the turn, that snapshot may
- * give other answers. T then keeps the inherited one, and fails if its predecessors may have written the
- * tables of the stores that the step uses. Returns false if the step can run on the inherited snapshot. */
+/* Makes T leave its inherited connection before its next step, which uses the tables in USE. A transaction
+ * without the write lock may be unable to move. It then keeps the inherited connection, and fails if its
+ * predecessors may have written the tables of the stores that the step uses. Returns false if the step can
+ * run on the inherited connection. */
 static bool leave_inherited(struct open_transaction *t, const struct table_use *use)
 {
     if (t->limits.has_lock) {
@@ -761,7 +767,7 @@ static int run_statement(struct open_transaction *t, const struct step *step,
     return 0;
 }
 
-/* Runs STEP as a write that gets no answer. */
+/* Runs STEP as an internal write, whose result the client does not see. */
 static int run_own_write(struct open_transaction *t, const struct step *step, struct error *e)
 {
     const struct table_use use = {.stores = false};
@@ -774,8 +780,9 @@ static int run_own_write(struct open_transaction *t, const struct step *step, st
     return is_stopped(t) || t->limits.is_late ? 0 : record_item(t, &item, step, &use, &result, e);
 }
 
-/* SQLite forgets the deferred violations when defer_foreign_keys is turned off. A setting reaches SQLite only
- * with a write, and none may follow. So the PRAGMA becomes a write of the trail. */
+/* SQLite forgets the deferred violations when defer_foreign_keys is turned off. But a stream's settings reach
+ * SQLite only with its next write, and the transaction may have none. So the PRAGMA is added to the statement
+ * log as a write. */
 static int end_deferral(struct open_transaction *t, struct error *e)
 {
     static const char sql[] = "PRAGMA defer_foreign_keys = OFF";
@@ -829,7 +836,7 @@ static int add_call(struct open_transaction *t, const struct step *step, struct 
 
 /* ---- savepoints and the end ---- */
 
-/* True if T has a connection with the same savepoints as its trail. */
+/* True if T has a connection with the same savepoints as its statement log. */
 static bool has_savepoints_in_sync(const struct open_transaction *t)
 {
     return t->lease.connection != NULL && !t->is_interrupted;
@@ -877,15 +884,16 @@ static int roll_back_to(struct open_transaction *t, size_t depth, struct error *
     return transaction_save(&t->lease.connection->transaction, e);
 }
 
-/* True if the COMMIT can be checked on the head. The head predicts only the clients' tables, and all other
- * COMMITs wait during a check. */
+/* True if the validator can validate the COMMIT. The validator is up to date only for the clients' tables,
+ * and all other COMMITs wait during a validation. */
 static bool fits_validator(const struct open_transaction *t)
 {
     return t->statement_log.has_results && t->base_covers && t->elapsed_ns <= CHEAP_NS &&
            t->memory <= concurrent_bytes(t) && t->statement_log.kept_bytes <= t->config.entry_bytes;
 }
 
-/* A long trail is first replayed without the turn, so that a transaction with a conflict delays no other. */
+/* A slow transaction is first replayed without the write lock, so that it delays nobody if it has a
+ * conflict. */
 static int request_write_lock(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
 {
     assert(t->is_concurrent);
@@ -912,7 +920,7 @@ static bool has_lost_permission(const struct open_transaction *t, const struct s
     return false;
 }
 
-/* If a deferred foreign key is violated, the COMMIT fails, and the transaction stays open. */
+/* If a deferred foreign key is violated, the COMMIT fails, and the transaction stays open, as in SQLite. */
 static int commit(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
 {
     if (t->statement_log.kept == 0) {
@@ -971,7 +979,8 @@ static int end_savepoint(struct open_transaction *t, const struct step *step,
 /* ---- requests ---- */
 
 /* True if STEP is the first write of a deferred transaction, as far as its keywords show. A check of the
- * database counts if no read precedes it, so that it gets the time of a migration. */
+ * database (check_statement.h) counts as a write if it is the first statement, so that it gets the time
+ * limits of a migration. */
 static bool is_first_write(const struct open_transaction *t, const struct stream_run *run,
                            const struct step *step)
 {
@@ -983,8 +992,8 @@ static bool is_first_write(const struct open_transaction *t, const struct stream
            (step->kind == STEP_CALL || (step->kind == STEP_WRITE && stream_run_may_write(run)));
 }
 
-/* Completes the step, unless the transaction is stopped or late, or *RET_END names what the step needs.
- * Errors: failures of this node. */
+/* Completes the step, unless the transaction is stopped, its time on this thread is over, or *RET_END names
+ * what the step needs. Errors: failures of this node. */
 static int run_step(struct open_transaction *t, const struct step *step, enum open_transaction_end *ret_end,
                     struct error *e)
 {
@@ -1082,8 +1091,8 @@ static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t 
     return end != OPEN_IS_DONE && run->stream.phase != STREAM_OPEN ? OPEN_ENDED : end;
 }
 
-/* Decides whether T yields its snapshot to a checkpoint. A transaction that only reads cannot move to a later
- * snapshot. */
+/* Decides whether T gives its snapshot up to a checkpoint. It does if it can cheaply replay its statements. A
+ * transaction that has only read keeps its snapshot, because a newer one could fail it. */
 static enum lease_policy policy_of(const struct open_transaction *t)
 {
     bool can_replay = t->limits.has_lock || (t->has_written && t->statement_log.has_results);
@@ -1098,8 +1107,8 @@ static enum lease_policy policy_of(const struct open_transaction *t)
     return t->is_concurrent || t->is_deferred ? LEASE_KEEPS_BRIEFLY : LEASE_KEEPS;
 }
 
-/* The policy of a deferred transaction at its first write. It may have the turn already, and then continues
- * on its snapshot. But it must not block a checkpoint while it waits. */
+/* The policy of a deferred transaction at its first write. If it holds the write lock already, it continues
+ * on its snapshot. Otherwise it must not block a checkpoint while it waits for the lock. */
 static enum lease_policy policy_before_lock(const struct open_transaction *t)
 {
     return t->use.stores ? LEASE_KEEPS_BRIEFLY : LEASE_YIELDS;
@@ -1134,8 +1143,8 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
     return end;
 }
 
-/* True if the COMMIT needs no thread. The snapshot then stays until the transaction is freed or checked, so
- * it must be small. */
+/* True if the COMMIT step can run on the event loop. The snapshot then stays until the transaction is freed
+ * or validated, so the transaction must be small. */
 static bool commits_at_once(struct open_transaction *t)
 {
     return command_version_has(t->config.command_version, ABILITY_CHECKED_COMMIT) && !t->has_violations &&
@@ -1205,7 +1214,8 @@ bool open_transaction_can_pass_on(const struct open_transaction *t)
            !t->has_commit_effects;
 }
 
-/* True if a replay would show whether the connection of a predecessor gives T the same answers. */
+/* True if T can become a successor: a cheap replay would show whether the inherited connection gives it the
+ * same results. */
 static bool can_succeed(const struct open_transaction *t)
 {
     bool uses_only_rows = !t->use.stores && !t->use.schema && !t->use.header;
@@ -1238,7 +1248,7 @@ bool open_transaction_depends_on(const struct open_transaction *t, const struct 
            rw_set_depends(&earlier->ids.rw_set, &t->ids.rw_set, 0);
 }
 
-/* ---- the check of a concurrent COMMIT ---- */
+/* ---- validation of a concurrent COMMIT ---- */
 
 enum open_transaction_order open_transaction_order(struct open_transaction *t, struct open_transaction *other,
                                                    enum open_transaction_state state)
@@ -1313,24 +1323,25 @@ enum validation_result open_transaction_validate(struct open_transaction *t, con
 static const char *check_kind(const struct open_transaction *t)
 {
     if (!t->config.writes && (t->has_rw_set || t->has_written)) {
-        return "open_transaction: a reading transaction has no footprint, and has not written";
+        return "open_transaction: a read-only transaction has no read and write set, and has not written";
     }
     if (t->config.concurrent) {
-        return t->has_rw_set ? NULL
-                             : "open_transaction: a transaction that began as concurrent has a footprint";
+        return t->has_rw_set
+                   ? NULL
+                   : "open_transaction: a transaction that began as concurrent has a read and write set";
     }
     if (t->is_concurrent || t->was_validated) {
-        return "open_transaction: only a transaction that began as concurrent is checked";
+        return "open_transaction: only a transaction that began as concurrent is validated";
     }
     if (t->config.deferred) {
         return t->has_written && (t->is_deferred || t->needs > 0)
-                   ? "open_transaction: a deferred transaction writes only on a snapshot that came with the "
-                     "turn"
+                   ? "open_transaction: a deferred transaction writes only on a snapshot taken under the "
+                     "write lock"
                    : NULL;
     }
     return (t->is_long && t->config.writes) || t->is_behind || t->statement_log.has_results
-               ? "open_transaction: an exclusive transaction is never long; like a reading one, it is never "
-                 "behind, and has no answers"
+               ? "open_transaction: an exclusive transaction is never long; like a read-only one, it is "
+                 "never behind, and has no results"
                : NULL;
 }
 
@@ -1355,7 +1366,7 @@ const char *open_transaction_check_state(const struct open_transaction *t, bool 
         return broken;
     }
     if (t->is_concurrent != is_concurrent) {
-        return "open_transaction: a transaction is concurrent until it gets the turn";
+        return "open_transaction: a transaction is concurrent until it gets the write lock";
     }
     if (t->limits.is_late || (t->is_interrupted && !t->is_long)) {
         return "open_transaction: a run that is late leaves a long transaction";
@@ -1365,7 +1376,7 @@ const char *open_transaction_check_state(const struct open_transaction *t, bool 
     }
     if (t->may_hold &&
         (t->is_concurrent ? t->was_validated : t->limits.has_lock && t->statement_log.has_results)) {
-        return "open_transaction: the check of a COMMIT and the turn end the snapshot";
+        return "open_transaction: validation and the write lock each release the old snapshot";
     }
     return check_use(t);
 }

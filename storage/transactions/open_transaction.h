@@ -1,30 +1,49 @@
-/* open_transaction: a client's transaction between BEGIN and COMMIT. Its statements run on a private
- * connection (private_pool.h), and are recorded in its trail (statement_log.h). COMMIT turns the kept
- * statements into one command, which every node applies (COMMAND_RECORDED).
+/* open_transaction: executes the SQL of one client's transaction, from BEGIN to COMMIT. For the whole design,
+ * see docs/internals/transactions.md.
  *
- * The snapshot is taken at the first statement. The transaction moves to a newer snapshot by replaying its
- * trail there: after a checkpoint has taken the old one away, and after it has waited for a lock.
+ *     run           one call of open_transaction_run(), which executes steps (steps.h) of one request
+ *     kept          A statement is kept if the COMMIT contains it: a successful write, or a CALL, that no
+ *                   ROLLBACK TO has undone.
+ *     replay        executing the statement log (statement_log.h) again, on another connection
+ *     move          A transaction moves to a newer snapshot by a replay on that snapshot.
+ *     base          the identifier of the last change to the clients' tables or schema (state.h)
+ *     the stores    the built-in tables for keys, queues and so on. They change without the write lock.
+ *     predecessor   a transaction whose COMMIT is not applied yet, and that has passed its connection on.
+ *                   The transaction that has inherited the connection is its successor.
  *
- *     exclusive    It has the turn (the right to write alone), so the base (state.h) does not change. If the
- *                  base changes anyway, the transaction is FAILED.
- *     concurrent   Other transactions commit meanwhile. It moves only if all answers are the same, and its
- *                  COMMIT is checked in the same way (validator.h). It becomes exclusive if it is large or
- * changes the schema. deferred     It only reads, and moves only if all answers are the same. At its first
- * write it becomes exclusive, and has a conflict unless it can move to the snapshot that came with the turn.
+ * Statements run on a private connection (private_pool.h), and are recorded in the statement log. At COMMIT,
+ * the kept statements become one command, which every node applies (COMMAND_RECORDED). A transaction takes
+ * its snapshot at its first statement. It moves after a checkpoint has taken its snapshot away, and after it
+ * has waited for a lock. There are four kinds:
  *
- * An exclusive transaction becomes a migration with a statement that changes the schema, or with a write that
- * passes over a large table. Only the disk limits its changed pages, and no checkpoint takes its snapshot.
+ *     read-only    It never writes. If it loses its snapshot and the base has changed, it fails.
+ *     exclusive    It holds the write lock, so the base does not change. If the base changes anyway, it
+ *                  fails.
+ *     deferred     It reads without the write lock, and moves only if all results stay the same. At its
+ *                  first write it becomes exclusive. It has a conflict unless it can move to a snapshot
+ *                  that was taken under the write lock.
+ *     concurrent   It writes without the write lock, and moves only if all results stay the same. Its
+ *                  COMMIT is validated by a replay (validator.h). It becomes exclusive if it grows large
+ *                  or changes the schema.
  *
- * A transaction that gets the turn while the COMMIT of its *predecessor* is pending continues on that
- * transaction's connection, and its own COMMIT names that one as its base. For a statement that needs more
- * than the clients' rows, and after a checkpoint, it waits for its predecessor, and replays its trail on a
- * snapshot of its own. A transaction has no successor if its entry may change clients' rows that its
- * connection lacks: through a call, or through a trigger on a feed (table_use.h).
+ * An exclusive transaction becomes a *migration* when it changes the schema, checks the database, or runs a
+ * write that scans a large table. Only free disk space limits the changed pages of a migration, and no
+ * checkpoint takes its snapshot.
  *
- * If it has used a table of the stores (table_use.h) that has changed since, it is FAILED when it uses the
- * stores on a newer snapshot.
+ * The COMMIT of a successor names the predecessor's COMMIT as its base. The inherited connection is complete
+ * only for the rows of the clients' tables. If a statement needs more, or a checkpoint has taken the
+ * connection, the successor waits for its predecessor, and moves to a snapshot of its own. A transaction gets
+ * no successor if its log entry may change clients' rows that its connection does not show: through a CALL,
+ * or through a trigger on a change feed (table_use.h).
  *
- * Threads: any for one transaction, one at a time; many transactions at once. */
+ * If a transaction has used a table of the stores, that table changes, and the transaction moves, then its
+ * next use of the stores fails the transaction.
+ *
+ * The caller takes and releases the write lock; this module only reports when it is needed. Errors: a run
+ * reports them in its stream_run, as the outcome of a step or as the stream's phase FAILED (stream.h).
+ *
+ * Threads: any thread may use a transaction, but only one at a time. Different transactions run in
+ * parallel. */
 #ifndef QUORATE_STORAGE_TRANSACTIONS_OPEN_TRANSACTION_H
 #define QUORATE_STORAGE_TRANSACTIONS_OPEN_TRANSACTION_H
 
@@ -39,103 +58,106 @@ enum { OPEN_TRANSACTION_BULK_ROWS = 1000 };
 
 struct open_transaction_config {
     bool writes;                      /* if false, a statement that writes fails */
-    bool concurrent;                  /* true if it writes without the turn; needs ABILITY_CHAIN */
-    bool deferred;                    /* true if it reads without the turn, and needs it to write */
+    bool concurrent;                  /* true if it writes without the write lock; needs ABILITY_CHAIN */
+    bool deferred;                    /* true if it needs the write lock only to write */
     bool by_savepoint;                /* true if it began with SAVEPOINT, whose RELEASE commits it */
-    uint8_t command_version;          /* of the next entry, if that raises the current one */
+    uint8_t command_version;          /* that of the next log entry, which may raise the version */
     uint8_t seed[COMMAND_SEED_BYTES]; /* random */
-    uint64_t bytes_max;               /* of the kept statements */
-    uint64_t entry_bytes;             /* above this, a concurrent COMMIT needs the turn */
-    uint64_t memory_max;              /* bytes */
+    uint64_t bytes_max;               /* limit of the size of the kept statements */
+    uint64_t entry_bytes;             /* a larger concurrent COMMIT needs the write lock */
+    uint64_t memory_max;              /* limit of its memory, in bytes */
 };
 
-/* Touches no file. Errors: Q_NOMEM. */
+/* Does no I/O. Errors: Q_NOMEM. */
 int open_transaction_new(struct private_pool *pool, const struct open_transaction_config *config,
                          struct open_transaction **ret_transaction, struct error *e);
 /* Rolls the transaction back, which may block for a moment if it holds a snapshot. Accepts NULL. */
 void open_transaction_free(struct open_transaction *t);
-/* Stops the running statement; the transaction is FAILED with FAILURE. Any thread. */
+/* Interrupts the running statement, and fails the transaction with FAILURE. Any thread. */
 void open_transaction_stop(struct open_transaction *t, enum stream_failure failure);
 /* True once the transaction is a migration. Any thread. */
 bool open_transaction_migrates(const struct open_transaction *t);
-/* The statement that runs now, as a pointer into the steps of the run (steps.h), or NULL. Any thread. */
+/* Returns the running statement, as a pointer into the steps of the run, or NULL. Any thread. */
 const uint8_t *open_transaction_statement(const struct open_transaction *t);
-/* Frees the reserved row ids. The transaction must not be running, and runs no further statement. */
+/* Releases the reserved row ids. The transaction must not be running, and must run no further statement. */
 void open_transaction_release_ids(struct open_transaction *t);
 
 enum open_transaction_end {
-    OPEN_CONTINUES, /* the steps are done, and the transaction stays open */
-    OPEN_ENDED,     /* it is rolled back or FAILED; see the stream's phase */
-    OPEN_IS_DONE,   /* it has committed, and had nothing to write */
-    OPEN_COMMITS,   /* next is its COMMIT: open_transaction_put_commit(), after a check if concurrent */
-    OPEN_IS_LONG,   /* the next step is slow: run it again on a thread where it delays no other */
-    OPEN_NEEDS_WRITE_LOCK,  /* the next step needs the turn: run again after open_transaction_make_exclusive()
-                             */
+    OPEN_CONTINUES,         /* all steps have run, and the transaction stays open */
+    OPEN_ENDED,             /* it is rolled back or FAILED; see the stream's phase */
+    OPEN_IS_DONE,           /* it has committed, and had nothing to write */
+    OPEN_COMMITS,           /* the next step is its COMMIT: validate it if concurrent, then encode it */
+    OPEN_IS_LONG,           /* the next step is slow: run again on a thread where it delays no others */
+    OPEN_NEEDS_WRITE_LOCK,  /* take the write lock, call open_transaction_make_exclusive(), and run again */
     OPEN_NEEDS_PREDECESSOR, /* run again when the predecessor's COMMIT is applied */
 };
 
-/* Runs the steps of RUN, whose stream is OPEN, until they or the transaction end. TIME_MS is the current Unix
- * time. DISK_BYTES limits temporary files. Blocking. */
+/* Executes the steps of RUN, whose stream must be OPEN, and returns why it has stopped. TIME_MS is the
+ * current Unix time. DISK_BYTES limits the size of temporary files. Blocking. */
 enum open_transaction_end open_transaction_run(struct open_transaction *t, struct stream_run *run,
                                                uint64_t time_ms, uint64_t disk_bytes);
 /* As open_transaction_run(), but never blocks. Returns false if the next step needs a thread. */
 bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run *run,
                                   enum open_transaction_end *ret_end);
-/* Asks that the next statement see entry INDEX, which is applied. */
+/* Requests that the next statement see the log entry INDEX, which must be applied. A transaction without the
+ * write lock keeps its snapshot if it cannot move. */
 void open_transaction_need(struct open_transaction *t, uint64_t index);
-/* Asks that the next statement see the newest snapshot. Call it each time that a deferred transaction is
- * granted the turn: its first write relies on that. */
+/* Requests that the next statement see the newest snapshot. The caller must call this each time that a
+ * deferred transaction is granted the write lock, or its first write could use an outdated snapshot. */
 void open_transaction_need_newest(struct open_transaction *t);
-/* Makes a concurrent or deferred transaction, which has the turn, exclusive. */
+/* Makes a concurrent or deferred transaction exclusive. It must hold the write lock. */
 void open_transaction_make_exclusive(struct open_transaction *t);
-/* Makes a transaction concurrent again that has taken the turn only for its COMMIT, after that was refused.
- * Returns false, and changes nothing, if its answers cannot be compared any more. */
+/* Reverses open_transaction_make_exclusive() for a concurrent transaction that took the write lock only for
+ * its COMMIT, after that COMMIT was refused. Returns false, and changes nothing, if its results can no longer
+ * be compared. */
 bool open_transaction_make_concurrent(struct open_transaction *t);
 
-/* Makes T, which has just got the turn, record its footprint from now on. */
+/* Makes T record its read and write set from now on, unless it has written already. Call it when T is granted
+ * the write lock. */
 void open_transaction_track_rw_set(struct open_transaction *t);
 /* True if the COMMIT of T runs calls of procedures. */
 bool open_transaction_has_calls(const struct open_transaction *t);
 /* True if another transaction can continue on the connection of T, whose next step is its COMMIT. */
 bool open_transaction_can_pass_on(const struct open_transaction *t);
-/* Gives that connection to SUCCESSOR, which is not running, and gets the turn next. The COMMIT of T must be
- * pending, and only its predecessors may have written since its snapshot. Returns false, and changes nothing,
- * if that is not possible. */
+/* Passes that connection on to SUCCESSOR, which gets the write lock next and must not be running. The COMMIT
+ * of T must be queued for the log, and only its predecessors may have written since its snapshot. Returns
+ * false, and changes nothing, if T cannot pass it on or SUCCESSOR cannot use it. */
 bool open_transaction_pass_on(struct open_transaction *t, struct open_transaction *successor);
-/* Call it between two runs of a successor, when no earlier COMMIT is pending any more. */
+/* Tells a successor that the COMMITs of all its predecessors have ended. Call it between two runs. */
 void open_transaction_settle(struct open_transaction *t);
-/* True if the rows that T has read may be others without the COMMIT of EARLIER. Neither is running. */
+/* True if the COMMIT of EARLIER may affect the rows that T has read. Neither may be running. */
 bool open_transaction_depends_on(const struct open_transaction *t, const struct open_transaction *earlier);
 
 /* The state of a transaction between two runs. */
 struct open_transaction_work {
-    uint64_t index; /* of its last snapshot; 0: it has had none */
+    uint64_t index; /* the log index of its last snapshot; 0 if it has had none */
     bool may_hold;  /* true if it may hold a snapshot */
     bool has_run;   /* true if it has run a statement */
     bool is_long;   /* true if a run has ended with OPEN_IS_LONG */
-    bool can_move;  /* true if it may still reach a newer snapshot before it writes */
-    bool is_behind; /* true if a newer snapshot gave another answer */
+    bool can_move;  /* true if it may still move to a newer snapshot */
+    bool is_behind; /* true if a replay on a newer snapshot gave a different result */
     /* Totals of the kept statements. */
     uint64_t elapsed_ns, rows_affected, bytes;
-    uint64_t disk_bytes;    /* an estimate of what its COMMIT writes, in all copies */
-    struct cursor conflict; /* the SQL whose answer changed, borrowed; empty if not known */
+    uint64_t disk_bytes;    /* an estimate of the disk space that its COMMIT needs */
+    struct cursor conflict; /* the SQL whose result has changed, borrowed; empty if unknown */
 };
 struct open_transaction_work open_transaction_work(const struct open_transaction *t);
-/* Call it between two runs, unless the last one returned OPEN_ENDED. IS_CONCURRENT is true if the caller
- * takes T for concurrent. Returns a broken invariant as a static text, or NULL if all hold. */
+/* Checks the invariants. Call it between two runs, unless the last one returned OPEN_ENDED. IS_CONCURRENT is
+ * true if the caller considers T concurrent. Returns a static text that names a broken invariant, or NULL. */
 const char *open_transaction_check_state(const struct open_transaction *t, bool is_concurrent);
 
 enum validation_result {
     VALIDATION_PASSED,
     VALIDATION_CONFLICT,
-    VALIDATION_TOO_SLOW, /* the check takes too long */
-    VALIDATION_FAILED,   /* a limit, or an error of this node */
-    VALIDATION_LATER,    /* only from validator_run() */
+    VALIDATION_TOO_SLOW, /* the transaction must become exclusive in order to commit */
+    VALIDATION_FAILED,   /* the replay has exceeded a limit, or this node has failed */
+    VALIDATION_LATER,    /* the validator must be reset first: see validator_run() */
 };
 
-/* Checks a concurrent transaction after OPEN_COMMITS: releases its snapshot, and replays its trail with
- * RIGHTS on VALIDATOR, which has an open savepoint. If it passes, its COMMIT follows the base of VALIDATOR,
- * and becomes the new base. After VALIDATION_FAILED, VALIDATOR cannot be used any more. Blocking. */
+/* Validates a concurrent transaction whose run has returned OPEN_COMMITS. Releases its snapshot, and replays
+ * its statement log with RIGHTS on VALIDATOR, where the caller must have opened a savepoint. If validation
+ * passes, the COMMIT names the base of VALIDATOR, and becomes its new base. After VALIDATION_FAILED,
+ * VALIDATOR must not be used again. Blocking. */
 enum validation_result open_transaction_validate(struct open_transaction *t, const struct rights *rights,
                                                  struct private_connection *validator);
 
@@ -145,19 +167,20 @@ enum open_transaction_order {
     ORDER_UNSURE, /* a further statement of the other transaction may depend on this one */
     ORDER_NEEDED, /* otherwise the other transaction has a conflict */
 };
-/* Says whether OTHER, which is in STATE, should commit before T, because it has a lower id (row_ids.h). T
- * must not be running. */
+/* Decides whether OTHER, which is in STATE, should commit before T because it has reserved a lower row id
+ * (row_ids.h). T must not be running. */
 enum open_transaction_order open_transaction_order(struct open_transaction *t, struct open_transaction *other,
                                                    enum open_transaction_state state);
-/* True if two transactions like T would depend on each other, and could have ids in both orders, so that no
- * order of their COMMITs is right. T must not be running. */
+/* True if two transactions like T would depend on each other, and each could get the lower row id in some
+ * place. Neither order of their COMMITs would then be valid. T must not be running. */
 bool open_transaction_needs_order(const struct open_transaction *t);
-/* True if the transaction's snapshot is the state at the applied INDEX, so that it needs no
- * open_transaction_validate(). */
+/* True if T needs no open_transaction_validate(): its snapshot is at the applied INDEX, and its row ids are
+ * still valid. */
 bool open_transaction_is_current(struct open_transaction *t, uint64_t index);
 
-/* Writes the COMMIT's command for an entry of COMMAND_VERSION. If the COMMIT succeeds, its result contains
- * ANSWER. The command must go into the log next. */
+/* Encodes the COMMIT into COMMAND, for a log entry of COMMAND_VERSION. If the COMMIT succeeds, its result
+ * contains RESPONSE, so that a retry can return it. The command must be the caller's next write to the
+ * log. */
 void open_transaction_put_commit(struct open_transaction *t, uint8_t command_version, struct cursor response,
                                  struct buf *command);
 

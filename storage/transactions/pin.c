@@ -4,7 +4,7 @@
 
 #include "storage/sqlite/statement.h"
 
-/* The pin's statement needs no schema, which would take long to read while the writer is stopped. */
+/* The pin's statement needs no schema. Reading the schema could take long, and the writer waits meanwhile. */
 static int open_pin(struct pin *pin, const struct connection_place *place, struct error *e)
 {
     TRY(connection_open_file(place->name, place->vfs, SQLITE_OPEN_READONLY, place->name, &pin->db, e));

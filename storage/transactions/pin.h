@@ -1,9 +1,11 @@
-/* pin: a read-only connection that holds one snapshot for the private connections (private_connection.h) that
- * use it, so that no checkpoint changes what they read.
+/* pin: a read-only connection that keeps one snapshot open, so that no checkpoint overwrites its pages.
+ * Private connections (private_connection.h) take no locks themselves, and rely on a pin for that.
  *
- *     new ── take ── end ── take ── ...
+ *     pin_new() ── pin_take() ── pin_end() ── pin_take() ── ...
  *
- * Threads: one at a time; between take and end, many may read the public fields. */
+ * Every error is a failure of this node; after one, only pin_free() may be called.
+ *
+ * Threads: one at a time. Between pin_take() and pin_end(), many may read the public fields. */
 #ifndef QUORATE_STORAGE_TRANSACTIONS_PIN_H
 #define QUORATE_STORAGE_TRANSACTIONS_PIN_H
 
@@ -22,8 +24,8 @@ struct pin {
     uint8_t command_version;        /* at that index */
     enum foreign_keys_default keys; /* at that index */
     uint64_t instructions_max;      /* at that index */
-    uint64_t changes;               /* the store's count of changes then (store_types.h) */
-    uint64_t ids_clock;             /* row_ids_clock() then */
+    uint64_t changes;               /* the store's count of changes at that index (store_types.h) */
+    uint64_t ids_clock;             /* row_ids_clock() at that index */
     unsigned users;
     struct list link;
 
@@ -32,12 +34,13 @@ struct pin {
     sqlite3_stmt *read;
 };
 
-/* Errors, here and below, are failures of this node. After an error only pin_free() may be called. */
+/* Opens the database at PLACE. The pin has no snapshot yet. */
 int pin_new(const struct connection_place *place, struct pin **ret_pin, struct error *e);
 /* May be called in any state. Accepts NULL. */
 void pin_free(struct pin *pin);
 
-/* Takes the newest snapshot. The writer is stopped during the call, which takes microseconds. */
+/* Takes the newest snapshot. The caller must keep the writer out during the call, which takes
+ * microseconds. */
 int pin_take(struct pin *pin, struct error *e);
 void pin_end(struct pin *pin);
 

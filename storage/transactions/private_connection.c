@@ -71,7 +71,7 @@ void private_connection_free(struct private_connection *c)
     private_vfs_free(c->vfs);
     free(c);
     if (was_large) {
-        malloc_trim(0); /* or each thread that has run a migration would keep the memory of its pages */
+        malloc_trim(0); /* otherwise each thread that has run a migration keeps the memory of its pages */
     }
 }
 

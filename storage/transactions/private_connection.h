@@ -1,5 +1,6 @@
-/* private_connection: a connection on which a client's statements run as they would on the writer, and are
- * always rolled back. It sees one snapshot (private_vfs.h), which a pin holds (pin.h).
+/* private_connection: an SQLite connection whose changes no other connection sees. A client's statements run
+ * on it as they would on the writer, and are always rolled back. It reads one snapshot (private_vfs.h), which
+ * the caller must keep open with a pin (pin.h).
  *
  *     new ── begin ── statements, savepoints ── end ── begin ── ...
  *
@@ -19,7 +20,7 @@ enum { PRIVATE_HASH_BYTES = 16 };
 struct private_connection {
     /* Public. */
     struct list link;
-    enum which_sqlite sqlite; /* selected at its creation; the caller selects it for each use but the last */
+    enum which_sqlite sqlite; /* the caller must select it for each call but private_connection_free() */
     struct transaction transaction;
     struct budget budget;
     uint64_t index, base;    /* of the snapshot (state.h) */
@@ -62,10 +63,10 @@ int private_connection_restart(struct private_connection *c, struct error *e);
 /* Rolls back. The connection then no longer needs its pin. */
 int private_connection_end(struct private_connection *c, struct error *e);
 
-/* Statements are stopped when ENDS returns true. NULL removes the callback. */
+/* A statement is interrupted when ENDS returns true. NULL removes the callback. */
 void private_connection_watch(struct private_connection *c, bool (*ends)(void *ctx), void *ctx);
-/* As sql_run(), with the time and the random values of RECORD and SEED. A COMMAND_SQL_QUERY may use all that
- * a reader may. */
+/* As sql_run(), with the time of RECORD, and the random values that RECORD and SEED determine. A
+ * COMMAND_SQL_QUERY has the same permissions as on a read-only connection. */
 int private_connection_run(struct private_connection *c, const struct command *command,
                            const struct command_record *record, const uint8_t seed[COMMAND_SEED_BYTES],
                            struct buf *result, struct error *e);
@@ -79,8 +80,8 @@ int private_connection_update_names(struct private_connection *c, struct error *
 int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
                                 struct table_use *ret_use, struct error *e);
 
-/* From now on the rows that statements write are added to RW_SET, and WITH_READS also those that they
- * read. NULL ends that. */
+/* From now on, adds the rows that statements write to RW_SET. If WITH_READS is true, it also adds the rows
+ * that they read. A NULL RW_SET stops the tracking. */
 int private_connection_track(struct private_connection *c, struct rw_set *rw_set, bool with_reads,
                              struct error *e);
 /* Computes the first bytes of the SHA-256 of PREFIX followed by REST. Errors: Q_NOMEM. */
@@ -91,9 +92,9 @@ int private_connection_hash(struct private_connection *c, struct cursor prefix, 
 void private_connection_shrink(struct private_connection *c);
 /* Returns the bytes of the pages that the connection has read or changed. */
 uint64_t private_connection_memory(const struct private_connection *c);
-/* From now on, changed pages beyond BYTES of memory go to a temporary file. */
+/* From now on, changed pages beyond BYTES of memory spill to a temporary file. */
 int private_connection_spill_above(struct private_connection *c, uint64_t bytes, struct error *e);
-/* True if it has used that file. It can then restart, but not begin on another snapshot. */
+/* True if the connection has spilled. It can then restart, but cannot begin on another snapshot. */
 bool private_connection_has_spilled(const struct private_connection *c);
 uint64_t private_connection_spilled_bytes(const struct private_connection *c);
 /* Returns the bytes that the running statement has read from files. */

@@ -79,7 +79,7 @@ static void free_spares(struct private_pool *pool, unsigned count)
     pool->unused = pool->spares;
 }
 
-/* Frees all spare pins but KEPT. */
+/* Frees the spare pins, except for the first KEPT. */
 static void free_spare_pins(struct private_pool *pool, unsigned kept)
 {
     LIST_EACH_SAFE (&pool->spare_pins, link) {
@@ -206,7 +206,7 @@ void private_lease_leave(struct private_lease *lease)
     reading_leave(&lease->reading);
 }
 
-/* The writer is stopped. */
+/* The caller holds the gate exclusively, so the writer is not running. */
 static int take_pin(struct private_pool *pool, struct pin **ret_pin, struct error *e)
 {
     WITH_SQLITE(atomic_load(&pool->shared->sqlite));
@@ -244,7 +244,7 @@ static int take_pin(struct private_pool *pool, struct pin **ret_pin, struct erro
 }
 
 /* Returns the newest pin if nothing was committed since it was taken, or else NULL. A commit that is neither
- * counted nor shown yet has not reached a client. */
+ * counted in CHANGES nor visible in SHOWN has not reached a client yet, so the pin may miss it. */
 static struct pin *share_pin(struct private_pool *pool)
 {
     pthread_mutex_lock(&pool->lock);

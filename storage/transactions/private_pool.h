@@ -1,10 +1,17 @@
-/* private_pool: the private connections (private_connection.h) of one store, and how they yield to
- * checkpoints. A lease has at most one connection, with its snapshot. A checkpoint may take that connection
- * away between two runs of the lease's owner. Connections that begin between the same two commits share one
- * pin, and only the first of them stops the writer. The writer itself takes a pin before a long entry, so
- * that nobody waits for that entry.
+/* private_pool: owns the private connections (private_connection.h) and the pins (pin.h) of one database.
  *
- * Threads: any for one lease, one at a time; many leases at once. */
+ *     lease   the handle through which a transaction or the validator has at most one connection
+ *     run     the time between private_lease_enter() and private_lease_leave(). Otherwise a lease is idle.
+ *     spare   an open connection or pin that is not in use
+ *
+ * A checkpoint may take the connection, and with it the snapshot, from an idle lease. So the owner of a lease
+ * must check at the start of each run whether it still has one.
+ *
+ * Connections that begin between the same two commits share one pin, and only the first of them briefly
+ * blocks the writer. Before the writer applies a long log entry, it takes a pin itself, so that no
+ * transaction waits for that entry.
+ *
+ * Threads: any thread may use a lease, but only one at a time. Different leases run in parallel. */
 #ifndef QUORATE_STORAGE_TRANSACTIONS_PRIVATE_POOL_H
 #define QUORATE_STORAGE_TRANSACTIONS_PRIVATE_POOL_H
 
@@ -14,7 +21,7 @@
 /* Bytes of cached pages that a connection keeps for its next run, if many connections are open. */
 enum { PRIVATE_IDLE_BYTES = 512 * 1024 };
 
-/* Memory of the store, which sets the first group of fields. */
+/* The store provides the memory, and sets the first group of fields. */
 struct private_pool {
     const struct store_config *config;
     const struct connection_place *place;
@@ -40,8 +47,9 @@ struct private_pool {
 void private_pool_init(struct private_pool *pool);
 /* After private_pool_disconnect(). */
 void private_pool_close(struct private_pool *pool);
-/* Takes the snapshots from the idle leases that yield, or from all that do not insist if FORCE is true.
- * Returns false if an idle lease keeps its snapshot. */
+/* For a checkpoint: takes the connections from the idle leases with LEASE_YIELDS. If FORCE is true, it takes
+ * them from all idle leases but those with LEASE_INSISTS. Returns false if an idle lease keeps its
+ * snapshot. */
 bool private_pool_yield(struct private_pool *pool, bool force);
 /* Closes most of the connections that were not used since the last call. */
 void private_pool_trim(struct private_pool *pool);
@@ -52,15 +60,15 @@ void private_pool_disconnect(struct private_pool *pool);
 int private_pool_pin(struct private_pool *pool, struct pin **ret_pin, struct error *e);
 void private_pool_unpin(struct private_pool *pool, struct pin *pin);
 
-/* What a lease does with its snapshot when a checkpoint is not forced. */
+/* Whether an idle lease keeps its snapshot when a checkpoint is not forced. */
 enum lease_policy {
     LEASE_YIELDS,
     LEASE_KEEPS,
     LEASE_KEEPS_BRIEFLY, /* its owner is a concurrent or deferred transaction, and will probably end soon */
-    LEASE_INSISTS,       /* also against a forced checkpoint: its owner is a migration */
+    LEASE_INSISTS,       /* it keeps it even in a forced checkpoint: its owner is a migration */
 };
 
-/* Memory of the caller. */
+/* The caller provides the memory. */
 struct private_lease {
     struct private_pool *pool;
     atomic_int policy;                     /* set by the owner: enum lease_policy */
@@ -70,16 +78,16 @@ struct private_lease {
     struct list link;
     bool running;
     struct reading reading;
-    enum which_sqlite selected_before; /* the run */
+    enum which_sqlite selected_before; /* the SQLite to select again after the run */
 };
 
 void private_lease_init(struct private_lease *lease, struct private_pool *pool);
-/* Call these two around each run, on one thread. A run counts as a read (reads.h). The SQLite of the lease's
- * connections is selected meanwhile (dispatch.h). */
+/* Call these two around each run, on the same thread. For a checkpoint, a run counts as a read (reads.h).
+ * During the run, the SQLite of the lease's connection is selected (dispatch.h). */
 void private_lease_enter(struct private_lease *lease);
 void private_lease_leave(struct private_lease *lease);
 
-/* As private_pool_pin(), during a run. The pin must be given up in the same run. */
+/* As private_pool_pin(), during a run. The caller must release the pin in the same run. */
 int private_lease_pin(struct private_lease *lease, struct pin **ret_pin, struct error *e);
 /* During a run: returns a connection that has begun on the newest snapshot, under COMMAND_VERSION or a higher
  * one. The lease may lose its own connection during the call. Pass the new one to private_lease_keep() or
@@ -88,7 +96,7 @@ int private_lease_borrow(struct private_lease *lease, uint8_t command_version,
                          struct private_connection **ret_connection, struct error *e);
 /* Replaces the lease's connection by CONNECTION. */
 void private_lease_keep(struct private_lease *lease, struct private_connection *connection);
-/* SOUND is true if the connection has had no error. */
+/* Rolls CONNECTION back, and keeps it as a spare. If SOUND is false, it has had an error, and is closed. */
 void private_pool_give_back(struct private_pool *pool, struct private_connection *connection, bool sound);
 /* During a run: returns the lease's connection to the pool, if it has one. */
 void private_lease_give_up(struct private_lease *lease, bool sound);

@@ -6,7 +6,7 @@
 
 enum {
     ITEM_HEADER_BYTES = 9, /* of a result's item: its kind, and the time that it took */
-    SPILL_SHARE = 8,       /* changed pages go to a file beyond this part of the limit of memory */
+    SPILL_SHARE = 8,       /* changed pages spill to a file beyond 1/SPILL_SHARE of the memory limit */
 };
 
 void private_run_close(struct private_run *r)
@@ -116,7 +116,7 @@ int private_run_cost(struct private_connection *c, const struct statement_log_it
     return private_connection_effect(c, item->record.stream.flags, &result->status, &ret_cost->effect, e);
 }
 
-/* The hash is keyed with the seed, so that no client can choose two answers with the same hash.
+/* The hash is keyed with the seed, so that no client can choose two results with the same hash.
  * total_changes() is left out, because it counts the rows that FTS5 writes for itself. */
 int private_run_hash(const struct private_run *r, struct private_connection *c,
                      const struct stream_result *result, uint8_t ret_hash[PRIVATE_HASH_BYTES],
@@ -137,7 +137,7 @@ int private_run_hash(const struct private_run *r, struct private_connection *c,
     return private_connection_hash(c, cursor_of(prefix, sizeof prefix), shown, ret_hash, e);
 }
 
-/* ---- the trail ---- */
+/* ---- replay ---- */
 
 static bool is_unchanged(const struct private_run *r, const struct statement_log_item *item, uint64_t index)
 {
@@ -145,7 +145,7 @@ static bool is_unchanged(const struct private_run *r, const struct statement_log
            !touched_since(&r->shared->rewritten, item->tables, index);
 }
 
-/* Runs item I again. *RET_SAME is true if the statement ends as it did before. */
+/* Runs item I again. *RET_SAME is true if the statement has the same outcome as before. */
 static int replay_item(struct private_run *r, struct private_connection *c,
                        struct statement_log *statement_log, uint32_t i, bool compares, bool *ret_same,
                        struct error *e)

@@ -1,8 +1,14 @@
-/* private_run: runs the statements of one transaction on a private connection, within the transaction's
- * limits: each statement for the first time, and the whole trail (statement_log.h) in a replay.
+/* private_run: executes the statements of one transaction on a private connection, within the transaction's
+ * limits of time and memory. It executes a new statement, or *replays* the whole statement log
+ * (statement_log.h).
  *
- * Errors are failures of this node, after which the connection cannot be used. Threads: one at a time; any
- * thread may call private_run_stop(). */
+ *     stopped   The transaction has failed for good, and runs no further statement.
+ *     late      A statement was interrupted, but the caller may run it again, on another thread or with
+ *               the write lock.
+ *
+ * Every error is a failure of this node; after one, the connection must not be used again.
+ *
+ * Threads: one at a time; any thread may call private_run_stop(). */
 #ifndef QUORATE_STORAGE_TRANSACTIONS_PRIVATE_RUN_H
 #define QUORATE_STORAGE_TRANSACTIONS_PRIVATE_RUN_H
 
@@ -12,10 +18,10 @@
 
 enum {
     PRIVATE_NOT_STOPPED = -1,
-    PRIVATE_MIGRATION_BYTES = 16 * 1024 * 1024, /* a write that reads more passes over a large table */
+    PRIVATE_MIGRATION_BYTES = 16 * 1024 * 1024, /* a write that reads more scans a large table */
 };
 
-/* Memory of the caller, which sets the first group of fields. */
+/* The caller provides the memory, and sets the first group of fields. */
 struct private_run {
     const struct store_config *config;
     const struct store_shared *shared;
@@ -25,17 +31,17 @@ struct private_run {
     uint64_t until_ns;           /* deadline at which a statement is interrupted; 0 for none */
     atomic_int stopped;          /* enum stream_failure, or PRIVATE_NOT_STOPPED */
     bool has_lock;               /* true if the transaction is exclusive */
-    /* True if the transaction is a migration: the pages in its temporary file then do not count as memory. A
-     * write that passes over a large table sets it, too, if the transaction has the turn. */
+    /* True if the transaction is a migration: the pages in its temporary file then do not count as memory.
+     * This module sets it, too, when a write scans a large table under the write lock. */
     atomic_bool migrates;
 
-    bool needs_write_lock; /* true if such a write has filled the memory without the turn; it is late, once */
+    bool needs_write_lock; /* true if such a write has spilled without the lock; that makes it late, once */
     bool is_late;          /* true if UNTIL_NS has interrupted a statement; the caller clears it */
 
     /* Private. */
     struct private_connection *connection;
-    struct memory_watch memory; /* of the statement that runs */
-    bool writes;                /* that statement */
+    struct memory_watch memory; /* of the running statement */
+    bool writes;                /* true if the running statement is a write */
     struct buf result;
 };
 
@@ -51,7 +57,7 @@ static inline bool private_run_is_stopped(const struct private_run *r)
 /* Checks the deadline. Returns true if R is late or stopped. */
 bool private_run_is_over(struct private_run *r);
 
-/* Runs STATEMENT with the kind, the record and the room of ITEM. A write may take up to INSTRUCTIONS.
+/* Runs STATEMENT with the kind, the record and the result limit of ITEM. A write may use up to INSTRUCTIONS.
  * *RET_RESULT is borrowed from R, and is meaningless if R is stopped or late. */
 int private_run_once(struct private_run *r, struct private_connection *c,
                      const struct statement_log_item *item, struct cursor statement, uint64_t instructions,
@@ -66,21 +72,21 @@ int private_run_hash(const struct private_run *r, struct private_connection *c,
                      struct error *e);
 
 struct private_replay {
-    /* True if the tables may have changed, so that all answers are compared. Otherwise only the kept writes
-     * run, and their effect is compared. */
+    /* Set it if the tables may have changed: the replay then runs all statements, and compares their results.
+     * Otherwise it runs only the kept writes, and compares their effect (sql_effect()). */
     bool compares;
     bool has_savepoints; /* true to create the open savepoints again */
     /* A long read before the first write is skipped if its tables have not changed since this index. With 0,
      * none is skipped. */
     uint64_t read_at;
 
-    /* Results. */
+    /* Outputs. */
     bool is_same;
-    uint32_t differs; /* with COMPARES, and unless IS_SAME: the item whose answer differs */
+    uint32_t differs; /* if COMPARES is true and IS_SAME is false: the item whose result differs */
 };
 
-/* Replays STATEMENT_LOG on C, which has not run it yet. If an answer differs, C is left with a part of the
- * trail. */
+/* Replays STATEMENT_LOG on C, which must not have run it yet. The replay stops at the first result that
+ * differs, and leaves the writes up to there on C. */
 int private_run_replay(struct private_run *r, struct private_connection *c,
                        struct statement_log *statement_log, struct private_replay *replay, struct error *e);
 

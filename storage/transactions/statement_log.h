@@ -1,8 +1,13 @@
-/* trail: the statements of an open transaction, so that they can run again (private_run.h), and its COMMIT.
+/* statement_log: records the statements of an open transaction, so that they can be replayed (private_run.h),
+ * and encodes its COMMIT.
  *
- * While other transactions may commit, the trail has all statements, each with a hash of its answer: the
- * client has also learnt from reads, from failures, and from writes that were rolled back to a savepoint.
- * Otherwise it needs only the statements that are kept, which are those of the COMMIT.
+ *     item   one recorded statement
+ *     kept   An item is kept if the COMMIT contains it: a successful write, or a CALL, that no ROLLBACK TO
+ *            has undone.
+ *
+ * While other transactions may commit, the log has all statements, each with a hash of its result
+ * (HAS_RESULTS). A replay must compare them all, because the client has also learned from reads, from
+ * failures, and from writes that it rolled back to a savepoint. Otherwise the log needs only the kept items.
  *
  * Threads: one at a time. */
 #ifndef QUORATE_STORAGE_TRANSACTIONS_STATEMENT_LOG_H
@@ -26,14 +31,14 @@ enum statement_log_kind {
 struct statement_log_item {
     enum statement_log_kind kind;
     bool kept;
-    bool is_unvalidated; /* a concurrent read of the stores alone, whose answer may change */
+    bool is_unvalidated; /* true for a concurrent read of the stores alone, which is never replayed */
     uint32_t result_max; /* limit of its result, in bytes */
     struct command_record record;
     uint8_t result_hash[PRIVATE_HASH_BYTES];
     struct statement_log_cost cost, replayed; /* REPLAYED: the cost in a replay that is not adopted yet */
     struct touched_tables *tables;            /* tables of a long read, owned; NULL if not known */
 
-    /* Set by the trail: how many rolled-back savepoints begin just before this item, and how many end just
+    /* Set by this module: how many rolled-back savepoints begin just before this item, and how many end just
      * after it. */
     uint32_t saves, undoes;
     size_t at;
@@ -44,7 +49,7 @@ struct statement_log_savepoint {
     uint32_t before; /* the item that follows it */
 };
 
-/* Memory of the caller, which may read all of it; zeros at first. */
+/* The caller provides the memory, which starts zeroed, and may read all fields. */
 struct statement_log {
     bool has_results;  /* set by the caller at the start; it may clear it later */
     bool shares_texts; /* set by the caller at the start: ABILITY_BULK */
@@ -63,28 +68,28 @@ struct statement_log {
 };
 
 void statement_log_close(struct statement_log *log);
-/* Returns the trail's size in bytes. */
+/* Returns the size of the log in bytes. */
 size_t statement_log_memory(const struct statement_log *log);
-/* Returns the statement of item I, encoded as in a command. Borrowed until the trail changes. */
+/* Returns the statement of item I, encoded as in a command. It is borrowed until the log changes. */
 struct cursor statement_log_statement(const struct statement_log *log, uint32_t i);
 
-/* Takes ownership of ITEM's tables. Errors: Q_NOMEM. */
+/* Appends a copy of ITEM and STATEMENT. Takes ownership of ITEM's tables. Errors: Q_NOMEM. */
 int statement_log_add(struct statement_log *log, const struct statement_log_item *item,
                       struct cursor statement, struct error *e);
 /* Makes the costs of the last replay the costs of the kept items. */
 void statement_log_adopt(struct statement_log *log);
 
-/* Errors: Q_NOMEM. */
+/* Opens a savepoint. NAME is a hash of its name. Errors: Q_NOMEM. */
 int statement_log_save(struct statement_log *log, uint64_t name, struct error *e);
 /* Returns the depth, from 1, of the innermost savepoint with this NAME, or 0 if there is none. */
 size_t statement_log_find_savepoint(const struct statement_log *log, uint64_t name);
-/* Ends the innermost savepoint. */
+/* Releases the innermost savepoint. */
 void statement_log_release(struct statement_log *log);
 /* Rolls back to the innermost savepoint, which stays open. */
 void statement_log_undo(struct statement_log *log);
 
-/* Writes the COMMIT of the kept statements, with the calls last. The caller sets all of RECORDED but records
- * and effect. */
+/* Encodes the kept statements into COMMAND, with the calls last. The caller sets all fields of RECORDED
+ * except RECORDS and EFFECT. */
 void statement_log_put_commit(const struct statement_log *log, struct command_recorded recorded,
                               struct buf *command);
 

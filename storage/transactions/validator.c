@@ -50,7 +50,8 @@ void validator_leave(struct validator *v)
     private_lease_leave(&v->lease);
 }
 
-/* True if V has room, and has all that its COMMITs will write to the clients' tables. */
+/* True if V is within its limits, and contains all that the pending COMMITs will write to the clients'
+ * tables. */
 static bool can_add_commit(const struct validator *v)
 {
     struct private_connection *c = v->lease.connection;

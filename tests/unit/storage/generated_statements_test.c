@@ -373,7 +373,7 @@ static bool reads_row(const struct rw_set *f, const char *name, int64_t id)
     return rw_set_meets(f, ACCESS_READS, &(struct rw_set){.access = &row, .count = 1}, ACCESS_READS);
 }
 
-/* Foreign keys are off, because a footprint does not count the lookup of a key as a read. Each constant id is
+/* Foreign keys are off, because a read set does not count the lookup of a key as a read. Each constant id is
  * 7, so only a statement that scans can depend on row 8. */
 GENERATED_TEST(a_read_set_has_each_row_that_the_program_may_read)
 {

@@ -87,7 +87,7 @@ void kit_build(struct kit *k, uint64_t index, struct buf *entry);
 void kit_begin(struct kit *k);
 /* Limits that no ordinary write reaches. */
 struct speculative_limits kit_wide_limits(void);
-/* Runs the entry at the head, behind AHEAD pending ones, and begins the next. Appends its bytes to ENTRY,
+/* Runs the entry speculatively, after PENDING pending ones, and begins the next. Appends its bytes to ENTRY,
  * unless that is NULL. */
 struct speculative_outcome kit_run_speculatively(struct kit *k, unsigned pending,
                                                  const struct speculative_limits *limits, struct buf *entry);

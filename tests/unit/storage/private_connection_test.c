@@ -16,7 +16,7 @@ enum {
     FAILED = -1
 };
 
-/* Ends the process, as cmocka's assertions work on one thread only. */
+/* Aborts the process, because cmocka's assertions work on one thread only. */
 #define CHECK(condition)                                                                                     \
     do {                                                                                                     \
         if (!(condition)) {                                                                                  \
@@ -248,7 +248,7 @@ static void *checkpoint(void *arg)
     return NULL;
 }
 
-/* A hold that insists may take the snapshot away. */
+/* A forced checkpoint may take the snapshot away. */
 static bool reads(struct client *c, const char *sql, int64_t expected)
 {
     int64_t value = ask(c, sql);
@@ -275,7 +275,7 @@ static void *read_all(void *arg)
     return NULL;
 }
 
-/* Only keys change beside it, so nothing may end it. */
+/* Only keys change meanwhile, so the transaction must never fail. */
 static void move_money(struct torture *t, int64_t commits)
 {
     struct client c = begin(t->s, true);

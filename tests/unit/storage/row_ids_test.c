@@ -1,4 +1,4 @@
-/* A transaction that many commits have passed loses its ids only if it depends on one of them. */
+/* A transaction that many commits have overtaken loses its row ids only if it depends on one of them. */
 #include "storage/row_ids/row_ids.h"
 
 #include "tests/unit/test.h"

@@ -1,7 +1,7 @@
-/* Three stores get the same random log. A leader runs each entry at its head first, together with entries
- * that pass a limit or never reach the log. A follower only applies the log. A third store is opened anew
- * before each entry. Results, rows and digests are the same, and no reader of the leader sees a pending
- * entry. */
+/* Three stores get the same random log. A leader first runs each entry speculatively, together with entries
+ * that exceed a limit or never reach the log. A follower only applies the log. A third store is reopened
+ * before each entry. Results, rows and digests must be the same, and no reader of the leader may see a
+ * pending entry. */
 #include <inttypes.h>
 
 #include "tests/unit/storage/generated_sql.h"
@@ -70,7 +70,7 @@ static struct buf next_command(struct scene *s)
     return sql_command(COMMAND_SQL_REQUEST, one_in(s, 3) ? COMMAND_TRANSACTION : 0, first, second, NULL);
 }
 
-/* Forms the entry behind those in flight. */
+/* Forms the entry that follows those in flight. */
 static struct store_entry *form_entry(struct scene *s)
 {
     struct kit *k = &s->leader;
@@ -95,7 +95,7 @@ static struct store_entry *form_entry(struct scene *s)
     return &s->flight[s->count];
 }
 
-/* Each look at the leader's clock takes a millisecond, so a limit of time stops a run at any place. */
+/* Each read of the leader's clock takes a millisecond, so a time limit can stop a run at any place. */
 static void run_entry(struct scene *s)
 {
     struct speculative_limits limits = kit_wide_limits();
@@ -255,7 +255,7 @@ static void a_leader_that_runs_speculatively_equals_a_follower_and_a_node_that_h
     assert_true(build_pinned() == 0 || (totals.pending > 0 && totals.discarded > 0 && totals.grouped > 0));
 }
 
-/* Entries of this command version run on the system's SQLite, which has no head. */
+/* Entries of this command version run on the system's SQLite, which has no speculative state. */
 static void a_leader_that_rolls_each_run_back_equals_them_too(void **state)
 {
     struct totals totals = {0};

@@ -1,4 +1,4 @@
-/* The leader runs an entry at the head, within limits, before it is in the log. */
+/* The leader runs an entry speculatively, within limits, before it appends the entry to the log. */
 #include <sqlite3.h>
 #include <sys/stat.h>
 
@@ -316,7 +316,7 @@ SCENE_TEST(a_write_that_exceeds_the_limit_of_instructions_is_refused)
     expect_refused(s, ENDLESS "INSERT INTO t (a) SELECT count(*) FROM c", Q_SQL, "100000 instructions");
 }
 
-/* Each look at the clock takes a millisecond. */
+/* Each read of the clock takes a millisecond. */
 SCENE_TEST(a_write_can_be_stopped_at_any_place)
 {
     static const char *const writes[] = {
@@ -345,7 +345,7 @@ SCENE_TEST(a_write_can_be_stopped_at_any_place)
     }
 }
 
-/* Stops COMMAND at each look at the clock, and then lets it pass. */
+/* Stops COMMAND at each read of the clock in turn, and then lets it finish. */
 static void expect_after_all_stops(struct scene *s, struct buf command, const char *shown)
 {
     s->limits.write.elapsed_ns = 0;
@@ -376,7 +376,7 @@ static struct buf script_in_one_part(const char *const *statements)
     return command;
 }
 
-/* A stop can fail the statement that takes a savepoint back. */
+/* A stop can fail the statement that rolls a savepoint back. */
 SCENE_TEST(a_script_in_parts_can_be_stopped_at_any_place)
 {
     static const char *const script[] = {"SELECT (" ENDLESS "SELECT max(x) FROM (SELECT x FROM c LIMIT 50));",
@@ -507,7 +507,7 @@ static void need_stop_handler(void)
 #endif
 }
 
-/* Its last term would pass the limit of memory. */
+/* Its last term would exceed the memory limit. */
 SCENE_TEST(an_expression_without_a_jump_stops_before_its_last_term)
 {
     need_stop_handler();
