@@ -110,9 +110,38 @@ class Trip:
             return db.execute("SELECT s.name, c.name, s.sql FROM pragma_table_list AS l JOIN sqlite_schema AS s USING (name, type), pragma_table_info(s.name) AS c "
                               "WHERE l.type = 'table' AND c.pk").fetchall()
 
+    def merged_tables(self) -> dict[str, str]:
+        """The definition of each table whose rows merge_rows writes."""
+        return {table: sql for table, _, sql in self.keys() if listable([table])}
+
+    def has_no_order_of_tables(self) -> bool:
+        """A merge fills one table after the other. True if a foreign key keeps plain SQLite from that in every order of the tables."""
+        def is_refused(table: str) -> bool:
+            columns = ", ".join(quoted(name) for name, in db.execute("SELECT name FROM pragma_table_info(?, 'main')", [table]))
+            try:
+                db.execute(f"INSERT OR ABORT INTO main.{quoted(table)} ({columns}) SELECT {columns} FROM source.{quoted(table)}")
+            except sqlite3.DatabaseError as error:
+                return "foreign key" in str(error).lower()
+            return False
+
+        with closing(sqlite3.connect(":memory:", isolation_level=None)) as db:
+            db.execute(f"PRAGMA encoding = '{self.encoding()}'")
+            db.execute("PRAGMA foreign_keys = ON")
+            left = list(self.merged_tables())
+            for sql in self.merged_tables().values():
+                db.execute(sql)
+            db.execute("ATTACH ? AS source", [str(self.path)])
+            while (refused := list(filter(is_refused, left))) != left:
+                left = refused
+            return bool(left)
+
+    def encoding(self) -> str:
+        with closing(sqlite3.connect(self.path)) as db:
+            return str(db.execute("PRAGMA encoding").fetchone()[0])
+
     def has_missing_parent(self) -> bool:
         """With foreign keys, plain SQLite refuses each row of a table whose parent the merge has not created."""
-        created = {folded(table) for table, _, _ in self.keys() if listable([table])}
+        created = set(map(folded, self.merged_tables()))
         with closing(sqlite3.connect(self.path)) as db:
             parents = db.execute("SELECT k.[table] FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k WHERE s.type = 'table'").fetchall()
         return bool(self.options) and any(folded(parent) not in created for parent, in parents)
@@ -128,9 +157,9 @@ class Trip:
             "load_sql": {"writable_schema": lambda: any(part.kind == "virtual" for part in self.source)},
             "import": imports,
             "merge": imports,
-            "restore": ways_in | {"its text is UTF-16": lambda: self.finds("SELECT 1 FROM pragma_encoding WHERE encoding <> 'UTF-8'")},
+            "restore": ways_in | {"its text is UTF-16": lambda: self.encoding() != "UTF-8"},
             "restore_tables": by_rows | {"the name of the table is empty": lambda: "" in self.tables},
-            "merge_rows": ways_in | {"has no value for the key": self.has_null_key, "foreign key": lambda: self.options,
+            "merge_rows": ways_in | {"has no value for the key": self.has_null_key, "foreign key": lambda: self.options and self.has_no_order_of_tables(),
                                      "no such table": self.has_missing_parent},
         }
         return causes.get(way, {})
@@ -223,7 +252,7 @@ class Trip:
 
     def way_merge_rows(self, step: Step) -> Content:
         """The node has the tables with a primary key, without rows. A merge finds rows by that key, so rowids and counters do not count."""
-        definitions = {table: sql for table, _, sql in self.keys() if listable([table])}
+        definitions = self.merged_tables()
         make_source(self.directory / "empty.db", [Step("sql", tuple(definitions.values()))])
         self.start()
         if definitions:
