@@ -20,6 +20,9 @@ from search import Failure, Verdict
 
 Causes = dict[str, Callable[[], object]]
 
+ANCESTORS = ("WITH RECURSIVE up(name) AS (SELECT ? UNION SELECT s.name FROM up, pragma_foreign_key_list(up.name) AS k, sqlite_schema AS s "
+             "WHERE s.name = k.[table] COLLATE NOCASE) SELECT name FROM up")
+
 
 class Violation(Exception):
     """Its arguments are the promise, and what was seen."""
@@ -114,8 +117,8 @@ class Trip:
         """The definition of each table whose rows merge_rows writes."""
         return {table: sql for table, _, sql in self.keys() if listable([table])}
 
-    def has_no_order_of_tables(self) -> bool:
-        """A merge fills one table after the other. True if a foreign key keeps plain SQLite from that in every order of the tables."""
+    def refused_tables(self, tables: set[str]) -> set[str]:
+        """Plain SQLite fills the tables one after the other, in the best order. Returns those that a foreign key keeps empty."""
         def is_refused(table: str) -> bool:
             columns = ", ".join(quoted(name) for name, in db.execute("SELECT name FROM pragma_table_info(?, 'main')", [table]))
             try:
@@ -127,13 +130,21 @@ class Trip:
         with closing(sqlite3.connect(":memory:", isolation_level=None)) as db:
             db.execute(f"PRAGMA encoding = '{self.encoding()}'")
             db.execute("PRAGMA foreign_keys = ON")
-            left = list(self.merged_tables())
+            left = tables
             for sql in self.merged_tables().values():
                 db.execute(sql)
             db.execute("ATTACH ? AS source", [str(self.path)])
-            while (refused := list(filter(is_refused, left))) != left:
+            while (refused := set(filter(is_refused, left))) != left:
                 left = refused
-            return bool(left)
+            return left
+
+    def needs_later_table(self) -> bool:
+        """True if plain SQLite refuses a table's rows in an order that puts parents first. Tables that refer to each other may come in any order."""
+        tables = set(self.merged_tables())
+        with closing(sqlite3.connect(self.path)) as db:
+            ancestors = {table: {name for name, in db.execute(ANCESTORS, [table])} for table in tables}
+        circles = {table: {other for other in tables - {table} if other in ancestors[table] and table in ancestors[other]} for table in tables}
+        return any(table in self.refused_tables(tables - circles[table]) for table in tables)
 
     def encoding(self) -> str:
         with closing(sqlite3.connect(self.path)) as db:
@@ -159,7 +170,7 @@ class Trip:
             "merge": imports,
             "restore": ways_in | {"its text is UTF-16": lambda: self.encoding() != "UTF-8"},
             "restore_tables": by_rows | {"the name of the table is empty": lambda: "" in self.tables},
-            "merge_rows": ways_in | {"has no value for the key": self.has_null_key, "foreign key": lambda: self.options and self.has_no_order_of_tables(),
+            "merge_rows": ways_in | {"has no value for the key": self.has_null_key, "foreign key": lambda: self.options and self.needs_later_table(),
                                      "no such table": self.has_missing_parent},
         }
         return causes.get(way, {})
