@@ -167,7 +167,7 @@ bool write_lock_take_for(struct write_lock *l, struct write_lock_ticket *ticket,
 
 /* True if all earlier writes are applied. The log may end before INDEX: a new leader may have truncated
  * it. */
-static bool is_settled(const struct write_lock *l)
+static bool writes_are_applied(const struct write_lock *l)
 {
     uint64_t applied = applier_position(l->context->applier)->index;
 
@@ -195,8 +195,8 @@ void write_lock_wait(struct write_lock *l, struct write_lock_ticket *ticket)
 bool write_lock_take(struct write_lock *l, struct write_lock_ticket *ticket)
 {
     find_backoff(l, ticket);
-    if (l->holder != NULL || l->waiting > 0 || write_lock_is_backing_off(l, ticket) || !is_settled(l) ||
-        !consensus_leads(l->context->consensus)) {
+    if (l->holder != NULL || l->waiting > 0 || write_lock_is_backing_off(l, ticket) ||
+        !writes_are_applied(l) || !consensus_leads(l->context->consensus)) {
         write_lock_wait(l, ticket);
         return false;
     }
@@ -269,8 +269,8 @@ static void back_off_holder(struct write_lock *l)
     }
 }
 
-/* Without this, each client that sends single writes would get only one write into the log between two rounds
- * of COMMITs. */
+/* Without this, each client that sends single writes would get only one write into the log between two series
+ * of validations. */
 void write_lock_yield_to_writes(struct write_lock *l, uint64_t commits)
 {
     uint64_t writes = 0;
@@ -409,7 +409,7 @@ void write_lock_poll(struct write_lock *l)
     }
     if (l->holder != NULL) {
         pass_on_if_possible(l);
-    } else if (is_settled(l) && next_transaction(l) != NULL) {
+    } else if (writes_are_applied(l) && next_transaction(l) != NULL) {
         notify_ticket(l, next_transaction(l), true);
     } else if (list_empty(&l->writes) && yields_to_writes(l)) {
         env_timer_start(l->context->env, l->timer, l->yield_until_us);

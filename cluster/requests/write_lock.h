@@ -13,8 +13,8 @@
  * A holder whose COMMIT is queued for the log may *pass the lock on* to the next transaction, unless a single
  * write waits. No other ticket gets the lock before that COMMIT has ended.
  *
- * A client that has made others wait for a long time *backs off* for the same time afterwards: all others go
- * before its next transaction.
+ * A client that has made others wait for at least a fifth of write_lock_limit_ms() *backs off* afterwards for
+ * the same time, but at most for that limit. Its transactions do not get the lock then, even if it is free.
  *
  * The lock never takes itself away from a holder. The caller asks write_lock_is_overdue(), and must release
  * every ticket, also after this node has stopped leading.

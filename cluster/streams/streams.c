@@ -264,7 +264,7 @@ static void send_to_leader(struct routed_request *q, uint64_t leader)
 }
 
 /* The leader may still have a transaction that only its client considers FAILED. The request then goes to the
- * leader once, if one is known, so that the transaction releases the turn. */
+ * leader once, if one is known, so that the transaction releases the write lock. */
 static bool frees_write_lock(const struct routed_request *q, uint64_t leader)
 {
     const struct stream *stream = &q->request->body.stream;

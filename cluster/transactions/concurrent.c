@@ -105,7 +105,7 @@ bool concurrent_validated(struct txn *t, enum validation_result how)
     if (how == VALIDATION_PASSED && (t->is_cancelled || !txn_is_in_term(t))) {
         validation_queue_ended(&t->owner->validation_queue, &t->validation, false, false);
     }
-    if (how == VALIDATION_LATER || !txn_is_in_term(t)) {
+    if (how == VALIDATION_NOT_LEADER || !txn_is_in_term(t)) {
         txn_fail_request(t, STREAM_OTHER_LEADER);
     } else if (t->is_cancelled) {
         txn_fail_commit(t, t->failure);

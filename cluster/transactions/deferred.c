@@ -148,7 +148,7 @@ static void review_early_lock(struct txn *t)
     if (is_over) {
         dismiss_unknown_reads(t->owner);
     }
-    if (is_over || (t->state == TXN_IDLE && open_transaction_work(t->open).is_behind)) {
+    if (is_over || (t->state == TXN_IDLE && open_transaction_status(t->open).is_behind)) {
         t->early->skips_locks = true;
         write_lock_release(t->owner->context->write_lock, &t->ticket);
     }

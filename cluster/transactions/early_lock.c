@@ -23,7 +23,7 @@ bool early_lock_is_wanted(struct early_lock *e, struct early_lock_holder holder)
     const struct write_lock *write_lock = e->context->write_lock;
     enum prediction prediction = update_prediction(e);
 
-    if (e->skips_locks || prediction < PREDICT_UNKNOWN || !open_transaction_work(e->open).can_move) {
+    if (e->skips_locks || prediction < PREDICT_UNKNOWN || !open_transaction_status(e->open).can_move) {
         return false;
     }
     if (prediction > PREDICT_UNKNOWN) {

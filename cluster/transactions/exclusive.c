@@ -17,7 +17,7 @@ void exclusive_upgrade(struct txn *t)
 
 void exclusive_renew_timeout(struct txn *t, uint64_t rows)
 {
-    if (rows >= t->renewed_rows + OPEN_TRANSACTION_BULK_ROWS) {
+    if (rows >= t->renewed_rows + EXCLUSIVE_RENEWAL_ROWS) {
         t->renewed_ms = txn_now_ms(t);
         t->renewed_rows = rows;
         t->renewed_exempt_ms = t->exempt_ms;
@@ -68,7 +68,7 @@ void exclusive_offer_lock(struct txn *t)
  * 3. It misses the message, and what a trigger of that put has written. */
 static bool has_all_other_writes(const struct txn *t)
 {
-    return open_transaction_work(t->open).index >= batcher_unchained_index(t->owner->context->batcher);
+    return open_transaction_status(t->open).index >= batcher_unchained_index(t->owner->context->batcher);
 }
 
 bool exclusive_passes_lock_on(struct write_lock_ticket *ticket, struct write_lock_ticket *next_ticket)
@@ -89,7 +89,7 @@ bool exclusive_waits_for_predecessor(const struct txn *t)
             chain_withholds(&t->chain, &t->part->attempt.run, &t->first_step));
 }
 
-void exclusive_settle_request(struct txn *t)
+void exclusive_after_predecessors(struct txn *t)
 {
     struct transaction_part *part = t->part;
     struct stream_run *run = &part->attempt.run;

@@ -16,10 +16,12 @@
 
 #include "cluster/transactions/txn.h"
 
+enum { EXCLUSIVE_RENEWAL_ROWS = 1000 };
+
 /* Upgrades T, which is BLOCKED and has just got the write lock, and resumes its request. */
 void exclusive_upgrade(struct txn *t);
-/* Call after each run of T. ROWS is the number of rows that T has changed in total. A bulk load restarts its
- * timeout after each OPEN_TRANSACTION_BULK_ROWS rows. */
+/* Call after each run of T. ROWS is the number of rows that T has changed in total. Its timeout restarts
+ * after each EXCLUSIVE_RENEWAL_ROWS rows. */
 void exclusive_renew_timeout(struct txn *t, uint64_t rows);
 /* True if T is exclusive, and must give up the write lock because another write waits. */
 bool exclusive_is_overdue(const struct txn *t);
@@ -40,6 +42,6 @@ bool exclusive_passes_lock_on(struct write_lock_ticket *ticket, struct write_loc
 bool exclusive_waits_for_predecessor(const struct txn *t);
 /* Call when T no longer waits for them. If one has failed, this discards the outcomes of T's request, and
  * fails its stream. */
-void exclusive_settle_request(struct txn *t);
+void exclusive_after_predecessors(struct txn *t);
 
 #endif

@@ -44,7 +44,7 @@ static void release_lock(struct trials_command *run)
 }
 
 /* The last step goes into the log in the term of its transaction, or never. Otherwise:
- * 1. The leader sends the parts, and loses its term.
+ * 1. The leader sends the fragments, and loses its term.
  * 2. The next leader finds no key of the COMMIT, and tells the client that nothing was stored.
  * 3. The client runs the transaction again. The last step still arrives, and stores the rows twice. */
 static void submit_last_step(struct replica_request *whole, struct replica_request *step)

@@ -247,7 +247,7 @@ static void update_listing(struct txn *t)
     listing_poll(&t->listing,
                  (struct listing_state){.open = t->open,
                                         .since_ms = t->since_ms,
-                                        .has_lock = txn_has_had_lock(t) ||
+                                        .has_lock = txn_holds_or_passed_lock(t) ||
                                                     t->validation.state == COMMIT_VALIDATING ||
                                                     t->validation.state == COMMIT_PENDING,
                                         .commits = t->state == TXN_COMMITTING,

@@ -9,6 +9,8 @@
  *     upgrade            a concurrent or deferred transaction takes the write lock, and becomes exclusive
  *     base               the state of the database that a COMMIT must directly follow
  *     pending COMMIT     a COMMIT that is on its way through the log, and is not applied yet
+ *     trial run          executing a slow COMMIT on a private connection before it enters the log, to see
+ *                        whether it keeps its limits (cluster/requests/trials.h)
  *     migration          an exclusive transaction that changes the schema or passes over a large table
  *
  * All transactions go through txn_begin.h, txn_run.h and txn_end.h, and those that have written also through
@@ -19,8 +21,8 @@
  *     concurrent.h       writes without the write lock, and is validated at its COMMIT
  *
  * A transaction exists in one term of one leader, and its COMMIT goes into that leader's log or into none. So
- * a leader that has neither the transaction nor the idempotency key of its COMMIT (attempt.h) knows that the
- * transaction was rolled back.
+ * a leader that has neither the transaction nor the idempotency key of its COMMIT (attempt.h) reports that
+ * the transaction was rolled back. That is true unless the key has expired (storage/execute/idempotency.h).
  *
  * Threads: loop only; txn_run.h says where statements run. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_TRANSACTIONS_H

@@ -4,12 +4,12 @@
  *                           IDLE <────────────.
  *                           ^  |              |
  *                           |  v              |
- *     BEGIN ──> WAITING ──> RUNNING ────> CONFIRMING
+ *     BEGIN ──> WAITING ──> RUNNING ────> WITHHOLDING
  *                           ^  |  `───────.   |
  *                           |  v          v   v
  *                           BLOCKED <───> COMMITTING
  *
- *     IDLE, RUNNING, CONFIRMING, BLOCKED, COMMITTING ──> DISCARDING
+ *     IDLE, RUNNING, WITHHOLDING, BLOCKED, COMMITTING ──> DISCARDING
  *
  * txn.c has the complete table of transitions. A transaction can end in any state. If it may hold a snapshot
  * then, it is DISCARDING until a thread has released the snapshot.
@@ -45,7 +45,7 @@ enum txn_state {
     TXN_RUNNING,
     /* Its request waits in the list of blocked transactions until a majority confirms the leader, or until
      * the COMMITs of its predecessors have ended (chain.h). It may be aborted. */
-    TXN_CONFIRMING,
+    TXN_WITHHOLDING,
     /* Its COMMIT is being validated or encoded, or is pending. It does not delay checkpoints, and the leader
      * is confirmed as in IDLE. The COMMIT of a concurrent one is in the validation queue, unless it
      * HAS_RELEASED_LOCK. For an exclusive one, a thread may read OPEN to encode the COMMIT. */
@@ -125,7 +125,7 @@ static inline bool txn_is_open(const struct txn *t)
 }
 
 /* True if T holds the write lock, or has passed it on to a successor. */
-static inline bool txn_has_had_lock(const struct txn *t)
+static inline bool txn_holds_or_passed_lock(const struct txn *t)
 {
     return write_lock_is_granted(&t->ticket) || write_lock_is_passed_on(&t->ticket);
 }

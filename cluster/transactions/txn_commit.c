@@ -35,29 +35,29 @@ static bool report_result(struct txn *t, const struct batcher_answer *response, 
         stream_run_take(run, &result);
         return false;
     }
-    if (result.status.rows_affected != open_transaction_work(t->open).rows_affected) {
+    if (result.status.rows_affected != open_transaction_status(t->open).rows_affected) {
         context_log(
             t->owner->context, "transaction_differs index=%" PRIu64 " rows=%" PRIu64 " client_saw=%" PRIu64,
-            response->index, result.status.rows_affected, open_transaction_work(t->open).rows_affected);
+            response->index, result.status.rows_affected, open_transaction_status(t->open).rows_affected);
     }
     stream_run_succeed(run);
     return true;
 }
 
 /* Ends T if an earlier attempt had taken the idempotency key of the COMMIT, and responds as that attempt did.
- * Returns false if this attempt was the first. */
-static bool end_as_replay(struct txn *t, const struct batcher_answer *response)
+ * Returns false if this attempt was the first. No statement runs again: `enum replay` describes a retry. */
+static bool end_as_retry(struct txn *t, const struct batcher_answer *response)
 {
     struct transaction_part *part = t->part;
     struct cursor result = cursor_of(response->result, response->len);
-    enum replay replay = REPLAY_OTHER;
+    enum replay retry = REPLAY_OTHER;
     struct error e = {.code = Q_OK};
     uint64_t index;
 
-    if (response->error.code != Q_OK || !result_open_replay(&result, &replay, &index, &e)) {
+    if (response->error.code != Q_OK || !result_open_replay(&result, &retry, &index, &e)) {
         return false;
     }
-    int rv = e.code != Q_OK ? attempt_conflict(&part->attempt, replay, &e)
+    int rv = e.code != Q_OK ? attempt_conflict(&part->attempt, retry, &e)
                             : transaction_part_take_response(part, result, &e);
     txn_end(t, C_ROLLED_BACK);
     transaction_part_finish(part, rv != 0 ? &e : NULL);
@@ -87,7 +87,7 @@ static void on_committed(struct trials_command *command, const struct batcher_an
         transaction_part_finish(part, &why);
         return;
     }
-    if (end_as_replay(t, response) || concurrent_retry_after_trial(t, response)) {
+    if (end_as_retry(t, response) || concurrent_retry_after_trial(t, response)) {
         return;
     }
     bool has_committed = report_result(t, response, &why);
@@ -161,7 +161,7 @@ static int encode_commit(struct attempt *a, struct error *e)
 static void on_commit_encoded(struct attempt *a, const struct error *failed)
 {
     struct txn *t = transaction_of(a);
-    const struct open_transaction_work work = open_transaction_work(t->open);
+    const struct open_transaction_status status = open_transaction_status(t->open);
     struct batcher_answer refused = {.result = NULL};
 
     if (t->is_cancelled) {
@@ -173,8 +173,8 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
         .len = a->command.len,
         .deadline_ms = env_now_ms(a->context->env) + 2 * txn_timeout_ms(a->context),
         .requester = a->body->requester,
-        .ran = {.elapsed_ns = work.elapsed_ns > t->tried_ns ? work.elapsed_ns : t->tried_ns,
-                .disk_bytes = work.disk_bytes,
+        .ran = {.elapsed_ns = status.elapsed_ns > t->tried_ns ? status.elapsed_ns : t->tried_ns,
+                .disk_bytes = status.disk_bytes,
                 .lacks_calls = t->tried_ns == 0 && open_transaction_has_calls(t->open),
                 .only_calls = t->only_calls},
         .wanted_commands = group_size(t),
@@ -202,7 +202,7 @@ static void on_commit_encoded(struct attempt *a, const struct error *failed)
  * validation. */
 static void submit_commit(struct txn *t)
 {
-    size_t bytes = t->kind == TXN_EXCLUSIVE ? open_transaction_work(t->open).bytes : 0;
+    size_t bytes = t->kind == TXN_EXCLUSIVE ? open_transaction_status(t->open).bytes : 0;
 
     assert(t->state == TXN_COMMITTING);
     t->commit_version = command_version_next(t->owner->context);
@@ -232,7 +232,7 @@ void txn_commit(struct txn *t)
     }
 }
 
-/* A COMMIT that is being validated, encoded or sent in parts fails when that step has ended. */
+/* A COMMIT that is being validated, encoded or sent in fragments fails when that step has ended. */
 void txn_commit_abort_for_operator(struct listing *listing, enum stream_failure failure)
 {
     struct txn *t = CONTAINER_OF(listing, struct txn, listing);

@@ -50,7 +50,7 @@ static void learn_from_end(const struct txn *t, enum txn_counter how)
 {
     if (t->began_as == TXN_DEFERRED && how == C_CONFLICT) {
         predictor_learn_conflict(&t->owner->predictor, &t->early->trace,
-                                 open_transaction_work(t->open).conflict);
+                                 open_transaction_status(t->open).conflict);
     } else if (t->kind == TXN_DEFERRED && how != C_FAILED) {
         predictor_learn_reader(&t->owner->predictor, &t->early->trace,
                                t->early->has_held_long ? PREDICTOR_READERS : 1);
@@ -81,7 +81,7 @@ void txn_end(struct txn *t, enum txn_counter how)
         t->part->transaction = NULL;
         t->part = NULL;
     }
-    if (open_transaction_work(t->open).may_hold) {
+    if (open_transaction_status(t->open).may_hold) {
         discard(t);
     } else {
         txn_free(t);
@@ -93,7 +93,7 @@ void txn_end(struct txn *t, enum txn_counter how)
 /* Counts the conflict of T. Returns the statement whose result has changed, as conflict_stats_add() does. */
 static const char *record_conflict(const struct txn *t)
 {
-    return conflict_stats_add(&t->owner->conflicts, open_transaction_work(t->open).conflict,
+    return conflict_stats_add(&t->owner->conflicts, open_transaction_status(t->open).conflict,
                               env_wall_ms(t->owner->context->env));
 }
 
@@ -164,7 +164,7 @@ void txn_abort(struct txn *t, enum stream_failure failure)
         txn_end_failed(t, failure);
     } else if (t->state == TXN_BLOCKED) {
         txn_fail_request(t, failure);
-    } else if ((t->state == TXN_RUNNING || t->state == TXN_CONFIRMING) && !t->is_aborted) {
+    } else if ((t->state == TXN_RUNNING || t->state == TXN_WITHHOLDING) && !t->is_aborted) {
         t->is_aborted = true;
         t->failure = failure;
         open_transaction_stop(t->open, failure);

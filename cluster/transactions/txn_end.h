@@ -20,7 +20,7 @@ void txn_end_failed(struct txn *t, enum stream_failure failure);
 void txn_fail_request(struct txn *t, enum stream_failure failure);
 /* Ends T, whose COMMIT has stored nothing, and responds with FAILURE; the stream leaves its transaction. */
 void txn_fail_commit(struct txn *t, enum stream_failure failure);
-/* Fails T from outside of its request. If T is RUNNING or CONFIRMING, it releases the write lock now, and
+/* Fails T from outside of its request. If T is RUNNING or WITHHOLDING, it releases the write lock now, and
  * ends with its request. If it is WAITING, its request gets Q_NOT_LEADER. If it is COMMITTING, nothing
  * happens. */
 void txn_abort(struct txn *t, enum stream_failure failure);

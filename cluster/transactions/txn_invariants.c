@@ -15,13 +15,14 @@ struct totals {
 /* A transaction that waits in no list would never continue. */
 static const char *check_waits(const struct txn *t)
 {
-    bool waits = t->state == TXN_WAITING || t->state == TXN_BLOCKED || t->state == TXN_CONFIRMING;
+    bool waits = t->state == TXN_WAITING || t->state == TXN_BLOCKED || t->state == TXN_WITHHOLDING;
     bool may_queue = t->state == TXN_WAITING
                          ? t->kind == TXN_EXCLUSIVE
                          : t->state == TXN_BLOCKED && (t->kind == TXN_CONCURRENT || t->kind == TXN_DEFERRED);
 
     if (!list_empty(&t->blocked) + write_lock_is_queued(&t->ticket) != waits) {
-        return "transactions: WAITING, BLOCKED and CONFIRMING wait in one list, and the other states in none";
+        return "transactions: WAITING, BLOCKED and WITHHOLDING wait in one list, and the other states in "
+               "none";
     }
     if (write_lock_is_queued(&t->ticket) && (!may_queue || t->waits_for_ids)) {
         return "transactions: only an exclusive BEGIN and a BLOCKED concurrent or deferred transaction wait "
@@ -42,7 +43,7 @@ static const char *check_waits(const struct txn *t)
 /* For a transaction that began as deferred, and is open. */
 static const char *check_deferred(const struct txn *t)
 {
-    bool has_lock = txn_has_had_lock(t);
+    bool has_lock = txn_holds_or_passed_lock(t);
 
     if (t->kind == TXN_EXCLUSIVE ? has_lock == (t->is_aborted || t->has_released_lock)
                                  : has_lock && (t->is_aborted || t->early->skips_locks)) {
@@ -65,7 +66,7 @@ static const char *check_resources(const struct txn *t)
     bool is_concurrent = t->kind == TXN_CONCURRENT && txn_is_open(t);
     bool may_lock = is_concurrent && !write_lock_is_queued(&t->ticket);
 
-    if (txn_has_had_lock(t) !=
+    if (txn_holds_or_passed_lock(t) !=
         (t->kind == TXN_EXCLUSIVE && txn_is_open(t) && !t->is_aborted && !t->has_released_lock)) {
         return "transactions: a transaction has the write lock exactly while it is exclusive, open and not "
                "aborted";
@@ -101,7 +102,7 @@ static const char *check_statements(const struct txn *t)
     if (t->state == TXN_DISCARDING || t->validation.state == COMMIT_VALIDATING || t->end == OPEN_ENDED) {
         return NULL;
     }
-    bool has_run = open_transaction_work(t->open).has_run;
+    bool has_run = open_transaction_status(t->open).has_run;
     if (t->state == TXN_IDLE && has_run && t->kind == TXN_CONCURRENT && !t->delays_checkpoints) {
         return "transactions: a concurrent transaction delays checkpoints between its requests";
     }
@@ -124,7 +125,7 @@ static const char *check_transaction(const struct txn *t)
     if ((t->part != NULL) != has_request || (has_request && t->part->transaction != t)) {
         return "transactions: a transaction and its request know each other; IDLE and DISCARDING have none";
     }
-    if (t->is_aborted && t->state != TXN_RUNNING && t->state != TXN_CONFIRMING &&
+    if (t->is_aborted && t->state != TXN_RUNNING && t->state != TXN_WITHHOLDING &&
         t->state != TXN_DISCARDING) {
         return "transactions: an aborted transaction ends with its request";
     }

@@ -26,8 +26,8 @@ static bool txn_must_confirm(struct txn *t)
 {
     bool ends_without_entry = t->end == OPEN_IS_DONE || t->end == OPEN_ENDED;
 
-    return open_transaction_work(t->open).has_run && (t->began_as != TXN_CONCURRENT || ends_without_entry) &&
-           !txn_is_confirmed(t);
+    return open_transaction_status(t->open).has_run &&
+           (t->began_as != TXN_CONCURRENT || ends_without_entry) && !txn_is_confirmed(t);
 }
 
 /* True if the confirmation should start together with the next run of T. A concurrent transaction that begins
@@ -36,13 +36,13 @@ static bool txn_must_confirm(struct txn *t)
 static bool confirms_early(const struct txn *t)
 {
     return t->began_as != TXN_CONCURRENT ||
-           (transaction_part_next_step(t->part) == STEP_READ && !open_transaction_work(t->open).has_run &&
+           (transaction_part_next_step(t->part) == STEP_READ && !open_transaction_status(t->open).has_run &&
             t->owner->open[TXN_CONCURRENT] == 1);
 }
 
-static void begin_confirming(struct txn *t)
+static void withhold_response(struct txn *t)
 {
-    txn_set_state(t, TXN_CONFIRMING);
+    txn_set_state(t, TXN_WITHHOLDING);
     t->wait_began_ms = txn_now_ms(t);
     txn_block(t);
 }
@@ -74,7 +74,7 @@ void txn_run_finish(struct txn *t)
     struct transaction_part *part = t->part;
     struct error e = trials_not_leader;
 
-    assert((t->state == TXN_RUNNING || t->state == TXN_CONFIRMING) && part != NULL);
+    assert((t->state == TXN_RUNNING || t->state == TXN_WITHHOLDING) && part != NULL);
     struct stream_run *run = &part->attempt.run;
     list_remove(&t->blocked);
     if (!txn_is_in_term(t) || stream_run_check(run, &e) != 0) {
@@ -83,11 +83,11 @@ void txn_run_finish(struct txn *t)
         return;
     }
     if (exclusive_waits_for_predecessor(t)) {
-        begin_confirming(t);
+        withhold_response(t);
         batcher_hurry(t->owner->context->batcher);
         return;
     }
-    exclusive_settle_request(t);
+    exclusive_after_predecessors(t);
     if (t->is_aborted && run->stream.phase == STREAM_OPEN) {
         stream_fail(&run->stream, t->failure);
     }
@@ -103,7 +103,7 @@ void txn_run_finish(struct txn *t)
         commit_or_upgrade(t);
         return;
     } else if (txn_must_confirm(t)) {
-        begin_confirming(t);
+        withhold_response(t);
         if (!leader_check_has_entry(&t->owner->leader_check, &t->began)) {
             leader_check_ask(&t->owner->leader_check, &t->began); /* else that entry will confirm it */
         }
@@ -122,10 +122,10 @@ void txn_run_finish(struct txn *t)
 static void run_done(struct env_work *work)
 {
     struct txn *t = CONTAINER_OF(work, struct txn, work);
-    const struct open_transaction_work progress = open_transaction_work(t->open);
+    const struct open_transaction_status status = open_transaction_status(t->open);
 
     assert(t->state == TXN_RUNNING);
-    attempt_note_index(&t->part->attempt, progress.index);
+    attempt_note_index(&t->part->attempt, status.index);
     t->exempt_ms = txn_exempt_ms(t);
     t->owner->exclusive_runs -= t->is_on_thread && t->kind == TXN_EXCLUSIVE;
     if (t->is_on_thread && work->thread == ENV_SIDE_TRIAL) {
@@ -133,7 +133,7 @@ static void run_done(struct env_work *work)
     }
     t->is_on_thread = false;
     if (t->kind == TXN_EXCLUSIVE) {
-        exclusive_renew_timeout(t, progress.rows_affected);
+        exclusive_renew_timeout(t, status.rows_affected);
     }
     txn_run_finish(t);
 }
@@ -145,7 +145,7 @@ static void run_on_thread(struct env_work *work)
 {
     struct txn *t = CONTAINER_OF(work, struct txn, work);
 
-    if (work->brief_ms > 0 && open_transaction_work(t->open).is_long) {
+    if (work->brief_ms > 0 && open_transaction_status(t->open).is_long) {
         work->again = true;
         return;
     }
@@ -167,7 +167,7 @@ static bool may_run(struct txn *t)
 /* A transaction that may only read must not wait behind a long statement. */
 static enum env_thread choose_thread(const struct txn *t)
 {
-    bool is_long = open_transaction_work(t->open).is_long;
+    bool is_long = open_transaction_status(t->open).is_long;
 
     if (t->kind == TXN_EXCLUSIVE ||
         (t->kind == TXN_CONCURRENT && !is_long && t->owner->exclusive_runs == 0)) {
@@ -196,7 +196,7 @@ void txn_run_resume(struct txn *t)
         leader_check_ask(&t->owner->leader_check, &t->began);
     }
     if (t->chain.predecessor == NULL) {
-        open_transaction_settle(t->open);
+        open_transaction_forget_predecessors(t->open);
     }
     enum env_thread thread = choose_thread(t);
     txn_set_state(t, TXN_RUNNING);
@@ -241,7 +241,7 @@ void txn_run_wake(struct txn *t)
         commit_or_upgrade(t);
     } else if (t->state == TXN_BLOCKED) {
         txn_run_resume(t);
-    } else if (t->state == TXN_CONFIRMING && !exclusive_waits_for_predecessor(t) && !txn_must_confirm(t)) {
+    } else if (t->state == TXN_WITHHOLDING && !exclusive_waits_for_predecessor(t) && !txn_must_confirm(t)) {
         txn_run_finish(t);
     }
 }

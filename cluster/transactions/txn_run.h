@@ -23,9 +23,9 @@
 void txn_run_request(struct txn *t, struct transaction_part *part);
 /* Starts the next run of T's request, or leaves T BLOCKED if it must wait. */
 void txn_run_resume(struct txn *t);
-/* Continues T, which is BLOCKED or CONFIRMING, if its wait is over. */
+/* Continues T, which is BLOCKED or WITHHOLDING, if its wait is over. */
 void txn_run_wake(struct txn *t);
-/* Acts on the end of T's last run. T is RUNNING or CONFIRMING, and no thread uses it. */
+/* Acts on the end of T's last run. T is RUNNING or WITHHOLDING, and no thread uses it. */
 void txn_run_finish(struct txn *t);
 /* True if a majority has confirmed this node as the leader since T was created. */
 bool txn_is_confirmed(struct txn *t);

@@ -23,19 +23,19 @@ static void time_out_begin(struct txn *t, uint64_t ms)
     txn_begin_refuse(txn_cancel_begin(t), &e);
 }
 
-/* T is CONFIRMING. Ends it if its term is over or its request IS_LATE, and returns true then. Otherwise asks
+/* T is WITHHOLDING. Ends it if its term is over or its WAIT_IS_OVER, and returns true then. Otherwise asks
  * the majority again. */
-static bool end_if_unconfirmed(struct txn *t, bool is_late)
+static bool end_if_unconfirmed(struct txn *t, bool wait_is_over)
 {
-    static const struct error late = {.code = Q_TIMEOUT,
-                                      .text = "no majority has confirmed the leader in time"};
+    static const struct error unconfirmed = {.code = Q_TIMEOUT,
+                                             .text = "no majority has confirmed the leader in time"};
     struct transaction_part *part = t->part;
 
     if (!txn_is_in_term(t)) {
         txn_run_finish(t);
-    } else if (is_late) {
+    } else if (wait_is_over) {
         txn_end_failed(t, STREAM_LOST);
-        transaction_part_finish(part, &late);
+        transaction_part_finish(part, &unconfirmed);
     } else {
         leader_check_ask(&t->owner->leader_check, &t->began);
         return false;
@@ -89,12 +89,13 @@ static bool end_abandoned_trial(struct txn *t)
 bool txn_timeouts_enforce(struct txn *t)
 {
     uint64_t ms = txn_now_ms(t) - t->since_ms;
-    bool is_late = t->part != NULL && txn_now_ms(t) - t->wait_began_ms >= t->part->attempt.body->timeout_ms;
+    bool wait_is_over =
+        t->part != NULL && txn_now_ms(t) - t->wait_began_ms >= t->part->attempt.body->timeout_ms;
 
-    if (t->state == TXN_CONFIRMING) {
-        return end_if_unconfirmed(t, is_late);
+    if (t->state == TXN_WITHHOLDING) {
+        return end_if_unconfirmed(t, wait_is_over);
     }
-    if (t->state == TXN_COMMITTING && (is_late || !txn_is_in_term(t)) &&
+    if (t->state == TXN_COMMITTING && (wait_is_over || !txn_is_in_term(t)) &&
         validation_queue_withdraw(&t->owner->validation_queue, &t->validation)) {
         if (txn_is_in_term(t)) {
             txn_fail_commit(t, STREAM_LOCK_TIMEOUT);
@@ -118,7 +119,7 @@ bool txn_timeouts_enforce(struct txn *t)
         txn_abort(t, STREAM_LOCK_OVERDUE);
     } else if (t->is_on_thread && txn_is_abandoned(t) && open_transaction_migrates(t->open)) {
         txn_abort(t, STREAM_LOST);
-    } else if (t->kind == TXN_CONCURRENT && write_lock_is_requested(&t->ticket) && is_late) {
+    } else if (t->kind == TXN_CONCURRENT && write_lock_is_requested(&t->ticket) && wait_is_over) {
         txn_abort(t, STREAM_LOCK_TIMEOUT);
     } else {
         return false;

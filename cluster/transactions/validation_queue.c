@@ -6,7 +6,7 @@
 #include "raft_glue/applier.h"
 #include "storage/engine/store.h"
 
-enum { ROUND_MAX = 64 };
+enum { SERIES_MAX = 64 };
 
 static const struct transitions transitions[COMMIT_STATES] = {
     TRANSITIONS_FROM("validation_queue", COMMIT_OUT, COMMIT_WAITING),
@@ -61,7 +61,7 @@ static void complete_validation(struct validation_queue *q, struct queued_commit
     c->validated(c, result);
 }
 
-/* ---- a round ---- */
+/* ---- a series ---- */
 
 static void validate_on_thread(struct env_work *work)
 {
@@ -89,7 +89,7 @@ static void release_lock(struct validation_queue *q)
     write_lock_release(q->context->write_lock, &q->ticket);
 }
 
-static void round_done(struct env_work *work)
+static void series_done(struct env_work *work)
 {
     struct validation_queue *q = CONTAINER_OF(work, struct validation_queue, work);
     struct list *link;
@@ -98,7 +98,7 @@ static void round_done(struct env_work *work)
     while ((link = list_pop(&q->validating)) != NULL) {
         struct queued_commit *c = commit_at(link);
 
-        if (c->result == VALIDATION_LATER) {
+        if (c->result == VALIDATION_NEEDS_RESET) {
             q->validator_is_current = false;
             queue_commit(q, c, &q->refused);
         } else {
@@ -113,7 +113,7 @@ static void round_done(struct env_work *work)
 }
 
 /* A lone COMMIT needs no validation if nothing was applied since its snapshot. */
-static void start_round(struct validation_queue *q)
+static void start_series(struct validation_queue *q)
 {
     struct queued_commit *c = take_next(q);
 
@@ -130,20 +130,20 @@ static void start_round(struct validation_queue *q)
         complete_validation(q, c, VALIDATION_FAILED);
         return;
     }
-    for (unsigned count = 1; c != NULL; c = count++ < ROUND_MAX ? take_next(q) : NULL) {
+    for (unsigned count = 1; c != NULL; c = count++ < SERIES_MAX ? take_next(q) : NULL) {
         list_push(&q->validating, &c->link);
     }
     q->resets_validator = q->pending == 0;
     q->is_validating = q->validator_is_current = true;
     q->work = (struct env_work){
-        .run = validate_on_thread, .done = round_done, .thread = ENV_TRANSACTION, .is_urgent = true};
+        .run = validate_on_thread, .done = series_done, .thread = ENV_TRANSACTION, .is_urgent = true};
     env_run(q->context->env, &q->work);
 }
 
 /* ---- the write lock ---- */
 
-/* Requests or releases the write lock, or starts a round. Returns false if there is nothing to do now. IS_NEW
- * is true if the lock was just granted: a round then starts even if others are waiting. */
+/* Requests or releases the write lock, or starts a series. Returns false if there is nothing to do now.
+ * IS_NEW is true if the lock was just granted: a series then starts even if others are waiting. */
 static bool take_step(struct validation_queue *q, bool is_new)
 {
     struct write_lock *write_lock = q->context->write_lock;
@@ -171,7 +171,7 @@ static bool take_step(struct validation_queue *q, bool is_new)
     if (others_wait || !has_waiting(q) || (q->pending > 0 && !q->validator_is_current)) {
         return false;
     }
-    start_round(q);
+    start_series(q);
     return true;
 }
 
@@ -198,7 +198,7 @@ static void on_lock(struct write_lock_ticket *ticket, bool is_granted)
 
     q->has_lock = is_granted;
     while (!is_granted && (c = take_next(q)) != NULL) {
-        complete_validation(q, c, VALIDATION_LATER);
+        complete_validation(q, c, VALIDATION_NOT_LEADER);
     }
     run_steps(q, true);
 }
@@ -276,10 +276,10 @@ static const char *check_lock(const struct validation_queue *q)
     if (q->has_lock) {
         return q->is_validating || q->pending > 0
                    ? NULL
-                   : "validation_queue: the write lock is kept only for a round, or for pending COMMITs";
+                   : "validation_queue: the write lock is kept only for a series, or for pending COMMITs";
     }
     if (q->is_validating || q->validator_is_current || q->keeps_lock) {
-        return "validation_queue: a round, a current validator and keeps_lock need the write lock";
+        return "validation_queue: a series, a current validator and keeps_lock need the write lock";
     }
     return write_lock_is_requested(&q->ticket) != has_waiting(q)
                ? "validation_queue: the ticket waits exactly while a COMMIT waits"
@@ -304,8 +304,8 @@ const char *validation_queue_check_state(const struct validation_queue *q,
     if (q->pending != count[COMMIT_PENDING]) {
         return "validation_queue: the count is that of the pending COMMITs";
     }
-    if (q->is_validating != (validating > 0) || validating > ROUND_MAX) {
-        return "validation_queue: a round has between 1 and ROUND_MAX COMMITs";
+    if (q->is_validating != (validating > 0) || validating > SERIES_MAX) {
+        return "validation_queue: a series has between 1 and SERIES_MAX COMMITs";
     }
     if (q->keeps_lock && q->pending == 0 && !q->is_validating) {
         return "validation_queue: keeps_lock ends with the pending COMMITs";

@@ -2,21 +2,21 @@
  * into the log in that order, where they can share a sync.
  *
  *     validator   a connection with the applied state and the writes of the pending COMMITs (validator.h)
- *     round       one piece of work on a thread, which validates up to 64 COMMITs
+ *     series      one piece of work on a thread, which validates up to 64 COMMITs
  *
  *     OUT ──> WAITING ── write lock ──> VALIDATING ── passes ──> PENDING ── applied ──> OUT
  *              ^   ^                       |  `── fails ──> OUT     |
- *              |   `── VALIDATION_LATER ───'                        |
+ *              |   `── needs a reset ──────'                        |
  *              `────── refused, because its base was wrong ─────────'
  *
  * The queue holds the write lock for all its COMMITs, from their validation until they are queued for the
  * log. If another write is waiting then, it follows them at once. The validator lacks that write, so the next
- * round waits until all entries are applied.
+ * series waits until all entries are applied.
  *
  * Correctness does not depend on the lock: each COMMIT names its base, and every node refuses the COMMIT if
  * it does not directly follow that base.
  *
- * Threads: loop only; rounds run on ENV_TRANSACTION. */
+ * Threads: loop only; each series runs on ENV_TRANSACTION. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_VALIDATION_QUEUE_H
 #define QUORATE_CLUSTER_TRANSACTIONS_VALIDATION_QUEUE_H
 
@@ -26,7 +26,7 @@
 enum commit_state {
     COMMIT_OUT,        /* in no list: before validation_queue_add(), withdrawn, failed or ended */
     COMMIT_WAITING,    /* in the list WAITING or REFUSED */
-    COMMIT_VALIDATING, /* in the list VALIDATING; the thread of the round uses its transaction */
+    COMMIT_VALIDATING, /* in the list VALIDATING; the thread of the series uses its transaction */
     COMMIT_PENDING,    /* on its way through the log; counted in PENDING */
     COMMIT_STATES
 };
@@ -36,8 +36,7 @@ struct queued_commit {
     struct open_transaction *open;
     const struct rights *rights; /* NULL: all rights */
     /* May be called inside validation_queue_add(). After VALIDATION_PASSED, the caller submits the COMMIT at
-     * once, and later calls validation_queue_ended(). VALIDATION_LATER means that this node is not the
-     * leader. */
+     * once, and later calls validation_queue_ended(). The result is never VALIDATION_NEEDS_RESET. */
     void (*validated)(struct queued_commit *, enum validation_result);
 
     enum commit_state state; /* read-only */
@@ -55,18 +54,18 @@ struct validation_queue {
     /* Private. */
     struct list refused, waiting, validating; /* REFUSED: waiting COMMITs that go first */
     unsigned pending;                         /* COMMITs that have passed and not yet ended */
-    bool has_lock;      /* true exactly while TICKET is granted; a round runs then, or a COMMIT is pending */
-    bool is_validating; /* true while a round runs; implies HAS_LOCK */
+    bool has_lock;      /* true exactly while TICKET is granted; a series runs then, or a COMMIT is pending */
+    bool is_validating; /* true while a series runs; implies HAS_LOCK */
     bool is_polling;    /* true only inside a call */
     /* True if the validator has all pending COMMITs, and no other write is pending. Implies HAS_LOCK. */
     bool validator_is_current;
     /* True if a pending COMMIT was refused before, so that other writes must wait. Implies HAS_LOCK. */
     bool keeps_lock;
-    bool resets_validator;           /* true if the running round starts from the applied state */
+    bool resets_validator;           /* true if the running series starts from the applied state */
     struct write_lock_ticket ticket; /* exclusive. Without HAS_LOCK, it waits exactly while a COMMIT waits */
     struct write_lock_ticket shared_ticket; /* granted exactly while COMMITs are pending without HAS_LOCK */
     const char *broken;                     /* the first forbidden transition (base/transitions.h) */
-    struct validator *validator;            /* created for the first round */
+    struct validator *validator;            /* created for the first series */
     struct env_work work;
 };
 
@@ -84,7 +83,7 @@ bool validation_queue_withdraw(struct validation_queue *q, struct queued_commit 
 void validation_queue_ended(struct validation_queue *q, struct queued_commit *c, bool has_committed,
                             bool validates_again);
 
-/* True if no round is on a thread. */
+/* True if no series is on a thread. */
 static inline bool validation_queue_idle(const struct validation_queue *q)
 {
     return !q->is_validating;

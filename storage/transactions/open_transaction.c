@@ -18,6 +18,7 @@
 enum {
     MS = 1000000,
     SAVEPOINTS_MAX = 10000,
+    BULK_STATEMENTS = 1000,    /* a transaction with this many kept statements is a bulk load */
     RESULT_LEAST = 4096,       /* bytes: enough for an error message */
     CALL_INSTRUCTIONS = 20000, /* expected cost of a call */
     CHEAP_NS = 20 * MS,        /* a replay is cheap if the statements have taken at most this time */
@@ -29,6 +30,9 @@ enum {
     INHERITED_SHARE = 16,
     FULL_SHARES = 8, /* all open transactions together get this multiple of the limit of one */
 };
+
+/* A min_index that no snapshot reaches, so that need_snapshot() moves the transaction to the newest one. */
+#define NEWEST_SNAPSHOT UINT64_MAX
 
 /* The flags that may be true between two runs, for each kind (open_transaction_check_state()):
  *
@@ -58,8 +62,8 @@ struct open_transaction {
     struct row_ids_holder ids;
 
     uint64_t index, base; /* of the snapshot on which the statement log last ran */
-    uint64_t needs;       /* open_transaction_need() */
-    uint32_t numbers;     /* statements that have run */
+    uint64_t min_index;   /* its next statement should see this entry; 0 for any, or NEWEST_SNAPSHOT */
+    uint32_t statements;  /* how many have run */
     uint64_t elapsed_ns;  /* of all of them */
     uint64_t memory;
     uint64_t spilled;        /* the size of its connection's temporary file */
@@ -70,8 +74,8 @@ struct open_transaction {
     bool has_written;                       /* even if the write was rolled back */
     bool is_interrupted;                    /* SQLite may have rolled its connection back */
     bool is_behind;                         /* a replay on a newer snapshot gave a different result */
-    bool defers_keys; /* a write had defer_foreign_keys, and end_deferral() has not followed */
-    bool was_validated;
+    bool defers_keys;       /* a write had defer_foreign_keys, and end_deferral() has not followed */
+    bool was_validated;     /* on the validator; an upgrade does not set it */
     bool can_be_concurrent; /* it became exclusive with all its results, and has run nothing since */
     bool has_rw_set;        /* it began while row ids were watched (row_ids.h) */
     bool sees_higher_ids;   /* its snapshot may contain a commit that has overtaken it (row_ids.h) */
@@ -188,21 +192,21 @@ static bool can_move(const struct open_transaction *t)
            (t->is_deferred || (t->base_covers && t->elapsed_ns <= CHEAP_NS));
 }
 
-struct open_transaction_work open_transaction_work(const struct open_transaction *t)
+struct open_transaction_status open_transaction_status(const struct open_transaction *t)
 {
     uint64_t memory = t->memory > t->inherited_bytes ? t->memory - t->inherited_bytes : 0;
 
-    return (struct open_transaction_work){.index = t->index,
-                                          .may_hold = t->may_hold || t->has_offer,
-                                          .has_run = t->numbers > 0,
-                                          .is_long = t->is_long,
-                                          .can_move = can_move(t),
-                                          .is_behind = t->is_behind,
-                                          .elapsed_ns = t->statement_log.cost.elapsed_ns,
-                                          .rows_affected = t->statement_log.cost.rows_affected,
-                                          .bytes = t->statement_log.kept_bytes,
-                                          .disk_bytes = DISK_COPIES * (memory + t->written + t->freed),
-                                          .conflict = t->conflict};
+    return (struct open_transaction_status){.index = t->index,
+                                            .may_hold = t->may_hold || t->has_offer,
+                                            .has_run = t->statements > 0,
+                                            .is_long = t->is_long,
+                                            .can_move = can_move(t),
+                                            .is_behind = t->is_behind,
+                                            .elapsed_ns = t->statement_log.cost.elapsed_ns,
+                                            .rows_affected = t->statement_log.cost.rows_affected,
+                                            .bytes = t->statement_log.kept_bytes,
+                                            .disk_bytes = DISK_COPIES * (memory + t->written + t->freed),
+                                            .conflict = t->conflict};
 }
 
 void open_transaction_put_commit(struct open_transaction *t, uint8_t command_version, struct cursor response,
@@ -251,18 +255,18 @@ static void begin_brief_time(struct open_transaction *t)
 
 void open_transaction_need(struct open_transaction *t, uint64_t index)
 {
-    t->needs = index > t->needs ? index : t->needs;
+    t->min_index = index > t->min_index ? index : t->min_index;
 }
 
 void open_transaction_need_newest(struct open_transaction *t)
 {
-    t->needs = UINT64_MAX;
+    t->min_index = NEWEST_SNAPSHOT;
 }
 
 void open_transaction_make_exclusive(struct open_transaction *t)
 {
     assert(t->is_deferred || (t->is_concurrent && !t->may_hold));
-    if (t->is_deferred && t->needs == 0) {
+    if (t->is_deferred && t->min_index == 0) {
         t->statement_log.has_results = false; /* it took its snapshot under the write lock */
     } else {
         open_transaction_need_newest(t);
@@ -302,7 +306,7 @@ static bool has_use_changed(const struct open_transaction *t, const struct priva
  * the base covers the clients' tables, and its reads of the stores are not validated. */
 static bool has_unverified_reads(const struct open_transaction *t, const struct private_connection *c)
 {
-    return t->needs > 0 && !t->statement_log.has_results && c->index != t->use_index &&
+    return t->min_index > 0 && !t->statement_log.has_results && c->index != t->use_index &&
            (t->config.deferred || t->use.header);
 }
 
@@ -310,7 +314,7 @@ static bool has_unverified_reads(const struct open_transaction *t, const struct 
 static int replay_on(struct open_transaction *t, struct private_connection *c, struct private_replay *replay,
                      struct error *e)
 {
-    bool has_moved = t->numbers > 0 && c->base != t->base;
+    bool has_moved = t->statements > 0 && c->base != t->base;
 
     t->conflict = cursor_of(NULL, 0);
     replay->is_same = false;
@@ -348,7 +352,7 @@ static void adopt_connection(struct open_transaction *t, struct private_connecti
     t->is_interrupted = false;
     t->index = c->index;
     t->ids.seen = c->pin->ids_clock;
-    t->ids.first_seen = t->numbers == 0 ? t->ids.seen : t->ids.first_seen;
+    t->ids.first_seen = t->statements == 0 ? t->ids.seen : t->ids.first_seen;
     t->sees_higher_ids = row_ids_are_overtaken(&t->ids);
     t->ids.may_find_newer = t->ids.may_find_newer || (t->sees_higher_ids && t->has_violations);
     bool has_old_reads = has_unverified_reads(t, c);
@@ -357,7 +361,7 @@ static void adopt_connection(struct open_transaction *t, struct private_connecti
     if (t->limits.has_lock && (has_old_reads || (t->statement_log.has_results && has_lost_ids(t)))) {
         open_transaction_stop(t, STREAM_CONFLICT);
     }
-    t->needs = 0;
+    t->min_index = 0;
     t->statement_log.has_results = t->statement_log.has_results && !t->limits.has_lock;
 }
 
@@ -384,7 +388,8 @@ static int move_to_offered(struct open_transaction *t, struct error *e)
 }
 
 /* Moves T to the newest snapshot. If the replay gives different results, T keeps its old snapshot, or fails
- * if it has none. */
+ * if it has none. This is also the validation of an upgrade, for which need_snapshot() has released the old
+ * snapshot. */
 static int move_to_newest(struct open_transaction *t, struct error *e)
 {
     struct private_replay replay = {.has_savepoints = true, .read_at = t->was_validated ? 0 : t->index};
@@ -434,18 +439,18 @@ static int need_snapshot(struct open_transaction *t, struct error *e)
     if (t->has_offer) {
         TRY(move_to_offered(t, e));
     }
-    t->needs = t->needs > t->index ? t->needs : 0;
+    t->min_index = t->min_index > t->index ? t->min_index : 0;
     /* A transaction that has read without the write lock must not write on its old snapshot. Otherwise:
      *     1. It reads a balance of 10, and another transaction commits 20.
      *     2. It gets the write lock, and stores 11.
      *     3. Its COMMIT names an old base and is refused, although its write has succeeded. */
-    if (t->needs > 0 && t->limits.has_lock) {
+    if (t->min_index > 0 && t->limits.has_lock) {
         private_lease_give_up(&t->lease, true);
     }
     if (t->is_inherited && t->is_interrupted) { /* a restart would lose the changes of the predecessors */
         private_lease_give_up(&t->lease, true);
     }
-    if (t->lease.connection == NULL || (t->needs > 0 && can_move(t))) {
+    if (t->lease.connection == NULL || (t->min_index > 0 && can_move(t))) {
         t->awaits_predecessor = t->has_predecessor; /* no snapshot has the predecessor's writes */
         if (!t->awaits_predecessor) {
             TRY(move_to_newest(t, e));
@@ -476,7 +481,7 @@ static struct statement_log_item new_item(struct open_transaction *t, const stru
     return (struct statement_log_item){
         .kind = kind,
         .result_max = result_max < UINT32_MAX ? (uint32_t)result_max : UINT32_MAX,
-        .record = {.number = t->numbers++,
+        .record = {.number = t->statements++,
                    .time_ms = t->time_ms + (store_now_ns(t->limits.config) - t->began_ns) / MS,
                    .stream = stream_run_settings(t->run, step)},
     };
@@ -545,7 +550,7 @@ static int classify_read(struct open_transaction *t, struct statement_log_item *
 static bool is_needless(const struct open_transaction *t, const struct statement_log_item *item,
                         const struct step *step, const struct stream_result *result)
 {
-    return t->statement_log.kept >= OPEN_TRANSACTION_BULK_ROWS && !t->statement_log.has_results &&
+    return t->statement_log.kept >= BULK_STATEMENTS && !t->statement_log.has_results &&
            result->status.counters.total_changes == item->record.stream.counters.total_changes &&
            sql_text_is(sql_text_in(step->statement.sql), VERB_UPDATE | VERB_DELETE);
 }
@@ -665,7 +670,7 @@ static bool is_large(struct open_transaction *t, const struct step *next)
         private_connection_shrink(t->lease.connection);
         t->memory = private_connection_memory(t->lease.connection);
     }
-    return !t->statement_log.has_results || t->statement_log.kept >= OPEN_TRANSACTION_BULK_ROWS ||
+    return !t->statement_log.has_results || t->statement_log.kept >= BULK_STATEMENTS ||
            t->memory + t->statement_log.kept_bytes + cursor_left(&next->bytes) > share;
 }
 
@@ -984,7 +989,7 @@ static int end_savepoint(struct open_transaction *t, const struct step *step,
 static bool is_first_write(const struct open_transaction *t, const struct stream_run *run,
                            const struct step *step)
 {
-    if (t->is_deferred && t->numbers == 0 && step->kind == STEP_OTHER &&
+    if (t->is_deferred && t->statements == 0 && step->kind == STEP_OTHER &&
         check_statement_is(step->statement.sql)) {
         return true;
     }
@@ -1216,17 +1221,17 @@ bool open_transaction_can_pass_on(const struct open_transaction *t)
 
 /* True if T can become a successor: a cheap replay would show whether the inherited connection gives it the
  * same results. */
-static bool can_succeed(const struct open_transaction *t)
+static bool can_be_successor(const struct open_transaction *t)
 {
     bool uses_only_rows = !t->use.stores && !t->use.schema && !t->use.header;
 
     return !t->config.concurrent && !t->has_offer && !t->has_written && uses_only_rows &&
-           (t->numbers == 0 || (can_move(t) && t->elapsed_ns <= CHEAP_NS));
+           (t->statements == 0 || (can_move(t) && t->elapsed_ns <= CHEAP_NS));
 }
 
 bool open_transaction_pass_on(struct open_transaction *t, struct open_transaction *successor)
 {
-    if (!open_transaction_can_pass_on(t) || !can_succeed(successor) ||
+    if (!open_transaction_can_pass_on(t) || !can_be_successor(successor) ||
         successor->config.command_version != t->config.command_version ||
         !private_lease_pass_on(&t->lease, &successor->offered)) {
         return false;
@@ -1237,7 +1242,7 @@ bool open_transaction_pass_on(struct open_transaction *t, struct open_transactio
     return true;
 }
 
-void open_transaction_settle(struct open_transaction *t)
+void open_transaction_forget_predecessors(struct open_transaction *t)
 {
     t->has_predecessor = false;
 }
@@ -1331,10 +1336,10 @@ static const char *check_kind(const struct open_transaction *t)
                    : "open_transaction: a transaction that began as concurrent has a read and write set";
     }
     if (t->is_concurrent || t->was_validated) {
-        return "open_transaction: only a transaction that began as concurrent is validated";
+        return "open_transaction: only a transaction that began as concurrent uses the validator";
     }
     if (t->config.deferred) {
-        return t->has_written && (t->is_deferred || t->needs > 0)
+        return t->has_written && (t->is_deferred || t->min_index > 0)
                    ? "open_transaction: a deferred transaction writes only on a snapshot taken under the "
                      "write lock"
                    : NULL;

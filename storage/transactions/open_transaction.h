@@ -26,6 +26,20 @@
  *                  COMMIT is validated by a replay (validator.h). It becomes exclusive if it grows large
  *                  or changes the schema.
  *
+ * Where to read in open_transaction.c: every step goes through run_step(), and every statement through
+ * need_snapshot(), run_statement() and record_item(). Then, for each kind:
+ *
+ *     read-only    replay_on() refuses a snapshot with another base, and move_to_newest() fails the
+ *                  transaction.
+ *     exclusive    commit(), open_transaction_put_commit(), and open_transaction_pass_on().
+ *     deferred     is_first_write() requests the upgrade.
+ *     concurrent   write_needs_lock() and fits_validator() decide on an upgrade. Without one, the COMMIT goes
+ *                  to open_transaction_validate().
+ *
+ * An upgrade is validated when the transaction next runs. open_transaction_make_exclusive() requests
+ * NEWEST_SNAPSHOT, so need_snapshot() releases the old snapshot and calls move_to_newest(). There,
+ * replay_on() compares the results, and a difference stops the transaction with STREAM_CONFLICT.
+ *
  * An exclusive transaction becomes a *migration* when it changes the schema, checks the database, or runs a
  * write that scans a large table. Only free disk space limits the changed pages of a migration, and no
  * checkpoint takes its snapshot.
@@ -52,9 +66,6 @@
 struct open_transaction;
 struct private_connection;
 struct private_pool;
-
-/* A transaction that has written this many rows, or has run this many writes, is a bulk load. */
-enum { OPEN_TRANSACTION_BULK_ROWS = 1000 };
 
 struct open_transaction_config {
     bool writes;                      /* if false, a statement that writes fails */
@@ -124,12 +135,12 @@ bool open_transaction_can_pass_on(const struct open_transaction *t);
  * false, and changes nothing, if T cannot pass it on or SUCCESSOR cannot use it. */
 bool open_transaction_pass_on(struct open_transaction *t, struct open_transaction *successor);
 /* Tells a successor that the COMMITs of all its predecessors have ended. Call it between two runs. */
-void open_transaction_settle(struct open_transaction *t);
+void open_transaction_forget_predecessors(struct open_transaction *t);
 /* True if the COMMIT of EARLIER may affect the rows that T has read. Neither may be running. */
 bool open_transaction_depends_on(const struct open_transaction *t, const struct open_transaction *earlier);
 
-/* The state of a transaction between two runs. */
-struct open_transaction_work {
+/* The status of a transaction between two runs. */
+struct open_transaction_status {
     uint64_t index; /* the log index of its last snapshot; 0 if it has had none */
     bool may_hold;  /* true if it may hold a snapshot */
     bool has_run;   /* true if it has run a statement */
@@ -141,7 +152,7 @@ struct open_transaction_work {
     uint64_t disk_bytes;    /* an estimate of the disk space that its COMMIT needs */
     struct cursor conflict; /* the SQL whose result has changed, borrowed; empty if unknown */
 };
-struct open_transaction_work open_transaction_work(const struct open_transaction *t);
+struct open_transaction_status open_transaction_status(const struct open_transaction *t);
 /* Checks the invariants. Call it between two runs, unless the last one returned OPEN_ENDED. IS_CONCURRENT is
  * true if the caller considers T concurrent. Returns a static text that names a broken invariant, or NULL. */
 const char *open_transaction_check_state(const struct open_transaction *t, bool is_concurrent);
@@ -149,9 +160,10 @@ const char *open_transaction_check_state(const struct open_transaction *t, bool 
 enum validation_result {
     VALIDATION_PASSED,
     VALIDATION_CONFLICT,
-    VALIDATION_TOO_SLOW, /* the transaction must become exclusive in order to commit */
-    VALIDATION_FAILED,   /* the replay has exceeded a limit, or this node has failed */
-    VALIDATION_LATER,    /* the validator must be reset first: see validator_run() */
+    VALIDATION_TOO_SLOW,    /* the transaction must become exclusive in order to commit */
+    VALIDATION_FAILED,      /* the replay has exceeded a limit, or this node has failed */
+    VALIDATION_NEEDS_RESET, /* the validator must be reset first: see validator_run() */
+    VALIDATION_NOT_LEADER,  /* it was not validated, because this node is not the leader */
 };
 
 /* Validates a concurrent transaction whose run has returned OPEN_COMMITS. Releases its snapshot, and replays

@@ -36,7 +36,7 @@ struct private_run {
     atomic_bool migrates;
 
     bool needs_write_lock; /* true if such a write has spilled without the lock; that makes it late, once */
-    bool is_late;          /* true if UNTIL_NS has interrupted a statement; the caller clears it */
+    bool is_late;          /* true if the run is late, usually because of UNTIL_NS; the caller clears it */
 
     /* Private. */
     struct private_connection *connection;

@@ -69,7 +69,7 @@ enum validation_result validator_run(struct validator *v, struct open_transactio
     struct error ignored;
 
     if (c == NULL || (v->commits > 0 && !can_add_commit(v))) {
-        return VALIDATION_LATER;
+        return VALIDATION_NEEDS_RESET;
     }
     enum validation_result result = transaction_save(&c->transaction, &ignored) == 0
                                         ? open_transaction_validate(t, rights, c)

@@ -28,8 +28,8 @@ void validator_free(struct validator *v);
 bool validator_enter(struct validator *v, bool reset);
 void validator_leave(struct validator *v);
 
-/* As open_transaction_validate(). Returns VALIDATION_LATER if the validator must be reset first: it is full,
- * has lost its snapshot, or may lack side effects of the pending COMMITs (table_use.h). */
+/* As open_transaction_validate(). Returns VALIDATION_NEEDS_RESET if the validator must be reset first: it is
+ * full, has lost its snapshot, or may lack side effects of the pending COMMITs (table_use.h). */
 enum validation_result validator_run(struct validator *v, struct open_transaction *t,
                                      const struct rights *rights);
 

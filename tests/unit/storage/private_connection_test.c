@@ -365,7 +365,7 @@ KIT_TEST(only_a_migration_may_change_more_pages_than_fit_into_its_memory, open_b
             "balance + 1");
     assert_int_equal(ask(&c, "DROP TABLE account; ALTER TABLE new RENAME TO account"), 0);
     assert_int_equal(ask(&c, "SELECT sum(balance) FROM account"), SUM + ACCOUNTS);
-    assert_in_range(open_transaction_work(c.transaction).disk_bytes, 2 * ACCOUNTS * 4096, UINT32_MAX);
+    assert_in_range(open_transaction_status(c.transaction).disk_bytes, 2 * ACCOUNTS * 4096, UINT32_MAX);
     expect_read(k, "SELECT sum(balance) FROM account", "rows ... | 30000");
 
     kit_answer(k, commit(&c));
