@@ -456,7 +456,7 @@ static int get_recorded(struct cursor *c, struct command *command, struct error 
         return corrupt(e);
     }
     memcpy(recorded->seed, cursor_bytes(&tail, COMMAND_SEED_BYTES), COMMAND_SEED_BYTES);
-    recorded->follows = cursor_u64(&tail);
+    recorded->base = cursor_u64(&tail);
     recorded->checked = checked;
     recorded->effect = checked ? cursor_u64(&tail) : 0;
     return 0;
@@ -679,16 +679,16 @@ void command_add_recorded(struct buf *b, const struct command_recorded *recorded
     buf_put_bytes(b, recorded->answer.p, cursor_left(&recorded->answer));
     buf_put_u32(b, (uint32_t)cursor_left(&recorded->answer));
     buf_put_bytes(b, recorded->seed, sizeof recorded->seed);
-    buf_put_u64(b, recorded->follows);
+    buf_put_u64(b, recorded->base);
     if (recorded->checked) {
         add_flag(b, COMMAND_CHECKED);
         buf_put_u64(b, recorded->effect);
     }
 }
 
-uint64_t command_link(const uint8_t seed[COMMAND_SEED_BYTES], uint64_t follows)
+uint64_t command_next_base(const uint8_t seed[COMMAND_SEED_BYTES], uint64_t base)
 {
-    return XXH3_64bits_withSeed(seed, COMMAND_SEED_BYTES, follows) >> 2 | UINT64_C(1) << 62;
+    return XXH3_64bits_withSeed(seed, COMMAND_SEED_BYTES, base) >> 2 | UINT64_C(1) << 62;
 }
 
 void command_set_rights(struct buf *b, const struct rights *rights)

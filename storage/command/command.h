@@ -42,7 +42,7 @@
  *     text                the command's answer if it succeeds; opaque here
  *     u32                 its length
  *     16 bytes seed
- *     u64 follows         with COMMAND_CHECKED the base (state.h) on which its statements last ran;
+ *     u64 base            with COMMAND_CHECKED the base (state.h) on which its statements last ran;
  *                         otherwise the index that the transaction has read
  *     u64 effect          only with COMMAND_CHECKED (COMMAND_VERSION_3): the sum of digest_effect() of its
  *                         statements
@@ -219,7 +219,7 @@ struct command_recorded {
     struct cursor records; /* one for each statement; walk with command_get_record() */
     struct cursor answer;
     uint8_t seed[COMMAND_SEED_BYTES];
-    uint64_t follows;
+    uint64_t base;
     bool checked; /* COMMAND_CHECKED */
     uint64_t effect;
 };
@@ -318,8 +318,8 @@ void command_put_load(struct buf *b, const struct load_command *load);
 void command_put_recount(struct buf *b, const struct recount_command *recount);
 void command_put_member(struct buf *b, const struct member_change *changes, unsigned count);
 
-/* Returns the base after a COMMIT with SEED that follows the base FOLLOWS. It is higher than any index. */
-uint64_t command_link(const uint8_t seed[COMMAND_SEED_BYTES], uint64_t follows);
+/* Returns the base after a COMMIT with SEED that follows BASE. It is higher than any index. */
+uint64_t command_next_base(const uint8_t seed[COMMAND_SEED_BYTES], uint64_t base);
 
 /* Parts of the format above. The getters leave a bad cursor at an early end. */
 void command_put_stream(struct buf *b, const struct command_stream *stream);

@@ -591,8 +591,8 @@ static int run_sql(struct writer *w, const struct command *command, struct error
         TRY(statement_integer(w->read_base, &base, e));
     }
     /* A trial does not see the COMMITs that are proposed but not yet applied. */
-    if (command->recorded.checked ? (uint64_t)base != command->recorded.follows && w->role != WRITER_OF_TRIAL
-                                  : (uint64_t)base > command->recorded.follows) {
+    if (command->recorded.checked ? (uint64_t)base != command->recorded.base && w->role != WRITER_OF_TRIAL
+                                  : (uint64_t)base > command->recorded.base) {
         result_refuse(&w->result, Q_CONFLICT, "%s", stream_failure_text(STREAM_CHANGED));
         return 0;
     }
@@ -865,19 +865,19 @@ static int run_keeping_base(struct writer *w, struct entry *entry, const struct 
         return run_guarded(w, bytes, e);
     }
     const struct clients_mark before = digest_mark_clients(w->digest);
-    w->sql.link = 0;
+    w->sql.next_base = 0;
     TRY(run_guarded(w, bytes, e));
-    if (transaction_lost(&w->transaction) || (entry->is_base && w->sql.link == 0)) {
+    if (transaction_lost(&w->transaction) || (entry->is_base && w->sql.next_base == 0)) {
         return 0;
     }
     bool has_changed = command_version_has(w->sql.command_version, ABILITY_CHAIN)
                            ? digest_clients_changed(w->digest, &before)
                            : digest_clients_version(w->digest) != before.version;
-    if (w->sql.link == 0 && !has_changed && op != COMMAND_RECOUNT) {
+    if (w->sql.next_base == 0 && !has_changed && op != COMMAND_RECOUNT) {
         return 0;
     }
-    entry->is_base = w->sql.link == 0;
-    w->state_sum.base = entry->is_base ? entry->state.index : w->sql.link;
+    entry->is_base = w->sql.next_base == 0;
+    w->state_sum.base = entry->is_base ? entry->state.index : w->sql.next_base;
     return statement_write(w->save_base, "writing quorate_state", e, "i", (int64_t)w->state_sum.base);
 }
 

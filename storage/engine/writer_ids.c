@@ -72,7 +72,7 @@ int writer_ids_run(struct writer_ids *w, struct sql *s, const struct command *co
     w->is_in_command = true;
     int rv = is_noted ? sql_run(s, command, 0, result, e) : run_and_note(w, s, command, result, e);
     w->is_in_command = false;
-    if (is_noted && s->link == 0) { /* a call may have fired a trigger */
+    if (is_noted && s->next_base == 0) { /* a call may have fired a trigger */
         row_ids_note_command(w->ids, &(struct rw_set){.is_unknown = true});
     }
     return rv;

@@ -392,7 +392,7 @@ static int run_command(struct sql *s, const struct command *command, const struc
      * trigger. */
     if (command->recorded.checked &&
         !((run.has_called || checks_feeds) && digest_clients_changed(s->digest, &predicted))) {
-        s->link = command_link(command->recorded.seed, command->recorded.follows);
+        s->next_base = command_next_base(command->recorded.seed, command->recorded.base);
     }
     return transaction_release(t, e);
 }

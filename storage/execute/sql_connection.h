@@ -51,7 +51,7 @@ struct sql {
     bool has_changed_setting;     /* True if a PRAGMA may have changed a setting in quorate_state. */
     uint64_t instructions_max;    /* On a reader: the limit in force, which its PRAGMA shows. */
     uint64_t schema_without_like; /* The last digest_schema_sum() at which run_hazards.c found no LIKE. */
-    uint64_t link;                /* Set by a COMMIT that the next COMMIT may follow (command_link()). */
+    uint64_t next_base;           /* Set by a COMMIT that the next COMMIT may follow (command_next_base()). */
 
     bool counts_rows;      /* True if the audit needs ROWS_CHANGED. */
     uint64_t rows_changed; /* by the statements of the last command, but for those of the stores */

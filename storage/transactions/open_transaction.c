@@ -214,7 +214,7 @@ void open_transaction_put_commit(struct open_transaction *t, uint8_t command_ver
 {
     bool checked = command_version_has(command_version, ABILITY_CHECKED_COMMIT);
     struct command_recorded recorded = {
-        .answer = response, .follows = checked ? t->base : t->index, .checked = checked};
+        .answer = response, .base = checked ? t->base : t->index, .checked = checked};
 
     memcpy(recorded.seed, t->config.seed, sizeof recorded.seed);
     statement_log_put_commit(&t->statement_log, recorded, command);
@@ -1237,7 +1237,7 @@ bool open_transaction_pass_on(struct open_transaction *t, struct open_transactio
         return false;
     }
     t->may_hold = false;
-    successor->offered_base = command_link(t->config.seed, t->base);
+    successor->offered_base = command_next_base(t->config.seed, t->base);
     successor->has_offer = successor->has_predecessor = true;
     return true;
 }
@@ -1319,7 +1319,7 @@ enum validation_result open_transaction_validate(struct open_transaction *t, con
         return VALIDATION_CONFLICT;
     }
     row_ids_note_commit(ids_of(t), &t->ids, t->config.seed);
-    validator->base = command_link(t->config.seed, t->base);
+    validator->base = command_next_base(t->config.seed, t->base);
     return VALIDATION_PASSED;
 }
 

@@ -122,7 +122,7 @@ static void stream_seeds(struct seeds *s, struct buf *b)
     command_put_record(&records, &record);
     command_add_recorded(b, &(struct command_recorded){.records = cursor_of(records.data, records.len),
                                                        .answer = text("answer"),
-                                                       .follows = 9});
+                                                       .base = 9});
     command_add_key(b, "stream", "key", 3, false);
     seeds_take(s, "recorded", b);
     buf_close(&records);
