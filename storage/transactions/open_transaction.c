@@ -1097,7 +1097,7 @@ static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t 
 }
 
 /* Decides whether T gives its snapshot up to a checkpoint. It does if it can cheaply replay its statements. A
- * transaction that has only read keeps its snapshot, because a newer one could fail it. */
+ * transaction that has only read, and lacks the write lock, keeps its snapshot: a newer one could fail it. */
 static enum lease_policy policy_of(const struct open_transaction *t)
 {
     bool can_replay = t->limits.has_lock || (t->has_written && t->statement_log.has_results);
@@ -1113,7 +1113,7 @@ static enum lease_policy policy_of(const struct open_transaction *t)
 }
 
 /* The policy of a deferred transaction at its first write. If it holds the write lock already, it continues
- * on its snapshot. Otherwise it must not block a checkpoint while it waits for the lock. */
+ * on its snapshot. Otherwise it yields while it waits for the lock, unless it has used the stores. */
 static enum lease_policy policy_before_lock(const struct open_transaction *t)
 {
     return t->use.stores ? LEASE_KEEPS_BRIEFLY : LEASE_YIELDS;

@@ -42,7 +42,7 @@
  *
  * An exclusive transaction becomes a *migration* when it changes the schema, checks the database, or runs a
  * write that scans a large table. Only free disk space limits the changed pages of a migration, and no
- * checkpoint takes its snapshot.
+ * checkpoint revokes its snapshot, unless a replay is cheap.
  *
  * The COMMIT of a successor names the predecessor's COMMIT as its base. The inherited connection is complete
  * only for the rows of the clients' tables. If a statement needs more, or a checkpoint has taken the
@@ -51,7 +51,7 @@
  * or through a trigger on a change feed (table_use.h).
  *
  * If a transaction has used a table of the stores, that table changes, and the transaction moves, then its
- * next use of the stores fails the transaction.
+ * next use of the stores fails the transaction, unless a validation has compared all its results.
  *
  * The caller takes and releases the write lock; this module only reports when it is needed. Errors: a run
  * reports them in its stream_run, as the outcome of a step or as the stream's phase FAILED (stream.h).
