@@ -1,9 +1,9 @@
 /* early_lock: decides which locks a deferred transaction takes before it reads.
  *
- * An *early lock* is the write lock, held by a deferred transaction that has not written yet. Nothing that it
- * reads from then on can change, so those reads cause no conflict. It takes an early lock if it is likely to
- * write, or if its reads are unknown (predictor.h). It also takes read locks (read_locks.h) for the reads
- * that the predictor names. It can lose an early lock at any time, and then continues to read without locks.
+ * An *early lock* is the write lock, held by a deferred transaction that has not written yet. No SQL write
+ * can change what it reads from then on. It takes an early lock if it is likely to write, or if its reads are
+ * unknown (predictor.h). It also takes read locks (read_locks.h) for the reads that the predictor names. It
+ * can lose an early lock at any time, and then continues to read without locks.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_EARLY_LOCK_H

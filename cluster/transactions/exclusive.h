@@ -1,5 +1,5 @@
-/* exclusive: what is specific to an exclusive transaction. It holds the write lock, so no other write can
- * change the clients' tables, and its COMMIT needs no validation.
+/* exclusive: what is specific to an exclusive transaction. It holds the write lock, so its COMMIT needs
+ * no validation. If a trigger of a store changes a client's table meanwhile, the base refuses that COMMIT.
  *
  * 1. Its BEGIN waits for the write lock (txn_begin.h). A concurrent or deferred transaction that is upgraded
  *    continues at step 2.
