@@ -121,8 +121,9 @@ struct env_protection {
 };
 
 struct env_ops {
-    uint64_t (*now_us)(struct env *);  /* any thread. Monotonic microseconds, from an arbitrary start */
-    uint64_t (*wall_ms)(struct env *); /* any thread. Unix time in milliseconds; may jump */
+    uint64_t (*now_us)(struct env *);    /* any thread. Monotonic microseconds, from an arbitrary start */
+    uint64_t (*uptime_us)(struct env *); /* any thread. Like now_us, but it also counts a suspension */
+    uint64_t (*wall_ms)(struct env *);   /* any thread. Unix time in milliseconds; may jump */
     void (*random)(struct env *, void *p, size_t n); /* any thread. Fit for secrets */
 
     /* NULL when out of memory. */
@@ -205,6 +206,11 @@ static inline uint64_t env_now_us(struct env *env)
 static inline uint64_t env_now_ms(struct env *env)
 {
     return env->ops->now_us(env) / 1000;
+}
+
+static inline uint64_t env_uptime_us(struct env *env)
+{
+    return env->ops->uptime_us(env);
 }
 
 static inline uint64_t env_wall_ms(struct env *env)

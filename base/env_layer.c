@@ -10,6 +10,11 @@ static uint64_t pass_now_us(struct env *env)
     return env_now_us(below(env));
 }
 
+static uint64_t pass_uptime_us(struct env *env)
+{
+    return env_uptime_us(below(env));
+}
+
 static uint64_t pass_wall_ms(struct env *env)
 {
     return env_wall_ms(below(env));
@@ -107,6 +112,7 @@ void env_layer_init(struct env_layer *layer, struct env *env_below)
     layer->below = env_below;
     layer->ops = *env_below->ops; /* functions that take no env need no change */
     layer->ops.now_us = pass_now_us;
+    layer->ops.uptime_us = pass_uptime_us;
     layer->ops.wall_ms = pass_wall_ms;
     layer->ops.random = pass_random;
     layer->ops.timer_new = pass_timer_new;

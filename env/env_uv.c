@@ -107,6 +107,11 @@ static uint64_t now_us(UNUSED struct env *env)
     return uv_hrtime() / 1000; /* the clock of the loop's timers */
 }
 
+static uint64_t uptime_us(UNUSED struct env *env)
+{
+    return clock_read_us(CLOCK_BOOTTIME);
+}
+
 static uint64_t wall_ms(UNUSED struct env *env)
 {
     return clock_wall_ms();
@@ -467,6 +472,7 @@ static int net_listen(struct env *env, const char *address, void (*accepted)(voi
 
 static const struct env_ops ops = {
     .now_us = now_us,
+    .uptime_us = uptime_us,
     .wall_ms = wall_ms,
     .random = random_bytes,
     .timer_new = timer_new,

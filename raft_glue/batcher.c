@@ -505,6 +505,7 @@ static void encode_batch(struct batcher *b, const struct store_position *positio
         .is_long = sent->is_long,
         .keys_by_client = b->conditions.keys_by_client,
         .pinned_sqlite = name_pinned_sqlite(b, sent),
+        .lease_ms = b->config.lease_ms,
         .commands = sent->count,
     };
 

@@ -93,6 +93,7 @@ struct batcher_config {
     unsigned backlog_max;  /* limit of the entries that are not yet applied here; commands wait beyond it */
     uint64_t queue_bytes, queue_commands;
     uint64_t grace_ms; /* time from the loss of leadership until outcomes are reported as unknown */
+    uint16_t lease_ms; /* as in struct batch */
     /* Called only with MAY_REFUSE. Returns 0, or the error with which COMMAND is refused now. With
      * COMMAND NULL, returns an error if some commands may be refused. */
     int (*refuses)(void *ctx, const struct batcher_command *command, struct error *e);

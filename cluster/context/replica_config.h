@@ -56,7 +56,8 @@ struct replica_config {
     uint64_t wal_max;      /* bytes of WAL at which a long read is ended; 0: only the disk limits it */
     uint64_t bootstrap_ms; /* how long a majority of new nodes waits for the rest before a cluster begins */
     unsigned election_ms, heartbeat_ms;
-    unsigned batches_inflight;            /* entries that may be replicated at once, 1 to 4 */
+    uint16_t read_lease_ms;    /* at most half of ELECTION_MS, and BATCH_LEASE_MAX_MS; 0: no lease */
+    unsigned batches_inflight; /* entries that may be replicated at once, 1 to 4 */
     uint64_t queue_bytes, queue_commands; /* limits of the batcher's queue; beyond them Q_BUSY */
     uint64_t result_max;                  /* bytes of one result; the same on all members */
     uint64_t segment_bytes, cache_bytes;

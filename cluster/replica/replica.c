@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cluster/context/api_address.h"
+#include "cluster/context/lease_setting.h"
 #include "cluster/replica/replica_impl.h"
 #include "cluster/transport/peer.h"
 #include "cluster/transport/rivals.h"
@@ -769,6 +770,7 @@ void replica_on_tick(void *owner)
     trials_tick(r->context.trials);
     long_writes_tick(&r->long_writes);
     long_entries_tick(&r->long_entries);
+    lease_setting_tick(&r->context);
     key_clock_tick(&r->key_clock, &r->context);
     membership_tick(&r->membership);
     sqlite_versions_tick(&r->sqlite_versions);

@@ -8,6 +8,7 @@
 
 #include "base/blanks.h"
 #include "base/whole_file.h"
+#include "cluster/context/lease_setting.h"
 #include "cluster/directory/cluster_info.h"
 #include "cluster/replica/replica_impl.h"
 #include "cluster/requests/forwarded.h"
@@ -547,6 +548,7 @@ static int open_consensus(struct replica *r, struct error *e)
         .fetch = installer_fetch,
         .install = installer_begin,
         .recovering = repair_recovering,
+        .logged_lease_ms = lease_setting_logged_ms,
         .fatal = replica_on_fatal,
         .ctx = r,
     };
@@ -677,6 +679,7 @@ static int open_batcher_and_applier(struct replica *r, struct error *e)
         .queue_bytes = r->config.queue_bytes,
         .queue_commands = r->config.queue_commands,
         .grace_ms = r->config.election_ms / 2,
+        .lease_ms = r->config.read_lease_ms,
         .refuses = replica_refuses,
         .renews_conditions = replica_before_entry,
         .run = speculative_runs_start,

@@ -131,8 +131,9 @@ static void serve_linearizable(void *ctx, struct rpc_request *request)
     const struct context *c = ctx;
     struct forwarded_read *q = CONTAINER_OF(request, struct forwarded_read, request);
 
-    if (request->len == sizeof(uint64_t) &&
-        consensus_read_with(c->consensus, request->from, get_le64(request->body))) {
+    if ((request->len == sizeof(uint64_t) &&
+         consensus_read_with(c->consensus, request->from, get_le64(request->body))) ||
+        consensus_read_by_lease(c->consensus)) {
         reply_index(c, request, consensus_commit(c->consensus));
         return;
     }

@@ -618,8 +618,8 @@ static void route_read(struct replica_request *q)
         }
         q->answer.served_by = rs->context->id;
         start_reading(q);
-    } else if (leads && q->level == READ_WEAK) {
-        metric_add(&rs->counters[C_READS_WEAK], 1);
+    } else if (leads && (q->level == READ_WEAK || consensus_read_by_lease(consensus))) {
+        metric_add(&rs->counters[q->level == READ_WEAK ? C_READS_WEAK : C_READS_LINEARIZABLE], 1);
         q->answer.served_by = rs->context->id;
         read_at(q, long_entries_read_index(rs->context, consensus_commit(consensus)));
     } else if (leads) {

@@ -225,9 +225,9 @@ void transactions_wake(struct context *c)
     ts->is_waking = false;
 }
 
-static void on_leader_confirmed(struct leader_check *l)
+static void on_leader_confirmed(void *context)
 {
-    transactions_wake(l->context);
+    transactions_wake(context);
 }
 
 /* Tells read_locks.h whether a long statement delays T, and when a deferred T was last active. */
@@ -285,8 +285,7 @@ void transactions_poll(struct transactions *ts)
 
 bool transactions_idle(const struct transactions *ts)
 {
-    return list_empty(&ts->all) && validation_queue_idle(&ts->validation_queue) &&
-           leader_check_idle(&ts->leader_check);
+    return list_empty(&ts->all) && validation_queue_idle(&ts->validation_queue);
 }
 
 void transactions_init(struct transactions *ts)
@@ -300,7 +299,7 @@ void transactions_init(struct transactions *ts)
     ts->wake = transactions_wake;
     ts->resume = txn_run_resume;
     ts->validation_queue.context = ts->context;
-    ts->leader_check = (struct leader_check){.context = ts->context, .confirmed_round = on_leader_confirmed};
+    consensus_watch_rounds(ts->context->consensus, on_leader_confirmed, ts->context);
     validation_queue_init(&ts->validation_queue);
     read_locks_init(&ts->locks);
 }
@@ -312,6 +311,5 @@ void transactions_close(struct transactions *ts)
         txn_free(CONTAINER_OF(ts->all.next, struct txn, link));
     }
     validation_queue_close(&ts->validation_queue);
-    leader_check_close(&ts->leader_check);
     conflict_stats_close(&ts->conflicts);
 }

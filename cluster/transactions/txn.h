@@ -23,6 +23,7 @@
 #include "cluster/transactions/chain.h"
 #include "cluster/transactions/early_lock.h"
 #include "cluster/transactions/id_order.h"
+#include "cluster/transactions/leader_check.h"
 #include "cluster/transactions/listing.h"
 #include "cluster/transactions/transaction_part.h"
 #include "cluster/transactions/txn_table.h"

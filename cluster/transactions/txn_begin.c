@@ -42,7 +42,7 @@ static void begin_now(struct txn *t)
     } else if (!txn_is_confirmed(t) &&
                (t->kind == TXN_READ_ONLY || write_lock_waiters(ts->context->write_lock) == 0)) {
         /* If other writers wait, a log entry will confirm the leader without a round trip of its own. */
-        leader_check_ask(&ts->leader_check, &t->began);
+        leader_check_ask(ts->context, &t->began);
     }
     steps->stream.phase = STREAM_OPEN;
     steps->stream.term = t->term;
@@ -197,7 +197,7 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     if (early != NULL) {
         deferred_init(t, early);
     }
-    t->began = leader_check_now(&ts->leader_check);
+    t->began = leader_check_now(c);
     t->read_index = long_entries_read_index(c, consensus_commit(c->consensus));
     list_init(&t->blocked);
     t->chain.open = t->order.open = t->open;

@@ -209,8 +209,5 @@ const char *txn_invariants_check(const struct transactions *ts)
     if (broken == NULL) {
         broken = validation_queue_check_state(&ts->validation_queue, totals.commits);
     }
-    if (broken == NULL) {
-        broken = drain_check_state(ts->context->drain, totals.delay_checkpoints);
-    }
-    return broken != NULL ? broken : leader_check_check_state(&ts->leader_check);
+    return broken != NULL ? broken : drain_check_state(ts->context->drain, totals.delay_checkpoints);
 }

@@ -14,7 +14,7 @@
 
 bool txn_is_confirmed(struct txn *t)
 {
-    t->is_confirmed = t->is_confirmed || leader_check_confirms(&t->owner->leader_check, &t->began);
+    t->is_confirmed = t->is_confirmed || leader_check_confirms(t->owner->context, &t->began);
     return t->is_confirmed;
 }
 
@@ -104,8 +104,8 @@ void txn_run_finish(struct txn *t)
         return;
     } else if (txn_must_confirm(t)) {
         withhold_response(t);
-        if (!leader_check_has_entry(&t->owner->leader_check, &t->began)) {
-            leader_check_ask(&t->owner->leader_check, &t->began); /* else that entry will confirm it */
+        if (!leader_check_has_entry(t->owner->context, &t->began)) {
+            leader_check_ask(t->owner->context, &t->began); /* else that entry will confirm it */
         }
         return;
     } else if (t->end != OPEN_CONTINUES) {
@@ -193,7 +193,7 @@ void txn_run_resume(struct txn *t)
     }
     list_remove(&t->blocked);
     if (confirms_early(t) && !txn_is_confirmed(t)) {
-        leader_check_ask(&t->owner->leader_check, &t->began);
+        leader_check_ask(t->owner->context, &t->began);
     }
     if (t->chain.predecessor == NULL) {
         open_transaction_forget_predecessors(t->open);

@@ -7,7 +7,6 @@
 
 #include "base/metrics.h"
 #include "cluster/transactions/conflict_stats.h"
-#include "cluster/transactions/leader_check.h"
 #include "cluster/transactions/predictor.h"
 #include "cluster/transactions/read_locks.h"
 #include "cluster/transactions/reruns.h"
@@ -58,7 +57,6 @@ struct transactions {
     void (*resume)(struct txn *);
     struct validation_queue validation_queue;
     struct predictor predictor;
-    struct leader_check leader_check;
     struct read_locks locks;
     struct reruns reruns;
     struct {

@@ -37,7 +37,7 @@ static bool end_if_unconfirmed(struct txn *t, bool wait_is_over)
         txn_end_failed(t, STREAM_LOST);
         transaction_part_finish(part, &unconfirmed);
     } else {
-        leader_check_ask(&t->owner->leader_check, &t->began);
+        leader_check_ask(t->owner->context, &t->began);
         return false;
     }
     return true;

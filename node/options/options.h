@@ -155,6 +155,9 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "Raise it if the leader changes though no node has failed.")                                           \
     X(heartbeat, "heartbeat-interval", OPTION_TIME, "75ms", 5, 10000,                                        \
       "interval between the leader's heartbeats; at most half of --election-timeout", "")                    \
+    X(read_lease, "read-lease", OPTION_TIME, "0", 0, 2000,                                                   \
+      "as leader, serve linearizable reads for this long without asking a majority; 0: always ask",          \
+      "It [trusts the clocks](../run/data-centres.md#a-read-lease). At most half of `--election-timeout`.")  \
     X(inflight, "batches-inflight", OPTION_NUMBER, "2", 1, 4,                                                \
       "log entries that the leader replicates at the same time", "")                                         \
     X(queue_bytes, "queue-bytes", OPTION_SIZE, "64M", 65536, INT64_C(1) << 34,                               \

@@ -318,6 +318,12 @@ static int settings_check(const struct options *o, struct settings *s, struct er
                          " ms) must be at most half of election-timeout (%" PRId64 " ms)",
                          heartbeat, election);
     }
+    if (options_number(o, OPTION_read_lease) * 2 > election) { /* a candidate waits it out */
+        return error_set(e, Q_INVALID,
+                         "read-lease (%" PRId64 " ms) must be at most half of election-timeout (%" PRId64
+                         " ms)",
+                         options_number(o, OPTION_read_lease), election);
+    }
     if (options_number(o, OPTION_segment_bytes) % ENV_BLOCK != 0) {
         return error_set(e, Q_INVALID, "segment-bytes (%" PRId64 ") is not a multiple of %d",
                          options_number(o, OPTION_segment_bytes), ENV_BLOCK);
@@ -419,6 +425,7 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     s->replica.wal_max = (uint64_t)options_number(o, OPTION_wal_max);
     s->replica.readers = (unsigned)options_number(o, OPTION_readers);
     s->replica.bootstrap_ms = is_local_single(o, s) ? 0 : (uint64_t)options_number(o, OPTION_bootstrap_wait);
+    s->replica.read_lease_ms = (uint16_t)options_number(o, OPTION_read_lease);
     s->replica.election_ms = (unsigned)options_number(o, OPTION_election);
     s->replica.heartbeat_ms = (unsigned)options_number(o, OPTION_heartbeat);
     s->replica.batches_inflight = (unsigned)options_number(o, OPTION_inflight);

@@ -15,8 +15,10 @@
 #include "raft_glue/member/consensus_seed.h"
 #include "raft_glue/member/peer_memory.h"
 #include "raft_glue/member/read_index.h"
+#include "raft_glue/member/read_lease.h"
 #include "raft_glue/member/snapshot_install.h"
 #include "raft_glue/member/snapshot_meta.h"
+#include "raft_glue/member/vote_delay.h"
 #include "raft_glue/member/voters.h"
 
 enum {
@@ -54,6 +56,8 @@ struct consensus {
     struct env_timer *timer;
     struct read_index reads;
     uint64_t read_deadline_ms;
+    struct read_lease lease;
+    struct vote_delay votes;
     struct buf out;
     struct driver_fetch fetch; /* the pending call of config.fetch(); index 0: none */
     bool removed;              /* a copy of the flag in meta */
@@ -62,6 +66,8 @@ struct consensus {
     /* State of the callbacks. */
     void (*on_applicable)(void *ctx);
     void *applicable_ctx;
+    void (*on_round)(void *ctx);
+    void *round_ctx;
     bool advanced;    /* true if consensus_applicable() has changed */
     bool has_changes; /* true if config.changed() is due */
     bool settling;    /* true inside consensus_settle() */
@@ -260,6 +266,7 @@ static void start_timer(struct consensus *c)
 {
     uint64_t at = c->removed ? UINT64_MAX : driver_deadline(c->driver);
     at = c->read_deadline_ms < at ? c->read_deadline_ms : at;
+    at = !c->removed && vote_delay_deadline(&c->votes) < at ? vote_delay_deadline(&c->votes) : at;
     if (at == UINT64_MAX) {
         env_timer_stop(c->config.env, c->timer);
     } else {
@@ -298,9 +305,46 @@ static void notify_changes(struct consensus *c)
     }
 }
 
+/* The monotonic clock would not do: after a suspension of the machine, an old lease would still hold. */
+static uint64_t lease_now_us(const struct consensus *c)
+{
+    return env_uptime_us(c->config.env);
+}
+
+static bool may_use_lease(const struct consensus *c)
+{
+    return read_lease_is_allowed(&c->lease, c->term) && leads(c);
+}
+
+/* Returns the time of the next call. */
+static uint64_t poll_lease(struct consensus *c, uint64_t now_ms)
+{
+    uint64_t us = may_use_lease(c) ? read_lease_poll(&c->lease, &c->reads, lease_now_us(c)) : UINT64_MAX;
+
+    return us != UINT64_MAX ? now_ms + us / 1000 + 1 : UINT64_MAX;
+}
+
+/* The lease comes first, because the round that it wants must begin now. */
+static void poll_reads(struct consensus *c)
+{
+    uint64_t now_ms = env_now_ms(c->config.env), renewal_ms = poll_lease(c, now_ms);
+    uint64_t before = c->reads.confirmed;
+    struct read_index_view v;
+
+    get_read_view(c, &v);
+    uint64_t repeat_ms =
+        read_index_poll(&c->reads, &v, now_ms, c->config.heartbeat_ms, c->config.send, c->config.ctx);
+    c->read_deadline_ms = renewal_ms < repeat_ms ? renewal_ms : repeat_ms;
+    if (c->reads.confirmed > before && c->reads.wanted > before) {
+        c->unsettled = c->unsettled || may_use_lease(c);
+        if (c->on_round != NULL) {
+            c->on_round(c->round_ctx);
+        }
+    }
+}
+
 static void consensus_settle(struct consensus *c)
 {
-    struct read_index_view v;
     c->unsettled = true; /* a nested call makes the outer one repeat its loop */
     if (c->settling || has_failed(c)) {
         return;
@@ -309,9 +353,7 @@ static void consensus_settle(struct consensus *c)
     consensus_counters_update(c->counters, c->driver, c->files.log, leads(c));
     do {
         c->unsettled = false;
-        get_read_view(c, &v);
-        c->read_deadline_ms = read_index_poll(&c->reads, &v, env_now_ms(c->config.env),
-                                              c->config.heartbeat_ms, c->config.send, c->config.ctx);
+        poll_reads(c);
         notify_snapshots(c);
         notify_changes(c);
     } while ((c->has_changes || c->advanced || c->unsettled || c->install.due || c->fetch.index != 0) &&
@@ -504,9 +546,12 @@ int consensus_start(struct consensus *c, uint64_t applied, uint64_t applied_term
     return try_start_driver(c, e);
 }
 
+static void deliver(struct consensus *c, struct raft_message *message);
+
 static void on_timer(void *owner)
 {
     struct consensus *c = consensus_of(owner);
+    struct raft_message vote;
     struct error e;
     uint64_t now = env_now_ms(c->config.env);
 
@@ -517,6 +562,12 @@ static void on_timer(void *owner)
         notify_snapshots(c); /* the member is recovering */
     } else if (c->phase == PHASE_STARTING) {
         die_if(c, try_start_driver(c, &e), &e);
+    } else if (!c->removed && vote_delay_take(&c->votes, now, &vote)) {
+        char address[32];
+
+        snprintf(address, sizeof address, "%llu", vote.server_id);
+        vote.server_address = address;
+        deliver(c, &vote);
     } else if (!c->removed && now >= driver_deadline(c->driver)) {
         settle_or_die(c, do_work(c, driver_timeout(c->driver, now, &e)), &e, "timeout", NOW);
     } else {
@@ -908,22 +959,44 @@ void consensus_free(struct consensus *c)
 
 /* Messages. */
 
+/* Passes MESSAGE to the driver, and closes it. */
+static void deliver(struct consensus *c, struct raft_message *message)
+{
+    uint64_t from = message->server_id;
+    struct error failed;
+    int rv = do_work(c, driver_receive(c->driver, env_now_ms(c->config.env), message, &failed));
+
+    if (rv == 0 && driver_state(c->driver) == RAFT_LEADER) {
+        uint64_t match = driver_match(c->driver, from), commit = driver_commit(c->driver);
+        peer_memory_note_index(&c->files, from, match < commit ? match : commit);
+    }
+    message_close(message, true);
+    settle_or_die(c, rv, &failed, "message", NOW);
+}
+
+/* The length of the lease that this node must wait out before it counts MESSAGE; 0: none. */
+static uint64_t lease_to_wait_out(const struct consensus *c, const struct raft_message *message)
+{
+    bool may_elect = vote_delay_applies(message) && driver_state(c->driver) == RAFT_CANDIDATE;
+
+    return may_elect && c->config.logged_lease_ms != NULL ? c->config.logged_lease_ms(c->config.ctx) : 0;
+}
+
 static int receive_core(struct consensus *c, uint64_t from, const uint8_t *bytes, size_t n, struct error *e)
 {
     struct raft_message message;
-    struct error failed;
     char address[32];
 
     snprintf(address, sizeof address, "%" PRIu64, from);
     TRY(message_decode(bytes, n, from, address, &message, e));
     peer_memory_note_message(&c->files, &message);
-    int rv = do_work(c, driver_receive(c->driver, env_now_ms(c->config.env), &message, &failed));
-    if (rv == 0 && driver_state(c->driver) == RAFT_LEADER) {
-        uint64_t match = driver_match(c->driver, from), commit = driver_commit(c->driver);
-        peer_memory_note_index(&c->files, from, match < commit ? match : commit);
+    uint64_t lease_ms = lease_to_wait_out(c, &message);
+    if (lease_ms > 0) {
+        vote_delay_add(&c->votes, &message, env_now_ms(c->config.env), lease_ms);
+        start_timer(c);
+    } else {
+        deliver(c, &message);
     }
-    message_close(&message, true);
-    settle_or_die(c, rv, &failed, "message", NOW);
     return 0;
 }
 
@@ -949,11 +1022,16 @@ static void look_for_leader(struct consensus *c, uint64_t from, const uint8_t *b
     }
 }
 
-static void answer_read(struct consensus *c, uint64_t from, uint64_t round)
+/* A question of another term gets no response: after a restart of its sender, the number of its round could
+ * stand for a round that begins later. */
+static void answer_read(struct consensus *c, uint64_t from, uint64_t term, uint64_t round)
 {
     uint8_t bytes[READ_INDEX_BYTES];
-    read_index_put(bytes, ENVELOPE_READ_ANSWER, driver_term(c->driver), round);
-    c->config.send(c->config.ctx, from, bytes, sizeof bytes);
+
+    if (term == driver_term(c->driver)) {
+        read_index_put(bytes, ENVELOPE_READ_ANSWER, term, round);
+        c->config.send(c->config.ctx, from, bytes, sizeof bytes);
+    }
 }
 
 int consensus_receive(struct consensus *c, uint64_t from, const uint8_t *bytes, size_t n, struct error *e)
@@ -981,7 +1059,7 @@ int consensus_receive(struct consensus *c, uint64_t from, const uint8_t *bytes, 
         return error_set(e, Q_CORRUPT, "a message of kind %u and %zu bytes is not understood", kind, n);
     }
     if (kind == ENVELOPE_READ_ASK) {
-        answer_read(c, from, round);
+        answer_read(c, from, term, round);
     } else if (read_index_answer(&c->reads, from, term, round)) {
         consensus_settle(c);
     }
@@ -1148,21 +1226,76 @@ bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term)
     return confirmed;
 }
 
+/* A first round begins now, unless it would be confirmed inside this call. Each further one begins with the
+ * timer, so that all who want a round in one iteration of the loop share it. */
+static void begin_round_soon(struct consensus *c)
+{
+    struct read_index_view v;
+
+    if (c->phase != PHASE_RUNNING) {
+        return;
+    }
+    get_read_view(c, &v);
+    if (v.leads && v.count > 1 && read_index_is_idle(&c->reads)) {
+        consensus_settle(c);
+    } else {
+        c->read_deadline_ms = 0;
+        start_timer(c);
+    }
+}
+
 void consensus_read(struct consensus *c, struct consensus_read *read)
 {
     read_index_add(&c->reads, read);
-    /* A round that cannot finish at once may start now. The timer answers all other reads, because DONE must
-     * not be called inside this function. */
-    if (c->phase == PHASE_RUNNING) {
-        struct read_index_view v;
-        get_read_view(c, &v);
-        if (v.leads && v.count > 1 && list_empty(&c->reads.running)) {
-            consensus_settle(c);
-        } else {
-            c->read_deadline_ms = v.leads && v.count > 1 ? c->read_deadline_ms : 0;
-            start_timer(c);
-        }
+    begin_round_soon(c);
+}
+
+uint64_t consensus_next_round(const struct consensus *c)
+{
+    return read_index_next_round(&c->reads);
+}
+
+uint64_t consensus_confirmed_round(const struct consensus *c)
+{
+    return c->reads.confirmed;
+}
+
+void consensus_want_round(struct consensus *c, uint64_t round)
+{
+    read_index_want(&c->reads, round);
+    if (round == consensus_next_round(c)) {
+        begin_round_soon(c);
     }
+}
+
+void consensus_watch_rounds(struct consensus *c, void (*confirmed)(void *ctx), void *ctx)
+{
+    c->on_round = confirmed;
+    c->round_ctx = ctx;
+}
+
+void consensus_allow_lease(struct consensus *c, uint64_t length_ms)
+{
+    read_lease_allow(&c->lease, c->term, length_ms);
+}
+
+bool consensus_read_by_lease(struct consensus *c)
+{
+    if (!may_use_lease(c)) {
+        return false;
+    }
+    uint64_t now_us = lease_now_us(c);
+    if (read_lease_want(&c->lease, now_us)) {
+        settle_soon(c);
+    }
+    bool holds = read_lease_holds(&c->lease, now_us);
+    metric_add(&c->counters[C_LEASE_READS], holds);
+    return holds;
+}
+
+bool consensus_holds_lease(const struct consensus *c)
+{
+    return may_use_lease(c) && read_lease_holds(&c->lease, lease_now_us(c));
 }
 
 void consensus_send_commit(struct consensus *c, uint64_t id, uint64_t index)

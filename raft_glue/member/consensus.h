@@ -27,6 +27,8 @@
  *     voters              validates changes of the members and of the leader
  *     bootstrap           makes a new cluster wait for its members
  *     read_index          confirms the leader with a majority, for reads
+ *     read_lease          saves those rounds for a time
+ *     vote_delay          waits out the lease of an earlier leader
  *
  * Threads: loop only. consensus_open() and a change of term or vote block for small durable writes. */
 #ifndef QUORATE_RAFT_GLUE_MEMBER_CONSENSUS_H
@@ -276,12 +278,28 @@ void consensus_set_claim(struct consensus *c, enum consensus_claim claim);
 /* If this node leads, it becomes a follower in a new term. */
 void consensus_step_down(struct consensus *c);
 
-/* On the leader: adds READ to the next read index round. READ is kept until DONE or consensus_cancel_read().
+/* READS. The leader confirms its term in numbered rounds (read_index.h). */
+/* On the leader: adds READ to the next round. READ is kept until DONE or consensus_cancel_read().
  * On other nodes DONE gets Q_NOT_LEADER. */
 void consensus_read(struct consensus *c, struct consensus_read *read);
+/* The first round that begins after this call, and the newest round that is confirmed. */
+uint64_t consensus_next_round(const struct consensus *c);
+uint64_t consensus_confirmed_round(const struct consensus *c);
+/* On the leader: begins ROUND, a result of consensus_next_round(), unless it has begun. */
+void consensus_want_round(struct consensus *c, uint64_t round);
+/* CONFIRMED is called when rounds up to a wanted one are confirmed, never inside consensus_want_round(). */
+void consensus_watch_rounds(struct consensus *c, void (*confirmed)(void *ctx), void *ctx);
 /* On the leader: true if the commit index serves a linearizable read of member ID without a round. TERM is
  * the term of that member after the read arrived there. */
 bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term);
+/* On the leader: allows read leases of LENGTH_MS in the current term; 0 allows none. The caller guarantees
+ * that logged_lease_ms() of each later candidate returns at least that length. */
+void consensus_allow_lease(struct consensus *c, uint64_t length_ms);
+/* True if this node holds a read lease now, so that its commit index serves a linearizable read that has
+ * arrived. The call also keeps the renewals going. */
+bool consensus_read_by_lease(struct consensus *c);
+/* For tests: the same without any effect. */
+bool consensus_holds_lease(const struct consensus *c);
 /* On the leader: member ID waits for INDEX, which is committed. Sends it a heartbeat now, unless it was
  * already sent that commit index. Calls no callback but send(), and may be called from the DONE of a read. */
 void consensus_send_commit(struct consensus *c, uint64_t id, uint64_t index);

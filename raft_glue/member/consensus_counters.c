@@ -18,6 +18,8 @@ static const struct metric counter_table[CONSENSUS_COUNTERS] = {
                        "Questions of the leader to the other members for linearizable reads."},
     [C_READS] = {METRIC_COUNTER, "quorate_read_index_reads_total", NULL,
                  "Linearizable reads that asked for an index."},
+    [C_LEASE_READS] = {METRIC_COUNTER, "quorate_read_lease_reads_total", NULL,
+                       "Linearizable reads and transactions that the read lease served without a round."},
     [G_TERM] = {METRIC_GAUGE, "quorate_raft_term", NULL, "Current term."},
     [G_IS_LEADER] = {METRIC_GAUGE, "quorate_raft_is_leader", NULL, "1 if this node leads."},
     [G_COMMIT] = {METRIC_GAUGE, "quorate_raft_commit_index", NULL, "Highest index known to be committed."},

@@ -14,6 +14,7 @@ enum consensus_counter {
     C_MESSAGES_REFUSED,
     C_READ_ROUNDS,
     C_READS,
+    C_LEASE_READS,
     G_TERM,
     G_IS_LEADER,
     G_COMMIT,

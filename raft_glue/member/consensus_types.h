@@ -81,6 +81,9 @@ struct consensus_config {
     void (*install)(void *ctx);
     /* While recovering: consensus_wanted() or consensus_repaired() has changed. Never inside another call. */
     void (*recovering)(void *ctx);
+    /* Returns the length of the read lease that an earlier leader may hold, by this node's log. Called inside
+     * consensus_receive(), so it may only read the log. NULL: there are no leases. */
+    uint64_t (*logged_lease_ms)(void *ctx);
     /* Disk or memory failed, or libraft returned an impossible result: the process must stop. Called once. */
     void (*fatal)(void *ctx, const struct error *why);
     void *ctx;
@@ -91,7 +94,10 @@ struct consensus_read {
     /* If FAILED is NULL, wait until INDEX is applied, then read. After Q_NOT_LEADER, ask the leader. Never
      * called inside consensus_read(). */
     void (*done)(struct consensus_read *, uint64_t index, const struct error *failed);
-    struct list link; /* private */
+
+    /* Private. */
+    struct list link;
+    uint64_t round, index;
 };
 
 #endif

@@ -1,7 +1,6 @@
 #include "raft_glue/member/read_index.h"
 
 #include <assert.h>
-#include <string.h>
 
 #include "base/buf.h"
 
@@ -12,12 +11,13 @@ void read_index_init(struct read_index *r, struct metric *rounds, struct metric 
     list_init(&r->running);
 }
 
-/* A read never joins the running round. Otherwise:
+/* A read never joins a round that has begun. Otherwise:
  * 1. A round begins with commit index 41.
  * 2. Entry 42 is committed and acknowledged, and its client then reads.
  * 3. The read gets index 41, and may miss that write. */
 void read_index_add(struct read_index *r, struct consensus_read *read)
 {
+    read->round = read_index_next_round(r);
     list_push(&r->waiting, &read->link);
     metric_add(r->reads, 1);
 }
@@ -29,96 +29,132 @@ void read_index_put(uint8_t bytes[READ_INDEX_BYTES], uint8_t kind, uint64_t term
     put_le64(bytes + 9, round);
 }
 
-static void read_index_finish(struct list *reads, uint64_t index, const struct error *failed)
+static struct consensus_read *read_of(struct list *link)
+{
+    return CONTAINER_OF(link, struct consensus_read, link);
+}
+
+static void fail_reads(struct list *reads)
 {
     struct list pending, *link;
-    list_take(&pending, reads); /* reads that the callbacks add wait for a round of their own */
+    struct error why;
+
+    error_set(&why, Q_NOT_LEADER, "this node does not lead");
+    list_take(&pending, reads); /* the callbacks may add reads */
     while ((link = list_pop(&pending)) != NULL) {
-        struct consensus_read *read = CONTAINER_OF(link, struct consensus_read, link);
-        read->done(read, index, failed);
+        read_of(link)->done(read_of(link), 0, &why);
     }
 }
 
 static void fail_all(struct read_index *r)
 {
-    struct error why;
-    error_set(&why, Q_NOT_LEADER, "this node does not lead");
-    read_index_finish(&r->running, 0, &why);
-    read_index_finish(&r->waiting, 0, &why);
+    r->ended = r->wanted = r->begun;
+    fail_reads(&r->running);
+    fail_reads(&r->waiting);
 }
 
-static bool has_majority(const struct read_index *r)
+static bool has_majority(const struct read_index *r, uint64_t round)
 {
     unsigned yes = 0;
     for (unsigned i = 0; i < r->count; i++) {
-        yes += r->answered[i] ? 1 : 0;
+        yes += r->responded[i] >= round ? 1 : 0;
     }
     return yes * 2 > r->count;
 }
 
-static void read_index_ask(struct read_index *r, uint64_t now_ms,
-                           void (*send)(void *ctx, uint64_t to, const uint8_t *bytes, size_t n), void *ctx)
+/* Confirms the rounds that have a majority, and completes their reads. */
+static void confirm_rounds(struct read_index *r)
+{
+    while (!read_index_is_idle(r) && has_majority(r, r->ended + 1)) {
+        r->confirmed = ++r->ended;
+    }
+    while (!list_empty(&r->running) && read_of(r->running.next)->round <= r->confirmed) {
+        struct consensus_read *read = read_of(list_pop(&r->running));
+
+        read->done(read, read->index, NULL);
+    }
+}
+
+/* A response to the newest round counts for all earlier ones, so only that one is ever repeated. */
+static void ask_voters(struct read_index *r, uint64_t now_ms,
+                       void (*send)(void *ctx, uint64_t to, const uint8_t *bytes, size_t n), void *ctx)
 {
     uint8_t bytes[READ_INDEX_BYTES];
-    read_index_put(bytes, ENVELOPE_READ_ASK, r->term, r->round);
+    read_index_put(bytes, ENVELOPE_READ_ASK, r->term, r->begun);
     r->asked_ms = now_ms;
     for (unsigned i = 0; i < r->count; i++) {
-        if (!r->answered[i]) {
+        if (r->responded[i] < r->begun) {
             send(ctx, r->voters[i], bytes, sizeof bytes);
         }
     }
 }
 
-static void start_round(struct read_index *r, const struct read_index_view *view)
+/* Earlier rounds count by the newest voters, too. That is safe: a majority of these overlaps each majority of
+ * the previous voters, and a second change needs an entry that was committed after the earlier round began. */
+static void take_voters(struct read_index *r, const struct read_index_view *view)
 {
-    assert(list_empty(&r->running));
-    assert(view->leads);
-    list_take(&r->running, &r->waiting);
-    r->round++;
-    r->term = view->term;
-    r->index = view->commit;
-    r->count = view->count;
-    memcpy(r->voters, view->voters, sizeof r->voters);
     for (unsigned i = 0; i < view->count; i++) {
-        r->answered[i] = view->voters[i] == view->self;
+        if (view->voters[i] == view->self) {
+            r->responded[i] = r->begun;
+        } else if (i >= r->count || r->voters[i] != view->voters[i]) {
+            r->responded[i] = 0;
+        }
+        r->voters[i] = view->voters[i];
+    }
+    r->count = view->count;
+}
+
+static void begin_round(struct read_index *r, const struct read_index_view *view)
+{
+    struct list *link;
+
+    assert(view->leads);
+    r->begun++;
+    r->term = view->term;
+    take_voters(r, view);
+    while ((link = list_pop(&r->waiting)) != NULL) {
+        read_of(link)->index = view->commit;
+        list_push(&r->running, link);
     }
     metric_add(r->rounds, 1);
+}
+
+static bool needs_round(const struct read_index *r)
+{
+    return !list_empty(&r->waiting) || r->wanted > r->begun;
 }
 
 uint64_t read_index_poll(struct read_index *r, const struct read_index_view *view, uint64_t now_ms,
                          uint64_t repeat_ms,
                          void (*send)(void *ctx, uint64_t to, const uint8_t *bytes, size_t n), void *ctx)
 {
-    if (!view->may_lead || (!list_empty(&r->running) && view->term != r->term)) {
+    if (!view->may_lead || (!read_index_is_idle(r) && view->term != r->term)) {
         fail_all(r);
         return list_empty(&r->waiting) ? UINT64_MAX : now_ms; /* callbacks may have added reads */
     }
-    for (;;) {
-        if (list_empty(&r->running)) {
-            if (list_empty(&r->waiting) || !view->leads) {
-                return UINT64_MAX;
-            }
-            start_round(r, view);
-            read_index_ask(r, now_ms, send, ctx);
-        }
-        if (!has_majority(r)) {
-            if (now_ms >= r->asked_ms + repeat_ms) {
-                read_index_ask(r, now_ms, send, ctx);
-            }
-            return r->asked_ms + repeat_ms;
-        }
-        read_index_finish(&r->running, r->index, NULL);
+    confirm_rounds(r);
+    while (view->leads && needs_round(r)) {
+        begin_round(r, view);
+        ask_voters(r, now_ms, send, ctx);
+        confirm_rounds(r); /* a sole voter is a majority at once */
     }
+    if (read_index_is_idle(r)) {
+        return UINT64_MAX;
+    }
+    if (now_ms >= r->asked_ms + repeat_ms) {
+        ask_voters(r, now_ms, send, ctx);
+    }
+    return r->asked_ms + repeat_ms;
 }
 
 bool read_index_answer(struct read_index *r, uint64_t from, uint64_t term, uint64_t round)
 {
-    if (list_empty(&r->running) || round != r->round || term != r->term) {
+    if (round <= r->ended || round > r->begun || term != r->term) {
         return false;
     }
     for (unsigned i = 0; i < r->count; i++) {
         if (r->voters[i] == from) {
-            r->answered[i] = true;
+            r->responded[i] = round > r->responded[i] ? round : r->responded[i];
             return true;
         }
     }

@@ -1,9 +1,13 @@
-/* read_index: linearizable reads without a log entry (Ongaro's thesis, section 6.4). The leader records its
- * commit index, and asks all voters for their term. If a majority, the leader included, is still in its term,
- * that index covers every write that was acknowledged before the round began. No clock is trusted. One round
- * serves all reads that were waiting when it began; a read that arrives during a round waits for the next
- * one. A follower sends its term when it asks for an index. If that follower and the leader are a majority,
- * no further round is needed.
+/* read_index: linearizable reads without a log entry (Ongaro's thesis, section 6.4).
+ *
+ * In a ROUND, the leader asks all voters for their term. The round is CONFIRMED when a majority, the leader
+ * included, has responded to it or to a later round in the leader's term. Then no later term had a leader
+ * when the round began, so the commit index of that moment covers every acknowledged write. No clock is
+ * trusted.
+ *
+ * A read needs a round that begins after it has arrived. Rounds overlap, so it does not wait for the end of
+ * an earlier one. A follower sends its term when it asks for an index. If that follower and the leader are a
+ * majority, no round is needed.
  *
  * Messages: u8 kind (ENVELOPE_READ_ASK or _ANSWER), u64 term (the sender's), u64 round;
  * little-endian. */
@@ -31,12 +35,17 @@ struct read_index_view {
     unsigned count;
 };
 
+/* Rounds are numbered from 1, through all terms. */
 struct read_index {
-    struct list waiting, running; /* struct consensus_read */
-    uint64_t round, term, index;  /* of the running round */
-    uint64_t asked_ms;
-    uint64_t voters[READ_INDEX_VOTERS_MAX];
-    bool answered[READ_INDEX_VOTERS_MAX];
+    struct list waiting; /* struct consensus_read: those whose round has not begun */
+    struct list running; /* the others, by round */
+    uint64_t begun;      /* the newest round */
+    uint64_t confirmed;  /* the newest confirmed round */
+    uint64_t ended;      /* no round up to this one is under way: it is confirmed, or its term is over */
+    uint64_t wanted;     /* see read_index_want() */
+    uint64_t term, asked_ms;
+    uint64_t voters[READ_INDEX_VOTERS_MAX];    /* when the newest round began */
+    uint64_t responded[READ_INDEX_VOTERS_MAX]; /* the newest round that each voter has responded to */
     unsigned count;
     struct metric *rounds, *reads;
 };
@@ -44,14 +53,30 @@ struct read_index {
 void read_index_init(struct read_index *r, struct metric *rounds, struct metric *reads);
 void read_index_add(struct read_index *r, struct consensus_read *read);
 
-/* Starts, repeats, finishes or fails a round, according to VIEW and the time. Calls SEND for each voter that
+/* The first round that begins after this call. */
+static inline uint64_t read_index_next_round(const struct read_index *r)
+{
+    return r->begun + 1;
+}
+/* Makes the next poll begin ROUND, a result of read_index_next_round(), unless it has begun. */
+static inline void read_index_want(struct read_index *r, uint64_t round)
+{
+    r->wanted = round > r->wanted ? round : r->wanted;
+}
+static inline bool read_index_is_idle(const struct read_index *r)
+{
+    return r->ended == r->begun;
+}
+
+/* Begins, repeats, confirms or fails rounds, according to VIEW and the time. Calls SEND for each voter that
  * must be asked. Returns the time of the next call (monotonic ms; UINT64_MAX: only after a change). */
 uint64_t read_index_poll(struct read_index *r, const struct read_index_view *view, uint64_t now_ms,
                          uint64_t repeat_ms,
                          void (*send)(void *ctx, uint64_t to, const uint8_t *bytes, size_t n), void *ctx);
 /* True if the leader needs no round for a read of member ID, which was in TERM after that read arrived. */
 bool read_index_is_witness(const struct read_index_view *view, uint64_t id, uint64_t term);
-/* Handles a voter's answer. Returns true if it counts for the running round; call read_index_poll() then. */
+/* Handles a voter's response. Returns true if it counts for a round that is under way; call
+ * read_index_poll() then. */
 bool read_index_answer(struct read_index *r, uint64_t from, uint64_t term, uint64_t round);
 void read_index_put(uint8_t bytes[READ_INDEX_BYTES], uint8_t kind, uint64_t term, uint64_t round);
 

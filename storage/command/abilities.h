@@ -113,6 +113,7 @@ enum ability {
     ABILITY_SKIPPED_MARKS = COMMAND_VERSION_6,      /* a byte order mark hides no statement from the checks */
     ABILITY_CHECKED_STACK = COMMAND_VERSION_6, /* the leader has checked the depth; no result depends on it */
     ABILITY_UNICODE_17 = COMMAND_VERSION_6,    /* REGEXP refuses the letters that Unicode 17 has added */
+    ABILITY_READ_LEASE = COMMAND_VERSION_6,    /* a batch names its leader's read lease */
 };
 
 static inline bool command_version_has(unsigned command_version, enum ability ability)

@@ -26,7 +26,8 @@ void batch_put_header(struct buf *b, const struct batch *batch)
     buf_put_u8(b, is_long ? budget | BATCH_LONG : budget);
     bool keys = command_version_has(batch->command_version, ABILITY_KEYS_DEFAULT) && batch->keys_by_client;
     buf_put_u8(b, (uint8_t)(batch->pinned_sqlite << PINNED_SQLITE_SHIFT | keys));
-    buf_put_u32(b, batch->commands);
+    buf_put_u16(b, (uint16_t)batch->commands);
+    buf_put_u16(b, command_version_has(batch->command_version, ABILITY_READ_LEASE) ? batch->lease_ms : 0);
     buf_put_u64(b, batch->term);
     buf_put_u64(b, batch->index);
     buf_put_u64(b, batch->time_ms);
@@ -77,7 +78,8 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
                          "the entry needs a newer release of quorated (rules %u, this one knows up to %u)",
                          batch.command_version, COMMAND_VERSION_MAX);
     }
-    batch.commands = cursor_u32(&c);
+    batch.commands = cursor_u16(&c);
+    batch.lease_ms = cursor_u16(&c);
     batch.term = cursor_u64(&c);
     batch.index = cursor_u64(&c);
     batch.time_ms = cursor_u64(&c);
@@ -87,7 +89,9 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
     memcpy(batch.digest, cursor_bytes(&c, sizeof batch.digest), sizeof batch.digest);
     batch.instructions_max = has_limit ? cursor_u64(&c) : 0;
     batch.command = c;
-    if (batch.commands < 1 || batch.commands > BATCH_COMMANDS_MAX ||
+    unsigned lease_max =
+        command_version_has(batch.command_version, ABILITY_READ_LEASE) ? BATCH_LEASE_MAX_MS : 0;
+    if (batch.commands < 1 || batch.commands > BATCH_COMMANDS_MAX || batch.lease_ms > lease_max ||
         (has_limit && (batch.instructions_max == 0 || batch.instructions_max > INT64_MAX))) {
         return corrupt(e);
     }

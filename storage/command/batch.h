@@ -17,7 +17,9 @@
  *                         with Q_MISMATCH. Bits 1 to 7: 0, or N if the database changes to the pinned SQLite
  *                         3.N before this entry (storage/engine/sqlite_choice.h). Releases before 0.4.0
  *                         refuse these bits
- *     u32 commands        1 to BATCH_COMMANDS_MAX
+ *     u16 commands        1 to BATCH_COMMANDS_MAX
+ *     u16 lease_ms        0, or with ABILITY_READ_LEASE the leader's option read-lease, at most
+ *                         BATCH_LEASE_MAX_MS (cluster/context/lease_setting.h)
  *     u64 term            of the entry; must equal what the log says
  *     u64 index           of the entry; must equal what the log says
  *     u64 time_ms         the leader's clock, Unix time, at which the commands run. It may decrease from
@@ -48,6 +50,7 @@ enum {
     BATCH_AT_LIMIT = 63,
     BATCH_LONG = 64,
     BATCH_SAVES = 128, /* added to a budget: freed pages are not overwritten, which saves disk space */
+    BATCH_LEASE_MAX_MS = 2000, /* a candidate waits that long, within the longest election (driver.c) */
     DIGEST_BYTES = 16,
 };
 
@@ -57,6 +60,7 @@ struct batch {
     bool is_long; /* BUDGET does not include BATCH_LONG */
     bool keys_by_client;
     uint8_t pinned_sqlite;
+    uint16_t lease_ms;
     uint8_t seed[BATCH_SEED_BYTES];
     uint64_t durable_index;
     uint64_t digest_index;

@@ -118,6 +118,7 @@ struct store_position {
     enum foreign_keys_default keys;
     uint64_t instructions; /* the setting of instruction_limit.h */
     bool rebuilds_tables;  /* that of table_rebuilds.h */
+    uint16_t lease_ms;     /* of the last batch (batch.h) */
 };
 /* An entry to be applied: the arguments of store_apply() and its outcome. */
 struct store_entry {

@@ -1142,6 +1142,10 @@ static int attempt_entry(struct writer *w, struct entry *entry, bool *ret_done, 
     if (entry->state.keys != w->state.keys) {
         TRY(state_save_keys(w->db, entry->state.keys, e));
     }
+    if (entry->state.lease_ms != w->state.lease_ms) {
+        w->state_sum.known = false;
+        TRY(state_save_lease(w->db, entry->state.lease_ms, e));
+    }
     if (draws_history(entry)) {
         TRY(record_history(w, entry, e));
     }
@@ -1421,6 +1425,7 @@ static int read_entry(const struct store_position *before, const struct store_en
         .keys = before->keys,
         .instructions = before->instructions,
         .rebuilds_tables = before->rebuilds_tables,
+        .lease_ms = from->n > 0 ? batch->lease_ms : before->lease_ms,
     };
     if (batch->keys_by_client &&
         !command_version_has(before->command_version,
@@ -1458,7 +1463,7 @@ static bool can_share_transaction(const struct writer *w, const struct entry *en
     *ret_sql = false;
     if (entry->batch.commands == 0 || entry->batch.is_long ||
         entry->state.command_version != w->state.command_version || draws_history(entry) ||
-        entry->fell_from_ms != 0) {
+        entry->fell_from_ms != 0 || entry->state.lease_ms != w->state.lease_ms) {
         return false;
     }
     for (uint32_t i = 0; i < entry->batch.commands; i++) {

@@ -105,6 +105,7 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
     enum foreign_keys_default keys = KEYS_AS_OPTION;
     uint64_t instructions = INSTRUCTIONS_AS_OPTION;
     bool rebuilds_tables = false;
+    uint16_t lease_ms = 0;
     size_t digest_at = ret_digest != NULL ? ret_digest->len : 0;
     sqlite3_stmt *rows = NULL;
     int rv = statement_new(db, "SELECT key, value FROM quorate_state", &rows, e);
@@ -136,6 +137,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
             rv = read_instructions(rows, &instructions, e);
         } else if (key != NULL && strcmp(key, "table_rebuilds") == 0) {
             rebuilds_tables = true;
+        } else if (key != NULL && strcmp(key, "lease_ms") == 0) {
+            lease_ms = (uint16_t)sqlite3_column_int(rows, 1);
         }
     }
     sqlite3_finalize(rows);
@@ -159,7 +162,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
                                          .history = history,
                                          .keys = keys,
                                          .instructions = instructions,
-                                         .rebuilds_tables = rebuilds_tables};
+                                         .rebuilds_tables = rebuilds_tables,
+                                         .lease_ms = lease_ms};
     return 0;
 }
 
@@ -355,6 +359,12 @@ int state_save_table_rebuilds(sqlite3 *db, bool on, struct error *e)
                           on ? "REPLACE INTO quorate_state VALUES ('table_rebuilds', 'on')"
                              : "DELETE FROM quorate_state WHERE key = 'table_rebuilds'",
                           e);
+}
+
+int state_save_lease(sqlite3 *db, uint16_t lease_ms, struct error *e)
+{
+    return statement_run_with(db, "REPLACE INTO quorate_state VALUES ('lease_ms', ?1)",
+                              "writing quorate_state", e, "i", (int64_t)lease_ms);
 }
 
 int state_save_command_version(sqlite3 *db, uint8_t command_version, struct error *e)

@@ -1,7 +1,7 @@
 /* state: the store's own tables. They keep the few facts about the database inside the database, so that
  * these facts always match its content.
  *
- * Format, versions 1 to 6. The schema is created before entry 1 and is the same on every node:
+ * Format, versions 1 to 7. The schema is created before entry 1 and is the same on every node:
  *   quorate_state (key, value): one row for each fact
  *     format        1 + the command version (batch.h), written by the first entry with that version. A reader
  *                   refuses a larger one than it knows.
@@ -23,6 +23,7 @@
  *                   (instruction_limit.h). If the row is missing, the option applies.
  *     table_rebuilds  From COMMAND_VERSION_5 on: 'on' if that setting is on (table_rebuilds.h). Otherwise
  *                   the row is missing.
+ *     lease_ms      From COMMAND_VERSION_6 on: the read lease of the last batch. A missing row means 0.
  *   quorate_kv (ns, key, version, value): the KV store
  *   quorate_kv_floor (ns, version): the highest version that a deleted key of the namespace had
  * One more table is created at its first use:
@@ -95,6 +96,9 @@ int state_save_instructions(sqlite3 *db, uint64_t setting, struct error *e);
 
 /* Records the setting of table_rebuilds.h in the open transaction. */
 int state_save_table_rebuilds(sqlite3 *db, bool on, struct error *e);
+
+/* Records the read lease of a batch in the open transaction. */
+int state_save_lease(sqlite3 *db, uint16_t lease_ms, struct error *e);
 
 /* Records the selected SQLite build, as COMMAND_VERSION writes it, in the open transaction. */
 int state_save_sqlite(sqlite3 *db, uint8_t command_version, struct error *e);

@@ -259,8 +259,19 @@ void sim_node_pause(struct sim_node *node)
     }
 }
 
+void sim_node_suspend(struct sim_node *node)
+{
+    sim_node_pause(node);
+    if (node->world != NULL) {
+        sim_world_suspend(node->world, true);
+    }
+}
+
 void sim_node_resume(struct sim_node *node)
 {
+    if (node->world != NULL && node->world->is_suspended) {
+        sim_world_suspend(node->world, false);
+    }
     node->stopped = false;
     if (!event_pending(&node->unblock)) {
         sim_gate_open(node->sched, &node->running);

@@ -89,6 +89,8 @@ void sim_node_crash_in(struct sim_node *node, unsigned operations);
 /* SIGSTOP: whatever the process would have noticed waits, in order, for the resume. Network and disk go on.
  */
 void sim_node_pause(struct sim_node *node);
+/* A pause of the whole machine: env_now_us() stands still, and env_uptime_us() continues. */
+void sim_node_suspend(struct sim_node *node);
 void sim_node_resume(struct sim_node *node);
 /* Also true while its loop waits for a file that hangs or is slow. */
 bool sim_node_paused(const struct sim_node *node);

@@ -28,10 +28,21 @@ struct sim_world *sim_world_of(struct env *env)
     return CAST(struct sim_world, env, SIM_WORLD_MAGIC);
 }
 
+static uint64_t since_set_us(const struct sim_world *w)
+{
+    return (w->sched->now_us - w->clock_set_us) * w->node->clock_rate / CLOCK_RIGHT;
+}
+
 static uint64_t now_us(struct env *env)
 {
     struct sim_world *w = sim_world_of(env);
-    return w->clock_us + (w->sched->now_us - w->clock_set_us) * w->node->clock_rate / CLOCK_RIGHT;
+    return w->clock_us + (w->is_suspended ? 0 : since_set_us(w));
+}
+
+static uint64_t uptime_us(struct env *env)
+{
+    struct sim_world *w = sim_world_of(env);
+    return w->clock_us + w->suspended_us + since_set_us(w);
 }
 
 static uint64_t wall_ms(struct env *env)
@@ -74,10 +85,27 @@ static void schedule(struct env_timer *t)
     sched_after(w->sched, &t->event, from_now + sched_random(w->sched, 0, TIMER_LATE_MAX_US));
 }
 
+static void settle_clock(struct sim_world *w)
+{
+    *(w->is_suspended ? &w->suspended_us : &w->clock_us) += since_set_us(w);
+    w->clock_set_us = w->sched->now_us;
+}
+
+void sim_world_suspend(struct sim_world *w, bool is_suspended)
+{
+    settle_clock(w);
+    w->is_suspended = is_suspended;
+    LIST_EACH (&w->timers, l) {
+        struct env_timer *t = CONTAINER_OF(l, struct env_timer, link);
+        if (event_pending(&t->event)) {
+            schedule(t);
+        }
+    }
+}
+
 void sim_world_clock_rate(struct sim_world *w, unsigned permille)
 {
-    w->clock_us = now_us(&w->env);
-    w->clock_set_us = w->sched->now_us;
+    settle_clock(w);
     w->node->clock_rate = permille;
     LIST_EACH (&w->timers, l) {
         struct env_timer *t = CONTAINER_OF(l, struct env_timer, link);
@@ -113,6 +141,7 @@ static void timer_free(struct env_timer *t)
 
 static const struct env_ops ops = {
     .now_us = now_us,
+    .uptime_us = uptime_us,
     .wall_ms = wall_ms,
     .random = random_bytes,
     .timer_new = timer_new,

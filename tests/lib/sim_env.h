@@ -44,8 +44,10 @@ struct sim_world {
     struct sim_node *node;
     struct sched *sched;
     bool dead;
-    uint64_t clock_us;       /* what the monotonic clock showed */
-    uint64_t clock_set_us;   /* when its rate was last set, in virtual time */
+    uint64_t clock_us;     /* what the monotonic clock showed */
+    uint64_t clock_set_us; /* when its rate was last set, in virtual time */
+    uint64_t suspended_us; /* how long it had stood still by then */
+    bool is_suspended;
     uint64_t spent_us;       /* what the running piece of work has waited for the disk so far */
     struct sim_stall *stall; /* of the running piece of work; NULL on the loop */
     struct rng random;
@@ -63,6 +65,8 @@ void sim_world_die(struct sim_world *w, bool power_loss);
 void sim_world_free(struct sim_world *w);
 /* From now on, for what is left of timers too. */
 void sim_world_clock_rate(struct sim_world *w, unsigned permille);
+/* Stops the monotonic clock, or lets it continue. */
+void sim_world_suspend(struct sim_world *w, bool is_suspended);
 struct sim_world *sim_world_of(struct env *env);
 
 #endif

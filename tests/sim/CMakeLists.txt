@@ -11,7 +11,7 @@ target_compile_definitions(quorate_judges PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate_judges PUBLIC quorate_cluster PRIVATE quorate_warnings)
 
 add_executable(quorate-sim
-    administrator.c archivers.c backup_client.c backup_judge.c chain_counter.c clients.c coverage.c disk_keys.c fault.c fault_map.c invariants.c keeper.c life.c
+    administrator.c archivers.c backup_client.c backup_judge.c chain_counter.c clients.c coverage.c disk_keys.c fault.c fault_map.c invariants.c keeper.c leases.c life.c
     speculation_oracle.c liveness.c long_judge.c long_operator.c long_readers.c long_writers.c
     mirror.c nemesis.c nemesis_core.c nemesis_disk.c nemesis_half_dead.c nemesis_net.c nemesis_power.c outages.c peek.c pool.c
     quorate_sim.c restores.c shrink.c sizes.c slow_statements.c stream_clients.c survey.c swarm.c thread_waits.c totals.c transaction.c

@@ -21,6 +21,7 @@
     X(FORWARD_UNKNOWN, "forwarded write with an unknown outcome")                                            \
     X(WRITE_UNKNOWN, "leader's own write with an unknown outcome")                                           \
     X(ROUND_FAILED, "read index round failed")                                                               \
+    X(LEASE_OUTVOTED, "read lease held while a later term had a candidate")                                  \
     X(RETRIED, "refused operation tried again and done")                                                     \
     X(REPLAYED, "write of unknown outcome tried again with its key, and already done")                       \
     X(COMPACTED, "log compacted")                                                                            \

@@ -14,7 +14,7 @@ struct invariants {
     struct ledger *ledger;
     struct coverage *coverage;
     uint64_t *leader_of; /* by term; 0: nobody yet */
-    uint64_t terms, elections;
+    uint64_t terms, elections, last_led_term;
     struct mirror mirrors[GROUP_MAX];
     char text[256];
     uint8_t bytes[64 * 1024]; /* of an entry */
@@ -44,6 +44,11 @@ void invariants_free(struct invariants *v)
 uint64_t invariants_elections(const struct invariants *v)
 {
     return v->elections;
+}
+
+uint64_t invariants_last_led_term(const struct invariants *v)
+{
+    return v->last_led_term;
 }
 
 static void fail(struct invariants *v, const struct group_node *node)
@@ -96,6 +101,7 @@ static void election_safety(struct invariants *v, const struct group_node *node,
     }
     *leader = node->id;
     v->elections++;
+    v->last_led_term = now->term > v->last_led_term ? now->term : v->last_led_term;
     leader_completeness(v, node, now);
 }
 

@@ -28,5 +28,7 @@ void invariants_check(struct invariants *v);
 /* At the end: the log of each node that runs, read back from its disk, is that of the ledger. */
 void invariants_final(struct invariants *v);
 uint64_t invariants_elections(const struct invariants *v);
+/* The highest term that has had a leader. */
+uint64_t invariants_last_led_term(const struct invariants *v);
 
 #endif

@@ -10,6 +10,7 @@
 #include "tests/sim/clients.h"
 #include "tests/sim/disk_keys.h"
 #include "tests/sim/invariants.h"
+#include "tests/sim/leases.h"
 #include "tests/sim/long_operator.h"
 #include "tests/sim/long_readers.h"
 #include "tests/sim/long_writers.h"
@@ -67,6 +68,9 @@ static bool look(struct life *life)
     uint64_t elections;
     keeper_look(&life->keeper);
     invariants_check(life->invariants);
+    if (life->swarm.leases) {
+        leases_check(&life->group, invariants_last_led_term(life->invariants), &life->coverage);
+    }
     nemesis_look(&life->nemesis);
     /* A vacuum ends a calm time, because the leader hands over. */
     life->vacuums.rests =
@@ -299,6 +303,9 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->sqlite_later = life->swarm.other_sqlite && life->ledger.commit > 1 && node->boots > node->id % 3;
     node->backup_role = life->swarm.ruthless ? BACKUP_ROLE_NONE : BACKUP_ROLE_FOLLOWER;
     config->voters = life->swarm.member_request_us > 0 ? life->swarm.voters : life->swarm.nodes;
+    if (life->swarm.leases) {
+        leases_tune(life->swarm.seed, node, config);
+    }
     if (life->swarm.long_writes) {
         sim_node_let_work_sleep(node->machine);
     }
@@ -350,6 +357,7 @@ static void apply_limits(struct swarm *s, const struct life_limits *limits)
         s->member_request_us = RESTLESS_US;
     }
     s->deferred = s->deferred && !limits->no_deferred;
+    s->leases = (s->leases || limits->leases) && !limits->no_leases;
     s->long_writes = (s->long_writes || limits->long_writes) && !limits->no_long_writes;
     if (s->long_writes) {
         swarm_draw_long_writes(s);

@@ -17,6 +17,7 @@ struct life_limits {
     bool settled, restless; /* nobody comes or goes; somebody does, but in a ruthless run */
     bool transactions, no_transactions;
     bool long_writes, no_long_writes, no_deferred;
+    bool leases, no_leases;
     struct nemesis_only only;
 };
 

@@ -1,6 +1,7 @@
 /* Acts on machines and processes: power, signals, clocks. */
 #include <inttypes.h>
 
+#include "tests/sim/leases.h"
 #include "tests/sim/nemesis_acts.h"
 
 /* A short absence is another test than a long one. */
@@ -104,9 +105,8 @@ static void resume(struct errand *errand)
     }
 }
 
-void act_PAUSE(struct nemesis *n)
+static void pause_node(struct nemesis *n, struct group_node *node)
 {
-    struct group_node *node = nemesis_victim(n);
     unsigned i = (unsigned)(node - n->group->nodes);
     struct errand *errand;
 
@@ -116,10 +116,32 @@ void act_PAUSE(struct nemesis *n)
     group_say(n->group, "node %" PRIu64 " pauses", node->id);
     nemesis_begin(n, FAULT_PAUSE);
     n->paused[i] = true;
-    sim_node_pause(node->machine);
+    if (n->swarm->leases && nemesis_between(n, 0, 1)) {
+        sim_node_suspend(node->machine);
+    } else {
+        sim_node_pause(node->machine);
+    }
     errand = errand_new(n, absence(n), resume);
     errand->node = node;
     errand->number = node->boots;
+}
+
+static void pause_later(struct errand *errand)
+{
+    pause_node(errand->nemesis, errand->node);
+}
+
+/* A leader with a lease may pause just after it has begun a transfer. Its successor then campaigns at once.
+ */
+void act_PAUSE(struct nemesis *n)
+{
+    struct group_node *node = nemesis_victim(n);
+
+    if (n->swarm->leases && nemesis_between(n, 0, 1) && leases_begin_transfer(node)) {
+        errand_new(n, nemesis_between(n, 1, 1000), pause_later)->node = node;
+    } else {
+        pause_node(n, node);
+    }
 }
 
 void act_JUMP(struct nemesis *n)
@@ -158,6 +180,7 @@ void act_RATE(struct nemesis *n)
     unsigned permille =
         (unsigned)(nemesis_between(n, 0, 1) ? nemesis_between(n, 500, 1000) : nemesis_between(n, 1000, 2000));
 
+    permille = n->swarm->leases ? leases_clock_rate(&n->rng) : permille;
     nemesis_begin(n, FAULT_RATE);
     errand = errand_new(n, nemesis_between(n, 1000000, 20000000), end_rate);
     errand->node = nemesis_any(n);

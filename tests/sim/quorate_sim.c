@@ -12,7 +12,7 @@
  *   --nodes 3|5, --clients N, --until MS (the faults end then), --without KIND (of faults; again and again),
  *   --only-acts N,N,... (of the nemesis; none), --large (database), --encrypted, --plain,
  *   --settled, --restless (operator), --transactions, --no-transactions (clients with streams),
- *   --long-writes, --no-long-writes, --no-deferred.
+ *   --long-writes, --no-long-writes, --no-deferred, --leases, --no-leases.
  * The last line is `seeds N, simulated H h, speed xS, violations V`; exit 1 if there was a violation. */
 #include <getopt.h>
 #include <inttypes.h>
@@ -144,6 +144,7 @@ static int usage(void)
             "[--only-acts N,N...]\n"
             "                   [--large] [--encrypted | --plain] [--settled | --restless]\n"
             "                   [--transactions | --no-transactions] [--long-writes | --no-long-writes]\n"
+            "                   [--leases | --no-leases]\n"
             "                   [--no-deferred]\n");
     return 2;
 }
@@ -177,6 +178,8 @@ static bool take_option(struct session *s, int option, const char *text)
     case 'L': s->limits.large = true; return true;
     case 'T': s->limits.transactions = true; return true;
     case 'N': s->limits.no_transactions = true; return true;
+    case 'Y': s->limits.leases = true; return true;
+    case 'Z': s->limits.no_leases = true; return true;
     case 'W': s->limits.long_writes = true; return true;
     case 'X': s->limits.no_long_writes = true; return true;
     case 'D': s->limits.no_deferred = true; return true;
@@ -204,6 +207,7 @@ static bool take_options(struct session *s, int argc, char **argv)
         {"clients", required_argument, NULL, 'c'}, {"until", required_argument, NULL, 'u'},
         {"without", required_argument, NULL, 'w'}, {"only-acts", required_argument, NULL, 'o'},
         {"transactions", no_argument, NULL, 'T'},  {"no-transactions", no_argument, NULL, 'N'},
+        {"leases", no_argument, NULL, 'Y'},        {"no-leases", no_argument, NULL, 'Z'},
         {"long-writes", no_argument, NULL, 'W'},   {"no-long-writes", no_argument, NULL, 'X'},
         {"no-deferred", no_argument, NULL, 'D'},   {NULL, 0, NULL, 0},
     };

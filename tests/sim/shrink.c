@@ -115,6 +115,9 @@ static void print_command(uint64_t seed, const struct life_limits *limits)
     if (limits->encrypted || limits->plain) {
         printf(limits->plain ? " --plain" : " --encrypted");
     }
+    if (limits->leases || limits->no_leases) {
+        printf(limits->no_leases ? " --no-leases" : " --leases");
+    }
     if (limits->long_writes || limits->no_long_writes) {
         printf(limits->no_long_writes ? " --no-long-writes" : " --long-writes");
     }

@@ -19,6 +19,7 @@ enum {
     LONG_WRITES_IN = 4,
     EXCLUSIVE_IN = 3,
     DEFAULT_LOCK_LIMIT_MS = 5000,
+    LEASES_IN = 3,
     CALM_US = 25000000,
 };
 
@@ -123,6 +124,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
     s->rules_2 = rng_between(&rng, 1, UPGRADE_IN) == 1 && s->transactions && !s->upgrade && !s->stores;
     s->long_writes = one_in(&rng, LONG_WRITES_IN);
     s->deferred = !one_in(&rng, EXCLUSIVE_IN);
+    s->leases = one_in(&rng, LEASES_IN);
     if (s->ruthless) {
         s->faults |= UINT32_C(1) << FAULT_FLIP;
     }
@@ -163,5 +165,6 @@ void swarm_print(const struct swarm *s)
         printf("; long writes, with %s turn, and calm for %" PRIu64 " s",
                s->has_default_lock_limit ? "the default" : "a chosen", s->calm_us / 1000000);
     }
+    fputs(s->leases ? "; read leases" : "", stdout);
     puts(s->deferred ? "; BEGIN is deferred" : "");
 }

@@ -29,6 +29,7 @@ struct swarm {
     bool long_writes;                   /* some statements take seconds (long_writers.h) */
     bool has_default_lock_limit;        /* a migration may exceed the product's default */
     uint64_t calm_us;                   /* no act is played before this time */
+    bool leases;                        /* most starts of a node have a read lease (leases.h) */
     bool encrypted;                     /* see disk_keys.h */
     bool large;                         /* a snapshot of the database has several chunks */
     uint64_t keep_bytes, snapshot_rate; /* of log for who was away; bytes a second of snapshots, 0: any */

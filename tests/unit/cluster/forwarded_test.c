@@ -55,6 +55,11 @@ bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term)
     return term == 7;
 }
 
+bool consensus_read_by_lease(struct consensus *c)
+{
+    return false;
+}
+
 void consensus_send_commit(struct consensus *c, uint64_t id, uint64_t index)
 {
 }

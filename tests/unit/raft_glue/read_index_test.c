@@ -159,19 +159,57 @@ READ_TEST(one_round_serves_all_that_waited)
     assert_int_equal(metric_get(&s->asked), 3);
 }
 
-READ_TEST(a_read_that_comes_during_a_round_waits_for_the_next)
+READ_TEST(a_read_that_arrives_during_a_round_begins_its_own_at_once)
 {
     begin(s, 0);
+    uint64_t first = s->round;
     s->view.commit = 30;
     begin(s, 1);
-    assert_int_equal(s->sent, 2); /* no second round beside the first */
+    assert_int_equal(s->sent, 4);
+
+    assert_true(read_index_answer(&s->reads, 2, 7, first));
+    poll(s);
+    expect(s, 0, 1, Q_OK, 20);
+    expect(s, 1, 0, Q_OK, 0);
+
+    answer(s, 3);
+    expect(s, 1, 1, Q_OK, 30);
+}
+
+READ_TEST(a_response_to_a_later_round_confirms_the_earlier_ones)
+{
+    s->view.count = 5;
+    begin(s, 0);
     answer(s, 2);
+    s->view.commit = 30;
+    begin(s, 1);
+
+    answer(s, 3);
 
     expect(s, 0, 1, Q_OK, 20);
     expect(s, 1, 0, Q_OK, 0);
-    assert_int_equal(s->sent, 4);
+}
+
+READ_TEST(a_response_to_a_round_that_has_not_begun_does_not_count)
+{
+    begin(s, 0);
+
+    assert_false(read_index_answer(&s->reads, 2, 7, s->round + 1));
+}
+
+READ_TEST(a_wanted_round_begins_once_and_needs_no_read)
+{
+    uint64_t round = read_index_next_round(&s->reads);
+
+    read_index_want(&s->reads, round);
+    poll(s);
+    read_index_want(&s->reads, round);
+    poll(s);
+    assert_int_equal(s->sent, 2);
+    assert_int_equal(s->reads.confirmed, 0);
+
     answer(s, 2);
-    expect(s, 1, 1, Q_OK, 30);
+    assert_int_equal(s->reads.confirmed, round);
 }
 
 READ_TEST(a_read_waits_until_an_entry_of_the_own_term_is_committed)
@@ -355,7 +393,7 @@ READ_TEST(a_callback_may_give_up_another_read_of_its_round)
     expect(s, 2, 0, Q_OK, 0);
 }
 
-READ_TEST(a_round_that_everybody_gave_up_makes_way_for_the_next)
+READ_TEST(a_round_whose_reads_were_cancelled_serves_no_later_read)
 {
     begin(s, 0);
     uint64_t first = s->round;
@@ -363,10 +401,26 @@ READ_TEST(a_round_that_everybody_gave_up_makes_way_for_the_next)
     s->view.commit = 40;
     begin(s, 1);
 
-    assert_false(read_index_answer(&s->reads, 2, 7, first));
+    assert_true(read_index_answer(&s->reads, 2, 7, first));
+    poll(s);
+    expect(s, 1, 0, Q_OK, 0);
     answer(s, 2);
     expect(s, 0, 0, Q_OK, 0);
     expect(s, 1, 1, Q_OK, 40);
+}
+
+READ_TEST(a_voter_does_not_inherit_the_response_of_one_that_was_removed)
+{
+    s->view.count = 5;
+    begin(s, 0);
+    answer(s, 2);
+    s->view.voters[1] = 5;
+    s->view.count = 4;
+    begin(s, 1);
+
+    answer(s, 3);
+
+    expect(s, 0, 0, Q_OK, 0);
 }
 
 READ_TEST(a_voter_that_joins_during_a_round_is_asked_in_the_next)

@@ -1,0 +1,41 @@
+#include "cluster/context/lease_setting.h"
+
+#include "cluster/context/command_version.h"
+#include "raft_glue/applier.h"
+
+uint64_t lease_setting_logged_ms(void *ctx)
+{
+    const struct context *c = ctx;
+
+    for (uint64_t index = consensus_last(c->consensus); index >= consensus_first(c->consensus); index--) {
+        struct log_entry entry;
+        struct batch batch;
+        struct error ignored;
+
+        if (consensus_entry(c->consensus, index, &entry, &ignored) != 0) {
+            return BATCH_LEASE_MAX_MS;
+        }
+        if (entry.type == LOG_COMMANDS) {
+            return batch_decode(entry.data, entry.len, &batch, &ignored) == 0 ? batch.lease_ms
+                                                                              : BATCH_LEASE_MAX_MS;
+        }
+    }
+    return applier_position(c->applier)->lease_ms;
+}
+
+/* An applied entry of this term shows that the log has no batch after the database's, except this leader's.
+ */
+void lease_setting_tick(const struct context *c)
+{
+    const struct store_position *at = applier_position(c->applier);
+    uint16_t option = c->config->read_lease_ms;
+
+    if (option == 0 || !consensus_leads(c->consensus) || at->term != consensus_term(c->consensus)) {
+        return;
+    }
+    consensus_allow_lease(c->consensus, option < at->lease_ms ? option : at->lease_ms);
+    if (at->lease_ms < option && command_version_has(command_version_next(c), ABILITY_READ_LEASE) &&
+        !batcher_conditions(c->batcher).may_refuse && !context_is_stopping(c)) {
+        batcher_write_header(c->batcher);
+    }
+}
