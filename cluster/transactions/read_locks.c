@@ -18,6 +18,7 @@ enum { RANKS_UNKNOWN, RANKS_NONE };
 void read_locks_init(struct read_locks *l)
 {
     list_init(&l->waiting);
+    list_init(&l->insert_queue);
 }
 
 /* ---- which reads are locked ---- */
@@ -131,6 +132,24 @@ static void learn(struct read_locks *l, const struct read_lock_owner *owner)
     }
 }
 
+/* A transaction that has failed counts, too: its conflict may be the one that the queue prevents. */
+static void learn_partners(struct read_locks *l, const struct read_lock_owner *owner, bool committed)
+{
+    for (unsigned i = 0; i < owner->tables; i++) {
+        unsigned slot = owner->written[i] % READ_LOCKS_SLOTS;
+
+        if ((owner->inserted & row_ids_bit(owner->written[i])) == 0) {
+            continue;
+        }
+        if (owner->needs_order) {
+            l->partners[slot] |= owner->inserted;
+            l->order_credit[slot] = CREDIT_FULL;
+        } else if (committed && l->order_credit[slot] > 0 && --l->order_credit[slot] == 0) {
+            l->partners[slot] = 0;
+        }
+    }
+}
+
 /* ---- locks ---- */
 
 /* Where the lock of KEY is linked, or would be. */
@@ -155,6 +174,7 @@ static void stop_waiting(struct read_lock_owner *owner)
 {
     if (owner->waits_for != NULL) {
         owner->waits_for = NULL;
+        owner->waits_in_queue = false;
         list_remove(&owner->link);
     }
 }
@@ -182,21 +202,43 @@ static bool ignores_holder(const struct read_lock_owner *owner, const struct rea
     return holder->is_delayed && owner->tables == 0;
 }
 
+/* Returns false if OWNER continues without waiting for HOLDER. */
+static bool begin_wait(struct read_locks *l, struct read_lock_owner *owner, struct read_lock_owner *holder)
+{
+    assert(owner->waits_for == NULL);
+    if (read_locks_waits_for(holder, owner) || ignores_holder(owner, holder) ||
+        owner->waited_ms >= total_wait_ms(owner)) {
+        return false;
+    }
+    owner->waits_for = holder;
+    list_push(&l->waiting, &owner->link);
+    return true;
+}
+
+/* Ends the waits for HOLDER: all, or only those in the insert queue. Returns true if there was one. */
+static bool end_waits_for(struct read_locks *l, const struct read_lock_owner *holder, bool only_in_queue)
+{
+    bool was_awaited = false;
+
+    LIST_EACH_SAFE (&l->waiting, link) {
+        struct read_lock_owner *waiter = CONTAINER_OF(link, struct read_lock_owner, link);
+
+        if (waiter->waits_for == holder && (waiter->waits_in_queue || !only_in_queue)) {
+            stop_waiting(waiter);
+            was_awaited = true;
+        }
+    }
+    return was_awaited;
+}
+
 /* OVERDUE is an idle holder that loses the lock if it has it. Returns false if OWNER must wait. */
 static bool take_lock(struct read_locks *l, struct read_lock_owner *owner, uint64_t key,
                       const struct read_lock_owner *overdue)
 {
     struct read_lock *held = *place_of(l, key);
 
-    assert(owner->waits_for == NULL);
     if (held != NULL && held->owner != overdue) {
-        if (read_locks_waits_for(held->owner, owner) || ignores_holder(owner, held->owner) ||
-            owner->waited_ms >= total_wait_ms(owner)) {
-            return true;
-        }
-        owner->waits_for = held->owner;
-        list_push(&l->waiting, &owner->link);
-        return false;
+        return !begin_wait(l, owner, held->owner);
     }
     if (held != NULL) {
         unlock(l, held);
@@ -207,6 +249,60 @@ static bool take_lock(struct read_locks *l, struct read_lock_owner *owner, uint6
     }
     return true;
 }
+
+/* ---- the insert queue ---- */
+
+static void leave_queue(struct read_lock_owner *owner)
+{
+    if (owner->queued.next != NULL) {
+        list_remove(&owner->queued);
+        owner->queued.next = NULL;
+    }
+}
+
+/* OWNER inserts into TABLE next. OVERDUE is an idle transaction that loses its place. Returns false if OWNER
+ * must wait. */
+static bool pass_queue(struct read_locks *l, struct read_lock_owner *owner, uint32_t table,
+                       const struct read_lock_owner *overdue)
+{
+    uint64_t partners = l->partners[table % READ_LOCKS_SLOTS];
+
+    if (partners == 0) {
+        return true;
+    }
+    if (owner->queued.next == NULL) {
+        list_push(&l->insert_queue, &owner->queued);
+    }
+    owner->waits_longer = true;
+    LIST_EACH_SAFE (&l->insert_queue, link) {
+        struct read_lock_owner *earlier = CONTAINER_OF(link, struct read_lock_owner, queued);
+
+        if (earlier == owner) {
+            break;
+        }
+        if (earlier == overdue) {
+            leave_queue(earlier);
+        } else if ((earlier->inserted & partners) != 0 && (earlier->has_ids & row_ids_bit(table)) == 0 &&
+                   begin_wait(l, owner, earlier)) {
+            owner->waits_in_queue = true;
+            return false;
+        }
+    }
+    return true;
+}
+
+bool read_locks_ran(struct read_locks *l, struct read_lock_owner *owner, bool is_last)
+{
+    bool has_advanced = owner->queued.next != NULL && (is_last || owner->has_ids != owner->inserted);
+
+    owner->has_ids = owner->inserted;
+    if (is_last) {
+        leave_queue(owner);
+    }
+    return has_advanced && end_waits_for(l, owner, true);
+}
+
+/* ---- taking and releasing ---- */
 
 /* Ends the wait of OWNER, or returns false if it must continue to wait. *RET_OVERDUE is for take_lock(). */
 static bool end_wait(struct read_lock_owner *owner, uint64_t now_ms,
@@ -273,6 +369,10 @@ bool read_locks_take(struct read_locks *l, struct read_lock_owner *owner, struct
         }
         const struct text_history *history = history_of(l, &step);
         note_step(l, owner, &step, history);
+        if (history->inserts && !pass_queue(l, owner, history->table, overdue)) {
+            owner->since_ms = now_ms + 1;
+            return false;
+        }
         bool locks_table = history->inserts && *rank_credit_of(l, history->table) != RANKS_NONE;
         if (history->credit == 0 && !locks_table) {
             continue;
@@ -291,16 +391,10 @@ bool read_locks_take(struct read_locks *l, struct read_lock_owner *owner, struct
 
 bool read_locks_release(struct read_locks *l, struct read_lock_owner *owner, bool committed, uint64_t index)
 {
-    bool was_awaited = false;
-
     if (committed) {
         learn(l, owner);
     }
-    for (unsigned i = 0; owner->needs_order && i < owner->tables; i++) {
-        if ((owner->inserted & row_ids_bit(owner->written[i])) != 0) {
-            *rank_credit_of(l, owner->written[i]) = CREDIT_FULL;
-        }
-    }
+    learn_partners(l, owner, committed);
     for (struct read_lock *lock = owner->lock; lock < owner->lock + owner->locks; lock++) {
         uint64_t *written_at = &l->written_at[lock->key % READ_LOCKS_SLOTS];
 
@@ -310,14 +404,7 @@ bool read_locks_release(struct read_locks *l, struct read_lock_owner *owner, boo
         }
     }
     stop_waiting(owner);
-    LIST_EACH_SAFE (&l->waiting, link) {
-        struct read_lock_owner *waiter = CONTAINER_OF(link, struct read_lock_owner, link);
-
-        if (waiter->waits_for == owner) {
-            stop_waiting(waiter);
-            was_awaited = true;
-        }
-    }
+    leave_queue(owner);
     owner->locks = owner->reads = 0;
-    return was_awaited;
+    return end_waits_for(l, owner, false);
 }

@@ -9,17 +9,22 @@
  *   - an UPDATE or a DELETE with RETURNING;
  *   - the table of an INSERT, until the first INSERT into it has committed, and if transactions have recently
  *     ranked rows there. A transaction *ranks* a row if it inserts the row, and then counts the rows of that
- *     table with a `<`, as Optuna does. That needs row ids in the order of commits. A transaction that
- *     NEEDS_ORDER counts as ranking in all tables into which it has inserted.
+ *     table with a `<`, as Optuna does. That needs row ids in the order of commits.
  * A deferred transaction locks the reads that predictor.h names.
+ *
+ * Transactions that NEED_ORDER conflict unless their row ids are in the same order in all their tables.
+ * Tables into which such a transaction has recently inserted are *partners*. A transaction joins the *insert
+ * queue* at its first INSERT into such a table. Each INSERT then waits for the earlier transactions in the
+ * queue that use a partner of its table, until they have inserted into that table, too, or have reached their
+ * COMMIT.
  *
  * A transaction continues without the lock if waiting would deadlock, or if it has waited READ_LOCKS_ALL_MS
  * in total. It takes the lock from a holder that has been idle for READ_LOCKS_HOLDER_MS of that wait. If it
  * has only read, it does not wait for a holder that a long statement delays.
  *
- * The two long limits apply to a deferred transaction, to the lock of a table with ranked rows, and to a read
- * that aggregates a table to which its transaction has written, as Wagtail's search index does. Without the
- * lock, a conflict is almost certain in the last two cases.
+ * The two long limits apply to a deferred transaction, to the insert queue, to the lock of a table with
+ * ranked rows, and to a read that aggregates a table to which its transaction has written, as Wagtail's
+ * search index does. Without the wait, a conflict is almost certain in the last three cases.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_READ_LOCKS_H
@@ -51,6 +56,9 @@ struct read_lock_owner {
     /* Private. */
     uint64_t ranked;         /* the tables in which it ranks rows, as a set (row_ids.h) */
     uint64_t inserted;       /* the tables into which it inserts, as a set */
+    uint64_t has_ids;        /* those of INSERTED whose INSERT has run */
+    struct list queued;      /* in the insert queue; zeroed if it is not */
+    bool waits_in_queue;     /* true if WAITS_FOR is ahead of it in the insert queue */
     const uint8_t *waits_at; /* the rank credit of the table whose lock it waits for, or NULL */
     bool waits_longer;
     struct read_lock lock[READ_LOCKS_EACH];
@@ -72,8 +80,11 @@ struct read_locks {
         uint8_t credit; /* the text stays locked for this many commits without a write to TABLE */
         bool inserts, sums, ranks;
     } history[READ_LOCKS_SLOTS];
-    uint8_t rank_credit[READ_LOCKS_SLOTS]; /* for each table */
-    struct list waiting;
+    uint8_t rank_credit[READ_LOCKS_SLOTS]; /* for each table, as are the next two */
+    uint8_t
+        order_credit[READ_LOCKS_SLOTS];  /* it keeps its partners for this many commits that need no order */
+    uint64_t partners[READ_LOCKS_SLOTS]; /* as a set, with the table itself; 0: its INSERTs do not queue */
+    struct list waiting, insert_queue;
 };
 
 void read_locks_init(struct read_locks *l);
@@ -85,6 +96,9 @@ bool read_locks_take(struct read_locks *l, struct read_lock_owner *owner, struct
 /* As read_locks_take(), for COUNT KEYS. Without MAY_WAIT, OWNER takes only the locks that are free. */
 bool read_locks_take_keys(struct read_locks *l, struct read_lock_owner *owner, const uint64_t *keys,
                           unsigned count, bool may_wait, uint64_t now_ms, uint64_t *min_index);
+/* Call it when the steps of read_locks_take() have run. IS_LAST is true if the COMMIT follows. Returns true
+ * if another transaction may stop waiting for OWNER. */
+bool read_locks_ran(struct read_locks *l, struct read_lock_owner *owner, bool is_last);
 /* The key of the lock of STATEMENT, which is encoded as in a command. */
 uint64_t read_locks_key_of(struct cursor statement);
 /* The start of SQL that is examined. The limit bounds the time on the loop. */

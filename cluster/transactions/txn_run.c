@@ -122,7 +122,10 @@ void txn_run_finish(struct txn *t)
 static void run_done(struct env_work *work)
 {
     struct txn *t = CONTAINER_OF(work, struct txn, work);
+    struct transactions *ts = t->owner;
     const struct open_transaction_status status = open_transaction_status(t->open);
+    bool was_awaited =
+        t->kind == TXN_CONCURRENT && read_locks_ran(&ts->locks, &t->locks, t->end == OPEN_COMMITS);
 
     assert(t->state == TXN_RUNNING);
     attempt_note_index(&t->part->attempt, status.index);
@@ -136,6 +139,10 @@ static void run_done(struct env_work *work)
         exclusive_renew_timeout(t, status.rows_affected);
     }
     txn_run_finish(t);
+    if (was_awaited) {
+        ts->wakes_again = true;
+        txn_wake_if_released(ts);
+    }
 }
 
 /* ---- starting a run ---- */

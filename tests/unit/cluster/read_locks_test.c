@@ -120,3 +120,84 @@ TEST_CASE(a_deferred_transaction_waits_for_a_lock_and_then_needs_the_commit_of_i
     assert_true(read_locks_take_keys(&locks, &b, &key, 1, true, READ_LOCKS_HOLDER_MS, &needs));
     assert_int_equal(needs, 12);
 }
+
+#define ADD_GROUP "INSERT INTO team DEFAULT VALUES"
+#define ADD_LOG   "INSERT INTO log DEFAULT VALUES"
+
+/* The leader has seen a transaction that needs its ids in both tables in one order. */
+static void reset_with_partners(void)
+{
+    struct read_lock_owner owner = {.needs_order = true};
+
+    reset();
+    assert_true(may_run(&owner, ADD_GROUP ";" ADD_LOG, 0));
+    read_locks_release(&locks, &owner, true, 1);
+}
+
+/* Returns true if a waiter was woken. */
+static bool run_now(struct read_lock_owner *owner, const char *sql)
+{
+    assert_true(may_run(owner, sql, 0));
+    return read_locks_ran(&locks, owner, false);
+}
+
+TEST_CASE(an_insert_waits_only_until_the_earlier_transaction_has_inserted_into_its_table)
+{
+    reset_with_partners();
+    run_now(&a, ADD_GROUP);
+    run_now(&b, ADD_GROUP);
+
+    assert_false(may_run(&b, ADD_LOG, 0));
+
+    assert_true(run_now(&a, ADD_LOG));
+    assert_true(may_run(&b, ADD_LOG, 0));
+}
+
+TEST_CASE(a_transaction_with_the_opposite_order_of_tables_waits_before_its_first_insert)
+{
+    reset_with_partners();
+    run_now(&a, ADD_GROUP);
+
+    assert_false(may_run(&b, ADD_LOG, 0));
+
+    assert_true(run_now(&a, ADD_LOG));
+    assert_true(may_run(&b, ADD_LOG, 0));
+}
+
+TEST_CASE(a_transaction_that_reaches_its_commit_leaves_the_insert_queue)
+{
+    reset_with_partners();
+    run_now(&a, ADD_GROUP);
+    assert_false(may_run(&b, ADD_LOG, 0));
+
+    assert_true(read_locks_ran(&locks, &a, true));
+
+    assert_true(may_run(&b, ADD_LOG, 0));
+}
+
+TEST_CASE(an_idle_transaction_loses_its_place_in_the_insert_queue)
+{
+    struct read_lock_owner c = {.ranked = 0};
+
+    reset_with_partners();
+    run_now(&a, ADD_GROUP);
+    assert_false(may_run(&b, ADD_LOG, 0));
+    assert_false(may_run(&b, ADD_LOG, READ_LOCKS_LONG_HOLDER_MS - 1));
+
+    assert_true(may_run(&b, ADD_LOG, READ_LOCKS_LONG_HOLDER_MS));
+
+    read_locks_release(&locks, &b, true, 2);
+    assert_true(may_run(&c, ADD_LOG, READ_LOCKS_LONG_HOLDER_MS));
+}
+
+TEST_CASE(tables_stop_being_partners_when_no_transaction_needs_their_order)
+{
+    reset_with_partners();
+    for (unsigned i = 0; i < UINT8_MAX; i++) {
+        commit_alone(ADD_GROUP ";" ADD_LOG);
+    }
+
+    run_now(&a, ADD_GROUP);
+
+    assert_true(may_run(&b, ADD_LOG, 0));
+}
