@@ -3,6 +3,8 @@ export interface Options {
   timeout?: number;
   /** Sends one attempt. The default is the global `fetch`. */
   fetch?: typeof fetch;
+  /** Uses the first URL in place of the leader. After that node has failed, the others serve for a minute. */
+  preferFirst?: boolean;
 }
 
 /** Returns a `fetch` for `createClient()` of `@libsql/client`. `urls` names the nodes, as an array or with commas. */

@@ -99,7 +99,7 @@ function restartTimeout(call) {
   if (call.runsUntil > call.deadline && call.restarts++ < RESTARTS) call.deadline = call.runsUntil;
 }
 
-export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = globalThis.fetch } = {}) {
+export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = globalThis.fetch, preferFirst = false } = {}) {
   const timeout = chosenTimeout ?? DEFAULT_MS;
   const nodes = parseNodes(urls);
   let preferred = 0;
@@ -122,7 +122,8 @@ export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = globa
     const problems = new Map();
     let mayHaveRun = false;
 
-    for (let attempts = 1, at = preferred; ; attempts++, at = (at + 1) % nodes.length) {
+    const start = preferFirst && nodes[0].avoidedUntil <= Date.now() ? 0 : preferred;
+    for (let attempts = 1, at = start; ; attempts++, at = (at + 1) % nodes.length) {
       const node = nodes[at];
       const begun = Date.now();
       try {
@@ -131,7 +132,7 @@ export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = globa
         const isBusy = answer.headers.get("x-quorate-reason") === "busy";
         const staysLocked = isBusy && !mayHaveRun && waited >= SILENCE_MS && Date.now() + waited >= call.deadline; // another wait would be cut off
         if (!REPEATED_STATUSES.has(answer.status) || staysLocked) {
-          moveToLeader(answer);
+          if (!(preferFirst && at === 0)) moveToLeader(answer);
           return answer;
         }
         mayHaveRun ||= leavesDoubt(answer);

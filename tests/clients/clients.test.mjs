@@ -196,6 +196,36 @@ test("clusterFetch knows that nothing was sent after an error of a name, a conne
   }
 });
 
+test("with preferFirst, clusterFetch stays at a follower, leaves it when it fails, and returns after a minute", async (t) => {
+  const insert = await newTable("near");
+  const { leader, members } = await (await fetch(`${urls[0]}/v1/cluster/members`)).json();
+  const leading = members.find((member) => member.id === leader).api_address;
+  const near = urls.find((url) => url !== leading);
+  let isDown = false;
+  let asked = [];
+  const recording = (url, init) => {
+    if (!url.endsWith("/healthz")) asked.push(new URL(url).origin);
+    return isDown && url.startsWith(near) ? Promise.reject(new Error("down")) : fetch(url, init);
+  };
+  const open = (options) => createClient({ url: near, fetch: clusterFetch([near, leading], { fetch: recording, ...options }) });
+  const nodesOf = async (db, ...statements) => {
+    asked = [];
+    for (const statement of statements) await db.execute(statement);
+    return asked;
+  };
+  const db = open({ preferFirst: true });
+
+  assert.deepEqual(await nodesOf(open(), "SELECT 1", "SELECT 1"), [near, leading]);
+  assert.deepEqual(await nodesOf(db, "SELECT 1", insert(1)), [near, near]);
+  isDown = true;
+  assert.deepEqual(await nodesOf(db, insert(2), insert(3)), [near, leading, leading]);
+  isDown = false;
+  const now = Date.now;
+  t.mock.method(Date, "now", () => now() + 60_000);
+  assert.deepEqual(await nodesOf(db, insert(4), insert(5)), [near, near]);
+  assert.deepEqual(await column(other, "SELECT count(*) FROM near"), [5n]);
+});
+
 test("when the leader dies, no half of a transaction is kept, and the other nodes go on", async () => {
   const insert = await newTable("halves");
   const { leader, members } = await (await fetch(`${urls[0]}/v1/cluster/members`)).json();

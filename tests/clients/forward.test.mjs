@@ -61,6 +61,15 @@ test("it explains its options, and refuses wrong ones", async (t) => {
   }));
 });
 
+test("with --prefer-first it stays at the first node, which names another as the leader", async (t) => {
+  const leader = await standIn(t, (response) => response.end("leader"));
+  const near = await standIn(t, (response) => response.writeHead(200, { "x-quorate-leader": leader.url }).end("near"));
+  for (const [flags, second] of [[[], "leader"], [["--prefer-first"], "near"]]) {
+    const { url } = await forwarder(t, [...flags, near.url, leader.url]);
+    assert.deepEqual([String((await post(url)).bytes), String((await post(url)).bytes)], ["near", second]);
+  }
+});
+
 test("each attempt of a request has the same key, and the next request has another", async (t) => {
   const nodes = [await standIn(t, (response) => response.destroy()), await standIn(t, (response) => response.writeHead(503).end()),
     await standIn(t, (response) => response.end("done"))];

@@ -84,6 +84,7 @@ class Dialect(unittest.TestCase):
         self.assertEqual(arguments("quorate+https://app:a%40b@db1,db2:5001?host=db3:6001&timeout=2&foreign_keys=true"),
                          ([["https://db1:5001", "https://db2:5001", "https://db3:6001"]],
                           {"user": "app", "password": "a@b", "timeout": 2.0, "foreign_keys": True, "check_same_thread": False}))
+        self.assertIs(arguments("quorate://db1,db2?prefer_first=true")[1]["prefer_first"], True)
         self.assertEqual(arguments("quorate://[::1]")[0], [["http://[::1]:4001"]])
         self.assertEqual([arguments(f"sqlite+{driver}://db1")[0] for driver in ("quorate", "quorate_https")], [[["http://db1:4001"]], [["https://db1:4001"]]])
         for wrong in "quorate://db1?timeuot=1", "quorate:///app.db":

@@ -383,6 +383,50 @@ class DriverWithThreeNodes(Driver):
         self.assertEqual((len(tries), self.committed()), (1, [1, 1, 1]))
 
 
+class NearNode(Cluster):
+    """The first URL is a proxy of a follower, which names the leader as the follower does."""
+
+    def setUp(self):
+        super().setUp()
+        self.proxy.node = self.followers[0]
+        self.proxy.passed_headers += ("X-Quorate-Leader",)
+        self.urls = [self.proxy.url, NODES[self.leader - 1]]
+        for name in "_avoided_until", "_preferred":
+            cleared = unittest.mock.patch.dict(f"quorate.transport.{name}", clear=True)
+            cleared.start()
+            self.addCleanup(cleared.stop)
+
+    def near_requests(self, execute, sql="SELECT 1"):
+        """How many requests the first URL gets for three statements."""
+        before = self.proxy.requests
+        for _ in range(3):
+            execute(sql)
+        return self.proxy.requests - before
+
+    def test_driver_and_client_stay_at_the_first_url_while_others_move_to_the_leader(self):
+        self.assertEqual(self.near_requests(self.connect(self.urls).execute), 0)
+        self.assertEqual(self.near_requests(self.connect(self.urls, prefer_first=True).execute), 3)
+        with quorate.Client(self.urls, prefer_first=True) as client:
+            self.assertEqual(self.near_requests(client.query), 3)
+            client.close()
+            self.assertEqual(self.near_requests(client.query), 3)
+
+    def test_a_transaction_continues_when_the_first_url_fails_and_returns_to_it_after_a_minute(self):
+        db = self.connect(self.urls, prefer_first=True)
+        self.proxy.lose = lambda: None
+        db.execute("INSERT INTO t VALUES (1)")
+        self.proxy.lose = None
+        self.assertEqual(self.near_requests(db.execute, "INSERT INTO t VALUES (2)"), 0)
+        self.assertEqual(self.near_requests(self.connect(self.urls, prefer_first=True).execute), 0)
+
+        for endpoint in quorate.transport._avoided_until:
+            quorate.transport._avoided_until[endpoint] -= 60
+
+        self.assertEqual(self.near_requests(db.execute, "INSERT INTO t VALUES (3)"), 3)
+        db.commit()
+        self.assertEqual(self.committed(), [1, 2, 2, 2, 3, 3, 3])
+
+
 class Client(Cluster):
     def client(self, *endpoints):
         db = quorate.Client(endpoints, timeout=100)

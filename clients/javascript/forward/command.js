@@ -20,6 +20,7 @@ Options:
   --ca-cert FILE      CA of the nodes' certificates [QUORATE_CA_CERT, or else the CAs of Node.js]
   --timeout TIME      limit for a request with all its repetitions, such as 500ms, 30s or 2m. Without
                       it, a request takes as long as a node runs it, and 30 s limit its other waits
+  --prefer-first      use the first URL while it works, and do not move to the leader
   --help              show this text
   --version           show the version
 
@@ -29,6 +30,7 @@ const OPTIONS = {
   listen: { type: "string", default: "127.0.0.1:4000" },
   "ca-cert": { type: "string" },
   timeout: { type: "string" },
+  "prefer-first": { type: "boolean" },
   help: { type: "boolean", short: "h" },
   version: { type: "boolean" },
 };
@@ -76,7 +78,7 @@ function configure() {
   const caFile = values["ca-cert"] ?? (process.env.QUORATE_CA_CERT || undefined);
   const transport = createTransport(caFile === undefined ? undefined : readCertificates(caFile));
   const timeout = values.timeout === undefined ? undefined : parseTimeout(values.timeout);
-  return { address: parseAddress(values.listen), send: clusterFetch(nodes, { timeout, fetch: transport }) };
+  return { address: parseAddress(values.listen), send: clusterFetch(nodes, { timeout, fetch: transport, preferFirst: values["prefer-first"] }) };
 }
 
 function fail(status, message) {

@@ -61,7 +61,7 @@ class Connection(look_alike.Connection):
                  check_same_thread: bool = True, factory: object = None, cached_statements: int = 0, uri: bool = False, *,
                  autocommit: int = LEGACY_TRANSACTION_CONTROL, foreign_keys: bool | None = None, user: str | None = None,
                  password: str | None = None, token: str | None = None, ca_cert: File | None = None, cert: File | None = None, cert_key: File | None = None,
-                 transactions: str | None = None) -> None:
+                 transactions: str | None = None, prefer_first: bool = False) -> None:
         if timeout is not None and not timeout >= 0:
             raise ValueError(f"invalid timeout {timeout}: must not be negative")
         if transactions not in (None, "deferred", "concurrent", "exclusive"):
@@ -81,7 +81,7 @@ class Connection(look_alike.Connection):
         self._restarts_at_rowid: int | None = None  # those of the stream when it last had the connection's last_insert_rowid(); None before any INSERT
         self._registered: set[str] = set()  # names of functions and collations
         nodes = endpoints.resolve(database, user=user, password=password, token=token, ca_cert=ca_cert, cert=cert, cert_key=cert_key)
-        self._stream = Stream(Transport(nodes, _NO_WAIT_SECONDS if timeout == 0 else timeout))
+        self._stream = Stream(Transport(nodes, _NO_WAIT_SECONDS if timeout == 0 else timeout, prefer_first=prefer_first))
         self._closed = False
         self.isolation_level = isolation_level
         self.autocommit = autocommit

@@ -19,7 +19,7 @@ from quorate.endpoints import DEFAULT_PORT
 # The arguments of connect() that a URL can have.
 _OPTIONS: dict[str, Callable[[str], object]] = {
     "ca_cert": str, "cert": str, "cert_key": str, "check_same_thread": util.asbool, "detect_types": int, "foreign_keys": util.asbool,
-    "isolation_level": str, "timeout": float, "token": str, "transactions": str,
+    "isolation_level": str, "prefer_first": util.asbool, "timeout": float, "token": str, "transactions": str,
 }
 
 # The connections that asked for READ UNCOMMITTED. As in SQLite without a shared cache, they get SERIALIZABLE.

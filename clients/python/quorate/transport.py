@@ -78,6 +78,10 @@ class RequestFailed(Exception):
         self.code, self.may_have_run, self.answer = code, may_have_run, answer
 
 
+def _is_avoided(endpoint: Endpoint) -> bool:
+    return time.monotonic() < _avoided_until.get(endpoint, 0)
+
+
 def _serves(request: Request, answer: Answer) -> bool:
     if answer.status >= 300:
         return answer.status == 304
@@ -99,10 +103,12 @@ class Transport:
     """For one thread at a time. REACHED says that one of the endpoints is known to be a node.
 
     Without a TIMEOUT it is patient: it waits as long as a node says that the request runs, and the default limits only the other waits.
+    With PREFER_FIRST it uses the first endpoint in place of the leader, except for _AVOID_SECONDS after that endpoint has failed.
     """
 
-    def __init__(self, endpoints: tuple[Endpoint, ...], timeout: float | None, reached: bool = False) -> None:
+    def __init__(self, endpoints: tuple[Endpoint, ...], timeout: float | None, reached: bool = False, prefer_first: bool = False) -> None:
         self._endpoints = endpoints
+        self._prefer_first = prefer_first
         self._timeout = timeout or _DEFAULT_SECONDS
         self._is_patient = timeout is None
         self._current = _preferred.get(endpoints, 0)
@@ -129,7 +135,7 @@ class Transport:
         """Tries until the timeout, except that the first request fails at once if all endpoints refuse it."""
         begun = time.monotonic()
         self._deadline = begun + self._timeout + request.wait
-        self._follow_others()
+        self._choose_endpoint()
         problems: dict[Endpoint, str] = {}
         may_have_run = False
         attempts = losses = restarts = 0
@@ -155,7 +161,7 @@ class Transport:
             else:
                 if _serves(request, answer):
                     self._worth_waiting = True
-                    if leader := answer.header(b"x-quorate-leader"):
+                    if (leader := answer.header(b"x-quorate-leader")) and not (self._prefer_first and self._current == 0):
                         self._move_to(leader)
                     return answer
                 may_have_run |= _leaves_doubt(answer)
@@ -189,17 +195,21 @@ class Transport:
         self._deadline = self._deadline_after(attempt)
         return attempt.running_at is not None
 
-    def _follow_others(self) -> None:
-        """Leaves a node that another connection has just left: if it hangs, each would wait for it again."""
-        preferred = _preferred.get(self._endpoints, 0)
-        if preferred != self._current and time.monotonic() < _avoided_until.get(self._endpoints[self._current], 0):
+    def _choose_endpoint(self) -> None:
+        """Returns to a preferred first node. Leaves a node that another connection has just left: if it hangs, each would wait for it again."""
+        chosen = self._current
+        if self._prefer_first and not _is_avoided(self._endpoints[0]):
+            chosen = 0
+        elif _is_avoided(self._endpoints[chosen]):
+            chosen = _preferred.get(self._endpoints, 0)
+        if chosen != self._current:
             self.disconnect()
-            self._current = preferred
+            self._current = chosen
 
     def _move_to(self, url: str) -> None:
         """Credentials go only to endpoints that the program has named."""
         for index, endpoint in enumerate(self._endpoints):
-            if index != self._current and repr(endpoint) == url and time.monotonic() >= _avoided_until.get(endpoint, 0):
+            if index != self._current and repr(endpoint) == url and not _is_avoided(endpoint):
                 self.disconnect()
                 self._current = _preferred[self._endpoints] = index
                 return

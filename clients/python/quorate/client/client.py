@@ -47,14 +47,14 @@ class Client:
     """
 
     def __init__(self, endpoints: str | Sequence[str] | None = None, timeout: float | None = None, *, user: str | None = None, password: str | None = None,
-                 token: str | None = None, ca_cert: File | None = None, cert: File | None = None, cert_key: File | None = None) -> None:
+                 token: str | None = None, ca_cert: File | None = None, cert: File | None = None, cert_key: File | None = None, prefer_first: bool = False) -> None:
         if timeout is not None and not (isinstance(timeout, (int, float)) and 0 < timeout < float("inf")):
             raise invalid(f"invalid timeout {timeout!r}: must be a number of seconds above 0")
         try:
             nodes = resolve(endpoints, user=user, password=password, token=token, ca_cert=ca_cert, cert=cert, cert_key=cert_key)
         except sqlite3.Error as failure:
             raise invalid(str(failure)) from None
-        self._pool = Pool(nodes, timeout)
+        self._pool = Pool(nodes, timeout, prefer_first)
         self.kv, self.blob = Keys(self._pool), Blobs(self._pool)
         self.queue, self.log, self.task, self.usage = (Store(self._pool, name) for name in ("queue", "log", "task", "usage"))
         self.rule, self.changes, self.job, self.audit = (Store(self._pool, name) for name in ("rule", "changes", "job", "audit"))

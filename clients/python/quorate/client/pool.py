@@ -37,11 +37,11 @@ def _is_verdict(answer: Answer | None) -> bool:
 
 
 class Pool:
-    def __init__(self, endpoints: tuple[Endpoint, ...], timeout: float | None) -> None:
+    def __init__(self, endpoints: tuple[Endpoint, ...], timeout: float | None, prefer_first: bool) -> None:
         """Fails at once if all endpoints refuse the connection, or are no nodes."""
-        self._endpoints, self._timeout = endpoints, timeout
+        self._endpoints, self._timeout, self._prefer_first = endpoints, timeout, prefer_first
         self._process = os.getpid()
-        self._idle = [Transport(endpoints, timeout)]  # pop() and append() are atomic
+        self._idle = [Transport(endpoints, timeout, prefer_first=prefer_first)]  # pop() and append() are atomic
         self.send(Request("GET", "/v3"), writes=False)
 
     def close(self) -> None:
@@ -93,7 +93,7 @@ class Pool:
         if self._process != os.getpid():  # the sockets are the parent's
             self.close()
             self._process = os.getpid()
-        transport = self._take_idle() or Transport(self._endpoints, self._timeout, reached=True)
+        transport = self._take_idle() or Transport(self._endpoints, self._timeout, reached=True, prefer_first=self._prefer_first)
         try:
             transport.drop_closed_connection()
             return transport.send(request)
