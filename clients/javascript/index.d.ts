@@ -9,3 +9,20 @@ export interface Options {
 
 /** Returns a `fetch` for `createClient()` of `@libsql/client`. `urls` names the nodes, as an array or with commas. */
 export function clusterFetch(urls: string | readonly string[], options?: Options): typeof fetch;
+
+/** The transaction of a client of libSQL, or of a database of Kysely or Drizzle. A transaction stands for itself. */
+export type TransactionOf<Database> = Database extends { rollback: unknown } ? Database
+  : Database extends { selectFrom: unknown; transaction(): { execute(work: (tx: infer Tx) => never): unknown } } ? Tx
+  : Database extends { run: unknown; transaction(work: (tx: infer Tx) => never): unknown } ? Tx
+  : Database extends { transaction(): Promise<infer Tx> } ? Tx
+  : never;
+
+/**
+ * Calls `work` in a concurrent transaction, commits, and returns its result. After a conflict it calls `work` again, up to `attempts` (20) times in all.
+ * `db` must use `clusterFetch()` or the forwarder; otherwise the transaction is exclusive. If `db` is a transaction, `work` runs once, as a part of it.
+ */
+export function transact<Database, Result>(
+  db: Database,
+  work: (tx: TransactionOf<Database>) => Result | PromiseLike<Result>,
+  options?: { attempts?: number },
+): Promise<Result>;

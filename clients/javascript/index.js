@@ -1,5 +1,8 @@
 // A fetch for @libsql/client. It sends a request to one node after the other until one answers, and prefers the leader.
 // Nodes do a request once however often it comes: they know it by its baton, and the first of a stream by its idempotency key.
+import { withConcurrentBegin } from "./transact.js";
+
+export { transact } from "./transact.js";
 
 const REPEATED_STATUSES = new Set([408, 429, 502, 503, 504]);
 const PAUSES_MS = [20, 50, 100, 200]; // after each round of all nodes
@@ -116,7 +119,7 @@ export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = globa
     const path = url.pathname.replace(/^.*(?=\/v[23](-protobuf)?(\/|$))/, "") + url.search;
     const headers = new Headers([...request.headers]);
     if (!headers.has("idempotency-key")) headers.set("idempotency-key", crypto.randomUUID());
-    const body = request.method === "POST" ? await request.arrayBuffer() : undefined;
+    const body = request.method === "POST" ? withConcurrentBegin(await request.arrayBuffer()) : undefined;
     const init = { method: request.method, headers, body, signal: request.signal };
     const call = { deadline: Date.now() + timeout, hasOthers: nodes.length > 1, losses: 0, isPatient: chosenTimeout === undefined, runsUntil: 0, restarts: 0 };
     const problems = new Map();

@@ -11,8 +11,8 @@ import { eq, sql } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/libsql";
 import { migrate } from "drizzle-orm/libsql/migrator";
 import { integer, sqliteTable, text } from "drizzle-orm/sqlite-core";
-import { Kysely, Migrator } from "kysely";
-import { clusterFetch } from "quorate-fetch";
+import { Kysely, Migrator, sql as kyselySql } from "kysely";
+import { clusterFetch, transact } from "quorate-fetch";
 
 const urls = process.env.QUORATE_ENDPOINT.split(",");
 const clients = urls.map((url) => createClient({ url, intMode: "bigint" }));
@@ -194,6 +194,80 @@ test("clusterFetch knows that nothing was sent after an error of a name, a conne
   for (const cause of [undefined, { code: "ECONNRESET" }, { ...unreachable, syscall: "read" }, new AggregateError([unreachable, {}])]) {
     await assert.rejects(fail(cause), { code: "OUTCOME_UNKNOWN" });
   }
+});
+
+// For each library: its database, and how a transaction runs SQL and returns the rows.
+const LIBRARIES = {
+  libsql: [(options) => createClient(options), async (tx, text) => (await tx.execute(text)).rows],
+  drizzle: [(connection) => drizzle({ connection }), (tx, text) => tx.all(sql.raw(text))],
+  kysely: [(options) => new Kysely({ dialect: new LibsqlDialect(options) }), async (tx, text) => (await kyselySql.raw(text).execute(tx)).rows],
+};
+
+for (const [name, [open, run]] of Object.entries(LIBRARIES)) {
+  const connect = (options) => open({ url: urls[0], fetch: clusterFetch(urls, options) });
+
+  // Its work stores the number of rows. Another client adds a row during each of its first `conflicts` calls, which an exclusive transaction would block.
+  async function counting(table, conflicts) {
+    await newTable(table);
+    const counts = [];
+    const work = async (tx) => {
+      const [{ n }] = await run(tx, `SELECT count(*) AS n FROM ${table}`);
+      if (counts.push(n) <= conflicts) await other.execute(`INSERT INTO ${table} VALUES (NULL)`);
+      await run(tx, `INSERT INTO ${table} VALUES (${n})`);
+      return n;
+    };
+    return { work, counts, stored: () => column(other, `SELECT x FROM ${table} WHERE x NOT NULL`) };
+  }
+
+  test(`${name}: transact retries the outermost function after a conflict, and commits once`, async () => {
+    const { work, counts, stored } = await counting(`${name}_retried`, 2);
+    let outerCalls = 0;
+    assert.equal(await transact(connect(), (tx) => ++outerCalls && transact(tx, work)), 2);
+    assert.deepEqual([outerCalls, counts, await stored()], [3, [0, 1, 2], [2n]]);
+  });
+
+  test(`${name}: transact throws the conflict of its last attempt, and any other error at once`, async () => {
+    const { work, counts, stored } = await counting(`${name}_failed`, 2);
+    await assert.rejects(transact(connect(), work, { attempts: 2 }), (error) => (error.code ?? error.cause.code) === "SQLITE_BUSY");
+    await assert.rejects(transact(connect(), async (tx) => Promise.reject(new Error(`after ${await work(tx)}`))), /after 2/);
+    assert.deepEqual([counts, await stored()], [[0, 1, 2], []]);
+  });
+
+  test(`${name}: transact does not retry a commit with an unknown outcome`, async () => {
+    const { work, counts, stored } = await counting(`${name}_unknown`, 0);
+    const send = clusterFetch(urls);
+    const losing = async (request) => {
+      const body = await request.text();
+      const answer = await send(request.url, { method: "POST", body });
+      if (body.includes('"COMMIT"')) throw Object.assign(new Error("lost"), { code: "OUTCOME_UNKNOWN" });
+      return answer;
+    };
+    await assert.rejects(transact(open({ url: urls[0], fetch: losing }), work), { code: "OUTCOME_UNKNOWN" });
+    assert.deepEqual([counts, await stored()], [[0], [0n]]);
+  });
+}
+
+test("transact retries a conflict in a nested transaction of Drizzle", async () => {
+  await newTable("nested");
+  const db = drizzle({ connection: { url: urls[0], fetch: clusterFetch(urls) } });
+  let calls = 0;
+  await transact(db, (tx) => tx.transaction(async (inner) => {
+    await inner.run("INSERT INTO nested SELECT count(*) FROM nested RETURNING x");
+    if (++calls === 1) await other.execute("INSERT INTO nested VALUES (7)");
+    await inner.run("CREATE INDEX nested_x ON nested (x)"); // a change of the schema validates the transaction before its COMMIT
+  }));
+  assert.deepEqual([calls, await column(other, "SELECT x FROM nested ORDER BY x")], [2, [1n, 7n]]);
+});
+
+test("another transaction keeps its BEGIN IMMEDIATE, also inside the function of transact", async () => {
+  const begins = [];
+  const recording = (url, init) => {
+    begins.push(...new TextDecoder().decode(init.body).match(/(?<="sql":")BEGIN \w+/g) ?? []);
+    return fetch(url, init);
+  };
+  const db = drizzle({ connection: { url: urls[0], fetch: clusterFetch(urls, { fetch: recording }) } });
+  await transact(db, () => db.transaction((tx) => tx.run(sql`SELECT ${"SELECT 'quorate-fetch: BEGIN CONCURRENT'"}`)));
+  assert.deepEqual(begins, ["BEGIN CONCURRENT", "BEGIN IMMEDIATE"]);
 });
 
 test("with preferFirst, clusterFetch stays at a follower, leaves it when it fails, and returns after a minute", async (t) => {

@@ -156,7 +156,7 @@ class Connection:
     async def batch(self, statements: Iterable[str | tuple[str, Parameters]], /) -> list[Cursor]:
         return list(map(Cursor, await self.run(self.blocking.batch, statements)))
 
-    async def transact(self, work: Callable[[Connection], Awaitable[Returned]], /, attempts: int = 20) -> Returned:
+    async def transact(self, work: Callable[[Connection], Awaitable[Returned]], /, attempts: int = connection.ATTEMPTS) -> Returned:
         """As that of the driver, with a coroutine function."""
         for pause in connection.pauses(attempts):
             try:

@@ -23,6 +23,7 @@ from .transport import Transport
 from .values import Json, Parameters
 
 LEGACY_TRANSACTION_CONTROL = -1
+ATTEMPTS = 20  # of transact()
 _NO_WAIT_SECONDS = 1.0  # for timeout=0, which sqlite3 takes for "wait for no lock": a request needs some time
 _FACTORY_PLACE = 5  # among the arguments of connect()
 
@@ -46,6 +47,18 @@ _IN_NODES = "statements run in the nodes; use their functions and collations (do
 def pauses(attempts: int) -> Iterator[float]:
     """Seconds before each further attempt at a transaction."""
     return (random.uniform(0, min(0.002 * 2**attempt, 0.25)) for attempt in range(attempts - 1))
+
+
+def retry(run_once: Callable[[], Returned], attempts: int, may_retry: Callable[[Exception], bool]) -> Returned:
+    """Returns the result of the first call that succeeds. MAY_RETRY must accept only errors after which nothing was committed."""
+    for pause in pauses(attempts):
+        try:
+            return run_once()
+        except Exception as failure:
+            if not may_retry(failure):
+                raise
+        time.sleep(pause)
+    return run_once()
 
 
 class Connection(look_alike.Connection):
@@ -75,6 +88,7 @@ class Connection(look_alike.Connection):
         forks.renew_in_child(self)
         self._autocommit = LEGACY_TRANSACTION_CONTROL
         self._begin_is_deferred = False  # the program has executed BEGIN, and the cluster has not
+        self._deferred_begin = "BEGIN"  # that statement
         self._began_with_savepoint = False
         self._failed_commit: tuple[str, bool] | None = None  # its error, and whether it may have been done; until a rollback or new work
         self._last_rowid = 0
@@ -166,18 +180,11 @@ class Connection(look_alike.Connection):
                 cursor.lastrowid = self._last_rowid
             return cursors
 
-    def transact(self: AnyConnection, work: Callable[[AnyConnection], Returned], /, attempts: int = 20) -> Returned:
+    def transact(self: AnyConnection, work: Callable[[AnyConnection], Returned], /, attempts: int = ATTEMPTS) -> Returned:
         """Calls WORK in a concurrent transaction, commits, and returns its result. After a conflict it calls WORK again. Not in sqlite3."""
         with self._lock:
             self._check_no_transaction("transact")
-            for pause in pauses(attempts):
-                try:
-                    return self._transact_once(work)
-                except sqlite3.OperationalError as failure:
-                    if not is_conflict(failure):
-                        raise
-                time.sleep(pause)
-            return self._transact_once(work)
+            return retry(lambda: self._transact_once(work), attempts, lambda failure: isinstance(failure, sqlite3.OperationalError) and is_conflict(failure))
 
     def _transact_once(self: AnyConnection, work: Callable[[AnyConnection], Returned]) -> Returned:
         try:
@@ -269,9 +276,15 @@ class Connection(look_alike.Connection):
         if missing and missing[1].lower() in self._registered:
             failure.args = (f"{failure}: the program has registered it, but {_IN_NODES}",)
 
+    def _defer_begin(self, sql: str) -> None:
+        """Opens a transaction without a request: SQL is sent with its first statement."""
+        if self.in_transaction:
+            raise error("SQLITE_ERROR", "cannot start a transaction within a transaction")
+        self._begin_is_deferred, self._deferred_begin, self._failed_commit = True, sql, None
+
     def _keep_transaction_open(self) -> None:
         if self._autocommit is False and not self.in_transaction:
-            self._begin_is_deferred = True
+            self._begin_is_deferred, self._deferred_begin = True, "BEGIN"
 
     def _end(self, sql: str) -> None:
         with self._lock:
@@ -290,7 +303,7 @@ class Connection(look_alike.Connection):
             if self._failed_commit and statement.keyword in ("COMMIT", "END", "RELEASE"):
                 raise _repeated_commit(*self._failed_commit)
             if statement.is_deferred_begin and not self.in_transaction:
-                self._begin_is_deferred, self._failed_commit = True, None
+                self._defer_begin("BEGIN")
                 return []
             if statement.ends_transaction and (self.in_transaction or self._failed_commit):
                 self._end_transaction(statement)
@@ -355,8 +368,8 @@ class Connection(look_alike.Connection):
             self._count(statement, result)
             return [result]
         source: Json = {"sql": sql} if len(rows) == 1 else {"sql_id": 1}
-        is_immediate = not self._begin_is_deferred and self._isolation_level in ("IMMEDIATE", "EXCLUSIVE")
-        steps = chain([{"sql": "BEGIN IMMEDIATE" if is_immediate else "BEGIN"}] * begins + [{**source, **row} for row in rows])
+        implicit_begin = "BEGIN IMMEDIATE" if self._isolation_level in ("IMMEDIATE", "EXCLUSIVE") else "BEGIN"
+        steps = chain([{"sql": self._deferred_begin if self._begin_is_deferred else implicit_begin}] * begins + [{**source, **row} for row in rows])
         batch = {"type": "batch", "batch": {"steps": steps}}
         if len(rows) == 1:
             response, = self._stream.send([batch], commits)

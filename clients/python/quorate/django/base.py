@@ -128,6 +128,7 @@ class DatabaseWrapper(base.DatabaseWrapper):
     creation_class = DatabaseCreation
     features_class = DatabaseFeatures
     ops_class = DatabaseOperations
+    begins_concurrent = False  # while transact() enters its atomic()
 
     def get_connection_params(self) -> dict[str, Any]:
         settings = self.settings_dict
@@ -142,6 +143,13 @@ class DatabaseWrapper(base.DatabaseWrapper):
         for sql in getattr(self, "init_commands", ()):  # Django 5.1 and later
             connection.execute(sql)
         return connection
+
+    def _start_transaction_under_autocommit(self) -> None:
+        if self.begins_concurrent:
+            with self.wrap_database_errors:
+                self.connection._defer_begin("BEGIN CONCURRENT")
+        else:
+            super()._start_transaction_under_autocommit()
 
     def create_cursor(self, name: str | None = None) -> Cursor:
         cursor: Cursor = self.connection.cursor(Cursor)
