@@ -14,6 +14,7 @@ LIMITS = {
     "batches-inflight": ("2", "1", "4"),
     "readers": ("2", "1"),
     "verify-installs": ("false", "true"),
+    "read-lease": ("0", "100ms", "150ms"),
 }
 
 
