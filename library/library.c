@@ -368,6 +368,8 @@ static void library_tell(struct told *t)
         .start_after_crash = t->from.start.after_crash,
         .long_write_count = t->from.long_write_count,
         .long_writes = t->write_pointers,
+        .preferred_leader = from->preferred_leader,
+        .preferred_leader_waits = from->preference_obstacle != NULL ? from->preference_obstacle : "",
     };
     for (unsigned i = 0; i < t->from.long_write_count; i++) {
         const struct long_write_view *w = &t->from.long_writes[i];

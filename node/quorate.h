@@ -311,6 +311,9 @@ struct quorate_status {
     size_t condition_count;
     /* An array of CONDITION_COUNT pointers, one for each lasting problem of this node. */
     const struct quorate_condition *const *conditions;
+    uint64_t preferred_leader; /* the option preferred-leader; 0: none */
+    /* On the leader: why the preferred node does not lead yet. Otherwise "". */
+    const char *preferred_leader_waits;
 };
 
 /* Returns a copy of the status, including its strings and members. It works without a leader. */

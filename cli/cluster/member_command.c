@@ -375,8 +375,9 @@ const struct command member_commands[] = {
      "It keeps its copy of the database and does not vote any more.\n", COMMAND_OPTIONS(change_options),
      .words_min = 1, .how = "demote", .ask = change_member},
     {"member transfer", "[ID]", "make another member the leader",
-     "Without ID, the member with the most recent log.\n", COMMAND_OPTIONS(transfer_options), .words_max = 1,
-     .ask = transfer},
+     "Without ID, the member with the most recent log. A node that the option preferred-leader names\n"
+     "takes leadership back after 10 minutes, or after its restart.\n",
+     COMMAND_OPTIONS(transfer_options), .words_max = 1, .ask = transfer},
     {"member replace", "OLD [NEW]", "remove a member and make another one a voter in its place",
      "NEW is a standby. Without NEW, the next machine that joins replaces OLD, which must be dead.\n"
      "quorated --join MEMBER --replace OLD on the new machine does all of this.\n",

@@ -160,6 +160,19 @@ static void print_history(const struct cluster_view *view)
     }
 }
 
+/* Only the leader's option has an effect. A condition reports other values. */
+static void print_preferred_leader(const struct cluster_view *view)
+{
+    const struct node_view *leader = cluster_view_leader(view);
+    const json_t *own = leader != NULL ? leader->own : NULL;
+    const char *waits = answer_text(own, "preferred_leader_waits");
+
+    if (answer_number(own, "preferred_leader") != 0) {
+        printf("preferred leader: node %" PRIu64 "%s%s\n", answer_number(own, "preferred_leader"),
+               waits[0] != '\0' ? ", which does not lead: " : "", waits);
+    }
+}
+
 /* Returns the list of long-running writes from the leader's status, or else from another node's. Returns NULL
  * if there are none. */
 static json_t *long_writes_of(const struct cluster_view *view)
@@ -292,6 +305,7 @@ static int print_table(const struct cluster_view *view, struct error *e)
     TRY(table_end(&t, e));
     print_history(view);
     print_backup_folder(view);
+    print_preferred_leader(view);
     for (unsigned i = 0; i < view->count; i++) {
         print_notes(&view->nodes[i]);
         refused |= view->nodes[i].refused;
@@ -322,7 +336,7 @@ static json_t *json_of(const struct cluster_view *view)
             json_pack(
                 "{s:I,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:b,s:b,s:I,s:I,s:I,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:"
                 "s,"
-                "s:O*,s:O*}",
+                "s:O*,s:O*,s:O*,s:O*}",
                 "id", (json_int_t)n->id, "role", n->answered ? answer_text(own, "state") : "unreachable",
                 "membership", n->role, "removed", n->removed, "reachable", n->answered, "ready",
                 answer_flag(own, "ready"), "fenced", answer_flag(own, "fenced"), "disputed",
@@ -334,7 +348,9 @@ static json_t *json_of(const struct cluster_view *view)
                 "http", n->url, "peers", n->address, "version", answer_text(own, "version"), "sqlite",
                 answer_text(own, "sqlite"), "encryption", n->encryption, "disk", cluster_view_disk(own),
                 "accounts", answer_text(own, "accounts"), "refusal", n->refusal, "start",
-                json_object_get(own, "start"), "history", json_object_get(own, "history")));
+                json_object_get(own, "start"), "history", json_object_get(own, "history"), "preferred_leader",
+                json_object_get(own, "preferred_leader"), "preferred_leader_waits",
+                json_object_get(own, "preferred_leader_waits")));
     }
     return json_pack("{s:I,s:I,s:o,s:O*,s:O*,s:o}", "leader", (json_int_t)view->leader, "term",
                      (json_int_t)view->term, "nodes", nodes, "transaction", transaction, "long_writes",

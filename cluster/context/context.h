@@ -59,6 +59,7 @@ struct context {
     struct member_versions *versions;
     struct sqlite_versions *sqlite_versions;
     struct fitness *fitness;
+    struct preference *preference;
     struct clocks *clocks;
     struct disk_watch *disk_watch;
     struct confirmations *confirmations;

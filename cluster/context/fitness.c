@@ -11,6 +11,7 @@ enum {
     LAGS_AT = 5,
     MEMORY_AT = 6,
     TABLE_AT = 14,
+    PREFERENCE_BYTES = 10, /* after the table */
     LAG_MS = 500,
     /* Disks that hang on the same entry are found within this time, so none of them is taken for fit. */
     HANG_SPREAD_MS = 500,
@@ -70,11 +71,16 @@ unsigned fitness_of(const struct fitness *f, uint64_t id)
 
 void fitness_up(struct fitness *f, uint64_t id)
 {
-    uint8_t body[TABLE_AT + MEMBER_MEMORY_TABLE_MAX] = {(uint8_t)f->own.reasons, [LAGS_AT] = f->own.lags};
+    uint8_t body[TABLE_AT + MEMBER_MEMORY_TABLE_MAX + PREFERENCE_BYTES] = {
+        (uint8_t)f->own.reasons, [LAGS_AT] = f->own.lags};
 
     put_le32(body + 1, f->own.disk_wait_ms);
     put_le64(body + MEMORY_AT, f->context->config->memory_bytes);
     size_t n = TABLE_AT + member_memory_encode(&f->memory, body + TABLE_AT);
+    put_le64(body + n, f->context->config->preferred_leader);
+    n += sizeof(uint64_t);
+    body[n++] = f->own.candidacy.state;
+    body[n++] = f->own.candidacy.connections;
     context_send(f->context, id, PEERS_URGENT, FRAME_FITNESS, body, n);
 }
 
@@ -84,6 +90,17 @@ static void announce_change(struct fitness *f)
         if (f->slots.id[i] != 0) {
             fitness_up(f, f->slots.id[i]);
         }
+    }
+}
+
+/* REST begins with the table of memory. */
+static void read_preference(struct member_fitness *m, struct cursor rest)
+{
+    member_memory_skip(&rest);
+    if (!rest.bad && cursor_left(&rest) >= PREFERENCE_BYTES) {
+        m->preferred_leader = cursor_u64(&rest);
+        m->candidacy.state = cursor_u8(&rest);
+        m->candidacy.connections = cursor_u8(&rest);
     }
 }
 
@@ -97,8 +114,12 @@ int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size
     }
     unsigned i = member_slots_take(&f->slots, f->context->members, from);
     if (i < PEERS_MAX) {
-        f->members[i] =
-            (struct member_fitness){body[0], get_le32(body + 1), n > LAGS_AT && body[LAGS_AT] != 0};
+        f->members[i] = (struct member_fitness){.reasons = body[0],
+                                                .disk_wait_ms = get_le32(body + 1),
+                                                .lags = n > LAGS_AT && body[LAGS_AT] != 0};
+    }
+    if (i < PEERS_MAX && n > TABLE_AT) {
+        read_preference(&f->members[i], cursor_of(body + TABLE_AT, n - TABLE_AT));
     }
     if (n >= TABLE_AT && member_memory_merge(&f->memory, from, get_le64(body + MEMORY_AT),
                                              cursor_of(body + TABLE_AT, n - TABLE_AT))) {
@@ -167,6 +188,14 @@ void fitness_set_disk_wait(struct fitness *f, uint32_t ms)
 {
     if (ms != f->own.disk_wait_ms) {
         f->own.disk_wait_ms = ms;
+        announce_change(f);
+    }
+}
+
+void fitness_set_candidacy(struct fitness *f, struct candidacy candidacy)
+{
+    if (candidacy.state != f->own.candidacy.state || candidacy.connections != f->own.candidacy.connections) {
+        f->own.candidacy = candidacy;
         announce_change(f);
     }
 }

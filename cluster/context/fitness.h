@@ -12,9 +12,9 @@
  * moves in a circle.
  *
  * FRAME_FITNESS, little-endian: u8 reasons, u32 disk_wait_ms, optional u8 lags, optional u64 memory_bytes,
- * optional table of member_memory.h; further bytes are ignored. A node sends it on each new connection, and
- * after each change to the members that have sent one. A member of an older release sends none, and counts as
- * fit.
+ * optional table of member_memory.h, optional u64 preferred_leader with u8 state and u8 connections of struct
+ * candidacy; further bytes are ignored. A node sends it on each new connection, and after each change to the
+ * members that have sent one. A member of an older release sends none, and counts as fit.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_FITNESS_H
@@ -38,10 +38,19 @@ enum unfit_reason {
 /* Marks a member that lags, in the policy's view. It is no reason: it only ranks equally fit successors. */
 enum { FITNESS_LAGS = 256 };
 
+/* What a node that prefers itself as the leader announces (preference.h). An unknown state is not ready. */
+enum candidacy_state { CANDIDACY_NOT_READY = 0, CANDIDACY_READY = 1, CANDIDACY_RESIGNED = 2 };
+struct candidacy {
+    uint8_t state;
+    uint8_t connections; /* to other members */
+};
+
 struct member_fitness {
     unsigned reasons;
-    uint32_t disk_wait_ms; /* see cluster/disk/disk_watch.h */
-    bool lags;             /* true if it applies committed entries late */
+    uint32_t disk_wait_ms;     /* see cluster/disk/disk_watch.h */
+    bool lags;                 /* true if it applies committed entries late */
+    uint64_t preferred_leader; /* the option of another member; 0: none */
+    struct candidacy candidacy;
 };
 
 /* The owner provides the memory, which starts zeroed, and sets the first two fields. */
@@ -67,6 +76,7 @@ struct fitness {
 /* Sets or clears a reason of this node. */
 void fitness_set(struct fitness *f, enum unfit_reason reason, bool applies);
 void fitness_set_disk_wait(struct fitness *f, uint32_t ms);
+void fitness_set_candidacy(struct fitness *f, struct candidacy candidacy);
 /* This node leads at most to the extent of LIMIT, however fit it is. */
 void fitness_limit_claim(struct fitness *f, enum consensus_claim limit);
 void fitness_tick(struct fitness *f); /* call about every 50 ms */

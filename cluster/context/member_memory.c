@@ -73,6 +73,13 @@ size_t member_memory_encode(const struct member_memory *m, uint8_t ret_table[MEM
     return n;
 }
 
+void member_memory_skip(struct cursor *c)
+{
+    size_t rows = cursor_u8(c);
+
+    cursor_bytes(c, rows * ROW_BYTES);
+}
+
 static int save_table(const struct member_memory *m, struct error *e)
 {
     const struct context *c = m->context;

@@ -38,6 +38,8 @@ int member_memory_rewrite(const struct member_memory *m, struct error *e);
 bool member_memory_merge(struct member_memory *m, uint64_t from, uint64_t bytes, struct cursor table);
 /* Returns the length of the table. */
 size_t member_memory_encode(const struct member_memory *m, uint8_t ret_table[MEMBER_MEMORY_TABLE_MAX]);
+/* Moves C past the table at which it points. */
+void member_memory_skip(struct cursor *c);
 /* The least memory of this node, the voters and the standbys, and at most MEMBER_MEMORY_AMPLE. */
 uint64_t member_memory_least(const struct member_memory *m);
 

@@ -23,7 +23,8 @@ struct replica_config {
     const char *advertise; /* this node's current peer address; NULL: the one in the member list */
     const char (*elsewhere)[PEERS_ADDRESS_MAX + 1]; /* kept; as in struct peers_config */
     unsigned elsewhere_count;
-    unsigned voters; /* the wanted number of voters; 0: 3 */
+    unsigned voters;           /* the wanted number of voters; 0: 3 */
+    uint64_t preferred_leader; /* see preference.h; 0: none */
     /* The cluster id derives from it, the member list, FOREIGN_KEYS and INSTRUCTIONS_MAX. NULL selects the
      * name that an existing directory has stored. */
     const char *cluster_name;

@@ -8,9 +8,11 @@
 
 #include "cluster/context/fitness.h"
 #include "cluster/context/handover.h"
+#include "cluster/context/preference.h"
 #include "cluster/context/sqlite_versions.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/integrity/fence.h"
+#include "cluster/requests/long_writes.h"
 
 enum {
     CLOSE_ENTRIES = 1000, /* a log that lacks fewer entries counts as close */
@@ -175,6 +177,25 @@ uint64_t membership_fitter_voter(void *ctx)
     return is_fitter && next->agrees ? next->id : 0;
 }
 
+const char *membership_obstacle(void *ctx, uint64_t id)
+{
+    struct membership *m = membership_of(ctx);
+    const struct context *c = m->context;
+    uint64_t silent_ms = patience_ms(m, false);
+    struct long_write_view writes[LONG_WRITES_MAX];
+
+    if (!policy_may_stay_leader(make_view(m, NULL, silent_ms), id)) {
+        return "it is not a voter, is losing its vote, or its content or its version of SQLite differs";
+    }
+    if (!answers(m, id, silent_ms) || !membership_is_close(m, id) || unfit_reasons(c, id) != 0) {
+        return "it does not keep up with the log";
+    }
+    if (!is_list_current(m) || !consensus_settled(c->consensus) || membership_will_transfer(m)) {
+        return "a change of the members or of the leader is under way";
+    }
+    return long_writes_list(c->long_writes, writes) > 0 ? "a long write is running" : NULL;
+}
+
 static int check_successor(struct membership *m, uint64_t to, struct error *e)
 {
     if (!consensus_is_voter(m->context->consensus, to)) {
@@ -209,6 +230,9 @@ int membership_hand_over(struct membership *m, uint64_t to, struct error *e)
     if (can_transfer && fitness_of(c->fitness, next) > fitness_of(c->fitness, c->id)) {
         return error_set(e, Q_CONFLICT, "node %" PRIu64 " cannot lead now: %s", next,
                          fitness_explain(fitness_of(c->fitness, next)));
+    }
+    if (can_transfer) {
+        preference_resign(c->preference);
     }
     if (!can_transfer || handover_may_begin(c)) {
         return membership_transfer(m, to, e);

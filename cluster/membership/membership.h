@@ -80,11 +80,14 @@ bool membership_is_close(const struct membership *m, uint64_t id);
 uint64_t membership_next_leader(void *ctx);
 /* On any node: policy_next_leader(), if that is fitter than this node (fitness.h); else 0. */
 uint64_t membership_fitter_voter(void *ctx);
+/* The obstacle() of struct preference. */
+const char *membership_obstacle(void *ctx, uint64_t id);
 /* Transfers leadership to member TO; 0: to the next leader, or, if there is none, to the voter with the
  * longest log. Q_CONFLICT: TO does not answer; others as consensus_transfer(). */
 int membership_transfer(struct membership *m, uint64_t to, struct error *e);
 /* The same, but after the grace period of open transactions (handover.h). A failure of that later transfer is
- * only logged. Q_CONFLICT also if the next leader is less fit, so that it would hand leadership back. */
+ * only logged. Q_CONFLICT also if the next leader is less fit, so that it would hand leadership back.
+ * A preferred leader resigns (preference.h). */
 int membership_hand_over(struct membership *m, uint64_t to, struct error *e);
 static inline bool membership_will_transfer(const struct membership *m)
 {

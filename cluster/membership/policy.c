@@ -596,6 +596,13 @@ const struct policy_member *policy_next_leader(const struct policy_view *view)
     return best;
 }
 
+bool policy_may_stay_leader(const struct policy_view *view, uint64_t id)
+{
+    const struct policy_member *m = policy_find(view, id);
+
+    return m != NULL && m->role == ROLE_VOTER && keeps_vote(m) && m->agrees && !m->other_sqlite;
+}
+
 /* True if M has no vote, and should get one when N voters count towards the target. */
 static bool should_vote(const struct policy_view *view, const struct policy_member *m, unsigned n)
 {

@@ -102,6 +102,9 @@ struct policy_step {
 /* For a leader that has committed an entry of its term and has no configuration change under way. */
 void policy_next_step(const struct policy_view *view, struct policy_step *ret_step);
 
+/* True if member ID is a voter that keeps its vote, and whose content and SQLite version allow it to lead. */
+bool policy_may_stay_leader(const struct policy_view *view, uint64_t id);
+
 /* Chooses the next leader for every leadership transfer: an operator's request, a stop, a removal, wrong
  * content, a bad disk, a write that hangs. A candidate is a voter that answers and has a SQLite version that
  * may lead. One that loses its vote only relieves a leader that takes no writes, and ranks as if its disk

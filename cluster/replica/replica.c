@@ -361,7 +361,10 @@ static int dispatch_frame(struct replica *r, uint64_t from, uint8_t type, const 
     case FRAME_REPAIR_ANSWER: return repair_received(&r->repair, from, type, body, n, e);
     case FRAME_DIGEST: return divergence_received(&r->divergence, from, body, n, e);
     case FRAME_SPACE: return capacity_received(&r->capacity, from, body, n, e);
-    case FRAME_FITNESS: return fitness_received(&r->fitness, from, body, n, e);
+    case FRAME_FITNESS:
+        TRY(fitness_received(&r->fitness, from, body, n, e));
+        preference_received(&r->preference, from);
+        return 0;
     case FRAME_CLOCK: return clocks_received(&r->clocks, from, body, n, e);
     case FRAME_LONG_WRITES: return long_writes_received(&r->long_writes, from, body, n, e);
     case FRAME_LIVING: return rivals_received(r->context.peers, from, body, n, e);
@@ -438,6 +441,7 @@ static void on_peer_up(void *ctx, uint64_t id)
     sqlite_versions_up(&r->sqlite_versions, id);
     clocks_report(&r->clocks, id);
     fitness_up(&r->fitness, id); /* else two unfit nodes would each take the other for fit */
+    preference_up(&r->preference, id);
     capacity_on_connected(&r->capacity, id);
     replica_update_writes(r);
     EACH_PART(r, connected, id);
@@ -749,6 +753,16 @@ static void report_foreign_founder(struct context *c)
     consensus_set_foreign_founder(c->consensus, id);
 }
 
+static bool is_ready_to_lead(struct replica *r)
+{
+    const struct context *c = &r->context;
+
+    return applier_position(c->applier)->term == consensus_term(c->consensus) &&
+           requests_why_behind(&r->requests) == NULL && !consensus_recovering(c->consensus) &&
+           !r->fence.raised && !fence_is_catching_up(&r->fence) && !r->divergence.disputed &&
+           !r->divergence.suspect;
+}
+
 void replica_on_tick(void *owner)
 {
     struct replica *r = replica_of(owner);
@@ -762,6 +776,7 @@ void replica_on_tick(void *owner)
     file_watch_tick(&r->file_watch);
     clocks_tick(&r->clocks);
     fitness_tick(&r->fitness);
+    preference_tick(&r->preference, is_ready_to_lead(r));
     requests_tick(&r->requests);
     EACH_PART(r, tick);
     write_lock_poll(&r->write_lock);

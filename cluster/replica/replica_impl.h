@@ -13,6 +13,7 @@
 #include "cluster/context/context.h"
 #include "cluster/context/fitness.h"
 #include "cluster/context/handover.h"
+#include "cluster/context/preference.h"
 #include "cluster/context/sqlite_versions.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/compactor.h"
@@ -65,6 +66,7 @@ struct replica {
     uint8_t logged_version; /* the command version that was logged last */
     struct sqlite_versions sqlite_versions;
     struct fitness fitness;
+    struct preference preference;
     struct clocks clocks;
     struct disk_watch disk_watch;
     struct file_watch file_watch;

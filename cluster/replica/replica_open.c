@@ -797,6 +797,8 @@ static void link_modules(struct replica *r, struct env *env)
     clocks_init(&r->clocks, &r->context);
     r->context.fitness = &r->fitness;
     r->fitness = (struct fitness){.context = &r->context, .fitter_voter = membership_fitter_voter};
+    r->context.preference = &r->preference;
+    r->preference = (struct preference){.context = &r->context, .obstacle = membership_obstacle};
     r->context.disk_watch = &r->disk_watch;
     r->disk_watch = (struct disk_watch){.context = &r->context, .answers = membership_answers};
     r->file_watch.context = &r->context;

@@ -14,6 +14,7 @@ static void member_status(struct replica *r, const struct member *member, struct
     bool self = member->id == r->config.id;
     struct peers_protection now = peers_protection(r->context.peers, member->id);
     uint64_t heard = self ? 0 : peers_last_received_ms(r->context.peers, member->id);
+    const struct member_fitness *announced = self ? NULL : fitness_announced(&r->fitness, member->id);
 
     *to = (struct replica_member){
         .id = member->id,
@@ -27,6 +28,8 @@ static void member_status(struct replica *r, const struct member *member, struct
         .dials_here = peers_can_hear(r->context.peers, member->id),
         .match = consensus_match(r->context.consensus, member->id),
         .disk_full = capacity_member_is_full(&r->capacity, member->id),
+        .has_announced = announced != NULL,
+        .preferred_leader = announced != NULL ? announced->preferred_leader : 0,
         .last_heard_ms = heard ? env_now_ms(r->config.env) - heard : 0,
     };
     memcpy(to->address, member->address, sizeof to->address);
@@ -163,6 +166,8 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->transaction.open = s->transaction.ms != UINT64_MAX;
     s->transaction.waiting = write_lock_waiters(&r->write_lock);
     s->voters = r->config.voters;
+    s->preferred_leader = r->config.preferred_leader;
+    s->preference_obstacle = preference_obstacle(&r->preference);
     s->removed = consensus_removed(r->context.consensus);
     if (operator_log_waits_to_begin(r, &waits)) {
         snprintf(s->waits, sizeof s->waits, "%s", waits.text);

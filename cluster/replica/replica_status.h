@@ -22,6 +22,8 @@ struct replica_member {
     uint64_t changed;             /* index of the last change of WANTED or the address; 0: the first list */
     bool caught_up;               /* on the leader: true if its log lacks only the newest entries */
     bool disk_full;               /* as the member reported it */
+    bool has_announced;           /* true if it is another member, and PREFERRED_LEADER is known */
+    uint64_t preferred_leader;    /* its option; 0: none */
     char encryption[16];          /* of the connection to it: see peers_protection() */
     char proof[16];               /* as above */
     char refusal[ERROR_TEXT_MAX]; /* as above */
@@ -80,6 +82,8 @@ struct replica_status {
     bool sqlite_kept;                    /* true if the built-in SQLite cannot take over */
     bool clock_wrong;                    /* as replica_clock_is_wrong() */
     unsigned voters;                     /* the wanted number of voters */
+    uint64_t preferred_leader;           /* the option; 0: none */
+    const char *preference_obstacle;     /* as preference_obstacle() */
     bool removed;                        /* true if this node was removed from the cluster */
     /* "leader not found: ..." if this node has a new directory, and waits for the other members or has lost
      * its disk (consensus_bootstrap()). On a ready node: why snapshots are blocked. Else "". */

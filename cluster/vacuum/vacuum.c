@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "cluster/context/command_version.h"
+#include "cluster/context/preference.h"
 #include "cluster/membership/membership.h"
 #include "cluster/requests/requests.h"
 
@@ -85,6 +86,9 @@ static void send_report(struct vacuum *v, uint64_t to, uint64_t run, bool begin)
     struct error refused;
     struct buf body;
 
+    if (begin && own->run != run) {
+        preference_set_busy(v->context->preference, true); /* the rewrite may end before the next tick */
+    }
     if (begin && own->run != run && rewrite_begin(&v->rewrite, run, &refused) != 0) {
         node.state = VACUUM_FAILED;
         snprintf(node.why, sizeof node.why, "%s", refused.text);
@@ -350,6 +354,7 @@ static void on_tick(struct replica_part *part)
     struct vacuum *v = vacuum_of(part);
 
     rewrite_tick(&v->rewrite);
+    preference_set_busy(v->context->preference, v->rewrite.step != REWRITE_IDLE);
     uint64_t now = env_now_ms(v->context->env);
     struct error e;
 

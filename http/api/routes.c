@@ -217,7 +217,7 @@ static const struct http_route routes[] = {
      "\"more\":BOOL,\"next\":NAME}`"},
 
     {"/readyz", GET, RIGHT_READY, ready_api_readyz, .help = "say whether the node serves requests",
-     "sync noleader timeout", NULL, "200 or 503, and lines of text that say why", .prefix = true,
+     "sync noleader leader timeout", NULL, "200 or 503, and lines of text that say why", .prefix = true,
      .group = "State of a node"},
     {"/healthz", GET, NEEDS_NOTHING, health_api_healthz, .help = "say that the process runs", NULL, NULL,
      "`ok`; with the header `Quorate-Find-Attempt` also [`running` or "
@@ -369,6 +369,7 @@ static const struct route_parameter parameters[] = {
     {"heartbeat",
      "interval at which a stream of events gets a comment, from `100ms` to `1h`. Default: `15s`"},
     {"key", "only this part of the answer, such as `store.leader`"},
+    {"leader", "answer 503 unless this node leads"},
     {"level",
      "[read level](../DURABILITY.md#read-levels): `none`, `weak`, `linearizable`, `strong`, or `auto` "
      "(`none` on a standby, else `weak`). Default: `weak` for SQL, `linearizable` for keys"},

@@ -74,6 +74,11 @@ const struct condition_row condition_table[CONDITIONS] = {
                                "SQL takes its time from the leader: when another node leads, locks, leases "
                                "and ttl end too early or too late",
                                "set the clock on that machine: timedatectl set-ntp true"},
+    [CONDITION_PREFERRED_LEADER_WRONG] =
+        {"preferred_leader_wrong", "warning", "leader", NULL,
+         "the option preferred-leader differs between the nodes, or names no voter",
+         "leadership may stay far from the clients that write",
+         "set preferred-leader to the id of the same voter on all nodes: docs/run/data-centres.md"},
     [CONDITION_SQLITE_KEPT] = {"sqlite_kept", "warning", "sqlite-kept", NULL,
                                "the built-in SQLite cannot take over",
                                "each change of the schema repeats the attempt, while reads and writes wait",

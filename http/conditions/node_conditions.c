@@ -145,6 +145,32 @@ static void look_at_members(const struct look *l)
     }
 }
 
+static void look_at_preference(const struct look *l)
+{
+    uint64_t preferred = json_tree_number(l->own, "preferred_leader"), differs = 0;
+    const json_t *member;
+    bool is_voter = false;
+    size_t i;
+
+    json_array_foreach(json_object_get(l->own, "members"), i, member)
+    {
+        uint64_t id = json_tree_number(member, "id");
+
+        is_voter = is_voter || (id == preferred && json_tree_flag(member, "voter"));
+        if (json_object_get(member, "preferred_leader") != NULL &&
+            json_tree_number(member, "preferred_leader") != preferred) {
+            differs = id;
+        }
+    }
+    if (preferred != 0 && differs != 0) {
+        ADD(l, CONDITION_PREFERRED_LEADER_WRONG, NULL,
+            "prefers node %" PRIu64 " as the leader, but node %" PRIu64 " does not", preferred, differs);
+    } else if (preferred != 0 && !is_voter && json_tree_flag(l->own, "ready")) {
+        ADD(l, CONDITION_PREFERRED_LEADER_WRONG, NULL,
+            "prefers node %" PRIu64 " as the leader, which is not a voter", preferred);
+    }
+}
+
 /* KEY names the certificate in the status, WHAT in a sentence. */
 static void look_at_certificate(const struct look *l, const char *key, const char *what, const char *cure)
 {
@@ -280,6 +306,7 @@ void node_conditions_find(const json_t *own, json_t *list)
     look_at_data(&l);
     look_at_machine(&l);
     look_at_members(&l);
+    look_at_preference(&l);
     look_at_files(&l);
     look_at_keys(&l);
     look_at_backups(&l);

@@ -150,13 +150,17 @@ void ready_api_readyz(void *ctx, struct http_request *r)
     struct api *api = ctx;
     struct replica_status status;
     char text[LINES_MAX] = READY_NODE "\n";
+    bool must_lead = params_flag(r, "leader");
 
-    if (params_flag(r, "noleader")) {
+    if (params_flag(r, "noleader") && !must_lead) {
         http_respond_text(r, 200, READY_NODE);
         return;
     }
     replica_status(api->config.replica, &status);
     if (put_trouble(&status, text + strlen(text), sizeof text - strlen(text))) {
+        respond(r, 503, text, &status.stuck);
+    } else if (must_lead && status.leader != status.id) {
+        snprintf(text, sizeof text, READY_ALL "\n[-]not the leader: node %" PRIu64 " leads", status.leader);
         respond(r, 503, text, &status.stuck);
     } else if (params_flag(r, "sync")) {
         sync(api, r);

@@ -98,6 +98,9 @@ static void put_members(struct json *j, const struct replica_status *status)
         js_put_string(j, "proof", m->proof);
         js_put_string(j, "refusal", m->refusal);
         js_put_bool(j, "disk_full", m->disk_full);
+        if (m->has_announced) {
+            js_put_unsigned(j, "preferred_leader", m->preferred_leader);
+        }
         js_put_unsigned(j, "match", m->match);
         js_put_unsigned(j, "last_heard_ms", m->last_heard_ms);
         js_end_object(j);
@@ -317,6 +320,10 @@ static void put_facts(struct json *j, const struct api *api, const struct replic
     }
     js_put_bool(j, "sqlite_kept", status->sqlite_kept);
     js_put_bool(j, "clock_wrong", status->clock_wrong);
+    js_put_unsigned(j, "preferred_leader", status->preferred_leader);
+    if (status->preference_obstacle != NULL) {
+        js_put_string(j, "preferred_leader_waits", status->preference_obstacle);
+    }
     js_put_unsigned(j, "term_changes", status->term_changes);
     js_put_unsigned(j, "leader_changes", status->leader_changes);
     js_put_unsigned(j, "time_ms", env_wall_ms(api->config.env));

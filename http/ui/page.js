@@ -228,6 +228,7 @@ function nodeCard(node, rates, leader, digest, troubles) {
     if (q) {
         if (q.state === "leader") fact("Leads in term", q.term);
         else fact("Behind the leader", !leader ? "–" : leader.applied > q.applied ? entries(leader.applied - q.applied) : "nothing", marked("late"));
+        if (q.preferred_leader) fact("Preferred leader", `node ${q.preferred_leader}${q.preferred_leader_waits ? `: ${q.preferred_leader_waits}` : ""}`);
         fact("Writes applied a second", count(rates?.writes ?? null));
         fact("Reads a second", count(rates?.reads ?? null));
         fact(`Digest at index ${count(digest.index)}`, digest.digest.slice(0, 12));

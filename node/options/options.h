@@ -51,6 +51,10 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(voters, "voters", OPTION_NUMBER, "3", 1, 63,                                                           \
       "number of members that vote; further members are standbys",                                           \
       "With 5, the cluster survives the loss of two machines.")                                              \
+    X(preferred_leader, "preferred-leader", OPTION_NUMBER, "0", 0, INT64_MAX,                                \
+      "id of the node that leads while it is healthy, the same on each node; 0: none",                       \
+      "Set it to [keep the leader beside the "                                                               \
+      "writers](../run/data-centres.md#keep-the-leader-beside-the-writers).")                                \
     X(secret_file, "secret-file", OPTION_TEXT, "", 0, 4000,                                                  \
       "file with the secret that all members share (or set QUORATE_SECRET)", "")                             \
     X(secret_file_2, "secret-file-2", OPTION_TEXT, "", 0, 4000,                                              \

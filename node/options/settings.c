@@ -400,6 +400,7 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     s->replica.listen_is_address =
         is_given(o, OPTION_listen) && address_dialable(options_text(o, OPTION_listen), NULL) == 0;
     s->replica.voters = (unsigned)options_number(o, OPTION_voters);
+    s->replica.preferred_leader = (uint64_t)options_number(o, OPTION_preferred_leader);
     s->replaces = (uint64_t)options_number(o, OPTION_replace);
     s->replica.adopt_sqlite = options_number(o, OPTION_adopt_sqlite) != 0;
     int64_t max_version = options_number(o, OPTION_max_rules);

@@ -19,6 +19,7 @@
     X(CONFLICT, "conflicting entries truncated")                                                             \
     X(PENDING, "leader change with pending writes")                                                          \
     X(FORWARD_UNKNOWN, "forwarded write with an unknown outcome")                                            \
+    X(PREFERRED, "transfer to the preferred leader")                                                         \
     X(WRITE_UNKNOWN, "leader's own write with an unknown outcome")                                           \
     X(ROUND_FAILED, "read index round failed")                                                               \
     X(LEASE_OUTVOTED, "read lease held while a later term had a candidate")                                  \

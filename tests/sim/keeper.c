@@ -298,6 +298,8 @@ static void on_said(void *ctx, struct group_node *node, const char *line)
     } else if (begins(line, "compacted ")) {
         coverage_path(k->coverage, PATH_COMPACTED);
         keeper_of(k, node)->compacted_us = now_of(k);
+    } else if (begins(line, "transfer_begun ") && strstr(line, "because=preferred") != NULL) {
+        coverage_path(k->coverage, PATH_PREFERRED);
     } else if (begins(line, "log_repair_waits ") && strstr(line, "snapshot") != NULL) {
         coverage_path(k->coverage, PATH_NEEDS_SNAPSHOT);
     } else if (begins(line, "vacuum_started")) {

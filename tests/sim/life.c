@@ -290,6 +290,10 @@ static void tune(struct group_node *node, struct replica_config *config)
     config->transaction_timeout_ms = config->transaction_turn_ms * 3;
     config->transactions = life->swarm.deferred ? STREAM_BEGINS_DEFERRED : STREAM_BEGINS_EXCLUSIVE;
     config->transaction_bytes = life->swarm.transaction_bytes;
+    config->preferred_leader = life->swarm.preferred;
+    if (life->swarm.disagrees && (node->id + node->boots) % 3 == 0) {
+        config->preferred_leader = node->boots % 4;
+    }
     sizes_draw(life->swarm.seed, node, config);
     if (life->swarm.seed % 4 == 1) { /* on both sides of MEMBER_MEMORY_AMPLE, and another after each start */
         config->memory_bytes = (4 + (node->id + node->boots) % 3) << 28;

@@ -89,6 +89,15 @@ static void draw_half_dead(struct swarm *s)
     }
 }
 
+static void draw_preference(struct swarm *s)
+{
+    struct rng rng;
+
+    rng_init(&rng, s->seed ^ UINT64_C(0x50524546));
+    s->preferred = one_in(&rng, 3) ? (unsigned)rng_between(&rng, 1, s->nodes > 3 ? s->nodes : 3) : 0;
+    s->disagrees = s->preferred != 0 && one_in(&rng, 4);
+}
+
 void swarm_draw(struct swarm *s, uint64_t seed)
 {
     struct rng rng;
@@ -129,6 +138,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
         s->faults |= UINT32_C(1) << FAULT_FLIP;
     }
     draw_half_dead(s);
+    draw_preference(s);
 }
 
 void swarm_draw_long_writes(struct swarm *s)
@@ -166,5 +176,8 @@ void swarm_print(const struct swarm *s)
                s->has_default_lock_limit ? "the default" : "a chosen", s->calm_us / 1000000);
     }
     fputs(s->leases ? "; read leases" : "", stdout);
+    if (s->preferred != 0) {
+        printf("; %s prefer node %u", s->disagrees ? "most" : "all", s->preferred);
+    }
     puts(s->deferred ? "; BEGIN is deferred" : "");
 }

@@ -36,6 +36,8 @@ struct swarm {
     uint64_t
         member_request_us; /* between two requests of the operator about who is a member; 0: there is none */
     unsigned voters;       /* how many are to vote */
+    unsigned preferred;    /* the id in the option preferred-leader; 0: none */
+    bool disagrees;        /* at some starts a node prefers another one */
     bool ruthless;         /* any number of copies may be damaged: nodes must refuse, and never lie */
 };
 

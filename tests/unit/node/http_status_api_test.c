@@ -240,6 +240,23 @@ API_TEST(readyz_says_what_is_missing)
     expect(get(w, "/readyz?noleader"), 200, "[+]node ok\n");
 }
 
+API_TEST(readyz_with_leader_passes_only_on_a_leader_that_is_ready)
+{
+    struct replica_status *s = &w->replica.status;
+
+    s->leader = s->id;
+    assert_int_equal(get(w, "/readyz?leader").status, 200);
+    s->ready = false;
+    assert_int_equal(get(w, "/readyz?leader").status, 503);
+
+    s->ready = s->members[1].reachable = true;
+    s->leader = 2;
+    assert_int_equal(get(w, "/readyz").status, 200);
+    expect_part(get(w, "/readyz?leader"), 503, "[-]not the leader: node 2 leads");
+    assert_int_equal(get(w, "/readyz?leader&sync").status, 503);
+    assert_int_equal(get(w, "/readyz?leader&noleader").status, 503);
+}
+
 API_TEST(readyz_sync_waits_until_this_node_has_caught_up)
 {
     ask(w, "PUT", "/v1/kv/ns/k", "", "v");
