@@ -8,7 +8,7 @@
 /* No module sets or clears it. */
 #define UNFIT_OTHERWISE ((enum unfit_reason)128)
 
-enum { PREFERRED_ID = 3, SOON_MS = 10000 };
+enum { PREFERRED_ID = 3, SOON_MS = 10000, LATER_MS = 20000 };
 
 static uint64_t options[GROUP_MAX]; /* of each machine, for its next start */
 static struct group_node *const preferred = &cluster.nodes[PREFERRED_ID - 1];
@@ -69,7 +69,7 @@ static void crash_and_restart(void)
 
 static void expect_to_wait_because(const char *word)
 {
-    assert_false(leads_within_ms(2 * SOON_MS));
+    assert_false(leads_within_ms(LATER_MS));
     assert_says(status_of(cluster_leader()).preference_obstacle, word);
 }
 
@@ -233,7 +233,7 @@ CLUSTER_TEST(a_transfer_by_the_operator_holds_for_ten_minutes, set_up_leading)
 
     assert_false(leads_within_ms(PREFERENCE_RESIGNED_MS - SOON_MS));
     assert_says(status_of(cluster_leader()).preference_obstacle, "on request");
-    assert_true(leads_within_ms(2 * SOON_MS));
+    assert_true(leads_within_ms(LATER_MS));
 }
 
 static void ignore_vacuum(struct vacuum_wait *wait, const struct error *failed)
@@ -263,7 +263,7 @@ CLUSTER_TEST(a_transaction_that_stays_open_postpones_the_transfer_and_commits, s
 
     assert_int_equal(cluster_said(leader, "transfer_postponed", NULL), 1);
     assert_int_equal(run(&s, leader, "COMMIT"), 0);
-    assert_true(leads_within_ms(2 * SOON_MS));
+    assert_true(leads_within_ms(LATER_MS));
 }
 
 static enum long_write_stage in_trial(struct long_write *w)

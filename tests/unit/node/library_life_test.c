@@ -114,6 +114,8 @@ STARTED_TEST(the_status_has_the_figures_of_the_start)
     assert_true(status->start_ready_ms > 0);
     assert_int_equal(status->start_replayed_entries, 0);
     assert_false(status->start_after_crash);
+    assert_int_equal(status->preferred_leader, 0);
+    assert_string_equal(status->preferred_leader_waits, "");
     quorate_status_free(status);
 }
 
