@@ -56,6 +56,8 @@ struct batcher {
     struct list batches; /* struct batcher_batch, by index; those of lost terms may be among the others */
     uint64_t queued_bytes, queued_commands;
     uint64_t last_time_ms;
+    uint64_t encoded_term;              /* of the last batch */
+    uint8_t encoded_version;            /* its command version */
     uint64_t pinned_index, pinned_term; /* of the last batch that named the pinned SQLite */
     uint64_t conditions_index;          /* the applied index when CONDITIONS were set */
     uint64_t lost_term_ms;              /* when the grace period began; 0: there is no batch of a lost term */
@@ -516,6 +518,8 @@ static void encode_batch(struct batcher *b, const struct store_position *positio
         batch.time_ms = batch.time_ms > last_ms ? batch.time_ms : last_ms;
     }
     b->last_time_ms = batch.time_ms;
+    b->encoded_term = batch.term;
+    b->encoded_version = batch.command_version;
     memcpy(batch.digest, position->digest, sizeof batch.digest);
     env_random(b->config.env, batch.seed, sizeof batch.seed);
     buf_clear(&b->payload);
@@ -805,6 +809,10 @@ uint64_t batcher_poll(struct batcher *b)
     position.command_version = b->conditions.command_version > position.command_version
                                    ? b->conditions.command_version
                                    : position.command_version;
+    /* The version never falls behind a pending entry. A batch of an older one would not name the lease. */
+    if (b->encoded_term == consensus_term(consensus) && b->encoded_version > position.command_version) {
+        position.command_version = b->encoded_version;
+    }
     if (b->running != NULL && !runs_at_end_of_log(b)) {
         batcher_stop_run(b);
     }

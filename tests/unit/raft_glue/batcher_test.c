@@ -472,6 +472,17 @@ BATCHER_TEST(an_entry_has_the_rules_of_all_members_or_later_ones_in_force)
     assert_int_equal(batch_at(s, 2).command_version, COMMAND_VERSION_2);
 }
 
+BATCHER_TEST(the_command_version_does_not_fall_behind_a_pending_entry)
+{
+    batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_6});
+    submit(s, 1);
+
+    batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_5});
+    submit(s, 1);
+
+    assert_int_equal(batch_at(s, 2).command_version, COMMAND_VERSION_6);
+}
+
 BATCHER_TEST(a_halted_batcher_writes_no_entry)
 {
     assert_int_equal(push(s, 0, NULL), 0);
