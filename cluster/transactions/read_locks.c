@@ -133,20 +133,24 @@ static void learn(struct read_locks *l, const struct read_lock_owner *owner)
 }
 
 /* A transaction that has failed counts, too: its conflict may be the one that the queue prevents. */
-static void learn_partners(struct read_locks *l, const struct read_lock_owner *owner, bool committed)
+static void learn_order(struct read_locks *l, const struct read_lock_owner *owner, bool committed)
 {
-    for (unsigned i = 0; i < owner->tables; i++) {
-        unsigned slot = owner->written[i] % READ_LOCKS_SLOTS;
+    uint64_t later = 0;
 
-        if ((owner->inserted & row_ids_bit(owner->written[i])) == 0) {
+    for (unsigned i = owner->tables; i-- > 0;) {
+        unsigned slot = owner->written[i] % READ_LOCKS_SLOTS;
+        uint64_t table = row_ids_bit(owner->written[i]);
+
+        if ((owner->inserted & table) == 0) {
             continue;
         }
         if (owner->needs_order) {
-            l->partners[slot] |= owner->inserted;
+            l->followers[slot] |= later;
             l->order_credit[slot] = CREDIT_FULL;
         } else if (committed && l->order_credit[slot] > 0 && --l->order_credit[slot] == 0) {
-            l->partners[slot] = 0;
+            l->followers[slot] = 0;
         }
+        later |= table;
     }
 }
 
@@ -260,16 +264,24 @@ static void leave_queue(struct read_lock_owner *owner)
     }
 }
 
+/* True if EARLIER would get the higher id in TABLE, and the lower one in one of OTHER_TABLES. */
+static bool would_cross(const struct read_lock_owner *earlier, uint64_t table, uint64_t other_tables)
+{
+    return ((earlier->inserted | earlier->expected) & ~earlier->has_ids & table) != 0 &&
+           (earlier->inserted & other_tables) != 0;
+}
+
 /* OWNER inserts into TABLE next. OVERDUE is an idle transaction that loses its place. Returns false if OWNER
  * must wait. */
 static bool pass_queue(struct read_locks *l, struct read_lock_owner *owner, uint32_t table,
                        const struct read_lock_owner *overdue)
 {
-    uint64_t partners = l->partners[table % READ_LOCKS_SLOTS];
+    unsigned slot = table % READ_LOCKS_SLOTS;
 
-    if (partners == 0) {
+    if (l->order_credit[slot] == 0) {
         return true;
     }
+    owner->expected |= l->followers[slot];
     if (owner->queued.next == NULL) {
         list_push(&l->insert_queue, &owner->queued);
     }
@@ -282,7 +294,7 @@ static bool pass_queue(struct read_locks *l, struct read_lock_owner *owner, uint
         }
         if (earlier == overdue) {
             leave_queue(earlier);
-        } else if ((earlier->inserted & partners) != 0 && (earlier->has_ids & row_ids_bit(table)) == 0 &&
+        } else if (would_cross(earlier, row_ids_bit(table), owner->inserted | owner->expected) &&
                    begin_wait(l, owner, earlier)) {
             owner->waits_in_queue = true;
             return false;
@@ -394,7 +406,7 @@ bool read_locks_release(struct read_locks *l, struct read_lock_owner *owner, boo
     if (committed) {
         learn(l, owner);
     }
-    learn_partners(l, owner, committed);
+    learn_order(l, owner, committed);
     for (struct read_lock *lock = owner->lock; lock < owner->lock + owner->locks; lock++) {
         uint64_t *written_at = &l->written_at[lock->key % READ_LOCKS_SLOTS];
 

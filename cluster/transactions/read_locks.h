@@ -12,10 +12,11 @@
  *     table with a `<`, as Optuna does. That needs row ids in the order of commits.
  * A deferred transaction locks the reads that predictor.h names.
  *
- * Transactions that NEED_ORDER conflict unless their row ids are in the same order in all their tables.
- * Tables into which such a transaction has recently inserted are *partners*. A transaction joins the *insert
- * queue* at its first INSERT into such a table. Each INSERT then waits for the earlier transactions in the
- * queue that use a partner of its table, until they have inserted into that table, too, or have reached their
+ * Transactions that NEED_ORDER conflict unless their row ids are in the same order in all their tables. The
+ * leader remembers the order in which they use these tables. A transaction joins the *insert queue* at its
+ * first INSERT into such a table. An INSERT waits for an earlier transaction in the queue if that one is
+ * expected to insert into the same table, and has inserted into a table that the waiter has used or is
+ * expected to use. The wait ends when the earlier one has inserted into this table, or has reached its
  * COMMIT.
  *
  * A transaction continues without the lock if waiting would deadlock, or if it has waited READ_LOCKS_ALL_MS
@@ -57,6 +58,7 @@ struct read_lock_owner {
     uint64_t ranked;         /* the tables in which it ranks rows, as a set (row_ids.h) */
     uint64_t inserted;       /* the tables into which it inserts, as a set */
     uint64_t has_ids;        /* those of INSERTED whose INSERT has run */
+    uint64_t expected;       /* the tables that have recently followed those of INSERTED */
     struct list queued;      /* in the insert queue; zeroed if it is not */
     bool waits_in_queue;     /* true if WAITS_FOR is ahead of it in the insert queue */
     const uint8_t *waits_at; /* the rank credit of the table whose lock it waits for, or NULL */
@@ -80,10 +82,9 @@ struct read_locks {
         uint8_t credit; /* the text stays locked for this many commits without a write to TABLE */
         bool inserts, sums, ranks;
     } history[READ_LOCKS_SLOTS];
-    uint8_t rank_credit[READ_LOCKS_SLOTS]; /* for each table, as are the next two */
-    uint8_t
-        order_credit[READ_LOCKS_SLOTS];  /* it keeps its partners for this many commits that need no order */
-    uint64_t partners[READ_LOCKS_SLOTS]; /* as a set, with the table itself; 0: its INSERTs do not queue */
+    uint8_t rank_credit[READ_LOCKS_SLOTS];  /* for each table, as are the next two */
+    uint8_t order_credit[READ_LOCKS_SLOTS]; /* its INSERTs queue until so many commits need no order */
+    uint64_t followers[READ_LOCKS_SLOTS];   /* the tables that transactions have used after it */
     struct list waiting, insert_queue;
 };
 

@@ -124,14 +124,20 @@ TEST_CASE(a_deferred_transaction_waits_for_a_lock_and_then_needs_the_commit_of_i
 #define ADD_GROUP "INSERT INTO team DEFAULT VALUES"
 #define ADD_LOG   "INSERT INTO log DEFAULT VALUES"
 
-/* The leader has seen a transaction that needs its ids in both tables in one order. */
-static void reset_with_partners(void)
+static void commit_needing_order(const char *sql)
 {
     struct read_lock_owner owner = {.needs_order = true};
 
-    reset();
-    assert_true(may_run(&owner, ADD_GROUP ";" ADD_LOG, 0));
+    assert_true(may_run(&owner, sql, 0));
     read_locks_release(&locks, &owner, true, 1);
+}
+
+/* The leader has seen transactions that use the two tables in both orders. */
+static void reset_with_both_orders(void)
+{
+    reset();
+    commit_needing_order(ADD_GROUP ";" ADD_LOG);
+    commit_needing_order(ADD_LOG ";" ADD_GROUP);
 }
 
 /* Returns true if a waiter was woken. */
@@ -143,7 +149,7 @@ static bool run_now(struct read_lock_owner *owner, const char *sql)
 
 TEST_CASE(an_insert_waits_only_until_the_earlier_transaction_has_inserted_into_its_table)
 {
-    reset_with_partners();
+    reset_with_both_orders();
     run_now(&a, ADD_GROUP);
     run_now(&b, ADD_GROUP);
 
@@ -155,7 +161,7 @@ TEST_CASE(an_insert_waits_only_until_the_earlier_transaction_has_inserted_into_i
 
 TEST_CASE(a_transaction_with_the_opposite_order_of_tables_waits_before_its_first_insert)
 {
-    reset_with_partners();
+    reset_with_both_orders();
     run_now(&a, ADD_GROUP);
 
     assert_false(may_run(&b, ADD_LOG, 0));
@@ -164,9 +170,18 @@ TEST_CASE(a_transaction_with_the_opposite_order_of_tables_waits_before_its_first
     assert_true(may_run(&b, ADD_LOG, 0));
 }
 
+TEST_CASE(an_insert_into_another_table_does_not_wait_if_all_transactions_use_one_order)
+{
+    reset();
+    commit_needing_order(ADD_GROUP ";" ADD_LOG);
+    run_now(&a, ADD_GROUP);
+
+    assert_true(may_run(&b, ADD_LOG, 0));
+}
+
 TEST_CASE(a_transaction_that_reaches_its_commit_leaves_the_insert_queue)
 {
-    reset_with_partners();
+    reset_with_both_orders();
     run_now(&a, ADD_GROUP);
     assert_false(may_run(&b, ADD_LOG, 0));
 
@@ -179,7 +194,7 @@ TEST_CASE(an_idle_transaction_loses_its_place_in_the_insert_queue)
 {
     struct read_lock_owner c = {.ranked = 0};
 
-    reset_with_partners();
+    reset_with_both_orders();
     run_now(&a, ADD_GROUP);
     assert_false(may_run(&b, ADD_LOG, 0));
     assert_false(may_run(&b, ADD_LOG, READ_LOCKS_LONG_HOLDER_MS - 1));
@@ -190,9 +205,9 @@ TEST_CASE(an_idle_transaction_loses_its_place_in_the_insert_queue)
     assert_true(may_run(&c, ADD_LOG, READ_LOCKS_LONG_HOLDER_MS));
 }
 
-TEST_CASE(tables_stop_being_partners_when_no_transaction_needs_their_order)
+TEST_CASE(inserts_stop_queueing_when_no_transaction_needs_their_order)
 {
-    reset_with_partners();
+    reset_with_both_orders();
     for (unsigned i = 0; i < UINT8_MAX; i++) {
         commit_alone(ADD_GROUP ";" ADD_LOG);
     }
