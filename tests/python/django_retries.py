@@ -205,6 +205,16 @@ class Requests(Retries):
         self.serve(transaction.non_atomic_requests(awaited))
         self.assertEqual(Client().get("/").status_code, 200)
 
+    def test_a_view_that_rolls_back_only_with_atomic_requests_stores_nothing(self):
+        def view(request):
+            self.work()
+            if connection.settings_dict["ATOMIC_REQUESTS"]:  # as REST framework does after an exception
+                transaction.set_rollback(True)
+            return JsonResponse(connection.savepoint_ids, safe=False, status=400)
+        self.serve(view)
+        self.assertEqual(Client().get("/").json(), [])
+        self.assertEqual(self.stored(), [])
+
     def test_the_middleware_must_be_the_last(self):
         with override_settings(MIDDLEWARE=MIDDLEWARE[::-1]):
             self.assertRaisesRegex(ImproperlyConfigured, "last", Client().get, "/")

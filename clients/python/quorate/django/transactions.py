@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from django.core.exceptions import ImproperlyConfigured
-from django.db import DEFAULT_DB_ALIAS, transaction
+from django.db import DEFAULT_DB_ALIAS, connections, transaction
 from django.utils.decorators import sync_and_async_middleware
 
 from ..connection import ATTEMPTS, retry
@@ -62,6 +62,15 @@ def _transacting(view: View) -> View:
     return call
 
 
+def _without_atomic(view: View) -> View:
+    """Its atomic() would be a savepoint, at the cost of two round trips."""
+    def call(*arguments: Any, **named: Any) -> Any:
+        return view(*arguments, **named)
+
+    setattr(call, "_non_atomic_requests", {*getattr(view, "_non_atomic_requests", ()), DEFAULT_DB_ALIAS})
+    return call
+
+
 @sync_and_async_middleware
 def transact_requests(get_response: Any) -> Any:
     """Middleware that runs each view in transact(), on the default database.
@@ -72,6 +81,8 @@ def transact_requests(get_response: Any) -> Any:
     handler: Any = getattr(getattr(get_response, "__wrapped__", None), "__self__", None)
     if not hasattr(handler, "make_view_atomic"):
         raise ImproperlyConfigured('"quorate.django.transact_requests" must be the last entry of settings.MIDDLEWARE')
+    # REST framework turns an exception into a response inside the view, and rolls back only with this setting.
+    connections[DEFAULT_DB_ALIAS].settings_dict["ATOMIC_REQUESTS"] = True
     make_atomic = handler.make_view_atomic
 
     def make_view_atomic(view: View) -> Any:
@@ -79,7 +90,7 @@ def transact_requests(get_response: Any) -> Any:
             return make_atomic(view)
         if asyncio.iscoroutinefunction(view):
             raise RuntimeError("transact_requests cannot run an async view in a transaction: decorate the view with transaction.non_atomic_requests")
-        return _transacting(make_atomic(view))
+        return _transacting(make_atomic(_without_atomic(view)))
 
     handler.make_view_atomic = make_view_atomic
     return get_response
