@@ -11,4 +11,8 @@ set_target_properties(quorate_file PROPERTIES PREFIX "" SUFFIX "" OUTPUT_NAME ${
 target_compile_definitions(quorate_file PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate_file PRIVATE quorate_clients quorate_warnings)
 target_link_options(quorate_file PRIVATE -Wl,--as-needed,--exclude-libs=ALL,-z,nodelete)
-configure_file(file/preload.cjs ${PROJECT_BINARY_DIR}/lib/quorate/preload.cjs COPYONLY)
+# With a soname, a program under `quorate run` can load it as an extension without knowing its folder.
+target_link_options(quorate_file PRIVATE -Wl,-soname,${library})
+foreach(script preload.cjs preload.rb)
+    configure_file(file/${script} ${PROJECT_BINARY_DIR}/lib/quorate/${script} COPYONLY)
+endforeach()

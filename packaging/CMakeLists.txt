@@ -40,7 +40,8 @@ if(QUORATE_PROGRAMS)
     install(TARGETS quorated COMPONENT server)
     install(TARGETS quorate COMPONENT client)
     install(TARGETS quorate_file DESTINATION lib/quorate COMPONENT client)
-    install(FILES ${PROJECT_SOURCE_DIR}/clients/file/preload.cjs DESTINATION lib/quorate COMPONENT client)
+    install(FILES ${PROJECT_SOURCE_DIR}/clients/file/preload.cjs ${PROJECT_SOURCE_DIR}/clients/file/preload.rb
+        DESTINATION lib/quorate COMPONENT client)
     install_unit(quorated /etc/quorate quorate no "Quorate node")
     install_unit(quorated@ /etc/quorate/%i quorate-%i yes "Quorate node of the database %i")
     # The pages that messages name, with the files that they link to. Either package can be installed alone.

@@ -80,19 +80,32 @@ int run_execute(const char *const *words, struct error *e)
     return error_errno(e, errno, "cannot run %s", words[0]);
 }
 
-/* Adds a --require of preload.cjs, which lies beside LIBRARY, to NODE_OPTIONS. It goes first, because the
- * user's own --require may open a database. A missing script is skipped, or Node.js would not start. If a
- * child replaces NODE_OPTIONS, clients/file/entry.c adds the --require again. */
-static void preload_in_node(const char *library)
+/* Sets VARIABLE to the FLAG with which an interpreter loads the script NAME, which lies beside LIBRARY.
+ * clients/file/entry.c puts it first among the interpreter's options, because the user's own may open a
+ * database. Returns false for a missing script, with which the interpreter would not start. */
+static bool name_script(const char *variable, const char *flag, const char *library, const char *name)
 {
-    const char *before = args_variable("NODE_OPTIONS");
     char script[PATH_MAX + 100];
 
-    snprintf(script, sizeof script, "%.*s/preload.cjs", (int)(strrchr(library, '/') - library), library);
-    if (access(script, R_OK) == 0 && strchr(script, '"') == NULL) {
-        set_variable("QUORATE_FILE_NODE_OPTION", "--require %s", script);
-        set_variable("NODE_OPTIONS", "--require %s %s", script, before != NULL ? before : "");
+    snprintf(script, sizeof script, "%.*s/%s", (int)(strrchr(library, '/') - library), library, name);
+    if (access(script, R_OK) != 0 || strchr(script, '"') != NULL) {
+        return false;
     }
+    set_variable(variable, "%s%s", flag, script);
+    return true;
+}
+
+/* Packages of Node.js and Ruby can have their own SQLite, which only a script reaches. RUBYOPT is left to
+ * the library, so that other implementations of Ruby do not get it. */
+static void preload_scripts(const char *library)
+{
+    const char *before = args_variable("NODE_OPTIONS");
+
+    if (name_script("QUORATE_FILE_NODE_OPTION", "--require ", library, "preload.cjs")) {
+        set_variable("NODE_OPTIONS", "%s %s", getenv("QUORATE_FILE_NODE_OPTION"),
+                     before != NULL ? before : "");
+    }
+    name_script("QUORATE_FILE_RUBY_OPTION", "-r", library, "preload.rb");
 }
 
 static int run_program(const struct args *a, struct error *e)
@@ -108,7 +121,7 @@ static int run_program(const struct args *a, struct error *e)
     TRY(run_pass_settings(a, &endpoints, e));
     set_variable("QUORATE_FILE_TELLS_LOCAL", "%d", !args_flag(a, "local-ok"));
     set_variable("LD_PRELOAD", "%s%s%s", before != NULL ? before : "", before != NULL ? ":" : "", library);
-    preload_in_node(library);
+    preload_scripts(library);
     const char **words = memory_or_end(calloc(a->word_count + 1, sizeof *words));
     memcpy((void *)words, (const void *)a->words, a->word_count * sizeof *words);
     int rv = run_execute(words, e);
@@ -132,9 +145,9 @@ const struct command run_commands[] = {
      "quorate run -- sqlite3 shop.db\n"
      "Where the program or its children open a file of `quorate file link`, they use the cluster. Their\n"
      "other databases stay local. The exit status is the program's.\n"
-     "It reaches programs that use the system's libsqlite3.so.0, and Node.js with better-sqlite3 or libsql.\n"
-     "Others with their own SQLite report \"file is not a database\": most in Go and Rust, and Rails with\n"
-     "the usual gem sqlite3. See docs/use/files.md.\n",
+     "It reaches programs that use the system's libsqlite3.so.0, Ruby and Rails with the gem sqlite3, and\n"
+     "Node.js with better-sqlite3 or libsql. Others with their own SQLite, such as most in Go and Rust,\n"
+     "report \"file is not a database\". See docs/use/files.md.\n",
      COMMAND_OPTIONS(options), .words_min = 1, .words_max = UINT_MAX, .run = run_program},
     {.name = NULL},
 };

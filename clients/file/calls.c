@@ -1,12 +1,14 @@
 #include "clients/file/calls.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "backup/s3/libcurl.h"
 #include "base/base64.h"
@@ -190,8 +192,15 @@ static int attempt(struct calls *c, const char *target, uint64_t timeout_ms, str
     if (code != CURLE_OK) {
         curl->easy_getinfo(c->easy, CURLINFO_PRETRANSFER_TIME_T, &sent_us);
         enum error_code cause = sent_us == 0 && code != CURLE_OPERATION_TIMEDOUT ? Q_NO_LEADER : Q_UNKNOWN;
-        return error_set(e, is_wrong_setting(code) ? Q_INVALID : cause, "%s: %s",
-                         address_of(s->node[c->node]), curl->easy_strerror(code));
+        error_set(e, is_wrong_setting(code) ? Q_INVALID : cause, "%s: %s", address_of(s->node[c->node]),
+                  curl->easy_strerror(code));
+        /* The workers of a server often run as another user than the one that has started it. */
+        if (s->ca_file != NULL && is_wrong_setting(code) && eaccess(s->ca_file, R_OK) != 0) {
+            error_errno(e, errno, "user %u cannot read the CA certificate %s", (unsigned)geteuid(),
+                        s->ca_file);
+            e->code = Q_INVALID;
+        }
+        return (int)e->code;
     }
     last_node = (int)c->node;
     curl->easy_getinfo(c->easy, CURLINFO_RESPONSE_CODE, &status);

@@ -11,14 +11,10 @@
 #include <sqlite3ext.h>
 
 #include "base/object.h"
+#include "clients/file/report.h"
 #include "clients/file/vfs.h"
 
 enum { OLDEST_SQLITE = 3031000, FIRST_WITH_FILE_OBJECT = 3032000 };
-
-static void report(const char *name, const struct error *e)
-{
-    fprintf(stderr, "quorate: file %s: %s\n", name, e->text);
-}
 
 /* Keeps the library that contains ADDRESS loaded. Node.js unloads a package when its last worker ends. If its
  * SQLite were loaded again at the same address, vfs_install() would wrongly consider it patched. */
@@ -43,7 +39,8 @@ int sqlite3_extension_init(UNUSED sqlite3 *db, char **ret_error, const sqlite3_a
     if (api->libversion_number() < OLDEST_SQLITE ||
         !vfs_install(&(struct vfs_host){
             api->vfs_find, api->db_config, api->exec, api->mprintf, api->uri_parameter, api->filename_journal,
-            api->filename_wal, has_file_object ? api->database_file_object : NULL, .report = report})) {
+            api->filename_wal, has_file_object ? api->database_file_object : NULL, api->get_autocommit,
+            api->next_stmt, api->stmt_busy, api->stmt_readonly, .report = report_error})) {
         *ret_error = api->mprintf("quorate: needs SQLite 3.31 or later, and at most 8 copies of it");
         return SQLITE_ERROR;
     }
@@ -53,20 +50,23 @@ int sqlite3_extension_init(UNUSED sqlite3 *db, char **ret_error, const sqlite3_a
 
 #define FIND(library, name) ((__typeof__(name) *)dlsym(library, #name))
 
-/* `quorate run` puts "--require .../preload.cjs" first in NODE_OPTIONS, but npm scripts often replace that
- * variable. This function puts the option back before Node.js reads it. It does nothing in other programs,
- * where setenv() might not be libc's: bash defines its own. */
-static void restore_node_option(void)
+/* Puts the option that loads a script of `quorate run`, from the variable OURS, first in the variable
+ * THEIRS, before the interpreter reads it. A parent may have replaced THEIRS, as npm scripts often do. Does
+ * nothing unless the program exports the interpreter's SYMBOL: in other programs setenv() might not be
+ * libc's, since bash defines its own. */
+static void put_option_first(const char *ours, const char *theirs, const char *symbol)
 {
-    const char *ours = getenv("QUORATE_FILE_NODE_OPTION"), *options = getenv("NODE_OPTIONS");
+    const char *option = getenv(ours), *options = getenv(theirs);
     char *both;
 
-    if (ours == NULL || (options != NULL && strncmp(options, ours, strlen(ours)) == 0) ||
-        dlsym(RTLD_DEFAULT, "node_module_register") == NULL) {
+    if (option == NULL || (options != NULL && strncmp(options, option, strlen(option)) == 0)) {
         return;
     }
-    if (asprintf(&both, "%s %s", ours, options != NULL ? options : "") >= 0) {
-        setenv("NODE_OPTIONS", both, 1);
+    if (dlsym(RTLD_DEFAULT, symbol) == NULL) {
+        /* Clear the dynamic loader's error, so that the program's own dlerror() does not return it. */
+        dlerror();
+    } else if (asprintf(&both, "%s %s", option, options != NULL ? options : "") >= 0) {
+        setenv(theirs, both, 1);
         free(both);
     }
 }
@@ -80,7 +80,8 @@ static bool is_usable(void *sqlite, const struct vfs_host *h)
     return version != NULL && version() >= OLDEST_SQLITE && FIND(sqlite, sqlite3_config) != NULL &&
            FIND(sqlite, sqlite3_shutdown) != NULL && h->vfs_find != NULL && h->db_config != NULL &&
            h->exec != NULL && h->mprintf != NULL && h->uri_parameter != NULL && h->filename_journal != NULL &&
-           h->filename_wal != NULL;
+           h->filename_wal != NULL && h->get_autocommit != NULL && h->next_stmt != NULL &&
+           h->stmt_busy != NULL && h->stmt_readonly != NULL;
 }
 
 /* Installs the VFS when the library is preloaded. Loads SQLite if necessary; a program that loads it later
@@ -95,7 +96,8 @@ __attribute__((constructor)) static void enter_preloaded(void)
     if (preloaded == NULL || strstr(preloaded, QUORATE_FILE_LIBRARY) == NULL) {
         return;
     }
-    restore_node_option();
+    put_option_first("QUORATE_FILE_NODE_OPTION", "NODE_OPTIONS", "node_module_register");
+    put_option_first("QUORATE_FILE_RUBY_OPTION", "RUBYOPT", "ruby_options");
     /* Load libsqlite3 only if the program exports no SQLite, because the internal calls of a second copy
      * would bind to the first. */
     if (FIND(sqlite, sqlite3_initialize) == NULL && FIND(sqlite, sqlite3_vfs_find) == NULL) {
@@ -109,7 +111,11 @@ __attribute__((constructor)) static void enter_preloaded(void)
                             FIND(sqlite, sqlite3_filename_journal),
                             FIND(sqlite, sqlite3_filename_wal),
                             FIND(sqlite, sqlite3_database_file_object),
-                            .report = report};
+                            FIND(sqlite, sqlite3_get_autocommit),
+                            FIND(sqlite, sqlite3_next_stmt),
+                            FIND(sqlite, sqlite3_stmt_busy),
+                            FIND(sqlite, sqlite3_stmt_readonly),
+                            .report = report_error};
     if (!is_usable(sqlite, &host)) {
         /* Without the VFS, opening a link file (link.h) fails with "file is not a database". */
         /* Clear the dynamic loader's error, so that the program's own dlerror() does not return it. */

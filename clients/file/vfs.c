@@ -17,6 +17,8 @@ enum { HOSTS_MAX = 8, PATHS_MAX = 16 };
 /* Offsets and sizes in the header of an SQLite database. */
 enum { VERSIONS_AT = 18, RESERVED_AT = 20, COUNTER_AT = 24, COUNTER_BYTES = 16 };
 
+#define ABORTED_ADVICE "open a new connection, or begin a new transaction"
+
 struct host {
     struct vfs_host sqlite;
     sqlite3_vfs local; /* a copy of SQLite's unix VFS from before this library patched it */
@@ -45,6 +47,8 @@ struct connection {
     bool expects_wal;
     /* True if the cluster has committed the transaction, but SQLite can still roll it back. */
     bool is_ahead;
+    /* True from an error that has ended an explicit transaction until the program begins another. */
+    bool is_aborted;
     /* The state for intercepting the reads of the encrypting wrapper SQLite3 Multiple Ciphers, if it is in
      * use. INNER is this VFS's file, and OUTER is the wrapper's file around it. */
     struct {
@@ -80,12 +84,39 @@ static struct connection *connection_of(sqlite3_file *f)
     return ((struct file *)f)->c;
 }
 
+/* True if the running statement is inside an explicit transaction, or is its COMMIT. A COMMIT has already
+ * turned autocommit on. It differs from a write in autocommit mode in that SQLite calls it read-only. */
+static bool is_in_explicit_transaction(const struct connection *c)
+{
+    const struct vfs_host *h = &c->host->sqlite;
+
+    if (c->db == NULL || h->is_import) {
+        return false;
+    }
+    if (!h->get_autocommit(*c->db)) {
+        return true;
+    }
+    for (sqlite3_stmt *s = h->next_stmt(*c->db, NULL); s != NULL; s = h->next_stmt(*c->db, s)) {
+        if (h->stmt_busy(s) && !h->stmt_readonly(s)) {
+            return false;
+        }
+    }
+    return c->lock > SQLITE_LOCK_SHARED;
+}
+
 /* Reports E if it is the transaction's first error, and returns the code for SQLite. Only IOERR and FULL make
  * SQLite abort the transaction. */
 static int fail(struct connection *c, const struct error *e, int code)
 {
+    bool aborts = (code & 0xff) == SQLITE_IOERR && is_in_explicit_transaction(c);
+    struct error reported = *e;
+
+    if (aborts) {
+        c->is_aborted = true;
+        error_append(&reported, "; " ABORTED_ADVICE);
+    }
     if (!c->has_reported) {
-        c->host->sqlite.report(c->pages->calls.name, e);
+        c->host->sqlite.report(c->pages->calls.name, &reported);
     }
     c->has_reported = true;
     c->last_failure = code;
@@ -227,6 +258,7 @@ static int file_lock(sqlite3_file *f, int level)
     notice_exclusive(c);
     if (begins) {
         c->has_reported = false;
+        c->is_aborted = c->is_aborted && !is_in_explicit_transaction(c);
         c->is_exclusive = c->pager != NULL ? c->pager->is_exclusive : c->is_exclusive;
         rv = pages_begin(c->pages, c->is_exclusive ? 0 : c->max_age_ms, &e);
     }
@@ -282,12 +314,22 @@ static int file_unlock(sqlite3_file *f, int level)
 }
 
 /* Commits to the cluster. Never returns SQLITE_BUSY: SQLite has already ended the transaction, so a repeated
- * COMMIT would succeed without its changes. */
+ * COMMIT would succeed without its changes.
+ *
+ * Some drivers do not notice that an error has ended their transaction, and each of their later statements
+ * would commit by itself. So after such an error, only explicit transactions commit. */
 static int commit(struct connection *c, bool is_last_phase)
 {
     struct error e;
 
     notice_exclusive(c);
+    c->is_aborted = c->is_aborted && !is_in_explicit_transaction(c);
+    if (c->is_aborted) {
+        error_set(&e, Q_IO,
+                  "a write outside of a transaction is refused, because an error has ended the last "
+                  "transaction: " ABORTED_ADVICE);
+        pages_fail(c->pages, &e);
+    }
     if (pages_commit(c->pages, !is_last_phase || c->is_exclusive, &e) != 0) {
         return fail(c, &e, SQLITE_IOERR_FSYNC);
     }

@@ -32,6 +32,11 @@ struct vfs_host {
     __typeof__(sqlite3_filename_wal) *filename_wal;
     /* This function pointer is NULL if the program's SQLite lacks sqlite3_database_file_object(). */
     __typeof__(sqlite3_database_file_object) *file_object;
+    /* These four are not needed if IS_IMPORT is true. */
+    __typeof__(sqlite3_get_autocommit) *get_autocommit;
+    __typeof__(sqlite3_next_stmt) *next_stmt;
+    __typeof__(sqlite3_stmt_busy) *stmt_busy;
+    __typeof__(sqlite3_stmt_readonly) *stmt_readonly;
     /* Reports the message of an error to the user, because a VFS can return only a code to SQLite. */
     void (*report)(const char *name, const struct error *e);
     /* True if the program is `quorate file import`. It stacks no other VFS on this one, and may open any path

@@ -175,6 +175,39 @@ class Files(unittest.TestCase):
         cluster_sql("UPDATE stored_files SET owner = NULL")
         self.fails("IOERR_FSYNC", self.db, "COMMIT")
 
+        self.db.executescript("BEGIN; INSERT INTO t VALUES (2, 2); COMMIT")
+
+        self.assertEqual(one(self.connect(), "SELECT sum(k) FROM t"), 2)
+
+    def test_after_a_failed_commit_only_a_new_transaction_writes(self):
+        for n, begin in enumerate(("BEGIN", "BEGIN IMMEDIATE", "PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE", "PRAGMA locking_mode = EXCLUSIVE; BEGIN")):
+            self.db.executescript(f"{begin}; INSERT INTO t(v) VALUES ('failed')")
+            cluster_sql("UPDATE stored_files SET owner = NULL")
+            self.fails("IOERR_FSYNC", self.db, "COMMIT")
+
+            for sql in ("INSERT INTO t(v) VALUES ('alone')", "INSERT INTO t(v) VALUES ('alone') RETURNING k", "CREATE TABLE alone(x)"):
+                self.fails("IOERR_FSYNC", self.db, sql)
+                self.assertEqual(one(self.db, "SELECT count(*) FROM t"), 2 * n)
+
+            self.db.executescript(f"{begin}; INSERT INTO t(v) VALUES ('inside'); COMMIT; INSERT INTO t(v) VALUES ('later')")
+        self.assertEqual(one(self.connect(), "SELECT group_concat(v) FROM t"), ",".join(["inside,later"] * 4))
+
+    def test_after_a_failed_read_the_rest_of_its_transaction_is_not_committed(self):
+        self.db.execute(FILL, [20])
+        late = self.connect()
+        late.executescript("BEGIN; SELECT * FROM t WHERE k = 1")
+        self.db.execute("UPDATE t SET v = randomblob(3900)")
+        self.sweep()
+        self.fails("IOERR_READ", late, "SELECT v FROM t WHERE k = 10")
+
+        self.fails("IOERR_FSYNC", late, "DELETE FROM t")
+
+        self.assertEqual(one(self.db, "SELECT count(*) FROM t"), 20)
+
+    def test_a_failure_outside_of_a_transaction_refuses_no_later_write(self):
+        self.db.create_function("lose_lease", 0, lambda: cluster_sql("UPDATE stored_files SET owner = NULL"))
+        self.fails("IOERR_FSYNC", self.db, "INSERT INTO t VALUES (1, lose_lease())")
+
         self.db.execute("INSERT INTO t VALUES (2, 2)")
 
         self.assertEqual(one(self.connect(), "SELECT sum(k) FROM t"), 2)
@@ -336,7 +369,7 @@ class Files(unittest.TestCase):
 
             self.fail_commit_under_cursor(self.db, "later")
 
-            self.db.executescript("DETACH later; INSERT INTO t(v) VALUES (zeroblob(9000))")
+            self.db.executescript("DETACH later; BEGIN; INSERT INTO t(v) VALUES (zeroblob(9000)); COMMIT")
             self.assertEqual([one(self.connect(), sql) for sql in ("SELECT count(*) FROM t", "PRAGMA integrity_check")], [left + 1, "ok"])
 
     def test_an_open_cursor_shows_nothing_of_a_failed_commit(self):

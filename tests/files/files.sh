@@ -20,14 +20,15 @@ inserts_with() {
 # stored_bytes: what the tables of the files take in the database of the cluster.
 stored_bytes() { quorate dump --quiet stored.db && sqlite3 stored.db "SELECT sum(pgsize) FROM dbstat WHERE name LIKE '%stored_file%'" && rm stored.db; }
 
-# debian_programs: makes Ruby, PHP, Perl's DBI and the libraries of Trac usable. They are unpacked, and not installed.
+# debian_programs: makes Ruby, Rails, PHP, the libraries of Trac, and the drivers for Perl, Java and Go usable. They are unpacked, and not installed.
 debian_programs() {
-    local place=${XDG_CACHE_HOME:-$PROGRAMS/..}/debian-programs
+    local place packages=(ruby ruby-dev ruby-activerecord ruby-bootsnap ruby-bundler ruby-railties ruby-sqlite3 php-cli php-fpm php-sqlite3 libfcgi-bin
+        libdbd-sqlite3-perl libxerial-sqlite-jdbc-java golang-github-mattn-go-sqlite3-dev python3-jinja2 python3-pkg-resources)
+    place=${XDG_CACHE_HOME:-$PROGRAMS/..}/debian-programs-$(cksum <<<"${packages[*]}" | cut -d' ' -f1)
     # shellcheck source=scripts/lib/debian_programs.sh
     . "$SOURCE/scripts/lib/debian_programs.sh"
     if [ ! -d "$place/root" ]; then
-        download_packages "$place" ruby ruby-activerecord ruby-sqlite3 php-cli php-sqlite3 libdbd-sqlite3-perl python3-jinja2 python3-pkg-resources &&
-            unpack_packages "$place" "$place/new" && mv "$place/new" "$place/root" || return
+        download_packages "$place" "${packages[@]}" && unpack_packages "$place" "$place/new" && mv "$place/new" "$place/root" || return
     fi
     DEBIAN=$(realpath "$place/root/usr")
     # paths PATTERN...: those that exist, among the unpacked files or on the machine.
@@ -36,9 +37,56 @@ debian_programs() {
     RUBYLIB=$(paths lib/ruby/vendor_ruby 'lib/*/ruby/vendor_ruby/3*' 'lib/ruby/3*' 'lib/*-gnu/ruby/3*' 'share/rubygems-integration/all/gems/*/lib' \
         'share/rubygems-integration/all/gems/*/lib/concurrent-ruby' 'lib/*/rubygems-integration/3*/gems/*/lib' 'lib/*/rubygems-integration/3*/extensions/*/*/*')
     GEM_PATH=$(paths 'lib/ruby/gems/3*' share/rubygems-integration/all 'share/rubygems-integration/3*' 'lib/*/rubygems-integration/3*')
-    export LD_LIBRARY_PATH PERL5LIB PYTHONPATH RUBYLIB GEM_PATH
+    LD_LIBRARY_PATH+=:$(paths 'lib/*/jni') GOPATH=$DEBIAN/share/gocode
+    export LD_LIBRARY_PATH PERL5LIB PYTHONPATH RUBYLIB GEM_PATH GOPATH GO111MODULE=off
     RUBY=$(paths 'bin/ruby3*') PHP=$(paths 'bin/php8*') PHP_MODULES=$(paths 'lib/php/2*')
     RUBY=${RUBY%%:*} PHP="${PHP%%:*} -n -d extension_dir=${PHP_MODULES%%:*} -d extension=pdo -d extension=pdo_sqlite"
+    JDBC=$DEBIAN/share/java/sqlite-jdbc.jar
+}
+
+# with_own_sqlite LIBRARY CC_ARGUMENT...: links the pinned SQLite into that library, with hidden symbols, as in the released binaries of drivers.
+with_own_sqlite() {
+    local pinned
+    pinned=$(grep -oPm 1 -- '-isystem \K\S+/sqlite-[0-9.]+' "$PROGRAMS/../build.ninja") || return 77
+    cc -w -shared -fPIC -fvisibility=hidden -DSQLITE_ENABLE_COLUMN_METADATA -I"$pinned" -o "$1" "${@:2}" "$pinned/sqlite3.c" -lm &&
+        ! nm -D "$1" | grep ' sqlite3_open'
+}
+
+# own_gem SUITE: builds the gem sqlite3 of that suite of Debian with its own SQLite, in ./gem, and puts it first for Ruby.
+own_gem() {
+    local has=(RB_INTEGER_PACK RB_PROC_ARITY SQLITE3_{BACKUP_INIT,COLUMN_DATABASE_NAME,ENABLE_LOAD_EXTENSION,INITIALIZE,LOAD_EXTENSION,PREPARE_V2}
+        TYPE_SQLITE3_{,U}INT64)
+    apt_of "$1" deb-src source --only-source ruby-sqlite3 >/dev/null && mv ruby-sqlite3-*/ gem &&
+        echo '__attribute__((visibility("default"))) void Init_sqlite3_native(void);' >gem/export.h &&
+        CPATH=$(paths 'include/ruby-3*' 'include/*/ruby-3*') with_own_sqlite gem/lib/sqlite3/sqlite3_native.so "${has[@]/#/-DHAVE_}" -Igem/ext/sqlite3 \
+            -include gem/export.h gem/ext/sqlite3/*.c &&
+        RUBYLIB=$PWD/gem/lib:$RUBYLIB
+}
+
+# own_jdbc: builds the native library of xerial's driver with its own SQLite, and puts it first for Java.
+own_jdbc() {
+    local sources=xerial/src/main/java include
+    include=$(dirname "$(realpath "$(command -v javac)")")/../include
+    apt_of '' deb-src source --only-source xerial-sqlite-jdbc >/dev/null && mv xerial-sqlite-jdbc-*/ xerial &&
+        javac -cp "$JDBC" -d jni -h jni $sources/org/sqlite/core/NativeDB.java && mv jni/org_sqlite_core_NativeDB.h jni/NativeDB.h &&
+        with_own_sqlite jni/libsqlitejdbc.so -Ijni -I"$include" -I"$include/linux" $sources/org/sqlite/core/NativeDB.c &&
+        LD_LIBRARY_PATH=$PWD/jni:$LD_LIBRARY_PATH
+}
+
+# recipe KIND FILE: saves the example of docs/use/clients.md in that language as FILE, and runs the command in its first line.
+recipe() {
+    documented use/clients.md "$1" 1 >"$2" && ln -sf "$JDBC" . &&
+        eval "$(sed -E "1!d; s,^[^#/]*(#|//) ,,; s,quorate run,sanitized &,; s,-- ruby,-- $RUBY,; s,-- php,-- $PHP," "$2")"
+}
+
+# recipe_fails_over KIND FILE: after the first commands of the page, the recipe runs on three nodes, and then while each in turn is dead.
+# Prints its outputs, and the number of rows.
+recipe_fails_over() {
+    local n
+    nodes 3 && eval "$(documented use/clients.md sh 2 | sed -E "s/^quorate file shell/sanitized &/; s/:400([1-3])/:\$((PORT + \1 - 1))/g")" >/dev/null || return
+    recipe "$@" >printed || return
+    for n in 1 2 3; do kill_nodes $n && recipe "$@" >>printed && start_nodes $n || return; done
+    lite game.db "SELECT count(*) FROM players" | cat printed - | xargs
 }
 
 # apt_of SUITE TYPE ARG...: runs apt-get for that suite of the machine's mirror, and changes only the current directory. An empty SUITE

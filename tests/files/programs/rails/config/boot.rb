@@ -1,0 +1,3 @@
+require "logger"
+require "bundler/setup"
+require "bootsnap/setup"

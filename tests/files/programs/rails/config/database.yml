@@ -1,0 +1,4 @@
+development:
+  adapter: sqlite3
+  database: db/app.sqlite3
+  timeout: 15000
