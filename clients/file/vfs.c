@@ -17,8 +17,6 @@ enum { HOSTS_MAX = 8, PATHS_MAX = 16 };
 /* Offsets and sizes in the header of an SQLite database. */
 enum { VERSIONS_AT = 18, RESERVED_AT = 20, COUNTER_AT = 24, COUNTER_BYTES = 16 };
 
-#define ABORTED_ADVICE "open a new connection, or begin a new transaction"
-
 struct host {
     struct vfs_host sqlite;
     sqlite3_vfs local; /* a copy of SQLite's unix VFS from before this library patched it */
@@ -113,7 +111,7 @@ static int fail(struct connection *c, const struct error *e, int code)
 
     if (aborts) {
         c->is_aborted = true;
-        error_append(&reported, "; " ABORTED_ADVICE);
+        error_append(&reported, "; the transaction has ended: open a new connection");
     }
     if (!c->has_reported) {
         c->host->sqlite.report(c->pages->calls.name, &reported);
@@ -327,7 +325,7 @@ static int commit(struct connection *c, bool is_last_phase)
     if (c->is_aborted) {
         error_set(&e, Q_IO,
                   "a write outside of a transaction is refused, because an error has ended the last "
-                  "transaction: " ABORTED_ADVICE);
+                  "transaction: open a new connection, or begin a new transaction");
         pages_fail(c->pages, &e);
     }
     if (pages_commit(c->pages, !is_last_phase || c->is_exclusive, &e) != 0) {

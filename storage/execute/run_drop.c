@@ -45,6 +45,12 @@ static bool violates_a_key(const struct run *run)
     return why.reason == REASON_FOREIGN_KEY;
 }
 
+/* A migration without a transaction leaves its copy behind, and its retry would fail to create it. */
+static const char *copy_advice(const struct run *run)
+{
+    return sql_can(run->s, ABILITY_COPY_ADVICE) ? ", and drop the copy, if it remains, before you retry" : "";
+}
+
 int run_drop_end(struct run *run, enum run_drop drop, int rv, struct error *e)
 {
     if (drop == DROP_KEEPS_ROWS) {
@@ -53,7 +59,8 @@ int run_drop_end(struct run *run, enum run_drop drop, int rv, struct error *e)
     if (drop == DROP_UNASKED && rv == RUN_FAILED && violates_a_key(run)) {
         return run_fail(run, e,
                         FOREIGN_KEYS_FAILED ": rows refer to the table; if a migration rebuilds it, first "
-                                            "run " TABLE_REBUILDS_COMMAND);
+                                            "run " TABLE_REBUILDS_COMMAND "%s",
+                        copy_advice(run));
     }
     return rv;
 }
@@ -84,13 +91,14 @@ int run_drop_check_copy(struct run *run, struct cursor table, struct error *e)
                         "foreign key: correct that first",
                         (int)cursor_left(&table), (const char *)table.p, child);
     }
+    bool has_setting = sql_can(run->s, ABILITY_TABLE_REBUILDS);
     return run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
                     "table %.*s was copied, and dropping it would delete or change the rows of %s that refer "
-                    "to it: to keep them, %s",
+                    "to it: to keep them, %s%s; to cascade, %s",
                     (int)cursor_left(&table), (const char *)table.p, child,
-                    sql_can(run->s, ABILITY_TABLE_REBUILDS)
-                        ? "first run " TABLE_REBUILDS_COMMAND
-                          "; to cascade, send PRAGMA foreign_keys = ON on this connection"
-                        : "run the migration in one connection after PRAGMA foreign_keys = OFF; to cascade, "
-                          "after PRAGMA foreign_keys = ON");
+                    has_setting ? "first run " TABLE_REBUILDS_COMMAND
+                                : "run the migration in one connection after PRAGMA foreign_keys = OFF",
+                    copy_advice(run),
+                    has_setting ? "send PRAGMA foreign_keys = ON on this connection"
+                                : "after PRAGMA foreign_keys = ON");
 }
