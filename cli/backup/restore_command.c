@@ -1,6 +1,8 @@
-/* restore: restores data from an SQLite file, or from a backup, on which it can replay the archived Raft log
- * up to any later time. The result is a file, tables in the running cluster, or the directory of a node of a
- * new cluster. */
+/* The source of a restore is an SQLite file, or a backup, on which it can replay the archived Raft log up to
+ * any later time. The result is a file, a part of the running cluster, or the directory of a node of a new
+ * cluster. */
+#include "cli/backup/restore_command.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -10,13 +12,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "cli/backup/left_out.h"
-#include "cli/backup/place.h"
 #include "cli/backup/restore.h"
 #include "cli/backup/restore_file.h"
 #include "cli/backup/restore_table.h"
 #include "cli/backup/time_option.h"
-#include "cli/backup/whose.h"
 #include "cli/common/command.h"
 #include "cli/common/files.h"
 #include "cli/common/memory.h"
@@ -29,13 +28,7 @@
 #include "env/address.h"
 
 static const struct args_option options[] = {
-    {"from", ARGS_TEXT, "DIR|FILE", .help = "a directory of backups, or an SQLite file"},
-    {"at", ARGS_TEXT, "TIME",
-     .help = "the state at this time: \"2026-03-05 14:03:09\" (UTC), \"yesterday 18:00\", \"2h ago\""},
-    {"before", ARGS_NUMBER, "INDEX", NULL, 2, INT64_MAX,
-     "the state before this entry, as quorate backup log shows it"},
-    {"index", ARGS_TEXT, "BACKUP",
-     .help = "exactly this backup, as quorate backup list names it, such as 1938-3, or its index"},
+    RESTORE_MOMENT_OPTIONS,
     {"file", ARGS_TEXT, "FILE", .help = "write a new SQLite file"},
     {"table", ARGS_TEXTS, "TABLE",
      .help = "copy this table into the running cluster; A,B or repeated: all in one transaction"},
@@ -49,10 +42,7 @@ static const struct args_option options[] = {
     {"foreign-keys", .help = "the new cluster enforces foreign keys, as quorated --foreign-keys"},
     {"sql-instructions", ARGS_NUMBER, "N", NULL, 100000, INT64_C(1) << 50, "the same option of quorated"},
     {"no-scan", .help = "do not read the database of a backup again to compare it with its digest"},
-    {"ignore-digests", .help = "go on where the applied log gives other data than the leader had"},
-    LEFT_OUT_OPTION,
-    PLACE_HISTORY_OPTION,
-    WHOSE_OPTION,
+    RESTORE_LOG_OPTIONS,
     NODE_KEY_OPTION,
     PLACE_OPTIONS,
 };
@@ -106,22 +96,27 @@ static int check_belong(const struct args *a, const char *const *names, const ch
                                                  : error_set(e, Q_INVALID, "--%s needs --%s", given, owner);
 }
 
+static int check_source(const struct args *a, struct error *e)
+{
+    if (!args_given(a, "from")) {
+        return error_set(e, Q_INVALID, "--from is missing");
+    }
+    TRY(check_only_one(a, moments, e));
+    return place_check_history(a, e);
+}
+
 static int check_options(const struct args *a, struct error *e)
 {
     if (args_given(a, "key-file") && !args_given(a, "dir")) {
         return error_set(e, Q_INVALID, "--key-file needs --dir; the key of backups is --backup-key-file");
     }
-    if (!args_given(a, "from")) {
-        return error_set(e, Q_INVALID, "--from is missing");
-    }
+    TRY(check_source(a, e));
     if (*first_given(a, results) == NULL) {
         return error_set(e, Q_INVALID,
                          "--dir is missing (a node of a new cluster), or --file (an SQLite file), or --table "
                          "(into the running cluster)");
     }
     TRY(check_only_one(a, results, e));
-    TRY(check_only_one(a, moments, e));
-    TRY(place_check_history(a, e));
     TRY(args_check_one(a, "key-file", e));
     if (args_given(a, "as") && args_check_one(a, "table", e) != 0) {
         return error_set(e, Q_INVALID, "--as names one table, and --table names several");
@@ -230,9 +225,10 @@ static int open_source(struct job *job, struct client *client, struct error *e)
     if (job->of_backups) {
         return open_backups(job, client, e);
     }
-    if (args_given(a, "file") || *first_given(a, moments) != NULL) {
+    bool makes_file = client == NULL && args_given(a, "file");
+    if (makes_file || *first_given(a, moments) != NULL) {
         error_set(e, Q_INVALID, "%s is a file, and --%s needs a directory of backups", job->from,
-                  args_given(a, "file") ? "file" : *first_given(a, moments));
+                  makes_file ? "file" : *first_given(a, moments));
         return OUTCOME_USAGE;
     }
     if (args_given(a, "leave-out")) {
@@ -247,8 +243,9 @@ static int open_source(struct job *job, struct client *client, struct error *e)
     command_warn_unused(a, "ignore-digests", "with an SQLite file");
     command_warn_unused(a, "backup-credentials", "with an SQLite file");
     command_warn_unused(a, "backup-key-file", "with an SQLite file");
-    return args_given(a, "table") && restore_is_encrypted(job->from)
-               ? error_set(e, Q_INVALID, "%s is encrypted: take the table from a backup or a dump", job->from)
+    return client != NULL && restore_is_encrypted(job->from)
+               ? error_set(e, Q_INVALID, "%s is encrypted: take the %s from a backup or a dump", job->from,
+                           args_knows(a, "table") ? "table" : "file")
                : 0;
 }
 
@@ -333,6 +330,31 @@ static void note_decrypted(const struct job *job, const char *path, const char *
     }
 }
 
+/* ---- the job ---- */
+
+/* Call job_close() also after an error. */
+static int job_init(struct job *job, const struct args *a, struct env *env, struct error *e)
+{
+    *job = (struct job){
+        .args = a,
+        .env = env,
+        .from = args_text(a, "from"),
+        .database = {.ignores_digests = args_flag(a, "ignore-digests"),
+                     .left_out = &job->left_out,
+                     .notes = &job->notes,
+                     .progress = {show_phase, show_step, &job->progress}},
+        .started_us = clock_us(),
+    };
+    return take_target(job, e) == 0 ? 0 : OUTCOME_USAGE;
+}
+
+static void job_close(struct job *job)
+{
+    restore_database_close(&job->database);
+    replay_left_out_close(&job->left_out);
+    backup_place_close(job->place);
+}
+
 /* ---- restoring to a file ---- */
 
 static int to_file(struct job *job, struct error *e)
@@ -356,14 +378,14 @@ static int to_file(struct job *job, struct error *e)
     return 0;
 }
 
-/* ---- restoring tables into the cluster ---- */
+/* ---- restoring into the running cluster ---- */
 
-static int copy_table(struct job *job, struct restore_table *table, struct error *e)
+static int copy_part(struct job *job, const struct restore_part *part, struct error *e)
 {
     char dir[PATH_MAX], path[WHOLE_FILE_PATH_MAX];
 
     if (!job->of_backups) {
-        return restore_table_run(table, job->from, e);
+        return part->copy(part->ctx, job->from, e);
     }
     int rv = files_scratch_make(dir, e);
     if (rv == 0) {
@@ -374,7 +396,7 @@ static int copy_table(struct job *job, struct restore_table *table, struct error
     }
     if (rv == Q_NO_SPACE) {
         error_append(e, "; set TMPDIR to a directory with room for the whole database");
-    } else if (rv == 0 && (rv = restore_table_run(table, path, e)) == Q_NOT_FOUND) {
+    } else if (rv == 0 && (rv = part->copy(part->ctx, path, e)) == Q_NOT_FOUND) {
         error_wrap(e, "at index %" PRIu64 " (%s)", job->database.at.index,
                    time_text(job->database.at.time_ms).text);
         error_append(e,
@@ -384,37 +406,84 @@ static int copy_table(struct job *job, struct restore_table *table, struct error
     return rv;
 }
 
-static int to_table(struct job *job, struct error *e)
+static int to_cluster(struct job *job, const struct restore_part *part, struct error *e)
 {
     const struct args *a = job->args;
-    struct restore_table table = {.as = args_text(a, "as"), .replace = args_flag(a, "replace")};
+    struct client *client;
 
-    if (trust_take(a, e) != 0 || credentials_take(a, e) != 0 || command_client(a, &table.client, e) != 0) {
+    if (trust_take(a, e) != 0 || credentials_take(a, e) != 0 || command_client(a, &client, e) != 0) {
         return OUTCOME_USAGE;
     }
-    const char **names = memory_or_end(calloc(a->value_count + 1, sizeof *names));
-    while ((names[table.count] = args_value(a, "table", table.count)) != NULL) {
-        table.count++;
-    }
-    table.tables = names;
-    int rv = open_source(job, table.client, e);
+    int rv = open_source(job, client, e);
     if (rv == 0) {
-        rv = restore_table_check(&table, e);
+        rv = part->check(part->ctx, client, e);
     }
     if (rv == 0) {
-        rv = copy_table(job, &table, e);
+        rv = copy_part(job, part, e);
     }
     if (rv == 0 && args_flag(a, "json")) {
         json_t *object = memory_or_end(json_object());
 
-        restore_table_put_json(&table, object);
+        part->report(part->ctx, object);
         tell_json(job, object);
     } else if (rv == 0) {
-        restore_table_print(&table);
+        part->report(part->ctx, NULL);
         tell_moment(job);
     }
+    client_free(client);
+    return rv;
+}
+
+int restore_into_cluster(const struct args *a, struct env *env, const struct restore_part *part,
+                         struct error *e)
+{
+    struct job job;
+
+    if (check_source(a, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    int rv = job_init(&job, a, env, e);
+    if (rv == 0) {
+        rv = to_cluster(&job, part, e);
+    }
+    job_close(&job);
+    return rv;
+}
+
+static int check_tables(void *ctx, struct client *client, struct error *e)
+{
+    struct restore_table *table = ctx;
+
+    table->client = client;
+    return restore_table_check(table, e);
+}
+
+static int copy_tables(void *table, const char *path, struct error *e)
+{
+    return restore_table_run(table, path, e);
+}
+
+static void report_tables(void *table, json_t *object)
+{
+    if (object != NULL) {
+        restore_table_put_json(table, object);
+    } else {
+        restore_table_print(table);
+    }
+}
+
+static int to_table(struct job *job, struct error *e)
+{
+    const struct args *a = job->args;
+    const char **names = memory_or_end(calloc(a->value_count + 1, sizeof *names));
+    struct restore_table table = {
+        .tables = names, .as = args_text(a, "as"), .replace = args_flag(a, "replace")};
+
+    while ((names[table.count] = args_value(a, "table", table.count)) != NULL) {
+        table.count++;
+    }
+    int rv = to_cluster(job, &(struct restore_part){check_tables, copy_tables, report_tables, &table}, e);
     restore_table_close(&table);
-    client_free(table.client);
     free(names);
     return rv;
 }
@@ -525,32 +594,20 @@ static int to_node(struct job *job, struct error *e)
 
 static int restore_command_run(const struct args *a, struct env *env, struct error *e)
 {
-    struct job job = {
-        .args = a,
-        .env = env,
-        .from = args_text(a, "from"),
-        .database = {.ignores_digests = args_flag(a, "ignore-digests"),
-                     .left_out = &job.left_out,
-                     .notes = &job.notes,
-                     .progress = {show_phase, show_step, &job.progress}},
-        .started_us = clock_us(),
-    };
+    struct job job;
 
-    if (check_options(a, e) != 0 || take_target(&job, e) != 0) {
+    if (check_options(a, e) != 0) {
         return OUTCOME_USAGE;
     }
-    int rv;
-
-    if (args_given(a, "file")) {
+    int rv = job_init(&job, a, env, e);
+    if (rv == 0 && args_given(a, "file")) {
         rv = to_file(&job, e);
-    } else if (args_given(a, "table")) {
+    } else if (rv == 0 && args_given(a, "table")) {
         rv = to_table(&job, e);
-    } else {
+    } else if (rv == 0) {
         rv = to_node(&job, e);
     }
-    restore_database_close(&job.database);
-    replay_left_out_close(&job.left_out);
-    backup_place_close(job.place);
+    job_close(&job);
     return rv;
 }
 
@@ -564,6 +621,7 @@ const struct command restore_commands[] = {
      "another one contains the index of --before or --index.\n"
      "\n"
      "--file replaces no file. For all tables of a running cluster: quorate load --replace FILE\n"
+     "For a database of quorate run: quorate file restore NAME\n"
      "\n"
      "--dir needs --id and --members. Run it on each machine with the same --members, and the\n"
      "--history and --before or --index that the first prints; then start quorated. Or restore one\n"

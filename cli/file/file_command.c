@@ -1,7 +1,9 @@
 /* `quorate file ...`: manages the SQLite databases that the cluster stores for `quorate run`. */
+#include "cli/backup/restore_command.h"
 #include "cli/common/command.h"
 #include "cli/file/file_copy.h"
 #include "cli/file/file_link.h"
+#include "cli/file/file_restore.h"
 #include "cli/file/file_store.h"
 #include "cli/file/run_command.h"
 #include "cli/net/answer.h"
@@ -94,6 +96,14 @@ static const struct args_option export_options[] = {
     {"from", ARGS_TEXT, "FILE", .help = "read this file of quorate restore --file, and not the cluster"},
 };
 
+static const struct args_option restore_options[] = {
+    RESTORE_MOMENT_OPTIONS,
+    {"as", ARGS_TEXT, "NAME", .help = "its name in the cluster"},
+    {"replace", .help = "replace a file of this name, and discard its later commits"},
+    RESTORE_LOG_OPTIONS,
+    PLACE_OPTIONS,
+};
+
 const struct command file_commands[] = {
     {"file link", "NAME PATH", "write the small file that a program opens in place of its database",
      "If the cluster has no file NAME, an empty one is created. A link works only at its PATH.\n"
@@ -108,6 +118,12 @@ const struct command file_commands[] = {
     {"file export", "NAME PATH", "write one state of a file as a plain SQLite database",
      "Programs may write meanwhile. PATH must not exist, and gets the mode 0600.\n",
      COMMAND_OPTIONS(export_options), .words_min = 2, .ask = file_export},
+    {"file restore", "NAME --from DIR|FILE [--at TIME]", "restore a file from the backups, to any moment",
+     "The file gets the earlier state in one commit; other files and tables stay as they are.\n"
+     "Programs that have it open fail with \"restored or replaced\" until they open it again.\n"
+     "The moment is chosen as for quorate restore. FILE is a dump, or the result of quorate restore "
+     "--file.\n",
+     COMMAND_OPTIONS(restore_options), .words_min = 1, .files = file_restore_run},
     {"file shell", "NAME [SQL]", "open a file in the program sqlite3", .words_min = 1, .words_max = 2,
      .ask = file_shell},
     {"file list", "", "list the files, with their size and last commit", .ask = file_list},

@@ -1,7 +1,6 @@
 #include "cli/file/file_copy.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -10,8 +9,8 @@
 #include "cli/common/input.h"
 #include "cli/common/progress.h"
 #include "cli/file/file_link.h"
+#include "cli/file/file_source.h"
 #include "cli/file/file_store.h"
-#include "clients/file/pages.h"
 #include "clients/file/vfs.h"
 
 /* The last error from the SQLite VFS that accesses the database files stored in the cluster. */
@@ -117,51 +116,7 @@ int file_copy_in(struct client *client, const char *name, const char *path, int6
     return rv;
 }
 
-struct source {
-    struct pages *pages; /* the source file in the cluster; NULL if the source is a local dump */
-    sqlite3 *dump;
-    sqlite3_stmt *select;
-    int64_t size;
-};
-
-static int open_source(struct source *s, const char *name, const char *dump, struct error *e)
-{
-    static const char sql[] =
-        "SELECT size, (SELECT data FROM stored_file_pages WHERE name = ?1 AND page = ?2 AND "
-        "version <= f.version ORDER BY version DESC) FROM stored_files f WHERE name = ?1 AND format = 1";
-
-    if (dump == NULL) {
-        TRY(pages_new(name, 0, &s->pages, e));
-        TRY(pages_begin(s->pages, 0, e));
-        s->size = s->pages->size;
-        return 0;
-    }
-    TRY(input_check_whole(dump, e));
-    TRY(open_with(dump, SQLITE_OPEN_READONLY, "BEGIN; PRAGMA page_count", &s->dump, &s->size, e));
-    if (sqlite3_prepare_v2(s->dump, sql, -1, &s->select, NULL) != SQLITE_OK ||
-        sqlite3_bind_text(s->select, 1, name, -1, SQLITE_STATIC) != SQLITE_OK ||
-        sqlite3_step(s->select) != SQLITE_ROW) {
-        return error_set(e, Q_NOT_FOUND, "%s has no file %s", dump, name);
-    }
-    s->size = sqlite3_column_int64(s->select, 0);
-    return 0;
-}
-
-static int read_page(const struct source *s, int64_t at, uint8_t to[PAGES_BYTES], struct error *e)
-{
-    if (s->pages != NULL) {
-        return pages_read(s->pages, to, PAGES_BYTES, at, e);
-    }
-    sqlite3_reset(s->select);
-    sqlite3_bind_int64(s->select, 2, at / PAGES_BYTES);
-    if (sqlite3_step(s->select) != SQLITE_ROW || sqlite3_column_bytes(s->select, 1) != PAGES_BYTES) {
-        return error_set(e, Q_CORRUPT, "the page %" PRId64 " is missing", at / PAGES_BYTES);
-    }
-    memcpy(to, sqlite3_column_blob(s->select, 1), PAGES_BYTES);
-    return 0;
-}
-
-static int write_file(const struct source *s, const char *path, struct error *e)
+static int write_file(const struct file_source *s, const char *path, struct error *e)
 {
     uint8_t page[PAGES_BYTES];
     struct progress progress;
@@ -173,7 +128,7 @@ static int write_file(const struct source *s, const char *path, struct error *e)
     for (int64_t at = 0; rv == 0 && at < s->size; at += PAGES_BYTES) {
         size_t n = s->size - at < PAGES_BYTES ? (size_t)(s->size - at) : PAGES_BYTES;
 
-        rv = read_page(s, at, page, e);
+        rv = file_source_read(s, at, page, e);
         if (rv == 0 && fwrite(page, 1, n, draft.to) != n) {
             rv = error_errno(e, errno, "%s", path);
         }
@@ -185,13 +140,11 @@ static int write_file(const struct source *s, const char *path, struct error *e)
 
 int file_copy_out(const char *name, const char *dump, const char *path, int64_t *ret_bytes, struct error *e)
 {
-    struct source s = {.size = 0};
+    struct file_source s;
 
     TRY(restore_file_check(path, e));
-    int rv = open_source(&s, name, dump, e) == 0 ? write_file(&s, path, e) : (int)e->code;
+    int rv = file_source_open(&s, name, dump, e) == 0 ? write_file(&s, path, e) : (int)e->code;
     *ret_bytes = s.size;
-    pages_free(s.pages);
-    sqlite3_finalize(s.select);
-    sqlite3_close(s.dump);
+    file_source_close(&s);
     return rv;
 }

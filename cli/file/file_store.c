@@ -4,6 +4,7 @@
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/net/answer.h"
+#include "stores/file_list.h"
 
 extern const char file_store_sql[];
 
@@ -30,7 +31,7 @@ static bool lacks_table(int rv, const struct error *e)
     return rv != 0 && e->reason == REASON_NO_SUCH_TABLE;
 }
 
-int file_store_find(struct client *client, const char *name, struct error *e)
+int file_store_size(struct client *client, const char *name, int64_t *ret_bytes, struct error *e)
 {
     char target[200];
     json_t *root = NULL;
@@ -40,19 +41,32 @@ int file_store_find(struct client *client, const char *name, struct error *e)
     bool is_missing =
         rv == Q_NOT_FOUND || lacks_table(rv, e) || (rv == 0 && answer_number(first_row(root), "format") == 0);
 
+    if (rv == 0 && !is_missing) {
+        *ret_bytes = (int64_t)answer_number(first_row(root), "size");
+    }
     json_decref(root);
     return is_missing ? error_set(e, Q_NOT_FOUND, "there is no file %s", name) : rv;
 }
 
+int file_store_find(struct client *client, const char *name, struct error *e)
+{
+    int64_t ignored;
+
+    return file_store_size(client, name, &ignored, e);
+}
+
 /* Returns the SQL template between FROM and END as a JSON string. Replaces {name} with the stored file's
- * NAME, and {now} with an SQL expression for the current time. */
+ * NAME, {now} with an SQL expression for the current time, and {list} with the query of file_list.h. */
 static json_t *text_for(const char *name, const char *from, const char *end)
 {
     static const char now[] = "CAST((julianday('now') - 2440587.5) * 86400000 AS INTEGER)";
     struct buf text = {.max = SIZE_MAX};
 
     for (const char *at; (at = memchr(from, '{', (size_t)(end - from))) != NULL; from = strchr(at, '}') + 1) {
-        buf_printf(&text, "%.*s%s", (int)(at - from), from, strncmp(at, "{now}", 5) == 0 ? now : name);
+        const char *value = strncmp(at, "{now}", 5) == 0 ? now : name;
+
+        buf_printf(&text, "%.*s%s", (int)(at - from), from,
+                   strncmp(at, "{list}", 6) == 0 ? FILE_LIST_SQL : value);
     }
     buf_printf(&text, "%.*s%c", (int)(end - from), from, 0);
     done_or_end(text.failed == Q_OK);
@@ -114,6 +128,24 @@ int file_store_create(struct client *client, const char *name, bool *ret_is_new,
     /* Install the file's stored procedures last: file_store_find() takes them as proof that the file
      * exists. */
     return deploy(client, name, e);
+}
+
+int file_store_renew(struct client *client, const char *name, struct error *e)
+{
+    bool is_new;
+
+    TRY(file_store_create(client, name, &is_new, e));
+    return is_new ? 0 : deploy(client, name, e);
+}
+
+/* A connection that has not asked for the lease yet names 0 as its last one, so it can take this one at once.
+ * The earlier owner cannot. */
+int file_store_fence(struct client *client, const char *name, struct error *e)
+{
+    static const char sql[] =
+        "UPDATE stored_files SET owner = 0, lease = 'held', until = now_ms() + 7000 WHERE name = ?";
+
+    return post(client, "/db/execute", json_pack("[[s,s]]", sql, name), false, NULL, e);
 }
 
 int file_store_list(struct client *client, json_t **ret_files, struct error *e)

@@ -8,8 +8,15 @@
 
 /* Checks that the file NAME exists. Needs only the permission to read that file. Errors: Q_NOT_FOUND. */
 int file_store_find(struct client *client, const char *name, struct error *e);
+/* As file_store_find(), and returns the size of the file. */
+int file_store_size(struct client *client, const char *name, int64_t *ret_bytes, struct error *e);
 /* Creates the empty file NAME, unless it exists. */
 int file_store_create(struct client *client, const char *name, bool *ret_is_new, struct error *e);
+/* As file_store_create(), and gives a file that exists the procedures of this release. */
+int file_store_renew(struct client *client, const char *name, struct error *e);
+/* Takes the write lease of NAME from its owner, who can no longer commit, and keeps it for a new connection.
+ */
+int file_store_fence(struct client *client, const char *name, struct error *e);
 /* Sets RET_FILES to an array with an object for each file. The caller releases it. */
 int file_store_list(struct client *client, json_t **ret_files, struct error *e);
 /* Deletes NAME in many small writes. An interrupted call leaves the file unusable; a second call deletes the

@@ -17,6 +17,7 @@ enum {
      * limit is exceeded by at least this many. */
     SWEEP_LEAST = 64,
     KEPT_MS = 100,
+    RESTORE_MARK = -2, /* a page number; see store.sql */
     SLOTS_LEAST = 2 * PAGES_PART,
     SLOTS_MAX = 1 << 24,
 };
@@ -436,6 +437,15 @@ int pages_truncate(struct pages *p, int64_t size, struct error *e)
     p->size = size;
     p->is_cut = true;
     return 0;
+}
+
+int pages_mark_restore(struct pages *p, struct error *e)
+{
+    TRY(pages_reserve(p, e));
+    assert(p->written.len == 0);
+    p->number[0] = RESTORE_MARK;
+    buf_put_bytes(&p->written, zeros, PAGES_BYTES);
+    return note(p, buf_check(&p->written, "a part", e), e);
 }
 
 int pages_commit(struct pages *p, bool holds, struct error *e)

@@ -68,6 +68,9 @@ int pages_read(struct pages *p, void *to, size_t n, int64_t at, struct error *e)
 int pages_reserve(struct pages *p, struct error *e);
 int pages_write(struct pages *p, const void *bytes, size_t n, int64_t at, struct error *e);
 int pages_truncate(struct pages *p, int64_t size, struct error *e);
+/* Marks the transaction as a restore: after its commit, pages_begin() fails with Q_MISMATCH in all other
+ * connections that have read the file. Call it before the first write. */
+int pages_mark_restore(struct pages *p, struct error *e);
 /* Commits the writes. If HOLDS is true, the connection does not release its write lease, and the next write
  * transaction begins at once. Errors: Q_UNKNOWN if the commit may have been applied. */
 int pages_commit(struct pages *p, bool holds, struct error *e);

@@ -6,6 +6,7 @@
 --
 -- Each commit raises the version of its file by 1, and gives it a random tag. After a restore a version comes again, but its tag does not.
 -- A page of the state V is its row with the highest version up to V. Rows above the file's version are parts of a commit that has not ended.
+-- The commit of `quorate file restore` also writes the page -2, the mark of a restore. The newest mark stays as long as the file.
 CREATE TABLE IF NOT EXISTS stored_files(
   name       TEXT PRIMARY KEY,
   format     INTEGER NOT NULL,           -- 0: the file is being deleted
@@ -33,8 +34,10 @@ CREATE TABLE IF NOT EXISTS stored_file_changes(name TEXT, version INTEGER, page 
 
 -- procedure file.{name}.read.head(version number, tag number)
 -- The newest state. For a reader that has another one: the tag that its version has here, up to 10000 pages that changed since, and page 0.
+-- After a restore that tag is -1, so the reader takes the state for another history.
 SELECT format, version, tag, size, cookie, cookie_tag, excess,
-  iif(tag = :tag, NULL, (SELECT base FROM stored_file_changes WHERE name = '{name}' AND version = :version + 1 AND page = -1)) AS base,
+  iif(tag = :tag, NULL, coalesce((SELECT -1 FROM stored_file_pages p WHERE name = '{name}' AND page = -2 AND p.version > :version AND p.version <= f.version),
+    (SELECT base FROM stored_file_changes WHERE name = '{name}' AND version = :version + 1 AND page = -1))) AS base,
   iif(tag = :tag OR :tag = 0, NULL, (SELECT group_concat(page) FROM (SELECT page FROM stored_file_changes c
     WHERE name = '{name}' AND c.version > :version AND c.version <= f.version AND page >= 0 LIMIT 10000))) AS changed,
   iif(tag = :tag, NULL, (SELECT data FROM stored_file_pages p WHERE name = '{name}' AND page = 0 AND p.version <= f.version ORDER BY p.version DESC LIMIT 1)) AS data
@@ -129,8 +132,8 @@ INSERT OR IGNORE INTO stored_files(name, format, tag, at) VALUES (:name, NOT EXI
 SELECT assert(format <> 0, 'conflict', 'the file is half deleted: quorate file delete ends that'), version FROM stored_files WHERE name = :name;
 
 -- procedure file.list()
-SELECT name, size AS bytes, version AS commits, at AS changed_at,
-  CASE WHEN format = 0 THEN 'half deleted' WHEN owner NOT NULL AND until > now_ms() THEN 'writing' ELSE 'idle' END AS state FROM stored_files ORDER BY name;
+-- stores/file_list.h has the query.
+{list};
 
 -- procedure file.delete(name)
 -- Fences the writer, leaves the readers no state, and deletes some pages. The last call deletes the file.

@@ -1,0 +1,170 @@
+#include "cli/file/file_restore.h"
+
+#include <inttypes.h>
+
+#include "cli/backup/restore_command.h"
+#include "cli/common/clock.h"
+#include "cli/common/command.h"
+#include "cli/common/progress.h"
+#include "cli/file/file_source.h"
+#include "cli/file/file_store.h"
+#include "cli/file/run_command.h"
+
+enum {
+    FENCES_MAX = 20, /* a connection that opens the file can win the lease after a fence */
+    /* A writer trusts its lease for 2 s without asking (clients/file/lease.c), and reads its cache meanwhile.
+     */
+    FENCED_MS = 2000,
+};
+
+struct file_restore {
+    const struct args *args;
+    struct client *client;
+    const char *name, *target; /* the file's name in the backup, and in the cluster */
+    bool replaces;             /* true if the target had data */
+    int64_t bytes, pages_written;
+    uint64_t commit_ms; /* the earliest time for the commit, by clock_ms() */
+};
+
+static int check_size(struct file_restore *r, int64_t bytes, struct error *e)
+{
+    r->replaces = bytes > 0;
+    return !r->replaces || args_flag(r->args, "replace")
+               ? 0
+               : error_set(e, Q_CONFLICT,
+                           "the file %s exists: --replace discards its later commits, and --as NAME restores "
+                           "a copy",
+                           r->target);
+}
+
+static int check(void *ctx, struct client *client, struct error *e)
+{
+    struct file_restore *r = ctx;
+    int64_t bytes = 0;
+    int rv = file_store_size(client, r->target, &bytes, e);
+
+    r->client = client;
+    TRY(rv == Q_NOT_FOUND ? 0 : rv);
+    TRY(check_size(r, bytes, e));
+    return run_pass_settings(r->args, &client->endpoints, e);
+}
+
+/* Begins a write transaction on the target. With --replace it ends that of another writer, whose commit the
+ * restore would discard anyway. The caller frees *RET_PAGES, also after an error. */
+static int begin_write(struct file_restore *r, struct pages **ret_pages, struct error *e)
+{
+    for (unsigned fences = 0;; fences++) {
+        TRY(pages_new(r->target, 0, ret_pages, e));
+        TRY(pages_begin(*ret_pages, 0, e));
+        TRY(check_size(r, (*ret_pages)->size, e));
+        int rv = pages_reserve(*ret_pages, e);
+        if ((rv != Q_BUSY && rv != Q_CONFLICT) || !args_flag(r->args, "replace") || fences == FENCES_MAX) {
+            return rv;
+        }
+        pages_free(*ret_pages);
+        *ret_pages = NULL;
+        TRY(file_store_fence(r->client, r->target, e));
+        r->commit_ms = clock_ms() + FENCED_MS;
+    }
+}
+
+/* True if PRESENT has PAGE at the offset AT. A restore must repair a damaged file, so after an error PRESENT
+ * is closed, and all further pages count as different. */
+static bool has_page(struct file_source *present, int64_t at, const uint8_t page[PAGES_BYTES])
+{
+    uint8_t own[PAGES_BYTES];
+    struct error ignored;
+
+    if (at + PAGES_BYTES > present->size) {
+        return false;
+    }
+    if (file_source_read(present, at, own, &ignored) != 0) {
+        file_source_close(present);
+        return false;
+    }
+    return memcmp(own, page, PAGES_BYTES) == 0;
+}
+
+static int write_pages(struct file_restore *r, const struct file_source *from, struct pages *to,
+                       struct error *e)
+{
+    uint8_t page[PAGES_BYTES];
+    struct file_source present;
+    struct progress progress;
+    /* The lease is held, so this reads the state that the commit replaces. */
+    int rv = file_source_open(&present, r->target, NULL, e);
+
+    progress_begin(&progress, "pages", "restored");
+    for (int64_t at = 0; rv == 0 && at < from->size; at += PAGES_BYTES) {
+        rv = file_source_read(from, at, page, e);
+        if (rv == 0 && !has_page(&present, at, page)) {
+            rv = pages_write(to, page, PAGES_BYTES, at, e);
+            r->pages_written++;
+        }
+        progress_step(&progress, (uint64_t)at / PAGES_BYTES, (uint64_t)at, (uint64_t)from->size);
+    }
+    progress_end(&progress);
+    file_source_close(&present);
+    return rv;
+}
+
+static int commit_source(struct file_restore *r, const struct file_source *from, struct pages **ret_to,
+                         struct error *e)
+{
+    TRY(file_store_renew(r->client, r->target, e));
+    TRY(begin_write(r, ret_to, e));
+    TRY(pages_mark_restore(*ret_to, e));
+    TRY(write_pages(r, from, *ret_to, e));
+    TRY(pages_truncate(*ret_to, from->size, e));
+    uint64_t now_ms = clock_ms();
+    clock_pause(r->commit_ms > now_ms ? r->commit_ms - now_ms : 0);
+    return pages_commit(*ret_to, false, e);
+}
+
+static int copy(void *ctx, const char *path, struct error *e)
+{
+    struct file_restore *r = ctx;
+    struct file_source from;
+    struct pages *to = NULL;
+    int rv = file_source_open(&from, r->name, path, e);
+
+    if (rv == Q_NOT_FOUND) {
+        error_set(e, Q_NOT_FOUND, "no file \"%s\" to restore", r->name);
+    } else if (rv == 0 && commit_source(r, &from, &to, e) != 0) {
+        /* Q_NOT_FOUND would blame the backup for a target that was deleted meanwhile. */
+        e->code = e->code == Q_NOT_FOUND ? Q_CONFLICT : e->code;
+        rv = error_wrap(e, "file %s", r->target);
+    }
+    r->bytes = from.size;
+    pages_free(to);
+    file_source_close(&from);
+    return rv;
+}
+
+static void report(void *ctx, json_t *object)
+{
+    const struct file_restore *r = ctx;
+
+    if (object != NULL) {
+        json_object_update_new(object, json_pack("{s:s,s:I,s:I,s:b}", "file", r->target, "bytes",
+                                                 (json_int_t)r->bytes, "pages_written",
+                                                 (json_int_t)r->pages_written, "replaced", r->replaces));
+        return;
+    }
+    printf("restored the file %s: %" PRId64 " bytes, pages written: %" PRId64 "\n", r->target, r->bytes,
+           r->pages_written);
+    if (r->replaces) {
+        puts("Restart the programs that have it open.");
+    }
+}
+
+int file_restore_run(const struct args *a, struct env *env, struct error *e)
+{
+    struct file_restore r = {
+        .args = a, .name = a->words[0], .target = args_given(a, "as") ? args_text(a, "as") : a->words[0]};
+
+    if (calls_check_name(r.name, e) != 0 || calls_check_name(r.target, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    return restore_into_cluster(a, env, &(struct restore_part){check, copy, report, &r}, e);
+}

@@ -1,0 +1,17 @@
+/* file_restore: sets a file of the cluster back to an earlier state, in one commit.
+ *
+ * The commit is an ordinary one: it holds the write lease, and sends the pages that differ. It also carries
+ * the mark of a restore (clients/file/store.sql), so that open connections fail instead of continuing on
+ * other data. The pages are copied as they are, so the database may be encrypted or have any page size. */
+#ifndef QUORATE_CLI_FILE_FILE_RESTORE_H
+#define QUORATE_CLI_FILE_FILE_RESTORE_H
+
+#include "cli/common/args.h"
+
+struct env;
+
+/* The handler of `quorate file restore`. After Q_UNKNOWN the file may have been restored; after other errors
+ * its data is unchanged. */
+int file_restore_run(const struct args *a, struct env *env, struct error *e);
+
+#endif
