@@ -22,7 +22,7 @@ static const struct args_option options[] = {
     {"interval", ARGS_TIME, "TIME", "1s", 50, 3600000, "with --watch: time between two requests"},
 };
 
-enum { DIGEST_SHOWN = 12 };
+enum { DIGEST_SHOWN = 12, FILES_SHOWN = 20 };
 
 /* Prints the progress of the snapshot that node N receives, if there is one. */
 static void print_snapshot_transfer(const struct node_view *n)
@@ -207,6 +207,55 @@ static void print_long_writes(const struct cluster_view *view)
     }
 }
 
+/* Returns the response of /v1/files, preferably the leader's. Returns NULL if there is none, as from a node
+ * of 0.5.0. The caller releases it. */
+static json_t *fetch_files(struct client *client, const struct cluster_view *view, uint64_t probe_ms)
+{
+    const struct node_view *node = cluster_view_leader(view);
+    struct error ignored;
+    json_t *root = NULL;
+
+    for (unsigned i = 0; (node == NULL || !node->answered) && i < view->count; i++) {
+        node = &view->nodes[i];
+    }
+    if (node != NULL && node->answered) {
+        answer_probe(client, node->url, "GET", "/v1/files", probe_ms, &root, &ignored);
+    }
+    return root;
+}
+
+/* LISTING is a result of fetch_files(). */
+static int print_files(const json_t *listing, struct error *e)
+{
+    const json_t *files = json_object_get(listing, "files");
+    struct table t;
+
+    if (json_is_null(files) && !answer_flag(listing, "denied")) {
+        printf("files: %s\n", answer_text(listing, "error"));
+    }
+    if (json_array_size(files) == 0) {
+        return 0;
+    }
+    table_begin(&t, "file|>bytes|>old pages|>commits|last commit|state");
+    for (size_t i = 0; i < json_array_size(files) && i < FILES_SHOWN; i++) {
+        const json_t *file = json_array_get(files, i);
+
+        table_add(&t, answer_text(file, "name"));
+        table_addf(&t, "%" PRIu64, answer_number(file, "bytes"));
+        table_addf(&t, "%" PRIu64, answer_number(file, "old_pages"));
+        table_addf(&t, "%" PRIu64, answer_number(file, "commits"));
+        table_add(&t, answer_number(file, "commits") > 0 ? time_text(answer_number(file, "changed_at")).text
+                                                         : "-");
+        table_add(&t, answer_text(file, "state"));
+    }
+    putchar('\n');
+    TRY(table_end(&t, e));
+    if (json_array_size(files) > FILES_SHOWN) {
+        puts("There are more files: quorate file list");
+    }
+    return 0;
+}
+
 static void add_or_dash(struct table *t, const char *text)
 {
     table_add(t, text[0] != 0 ? text : "-");
@@ -321,7 +370,7 @@ static int print_table(const struct cluster_view *view, struct error *e)
     return 0;
 }
 
-static json_t *json_of(const struct cluster_view *view)
+static json_t *json_of(const struct cluster_view *view, const json_t *listing)
 {
     const struct node_view *leader = cluster_view_leader(view);
     json_t *nodes = json_array(),
@@ -352,9 +401,10 @@ static json_t *json_of(const struct cluster_view *view)
                 json_object_get(own, "preferred_leader"), "preferred_leader_waits",
                 json_object_get(own, "preferred_leader_waits")));
     }
-    return json_pack("{s:I,s:I,s:o,s:O*,s:O*,s:o}", "leader", (json_int_t)view->leader, "term",
+    return json_pack("{s:I,s:I,s:o,s:O*,s:O*,s:o,s:O*,s:O*}", "leader", (json_int_t)view->leader, "term",
                      (json_int_t)view->term, "nodes", nodes, "transaction", transaction, "long_writes",
-                     long_writes_of(view), "conditions", conditions_of(view));
+                     long_writes_of(view), "conditions", conditions_of(view), "files",
+                     json_object_get(listing, "files"), "more_files", json_object_get(listing, "more"));
 }
 
 /* Fails if there is no leader, or there are two of different histories, so that a cron job can see that in
@@ -380,6 +430,7 @@ static int check_leader(const struct cluster_view *view, struct error *e)
 /* The status of the named databases, which is printed after that of the default database. */
 struct named {
     uint64_t probe_ms;
+    bool wants_files; /* only JSON has room for them */
     json_t *rows;
     struct table table;
     /* The error for the last database that was found to be unreachable or without a leader. */
@@ -405,7 +456,9 @@ static int look_at_named(void *ctx, const char *name, struct client *client, UNU
     table_addf(&named->table, view.leader != 0 ? "%" PRIu64 : "none", view.leader);
     table_addf(&named->table, "%u of %u", ready, members);
     table_add(&named->table, view.leader != 0 ? cluster_view_leader_url(&view) : client->endpoints.url[0]);
-    json_t *row = json_of(&view);
+    json_t *listing = named->wants_files ? fetch_files(client, &view, named->probe_ms) : NULL;
+    json_t *row = json_of(&view, listing);
+    json_decref(listing);
     json_object_set_new(row, "database", json_string(name));
     json_array_append_new(named->rows, row);
     cluster_view_close(&view);
@@ -414,8 +467,8 @@ static int look_at_named(void *ctx, const char *name, struct client *client, UNU
 
 /* Prints VIEW, the status of the database that this command connects to, and then the status of the named
  * databases. VIEW is NULL if no node of the first database answers. */
-static int print_all(const struct args *a, const struct cluster_view *view, const struct named *named,
-                     struct error *e)
+static int print_all(const struct args *a, const struct cluster_view *view, const json_t *listing,
+                     const struct named *named, struct error *e)
 {
     bool has_named = json_array_size(named->rows) > 0;
 
@@ -423,7 +476,7 @@ static int print_all(const struct args *a, const struct cluster_view *view, cons
         return 0;
     }
     if (args_flag(a, "json")) {
-        json_t *root = view != NULL ? json_of(view) : json_object();
+        json_t *root = view != NULL ? json_of(view, listing) : json_object();
 
         if (has_named) {
             json_object_set(root, "databases", named->rows);
@@ -431,6 +484,7 @@ static int print_all(const struct args *a, const struct cluster_view *view, cons
         return answer_print(root);
     }
     TRY(view != NULL ? print_table(view, e) : 0);
+    TRY(print_files(listing, e));
     printf("%s", has_named && view != NULL ? "\n" : "");
     return has_named ? table_print(&named->table, stdout, e) : 0;
 }
@@ -440,9 +494,11 @@ static int status_look(const struct args *a, struct client *client, bool clear, 
     int64_t timeout = args_number(a, "timeout");
     struct named named = {.probe_ms =
                               timeout < CLUSTER_VIEW_PROBE_MS ? (uint64_t)timeout : CLUSTER_VIEW_PROBE_MS,
+                          .wants_files = args_flag(a, "json"),
                           .rows = json_array()};
     struct cluster_view view;
     int asked = cluster_view_fetch(client, named.probe_ms, &view, e);
+    json_t *listing = fetch_files(client, &view, named.probe_ms);
 
     table_begin(&named.table, "database|>leader|ready|http");
     int rv = databases_visit(a, client, look_at_named, &named, e);
@@ -451,7 +507,7 @@ static int status_look(const struct args *a, struct client *client, bool clear, 
         fputs("\033[H\033[J", stdout);
     }
     if (rv == 0) {
-        rv = print_all(a, asked == 0 ? &view : NULL, &named, e);
+        rv = print_all(a, asked == 0 ? &view : NULL, listing, &named, e);
     }
     output_flush(stdout);
     if (rv == 0) {
@@ -463,6 +519,7 @@ static int status_look(const struct args *a, struct client *client, bool clear, 
     }
     table_close(&named.table);
     json_decref(named.rows);
+    json_decref(listing);
     cluster_view_close(&view);
     return rv;
 }
@@ -488,6 +545,7 @@ static int status_run(const struct args *a, struct client *client, struct error 
 const struct command status_commands[] = {
     {"status", "", "show each node: its role, how far it is, and whether it is ready",
      "Asks the endpoints and every node that they know. Exits with 1 unless there is one leader.\n"
+     "It also shows the files of quorate run, if the account has the permission query or call:file.list.\n"
      "Without --database and --endpoint, each named database of the same directory gets a line, too.\n",
      COMMAND_OPTIONS(options), .ask = status_run},
     {.name = NULL},

@@ -95,7 +95,7 @@ static void complete_request(struct replica_request *q)
     assert(rs->count > 0);
     /* Q_NOT_LEADER is a redirect, not a failure. */
     if (q->answer.error.code != Q_OK && q->answer.error.code != Q_NOT_LEADER) {
-        metric_add(&rs->counters[failure_counter_of(q)], 1);
+        metric_add(&rs->counters[failure_counter_of(q)], !q->is_monitoring);
     }
     q->answer.was_long = q->patient_until_ms != 0;
     rs->count--;
@@ -611,7 +611,7 @@ static void route_read(struct replica_request *q)
     bool leads = consensus_role(consensus) == CONSENSUS_LEADER;
 
     if (q->level == READ_NONE) {
-        metric_add(&rs->counters[C_READS_NONE], 1);
+        metric_add(&rs->counters[C_READS_NONE], !q->is_monitoring);
         if (!leads && is_stale(q)) {
             finish_because(q, Q_CONFLICT, REASON_STALE_READ, "stale read");
             return;

@@ -88,10 +88,11 @@ struct api {
     uint64_t started_ms;      /* time at which the HTTP API started, by env_now_ms() */
     /* The last "sequence_number" given to a write with rqlite's parameter `queue`; 0 before the first. */
     int64_t sequence_number;
-    struct list deferred;  /* pending requests to notify when the replica stops; see deferred_on_close() */
-    bool dumping;          /* true while dump_api.c writes a copy of the database */
-    uint64_t spooled;      /* counter for the names of spool files (spool.h) */
-    unsigned upload_count; /* blob uploads in progress */
+    struct list deferred;   /* pending requests to notify when the replica stops; see deferred_on_close() */
+    bool dumping;           /* true while dump_api.c writes a copy of the database */
+    uint64_t spooled;       /* counter for the names of spool files (spool.h) */
+    unsigned upload_count;  /* blob uploads in progress */
+    unsigned late_listings; /* reads of file_status.c that have outlasted their request */
     /* True while a large request body is in memory. Other large bodies wait in their files meanwhile. */
     bool large_body;
     char why[200];           /* error text for the last request body that service_sink() refused */

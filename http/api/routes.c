@@ -227,6 +227,13 @@ static const struct http_route routes[] = {
     {"/v1/events", GET, RIGHT_STATUS, status_api_events,
      .help = "list the recent [events](../run/monitoring.md#events) of the node", "after pretty", NULL,
      "`{\"node\":ID,\"events\":[...]}`"},
+    {"/v1/files", GET, RIGHT_STATUS, file_status_handle,
+     .help =
+         "list the first 1,000 [files](../use/files.md#watch-files) of `quorate run`, as this node has them",
+     "pretty", NULL,
+     "`{\"files\":[{\"name\":NAME,\"bytes\":N,\"commits\":N,\"changed_at\":MS,\"state\":TEXT,"
+     "\"old_pages\":N}],\"more\":BOOL}`; if the node cannot read, or the account has neither `query` nor "
+     "`call:file.list`: `{\"files\":null,\"denied\":BOOL,\"error\":TEXT}`"},
     {"/metrics", GET, RIGHT_STATUS, status_api_metrics,
      .help = "show the [metrics](metrics.md), for Prometheus", NULL, NULL, "text"},
     {"/debug/vars", GET, RIGHT_STATUS, status_api_vars,

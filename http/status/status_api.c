@@ -20,6 +20,7 @@
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/cluster/member_list.h"
+#include "http/status/file_status.h"
 #include "storage/sql/build.h"
 #include "stores/json_tree.h"
 
@@ -529,8 +530,8 @@ void status_api_status(void *ctx, struct http_request *r)
 
 /* Writes the object KEY, which maps each metric's name and labels to its value. Adds the counts of write and
  * read requests to RET_WRITES and RET_READS. */
-static void put_metrics(struct json *j, const char *key, const struct api *api, uint64_t *ret_writes,
-                        uint64_t *ret_reads)
+static void put_metrics(struct json *j, const char *key, const struct api *api,
+                        const struct file_status *files, uint64_t *ret_writes, uint64_t *ret_reads)
 {
     static const char requests[] = "quorate_requests_total{kind=\"";
     struct buf text;
@@ -538,6 +539,7 @@ static void put_metrics(struct json *j, const char *key, const struct api *api, 
 
     buf_init(&text, METRICS_MAX);
     metrics_render(api->config.metrics, &text);
+    file_status_render(files, &text);
     buf_put_u8(&text, 0);
     js_put_object(j, key);
     for (char *line = (char *)text.data; text.failed == Q_OK && *line != '\0'; line = next) {
@@ -564,7 +566,7 @@ static void put_metrics(struct json *j, const char *key, const struct api *api, 
     buf_close(&text);
 }
 
-static void put_vars(struct json *j, const struct api *api)
+static void put_vars(struct json *j, const struct api *api, const struct file_status *files)
 {
     struct mallinfo2 heap = mallinfo2();
     uint64_t writes = 0, reads = 0;
@@ -580,7 +582,7 @@ static void put_vars(struct json *j, const struct api *api)
     js_put_unsigned(j, "HeapSys", heap.arena + heap.hblkhd);
     js_put_unsigned(j, "Sys", heap.arena + heap.hblkhd);
     js_end_object(j);
-    put_metrics(j, "quorate", api, &writes, &reads);
+    put_metrics(j, "quorate", api, files, &writes, &reads);
     js_put_object(j, "http");
     js_put_unsigned(j, "executions", writes);
     js_put_unsigned(j, "queries", reads);
@@ -618,7 +620,8 @@ void status_api_report(struct api *api, uint64_t after, struct buf *to)
     js_begin_object(&j);
     js_key(&j, "status");
     put_status(&j, api, &status);
-    put_metrics(&j, "metrics", api, &ignored, &ignored);
+    /* No files: the member that asks passes the report to any account with the permission `status`. */
+    put_metrics(&j, "metrics", api, &(struct file_status){.files = NULL}, &ignored, &ignored);
     if (api->config.put_events != NULL && after != UINT64_MAX) {
         api->config.put_events(api->config.ctx, &j, after);
     }
@@ -631,26 +634,36 @@ void status_api_report(struct api *api, uint64_t after, struct buf *to)
     js_end_object(&j);
 }
 
-void status_api_vars(void *ctx, struct http_request *r)
+static void respond_with_vars(struct api *api, struct http_request *r, const struct file_status *files)
 {
     struct buf body;
     struct json j;
 
     buf_init(&body, METRICS_MAX);
     js_init(&j, &body, params_flag(r, "pretty"));
-    put_vars(&j, ctx);
+    put_vars(&j, api, files);
     status_api_respond(r, &body);
 }
 
-void status_api_metrics(void *ctx, struct http_request *r)
+void status_api_vars(void *ctx, struct http_request *r)
 {
-    struct api *api = ctx;
+    file_status_read(ctx, r, respond_with_vars);
+}
+
+static void respond_with_metrics(struct api *api, struct http_request *r, const struct file_status *files)
+{
     struct buf body;
 
     json_decref(status_api_conditions(api));
     buf_init(&body, METRICS_MAX);
     metrics_render(api->config.metrics, &body);
+    file_status_render(files, &body);
     http_respond(r, 200, "text/plain; version=0.0.4; charset=utf-8", &body);
+}
+
+void status_api_metrics(void *ctx, struct http_request *r)
+{
+    file_status_read(ctx, r, respond_with_metrics);
 }
 
 void status_api_events(void *ctx, struct http_request *r)

@@ -1,5 +1,5 @@
 /* ui_api: serves the status page, whose files from ui/ are compiled into the program. The page requests only
- * /v1/cluster/overview and the routes for SQL under /db/, from the node that served it. */
+ * /v1/cluster/overview, /v1/files and the routes for SQL under /db/, from the node that served it. */
 #include <string.h>
 
 #include "base/object.h"

@@ -16,7 +16,7 @@ static const struct {
     {"", "GET /healthz, GET /, GET /v2, GET /v3, GET /v3-protobuf"},
     {"ready", "GET /readyz"},
     {"status", "GET /status, GET /nodes, GET /metrics, GET /debug/vars, GET /v1/cluster/members, "
-               "GET /v1/cluster/overview, GET /v1/events"},
+               "GET /v1/cluster/overview, GET /v1/events, GET /v1/files"},
     {"query", "GET /db/query, POST /db/query, GET /db/sql, POST /db/sql, GET /v1/kv/{namespace}/{key}, "
               "GET /v1/kv/{namespace}, GET /v1/kv/, GET /v1/blobs/{name}, GET /v1/blobs, GET /v1/procedures, "
               "GET /v1/procedures/{name}, GET /v1/changes/{table}, GET /v1/follow/tables/{table}, GET "
