@@ -1,9 +1,11 @@
 "use strict";
 // The tab "Cluster". Every two seconds it asks the node that served it for the reports of all members
-// (/v1/cluster/overview) and shows current rates as the difference of two reports.
+// (/v1/cluster/overview) and for the files (/v1/files), and shows current rates as the difference of two reports.
 
 const POLL_MS = 2000, HOUR_MS = 3600000, SPAN_MIN_MS = 60000, EVENTS_KEPT = 1000, EVENTS_SHOWN = 40;
 const CAUSE_MS = 5000; // what happens so near an election belongs to it
+const SILENCE_MS = 30000; // a connection to a dead machine can outlast the election by so long
+const PAGE_BYTES = 4096; // of a file of quorate run
 
 const entries = (n) => `${count(n)} ${n === 1 ? "entry" : "entries"}`;
 
@@ -115,6 +117,8 @@ function drawCharts(overview, rates, elections, now) {
     shown = [...shown.filter((p) => p.end > now - HOUR_MS), current];
     const from = Math.max(now - HOUR_MS, Math.min(now - SPAN_MIN_MS, points[0]?.time ?? now));
     const x = (time) => (((time - from) * 100) / (now - from)).toFixed(2);
+    const marked = elections.filter((e) => e.time_ms >= from);
+    $("legend").hidden = marked.length === 0;
     for (const [name, title, text] of charts) {
         const figure = chartOf(name, title), drawn = points.filter((p) => p[name] !== null);
         const peak = [...drawn, ...shown].reduce((best, p) => (p[name] > (best?.[name] ?? 0) ? p : best), null);
@@ -122,7 +126,7 @@ function drawCharts(overview, rates, elections, now) {
         figure.querySelector("strong").textContent = text(current[name]);
         figure.querySelector(".peak").textContent = peak ? `highest: ${text(peak[name])} at ${clockOf(peak.time)}` : "";
         fill(figure.querySelector(".axis"), make("span", clockOf(from)), make("span", "now"));
-        marks.setAttribute("d", elections.filter((e) => e.time_ms >= from).map((e) => `M${x(e.time_ms)},0V46`).join(""));
+        marks.setAttribute("d", marked.map((e) => `M${x(e.time_ms)},0V46`).join(""));
         line.setAttribute("d", lineOf(drawn, name, x));
     }
 }
@@ -181,6 +185,11 @@ function findingsOf(overview) {
     }
     for (const w of longWritesOf(overview).filter((w) => w.stage === "transaction" || w.stage === "applying")) {
         say("warn", `Other writes wait for a long write that began ${duration(w.age_ms)} ago. ${w.stage === "applying" ? "It is in the log, and cannot be ended." : `To end it: quorate write end ${w.id}`}`);
+    }
+    const reports = overview.nodes.filter((n) => n.report);
+    if (reports.length && !reports.some((n) => n.report.status.quorate.backup)) {
+        say("warn", `No backup is configured${reports.length < all ? " on the nodes that answer" : ""}. Replication does not undo a mistake, such as a wrong DELETE. `
+            + "What to do: set backup-dir and backup-every on each node (docs/run/backup.md), unless you run quorate backup create regularly.");
     }
     return found;
 }
@@ -287,6 +296,18 @@ function showBackups(overview) {
     showTable("backups", ["Node", "Directory", "Newest backup", "Archive complete until", "Restore tested", "Every", "State"], rows);
 }
 
+// LISTING is the response of /v1/files.
+function showFiles({ files, more, error }) {
+    const rows = (files ?? []).map((f) => [f.name, bytes(f.bytes), f.old_pages ? `${count(f.old_pages)} (${bytes(f.old_pages * PAGE_BYTES)})` : "0",
+        count(f.commits), f.state, f.commits ? shortTime(f.changed_at) : "none yet"]);
+    const columns = ["File", "Size", "Old pages", "Commits", "State", "Last commit"];
+    fill($("files").querySelector("div"), ...(rows.length ? [table(columns, rows)] : []));
+    $("files").hidden = !rows.length && !error;
+    $("files").querySelector("p").textContent = error ? sentence(error) : `${more ? "There are more files: quorate file list. " : ""}`
+        + "Old pages are versions that commits have replaced. They stay for readers for up to 10 minutes, and count towards each node's database.";
+    $("tables-of-files").hidden = !rows.length;
+}
+
 const events = new Map(); // by node and id
 let after = 0;            // the newest event that every node has sent
 
@@ -333,6 +354,12 @@ function causeOf(election, losses, all) {
     return election.replaces && !isAgain ? `node ${election.replaces} no longer leads` : "";
 }
 
+// The old leader, for an election whose predecessor is older than all events that the nodes have kept.
+function replacedIn(election) {
+    const named = election.losses.map((e) => e.cause.match(/^no message from the leader, node (\d+)|^node (\d+) no longer leads/)).find(Boolean);
+    return named ? Number(named[1] ?? named[2]) : undefined;
+}
+
 // Each node tells each change of its role. These become one row for each election, and one for a node that lost
 // its leader without an election.
 function joinRoles(all) {
@@ -346,7 +373,7 @@ function joinRoles(all) {
         }
         if (!elections.has(term)) {
             const replaces = [...elections.values()].at(-1)?.node;
-            elections.set(term, { time_ms: event.time_ms, node: leader, level: "info", meaning: `became leader in term ${term}`, replaces, losses: [] });
+            elections.set(term, { time_ms: event.time_ms, node: leader, level: "info", meaning: `became leader in term ${term}`, term, replaces, losses: [] });
         }
         if (search?.time_ms < elections.get(term).time_ms + CAUSE_MS && search.evidence.term <= term) {
             elections.get(term).losses.push(search);
@@ -356,8 +383,39 @@ function joinRoles(all) {
         searches.delete(event.node);
     }
     searches.forEach(lost);
-    for (const election of elections.values()) election.cause = causeOf(election, election.losses, all);
-    return { elections: [...elections.values()], rows: [...rows, ...elections.values()].sort((a, b) => b.time_ms - a.time_ms) };
+    for (const election of elections.values()) {
+        election.replaces ??= replacedIn(election);
+        election.cause = causeOf(election, election.losses, all);
+    }
+    return { elections: [...elections.values()], rows };
+}
+
+// The events with which an old leader goes, and those with which it returns. All others keep their own rows.
+const LEAVING = ["peer_down", "stopping", "ended_unexpectedly", "stalled", "handover_waiting", "transfer", "transfer_begun", "transfer_postponed", "role"];
+const RETURNING = ["started", "peer_up"];
+
+// Returns the ROWS, oldest first, that tell how the leader before ELECTION went and returned, and for how long it was gone.
+function failoverOf({ replaces, time_ms: at }, rows) {
+    const isOfOld = (e) => e.node === replaces || (e.event.startsWith("peer_") && e.evidence.id === replaces);
+    const near = rows.filter((e) => e.time_ms > at - CAUSE_MS && isOfOld(e) && [...LEAVING, ...RETURNING].includes(e.event));
+    const from = Math.min(at, near.find((e) => LEAVING.includes(e.event))?.time_ms ?? at);
+    const gone = near.find((e) => ["peer_down", "stopping"].includes(e.event) && e.time_ms < at + SILENCE_MS);
+    const back = gone && near.find((e) => RETURNING.includes(e.event) && e.time_ms > gone.time_ms);
+    const goneAgain = back && near.find((e) => ["peer_down", "stopping"].includes(e.event) && e.time_ms > back.time_ms);
+    const until = Math.min(goneAgain?.time_ms ?? Infinity, Math.max(at, gone ? back?.time_ms ?? Infinity : at) + CAUSE_MS);
+    return { steps: near.filter((e) => e.time_ms >= from && e.time_ms < until), goneMs: back ? back.time_ms - from : null };
+}
+
+// Moves the events of each failover into its election, as its "steps". An event that fits two belongs to the later one.
+// Returns all rows, newest first.
+function joinFailovers(elections, rows) {
+    const sorted = [...rows].sort((a, b) => a.time_ms - b.time_ms), taken = new Set();
+    const failovers = [...elections].reverse().map((election) => {
+        const { steps, goneMs } = failoverOf(election, sorted), own = steps.filter((e) => !taken.has(e));
+        own.forEach((e) => taken.add(e));
+        return { ...election, steps: own, advice: goneMs === null ? "" : `node ${election.replaces} was back after ${duration(goneMs)}` };
+    });
+    return [...rows.filter((e) => !taken.has(e)), ...failovers].sort((a, b) => b.time_ms - a.time_ms);
 }
 
 // These say more than the event's "meaning", which cannot name a value. {KEY} is a value of its evidence.
@@ -403,13 +461,32 @@ function eventText(event) {
     return text;
 }
 
+function eventLine(tag, event) {
+    const line = make(tag, null, { class: `event ${event.level === "error" ? "bad" : event.level}` });
+    line.append(make("time", shortTime(event.time_ms)), make("span", `Node ${event.node}`, { class: "node" }), eventText(event));
+    return line;
+}
+
+const failoverIn = (term) => $("events").querySelector(`details[data-term="${term}"]`);
+
+// One line, which opens to the steps and the election, newest first.
+function failoverItem(election) {
+    const item = make("li"), details = make("details", null, { "data-term": election.term }), list = make("ol");
+    const steps = [...election.steps, { ...election, cause: "", advice: "" }].sort((a, b) => b.time_ms - a.time_ms);
+    const summary = eventLine("summary", { ...election, level: steps.some((e) => e.level !== "info") ? "warn" : "info" });
+    summary.lastChild.append(" ", make("span", `${steps.length} events`, { class: "opens" }));
+    list.append(...steps.map((step) => eventLine("li", step)));
+    details.append(summary, list);
+    details.open = failoverIn(election.term)?.open ?? false;
+    item.append(details);
+    return item;
+}
+
 function showEvents(rows) {
+    const focused = document.activeElement?.closest?.("[data-term]")?.dataset.term;
     $("events").hidden = rows.length === 0;
-    $("events").querySelector("ol").replaceChildren(...rows.slice(0, EVENTS_SHOWN).map((event) => {
-        const item = make("li", null, { class: event.level === "error" ? "bad" : event.level });
-        item.append(make("time", shortTime(event.time_ms)), make("span", `Node ${event.node}`, { class: "node" }), eventText(event));
-        return item;
-    }));
+    fill($("events").querySelector("ol"), ...rows.slice(0, EVENTS_SHOWN).map((row) => (row.steps?.length ? failoverItem(row) : eventLine("li", row))));
+    if (focused) failoverIn(focused)?.firstChild.focus({ preventScroll: true });
 }
 
 function showLongWrites(overview) {
@@ -454,7 +531,7 @@ function show(overview, at) {
     showLongWrites(overview);
     showSlow(overview);
     showConflicts(overview);
-    showEvents(rows);
+    showEvents(joinFailovers(elections, rows));
     $("updated").textContent = `served by node ${overview.id}, ${shortTime(at)}`;
 }
 
@@ -479,6 +556,7 @@ async function refresh() {
     const signal = AbortSignal.timeout(last.size ? 10000 : 300000); // the first time, somebody may have to log in
     try {
         show(JSON.parse(await ask(`/v1/cluster/overview?timeout=1500ms&after=${after}`, { signal })), Date.now());
+        showFiles(JSON.parse(await ask("/v1/files", { signal })));
     } catch (error) {
         showFailure(error);
         if (error.status === 401) return; // the browser would ask for a login each time

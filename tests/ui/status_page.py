@@ -7,6 +7,7 @@ With PICTURES, a directory, it leaves pictures there of what a person would see.
 import copy
 import json
 import pathlib
+import sqlite3
 import subprocess
 import time
 import urllib.request
@@ -15,6 +16,8 @@ from browser import Browser
 from cluster import Cluster, main, programs
 
 STATE = "document.getElementById('state')"
+# These clusters make no backups, and that is all that the page finds.
+WELL = f"({STATE}.className == 'warn' && [...document.querySelectorAll('#findings li')].every((li) => li.textContent.startsWith('No backup is configured')))"
 
 
 def card(node: int) -> str:
@@ -29,7 +32,7 @@ class StatusPage(Cluster):
             if (leader := self.leader()) and leader != opened_for:
                 page.open(self.url[leader % 3 + 1] + "/ui")
                 opened_for = leader
-            if leader and page.holds(f"{STATE}.textContent == '3 of 3 nodes answer, node {leader} leads' && {STATE}.className == 'good' && "
+            if leader and page.holds(f"{STATE}.textContent == '3 of 3 nodes answer, node {leader} leads' && {WELL} && "
                                      f"{card(leader)}.innerText.includes('leader')"):
                 return leader
             time.sleep(0.1)
@@ -46,17 +49,48 @@ class StatusPage(Cluster):
                       f"!{STATE}.textContent.includes('node {leader} leads') && {STATE}.className == 'warn' && "
                       f"document.getElementById('findings').innerText.includes('Node {leader} does not answer')")
             self.assertIn("away", page.value(f"{card(leader)}.innerText"))
-            page.wait("[...document.querySelectorAll('#events li')].some((e) => e.innerText.includes('Became leader'))")
-            page.wait(f"[...document.querySelectorAll('#events li')].some((e) => /Became leader in term.*Cause: .*node {leader}/.test(e.innerText))")
-            terms = page.value("[...document.querySelectorAll('#events li')].filter((e) => e.innerText.includes('Became leader')).map((e) => e.innerText.match(/term \\d+/)[0])")
+            page.wait("[...document.querySelectorAll('#events > ol > li')].some((e) => e.innerText.includes('Became leader'))")
+            page.wait(f"[...document.querySelectorAll('#events > ol > li')].some((e) => /Became leader in term.*Cause: .*node {leader}/.test(e.innerText))")
+            terms = page.value("[...document.querySelectorAll('#events > ol > li')].filter((e) => e.innerText.includes('Became leader')).map((e) => e.innerText.match(/term \\d+/)[0])")
             self.assertEqual(len(terms), len(set(terms)))
             self.assertEqual(page.value(f"{card(leader)}.className"), "bad")
             self.assert_fits(page)
             self.picture(page, "leader-killed")
 
             self.run_quorate("local", "restart", str(leader), "--dir", self.directory)
-            page.wait(f"{STATE}.textContent.startsWith('3 of 3 nodes answer') && {STATE}.className == 'good'")
+            page.wait(f"{STATE}.textContent.startsWith('3 of 3 nodes answer') && {WELL}")
             self.assertEqual(page.problems, [])
+
+    def test_a_failover_is_one_line_that_opens_and_stays_open(self):
+        for width in (1280, 390):
+            with self.subTest(width), Browser(width, 900) as page:
+                leader = self.open_at_a_follower(page)
+                killed_ms = time.time() * 1000
+                self.run_quorate("local", "kill", str(leader), "--dir", self.directory)
+                page.wait(f"{STATE}.textContent.startsWith('2 of 3 nodes answer, node') && !{STATE}.textContent.includes('node {leader} leads')")
+                self.run_quorate("local", "restart", str(leader), "--dir", self.directory)
+                since = f"[...events.values()].filter((e) => e.time_ms >= {killed_ms})"
+                page.wait(f"{since}.filter((e) => e.event == 'peer_up').length >= 4")
+                term = page.value(f"[...document.querySelectorAll('#events details')].find((d) => d.innerText.includes('Node {leader} was back after')).dataset.term")
+                failover = f"document.querySelector('details[data-term=\"{term}\"]')"
+                self.assertNotIn("Connected to", page.value(f"{failover}.innerText"))
+                above = page.value(f"$('events').innerText.split('in term {term}.')[0]")
+                self.assertNotRegex(above, "Connected to|Started with|Lost the connection")
+
+                page.value(f"{failover}.firstChild.focus()")
+                page.press("Enter", 13, "\r")
+                page.wait(f"{failover}.open")
+                page.value("events.set('new', { id: 0, time_ms: Date.now(), node: 1, event: 'checked', level: 'info', meaning: 'another event came' })")
+                page.wait("$('events').innerText.includes('Another event came')")
+
+                steps = page.value(f"{failover}.innerText")
+                for step in (f"Lost the connection to node {leader}", "Started with version", f"Connected to node {leader}"):
+                    self.assertIn(step, steps)
+                self.assertTrue(page.value(f"document.activeElement == {failover}.firstChild"))
+                self.assertIn("dotted line marks the election", page.value("document.body.innerText"))
+                self.assert_fits(page)
+                self.picture(page, f"failover-{width}")
+                self.assertEqual(page.problems, [])
 
     def test_it_shows_a_migration_and_how_to_end_it(self):
         self.sql("CREATE TABLE t (x)")
@@ -76,7 +110,7 @@ class StatusPage(Cluster):
     def test_it_names_the_others_when_its_own_node_dies(self):
         with Browser(390, 844, dark=True) as page:
             page.open(self.url[3] + "/ui")
-            page.wait(f"{STATE}.className == 'good'")
+            page.wait(WELL)
             self.run_quorate("local", "kill", "3", "--dir", self.directory)
             page.wait("document.querySelectorAll('#findings a').length == 2")
             self.assertEqual(page.value("document.querySelector('#findings a').href"), self.url[1] + "/ui")
@@ -89,7 +123,7 @@ class StatusPage(Cluster):
     def test_after_a_lost_majority_it_names_the_command_that_recovers(self):
         with Browser(390, 844) as page:
             page.open(self.url[3] + "/ui")
-            page.wait(f"{STATE}.className == 'good'")
+            page.wait(WELL)
             for node in "12":
                 self.run_quorate("local", "kill", node, "--dir", self.directory)
             page.wait("document.getElementById('findings').innerText.includes('No leader: 1 of 3')")
@@ -130,7 +164,7 @@ class ThePast(Cluster):
         facts[3]["version"] = "0.1.9"
         with Browser(1280, 900) as page:
             page.open(self.url[1] + "/ui")
-            page.wait(f"{STATE}.className == 'good'")
+            page.wait(WELL)
             page.value(f"ask = async () => {json.dumps(json.dumps(overview))}")
             page.wait(f"{card(3)}?.className == 'warn'")
             self.assertEqual(page.value("[...document.querySelectorAll('article')].map((a) => [a.className, a.querySelector('.role + .role')?.textContent])"),
@@ -147,7 +181,7 @@ class ThePast(Cluster):
         own["restore_test"] = {"phase": "chunks", "percent": 7, "last_success_ms": own["time_ms"] - 51000, "last_node": 2, "error": "a hole"}
         with Browser(1280, 900) as page:
             page.open(self.url[1] + "/ui")
-            page.wait(f"{STATE}.className == 'good'")
+            page.wait(WELL)
             page.value(f"ask = async () => {json.dumps(json.dumps(overview))}")
             page.wait("document.getElementById('backups').innerText.includes('42 s ago')")
             self.assertIn("51 s ago; now: chunks 7 %", page.value("document.getElementById('backups').innerText"))
@@ -163,7 +197,7 @@ class GivenReports(Cluster):
         super().setUp()
         self.page = self.enterContext(Browser(1280, 900))
         self.page.open(self.url[1] + "/ui")
-        self.page.wait(f"{STATE}.className == 'good'")
+        self.page.wait(WELL)
         self.page.value("new Promise((paused) => { ask = () => new Promise(paused); }).then(() => [events, curves, last].forEach((m) => m.clear()))")
         self.overview = self.real_overview()
         self.overview["nodes"] = [dict(copy.deepcopy(self.overview["nodes"][0]), id=node) for node in (1, 2, 3)]
@@ -196,7 +230,7 @@ class GivenReports(Cluster):
             self.report[node]["events"].append({"id": time_ms * 1000, "time_ms": time_ms, "event": name, "level": "info", "times": 1, "meaning": "it was so",
                                                 "evidence": {}, "cause": cause, "advice": ""} | fields)
         self.show()
-        return self.texts("#events li > span:last-child")[::-1]
+        return self.texts("#events > ol > .event > :last-child, #events summary > :last-child")[::-1]
 
     def test_the_rates_agree_with_the_curves_and_the_nodes(self):
         for report in self.report.values():
@@ -243,6 +277,7 @@ class GivenReports(Cluster):
         self.overview["conditions"] = [
             {"name": "prune_fails", "severity": "warning", "node": 2, "cause": "cannot remove old backups: denied", "cure": "allow it", "since_ms": 86400000},
             {"name": "no_recent_backup", "severity": "critical", "node": 0, "cause": "no backup has been made yet", "cure": "wait"}]
+        self.own[2]["backup"] = {"dir": "/backups", "every_ms": 3600000}
         self.show()
         self.assertEqual(self.texts("#findings .warn"), ["Node 2 cannot remove old backups: denied. What to do: allow it. Since 1970-01-02 00:00:00 UTC."])
         self.assertEqual(self.texts("#findings .bad"), ["No backup has been made yet. What to do: wait."])
@@ -281,13 +316,51 @@ class GivenReports(Cluster):
                 ([role(2, 2, 0, silence), role(2, 3, 2)], f"Became leader in term 3. Cause: {silence}."),
                 ([role(2, 2, 0, "no leader is known"), role(2, 3, 2)], "Became leader in term 3. Cause: node 1 no longer leads."),
                 ([role(2, 2, 0, "node 1 no longer leads"), role(1, 3, 1), role(2, 3, 1)], "Became leader in term 3."),
-                ([(1, "stopping", "", {}), role(1, 3, 1)], "Became leader in term 3. Cause: node 1 was restarted."),
-                ([(1, "transfer", "", {}), role(2, 3, 2)], "Became leader in term 3. Cause: node 1 was unfit to lead."),
+                ([(1, "stopping", "", {}), role(1, 3, 1)], "Became leader in term 3. Cause: node 1 was restarted. 2 events"),
+                ([(1, "transfer", "", {}), role(2, 3, 2)], "Became leader in term 3. Cause: node 1 was unfit to lead. 2 events"),
                 ([role(1, 2, 0, "a majority does not answer, or has a newer term"), role(1, 3, 2)],
                  "Became leader in term 3. Cause: node 1 lost its majority, or learned of a newer term."),
                 ([role(2, 2, 0, "no leader is known")], "Knew no leader.")):
             with self.subTest(last_row):
                 self.assertEqual(self.rows_of(*first, *events)[-1], last_row)
+
+    def test_a_failover_takes_the_events_of_the_old_leader_and_no_others(self):
+        def at(seconds, node, name, cause="", **evidence):
+            time_ms = self.now_ms + int(seconds * 1000)
+            return node, name, cause, {"id": time_ms * 1000, "time_ms": time_ms, "evidence": evidence}
+
+        silence = "no message from the leader, node 1, for 400 ms"
+        failover = [at(100, 2, "role", silence, term=2, leader=0), at(101, 2, "role", term=3, leader=2), at(110, 2, "peer_down", id=1)]
+        back = [at(700, 1, "started", version="1"), at(701, 2, "peer_up", id=1)]
+        line = f"Became leader in term 3. Cause: {silence}."
+        for name, events, rows in (
+                ("the earlier election is no longer known", failover, [f"{line} 2 events"]),
+                ("it returns much later", failover + back, [f"{line} Node 1 was back after 10 min. 4 events"]),
+                ("other problems stay in sight", failover + [at(111, 1, "disk_full"), at(112, 2, "peer_down", id=3)],
+                 [f"{line} 2 events", "It was so.", "Lost the connection to node 3."]),
+                ("it dies again", failover + back + [at(702, 2, "peer_down", id=1)],
+                 [f"{line} Node 1 was back after 10 min. 4 events", "Lost the connection to node 1."]),
+                ("it was never gone", failover[:2] + [at(200, 2, "peer_down", id=1)], [line, "Lost the connection to node 1."])):
+            with self.subTest(name):
+                self.assertEqual(self.rows_of(*events), rows)
+
+    def test_the_legend_appears_with_the_dotted_lines(self):
+        for events, is_shown in (([], False), ([(1, "role", "", {"evidence": {"term": 2, "leader": 1}})], True)):
+            self.rows_of(*events)
+            self.assertEqual(self.page.value("[$('legend').checkVisibility(), Boolean(document.querySelector('.elections').getAttribute('d'))]"), [is_shown] * 2)
+
+    def test_it_is_not_green_without_backups(self):
+        self.show()
+        self.assertEqual(self.page.value(f"{STATE}.className"), "warn")
+        self.assertRegex(self.texts("#findings")[0], "^No backup is configured. .* set backup-dir and backup-every")
+
+        self.own[3]["backup"] = {"dir": "/backups", "every_ms": 3600000}
+        self.show()
+        self.assertEqual([self.page.value(f"{STATE}.className"), self.texts("#findings li")], ["good", []])
+
+        self.overview["nodes"][2].update(reachable=False, report=None, error="not connected", last_heard_ms=0)
+        self.show()
+        self.assertIn("No backup is configured on the nodes that answer.", self.texts("#findings")[0])
 
     def test_an_event_is_a_sentence_and_its_values_have_units(self):
         for name, cause, fields, row in (
@@ -306,6 +379,37 @@ class GivenReports(Cluster):
                              ["It was so. Cause: no disk.", "It was so. 2 times. Cause: 10 bytes."])
 
 
+class Files(Cluster):
+    nodes = 1
+
+    def test_each_file_has_its_size_old_pages_commits_and_writer(self):
+        link, endpoint = f"{self.directory}/shop.db", ("--endpoint", self.url[1])
+        for width in (1280, 390):
+            with self.subTest(width), Browser(width, 900) as page:
+                page.open(self.url[1] + "/ui")
+                page.wait(f"{WELL} && $('files').hidden")
+                self.run_quorate("file", "link", "shop", link, *endpoint)
+                with sqlite3.connect(f"{self.directory}/{width}.db") as local:
+                    local.execute("CREATE TABLE t AS SELECT zeroblob(2000000)")
+                self.run_quorate("file", "import", "shop", f"{self.directory}/{width}.db", *endpoint)
+                self.sql("UPDATE stored_files SET owner = 7, until = now_ms() + 600000")
+                self.sql("CALL file.shop.page(2, 1, zeroblob(4096))")
+                self.sql("INSERT INTO stored_files(name, format, tag, at) VALUES ('<img src=x>', 1, 1, 0)")
+
+                page.wait("document.querySelectorAll('#files tbody tr').length == 2")
+
+                self.assertEqual(page.texts("#files td")[:-1], ["<img src=x>", "0 B", "0", "0", "idle", "none yet", "shop", "2.0 MB", "1 (4.1 KB)", "1", "writing"])
+                self.assertLess(page.value("document.querySelectorAll('#files th')[4].getBoundingClientRect().right"), width)
+                self.assertIn("Old pages are", page.value("$('files').innerText"))
+                self.assert_fits(page)
+                self.picture(page, f"files-{width}")
+                page.click("a[href='#tables']")
+                page.wait("$('tab-tables').innerText.includes('quorate file shell')")
+                self.assertEqual(page.problems, [])
+                self.run_quorate("file", "delete", "shop", *endpoint)
+                self.sql("DELETE FROM stored_files")
+
+
 class Queries(Cluster):
     nodes = 1  # no election can refuse a statement
 
@@ -314,7 +418,7 @@ class Queries(Cluster):
         self.sql("INSERT INTO t VALUES (9007199254740993, '<img src=x onerror=alert(1)>'), (NULL, 'O''Neil \"and\" 12345678901234567890')")
         with Browser(390, 844) as page:
             page.open(self.url[1] + "/ui#sql")
-            page.wait(f"{STATE}.className == 'good'")
+            page.wait(WELL)
             while page.value("document.activeElement.id") != "statement":
                 page.press("Tab", 9)
             page.press("a", 65, control=True)
@@ -341,7 +445,7 @@ class Queries(Cluster):
     def test_a_query_shows_each_number_as_the_node_wrote_it(self):
         with Browser(390, 844) as page:
             page.open(self.url[1] + "/ui#sql")
-            page.wait(f"{STATE}.className == 'good'")
+            page.wait(WELL)
             for sql, shown in (("1/3.0", "0.3333333333333333"), ("-2/3.0", "-0.6666666666666666"), ("0.1+0.2", "0.30000000000000004"),
                                ("1.5e300", "1.5e+300"), ("1.25e-9", "1.25e-9"),
                                ("9007199254740993", "9007199254740993"), ("-9223372036854775807", "-9223372036854775807"),
@@ -352,7 +456,7 @@ class Queries(Cluster):
     def test_the_button_keeps_the_focus_when_it_runs_a_query(self):
         with Browser(390, 844) as page:
             page.open(self.url[1] + "/ui#sql")
-            page.wait(f"{STATE}.className == 'good'")
+            page.wait(WELL)
             page.value("document.getElementById('statement').focus()")
             while page.value("document.activeElement.type") != "submit":
                 page.press("Tab", 9)
@@ -386,20 +490,21 @@ class WithAccounts(Cluster):
     def test_an_account_that_may_not_query_sees_the_rest(self):
         with Browser(390, 844, login=("watches", "p")) as page:
             page.open(self.url[1] + "/ui")
-            page.wait(f"{STATE}.className == 'good'")
+            page.wait(WELL)
+            page.wait("$('files').innerText.includes('Missing permission: query')")
             self.assertIn("missing permission: query", self.run_by_keyboard(page, "SELECT 1"))
             self.assertEqual(page.dialogs, 1)
 
     def test_the_address_may_have_the_login(self):
         with Browser(390, 844) as page:
             page.open(self.url[1].replace("://", "://admin:p@") + "/ui")
-            page.wait(f"{STATE}.className == 'good'")
+            page.wait(WELL)
             self.assertEqual(self.run_by_keyboard(page, "SELECT 7"), ["7"])
 
     def test_a_cancelled_login_is_not_asked_for_again(self):
         with Browser(390, 844, login=("admin", "p")) as page:
             page.open(self.url[1] + "/ui")
-            page.wait(f"{STATE}.className == 'good'")
+            page.wait(WELL)
             pathlib.Path(self.directory, "accounts.json").write_text(
                 json.dumps([{"username": "admin", "password": "changed", "perms": ["all"]}]))
             page.wait(f"{STATE}.className == 'bad'")
