@@ -314,6 +314,16 @@ void calls_add_data(struct calls *c, const uint8_t *p, size_t n)
     buf_put_text(&c->request, "'\"");
 }
 
+void calls_choose_result(struct calls *c, size_t index)
+{
+    const char *at = (const char *)c->answer.data;
+
+    for (size_t i = 0; i <= index && at != NULL; i++) {
+        at = strstr(at + 1, "\"rows\":[");
+    }
+    c->row = at != NULL ? at + 1 : "";
+}
+
 /* Finds COLUMN in the JSON of the result row by a plain text search. That is safe: the values are numbers,
  * base64 and lists of numbers, so none looks like a key. */
 const char *calls_value(const struct calls *c, const char *column)

@@ -44,6 +44,8 @@ void calls_add_data(struct calls *c, const uint8_t *p, size_t n);
  * Q_DENIED, Q_NOT_FOUND, Q_NO_SPACE; Q_IO for all other refusals. */
 int calls_send(struct calls *c, bool writes, uint64_t timeout_ms, struct error *e);
 
+/* Makes the functions below read the result with this INDEX, from 0, among the results that have rows. */
+void calls_choose_result(struct calls *c, size_t index);
 /* Returns the JSON value of COLUMN in the last result that has rows, or "" if there is none. The value is not
  * terminated: the rest of the answer follows it. */
 const char *calls_value(const struct calls *c, const char *column);

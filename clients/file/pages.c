@@ -24,6 +24,7 @@ enum {
 
 struct cached_page {
     int64_t number; /* NUMBER is the page number, or -1 if this cache slot is empty. */
+    bool is_used;   /* false if the page was only prefetched */
     uint8_t bytes[PAGES_BYTES];
 };
 
@@ -74,12 +75,13 @@ static struct cached_page *cached(const struct pages *p, int64_t number)
 }
 
 /* Caches a page. If out of memory, the slot stays empty. */
-static void remember(struct pages *p, int64_t number, const uint8_t *bytes)
+static void remember(struct pages *p, int64_t number, const uint8_t *bytes, bool is_used)
 {
     struct cached_page **slot = slot_of(p, number);
 
     if (*slot != NULL || (*slot = malloc(sizeof **slot)) != NULL) {
         (*slot)->number = number;
+        (*slot)->is_used = is_used;
         memcpy((*slot)->bytes, bytes, PAGES_BYTES);
     }
 }
@@ -92,8 +94,8 @@ static void forget_all(struct pages *p)
     }
 }
 
-/* Drops the pages in LIST from the cache. LIST is a JSON string of comma-separated numbers, or null. Returns
- * false if LIST may be incomplete. */
+/* Drops the pages in LIST from the cache, and notes those that were used as stale. LIST is a JSON string of
+ * comma-separated numbers, or null. Returns false if LIST may be incomplete. */
 static bool forget_changed(struct pages *p, const char *list)
 {
     unsigned count = 0;
@@ -101,6 +103,9 @@ static bool forget_changed(struct pages *p, const char *list)
     for (char *end; *list == (count == 0 ? '"' : ','); list = end, count++) {
         struct cached_page *page = cached(p, strtoll(list + 1, &end, 10));
 
+        if (page != NULL && page->is_used && p->stale_count < PAGES_STALE_MAX) {
+            p->stale[p->stale_count++] = page->number;
+        }
         if (page != NULL) {
             page->number = -1;
         }
@@ -117,7 +122,7 @@ static int take_pages(struct pages *p, int64_t first, int64_t count, struct erro
     for (int64_t number = first; rv == 0 && number < first + count; number++) {
         buf_clear(&bytes);
         if (calls_next_data(&p->calls, &bytes) && bytes.len == PAGES_BYTES) {
-            remember(p, number, bytes.data);
+            remember(p, number, bytes.data, false);
         } else {
             rv = error_set(e, Q_CORRUPT, "the page %" PRId64 " is missing in stored_file_pages", number);
         }
@@ -261,14 +266,38 @@ static int64_t count_ahead(const struct pages *p, int64_t number, int64_t step)
     return count;
 }
 
+static void add_read(struct pages *p, int64_t first, int64_t count)
+{
+    calls_add(&p->calls, "read.pages", "version tag first count owner parts",
+              (int64_t[]){p->state.version, p->state.tag, first, count, p->lease.last, p->parts});
+}
+
+/* Fetches page NUMBER and those that a scan will read next. The same request fetches the stale pages: a commit
+ * changes a page in each index of a table, and each would otherwise need a request of its own. */
 static int fetch(struct pages *p, int64_t number, struct error *e)
 {
     int64_t after = count_ahead(p, number, 1), before = after == 0 ? count_ahead(p, number, -1) : 0;
+    int64_t extra[PAGES_STALE_MAX];
+    size_t extras = 0;
 
-    calls_add(&p->calls, "read.pages", "version tag first count owner parts",
-              (int64_t[]){p->state.version, p->state.tag, number - before, before + 1 + after, p->lease.last,
-                          p->parts});
+    for (size_t i = 0; i < p->stale_count; i++) {
+        int64_t stale = p->stale[i];
+        bool is_in_range = stale >= number - before && stale <= number + after;
+
+        if (!is_in_range && stale < pages_in(p->size) && cached(p, stale) == NULL && !written(p, stale)) {
+            add_read(p, stale, 1);
+            extra[extras++] = stale;
+        }
+    }
+    p->stale_count = 0;
+    add_read(p, number - before, before + 1 + after);
     TRY(calls_send(&p->calls, false, process_settings()->timeout_ms, e));
+    for (size_t i = 0; i < extras; i++) {
+        calls_choose_result(&p->calls, i);
+        TRY(take_pages(p, extra[i], 1, e));
+    }
+    /* These come last, so that no stale page takes the cache slot of page NUMBER. */
+    calls_choose_result(&p->calls, extras);
     TRY(take_pages(p, number - before, before + 1 + after, e));
     return cached(p, number) != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a page");
 }
@@ -305,6 +334,7 @@ static int find(struct pages *p, int64_t number, const uint8_t **ret_bytes, stru
         if (cached(p, number) == NULL) {
             TRY(note(p, fetch(p, number, e), e));
         }
+        cached(p, number)->is_used = true;
         *ret_bytes = cached(p, number)->bytes;
     }
     assert(*ret_bytes != NULL);
@@ -376,7 +406,7 @@ static int send_part(struct pages *p, struct error *e)
 {
     TRY(note(p, calls_send(&p->calls, true, process_settings()->timeout_ms, e), e));
     for (size_t i = 0; i < p->written.len / PAGES_BYTES; i++) {
-        remember(p, p->number[i], p->written.data + i * PAGES_BYTES);
+        remember(p, p->number[i], p->written.data + i * PAGES_BYTES, true);
     }
     buf_clear(&p->written);
     p->excess = calls_number(&p->calls, "excess");

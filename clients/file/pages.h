@@ -11,6 +11,8 @@
 
 /* One request transfers at most PAGES_PART pages. */
 enum { PAGES_FORMAT = 1, PAGES_BYTES = 4096, PAGES_PART = 256 };
+/* A request for a missing page also fetches at most this many stale pages. */
+enum { PAGES_STALE_MAX = 32 };
 
 struct pages_state {
     /* These fields mirror the file's row in the table stored_files (store.sql). TAG is the random id of the
@@ -36,6 +38,9 @@ struct pages {
     struct error failed;
     struct cached_page **cache; /* The page cache is direct-mapped: each page has one possible slot. */
     size_t slots;
+    /* The numbers of pages that this connection has used, and that another has changed since the last fetch. */
+    int64_t stale[PAGES_STALE_MAX];
+    size_t stale_count;
     /* How many more old page versions the cluster stores for this file than the limit in store.sql allows.
      * From SWEEP_LEAST on, a write also asks the cluster to delete old versions. */
     int64_t excess;

@@ -453,6 +453,36 @@ class Files(unittest.TestCase):
         self.assertLess(self.requests("read.pages", reader, "SELECT max(v) FROM t"), 4)
         self.assertEqual(one(reader, "SELECT max(v) FROM t"), b"\1")
 
+    def test_one_request_fetches_the_used_pages_that_another_connection_has_changed(self):
+        self.db.execute(FILL, [200])
+        reader, scattered = self.connect(), "k IN (10, 50, 90, 130, 170)"
+        one(reader, f"SELECT max(v) FROM t WHERE {scattered}")
+
+        self.db.execute(f"UPDATE t SET v = printf('%03900d', k) WHERE {scattered}")
+
+        self.assertEqual(self.requests("read.pages", reader, f"SELECT v FROM t WHERE {scattered}"), 1)
+        self.assertEqual([int(v) for v, in reader.execute(f"SELECT v FROM t WHERE {scattered}")], [10, 50, 90, 130, 170])
+
+    def test_a_changed_page_that_is_no_longer_used_is_fetched_only_once(self):
+        self.db.execute(FILL, [200])
+        reader, calls = self.connect(), []
+        one(reader, "SELECT max(v) FROM t WHERE k IN (10, 170)")
+
+        for _ in range(2):
+            self.db.execute("UPDATE t SET v = randomblob(3900) WHERE k IN (10, 170)")
+            self.requests("read.pages", reader, "SELECT v FROM t WHERE k = 10")
+            calls.append(b"".join(seen).count(b"read.pages"))
+
+        self.assertEqual(calls, [2, 1])
+
+    def test_a_changed_page_that_was_cut_off_is_not_fetched(self):
+        self.db.execute(FILL, [20])
+        reader = self.connect()
+        one(reader, "SELECT max(v) FROM t")
+
+        self.db.executescript("DELETE FROM t WHERE k > 2; VACUUM")
+        self.assertEqual(one(reader, "SELECT sum(k) FROM t"), 3)
+
     def test_the_parts_of_a_transaction_that_is_rolled_back_never_show(self):
         self.db.execute(FILL, [300])
         writer = self.connect(":memory:")
