@@ -243,10 +243,11 @@ static int open_source(struct job *job, struct client *client, struct error *e)
     command_warn_unused(a, "ignore-digests", "with an SQLite file");
     command_warn_unused(a, "backup-credentials", "with an SQLite file");
     command_warn_unused(a, "backup-key-file", "with an SQLite file");
-    return client != NULL && restore_is_encrypted(job->from)
-               ? error_set(e, Q_INVALID, "%s is encrypted: take the %s from a backup or a dump", job->from,
-                           args_knows(a, "table") ? "table" : "file")
-               : 0;
+    if (client != NULL && restore_is_encrypted(job->from)) {
+        return error_set(e, Q_INVALID, "%s is encrypted: take the %s from a backup or a dump", job->from,
+                         args_knows(a, "table") ? "table" : "file");
+    }
+    return 0;
 }
 
 /* ---- progress and the report ---- */

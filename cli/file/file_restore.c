@@ -12,8 +12,7 @@
 
 enum {
     FENCES_MAX = 20, /* a connection that opens the file can win the lease after a fence */
-    /* A writer trusts its lease for 2 s without asking (clients/file/lease.c), and reads its cache meanwhile.
-     */
+    /* A writer trusts its lease and its cache for 2 s without asking (clients/file/lease.c). */
     FENCED_MS = 2000,
 };
 

@@ -3,15 +3,13 @@
 #ifndef QUORATE_CLI_FILE_FILE_SOURCE_H
 #define QUORATE_CLI_FILE_FILE_SOURCE_H
 
-#include <sqlite3.h>
-
 #include "clients/file/pages.h"
 
 struct file_source {
     int64_t size; /* in bytes; 0 when the source is closed. The other fields are private. */
     struct pages *pages;
-    sqlite3 *dump;
-    sqlite3_stmt *select;
+    struct sqlite3 *dump;
+    struct sqlite3_stmt *select;
 };
 
 /* Opens the file NAME in DUMP, or in the cluster if DUMP is NULL. Close S also after an error. Errors:

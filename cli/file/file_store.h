@@ -14,8 +14,7 @@ int file_store_size(struct client *client, const char *name, int64_t *ret_bytes,
 int file_store_create(struct client *client, const char *name, bool *ret_is_new, struct error *e);
 /* As file_store_create(), and gives a file that exists the procedures of this release. */
 int file_store_renew(struct client *client, const char *name, struct error *e);
-/* Takes the write lease of NAME from its owner, who can no longer commit, and keeps it for a new connection.
- */
+/* Takes the write lease of NAME from its owner, and keeps it for a new connection. */
 int file_store_fence(struct client *client, const char *name, struct error *e);
 /* Sets RET_FILES to an array with an object for each file. The caller releases it. */
 int file_store_list(struct client *client, json_t **ret_files, struct error *e);

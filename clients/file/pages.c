@@ -272,8 +272,8 @@ static void add_read(struct pages *p, int64_t first, int64_t count)
               (int64_t[]){p->state.version, p->state.tag, first, count, p->lease.last, p->parts});
 }
 
-/* Fetches page NUMBER and those that a scan will read next. The same request fetches the stale pages: a commit
- * changes a page in each index of a table, and each would otherwise need a request of its own. */
+/* Fetches page NUMBER and those that a scan will read next. The same request fetches the stale pages: a
+ * commit changes a page in each index of a table, and each would otherwise need a request of its own. */
 static int fetch(struct pages *p, int64_t number, struct error *e)
 {
     int64_t after = count_ahead(p, number, 1), before = after == 0 ? count_ahead(p, number, -1) : 0;

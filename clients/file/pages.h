@@ -38,7 +38,7 @@ struct pages {
     struct error failed;
     struct cached_page **cache; /* The page cache is direct-mapped: each page has one possible slot. */
     size_t slots;
-    /* The numbers of pages that this connection has used, and that another has changed since the last fetch. */
+    /* The pages that this connection has used, and that another has changed since the last fetch. */
     int64_t stale[PAGES_STALE_MAX];
     size_t stale_count;
     /* How many more old page versions the cluster stores for this file than the limit in store.sql allows.

@@ -12,7 +12,7 @@
  *     table with a `<`, as Optuna does. That needs row ids in the order of commits.
  * A deferred transaction locks the reads that predictor.h names.
  *
- * Transactions that NEED_ORDER conflict unless their row ids are in the same order in all their tables. The
+ * Transactions with NEEDS_ORDER conflict unless their row ids are in the same order in all their tables. The
  * leader remembers the order in which they use these tables. A transaction joins the *insert queue* at its
  * first INSERT into such a table. An INSERT waits for an earlier transaction in the queue if that one is
  * expected to insert into the same table, and has inserted into a table that the waiter has used or is

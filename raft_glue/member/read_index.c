@@ -90,7 +90,8 @@ static void ask_voters(struct read_index *r, uint64_t now_ms,
 }
 
 /* Earlier rounds count by the newest voters, too. That is safe: a majority of these overlaps each majority of
- * the previous voters, and a second change needs an entry that was committed after the earlier round began. */
+ * the previous voters, and a second change needs an entry that was committed after the earlier round began.
+ */
 static void take_voters(struct read_index *r, const struct read_index_view *view)
 {
     for (unsigned i = 0; i < view->count; i++) {

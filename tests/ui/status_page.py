@@ -51,7 +51,8 @@ class StatusPage(Cluster):
             self.assertIn("away", page.value(f"{card(leader)}.innerText"))
             page.wait("[...document.querySelectorAll('#events > ol > li')].some((e) => e.innerText.includes('Became leader'))")
             page.wait(f"[...document.querySelectorAll('#events > ol > li')].some((e) => /Became leader in term.*Cause: .*node {leader}/.test(e.innerText))")
-            terms = page.value("[...document.querySelectorAll('#events > ol > li')].filter((e) => e.innerText.includes('Became leader')).map((e) => e.innerText.match(/term \\d+/)[0])")
+            terms = page.value("[...document.querySelectorAll('#events > ol > li')].filter((e) => e.innerText.includes('Became leader'))"
+                               ".map((e) => e.innerText.match(/term \\d+/)[0])")
             self.assertEqual(len(terms), len(set(terms)))
             self.assertEqual(page.value(f"{card(leader)}.className"), "bad")
             self.assert_fits(page)
