@@ -40,7 +40,7 @@ int sqlite3_extension_init(UNUSED sqlite3 *db, char **ret_error, const sqlite3_a
         !vfs_install(&(struct vfs_host){
             api->vfs_find, api->db_config, api->exec, api->mprintf, api->uri_parameter, api->filename_journal,
             api->filename_wal, has_file_object ? api->database_file_object : NULL, api->get_autocommit,
-            api->next_stmt, api->stmt_busy, api->stmt_readonly, .report = report_error})) {
+            api->next_stmt, api->stmt_busy, api->sql, .report = report_error})) {
         *ret_error = api->mprintf("quorate: needs SQLite 3.31 or later, and at most 8 copies of it");
         return SQLITE_ERROR;
     }
@@ -81,7 +81,7 @@ static bool is_usable(void *sqlite, const struct vfs_host *h)
            FIND(sqlite, sqlite3_shutdown) != NULL && h->vfs_find != NULL && h->db_config != NULL &&
            h->exec != NULL && h->mprintf != NULL && h->uri_parameter != NULL && h->filename_journal != NULL &&
            h->filename_wal != NULL && h->get_autocommit != NULL && h->next_stmt != NULL &&
-           h->stmt_busy != NULL && h->stmt_readonly != NULL;
+           h->stmt_busy != NULL && h->sql != NULL;
 }
 
 /* Installs the VFS when the library is preloaded. Loads SQLite if necessary; a program that loads it later
@@ -114,7 +114,7 @@ __attribute__((constructor)) static void enter_preloaded(void)
                             FIND(sqlite, sqlite3_get_autocommit),
                             FIND(sqlite, sqlite3_next_stmt),
                             FIND(sqlite, sqlite3_stmt_busy),
-                            FIND(sqlite, sqlite3_stmt_readonly),
+                            FIND(sqlite, sqlite3_sql),
                             .report = report_error};
     if (!is_usable(sqlite, &host)) {
         /* Without the VFS, opening a link file (link.h) fails with "file is not a database". */

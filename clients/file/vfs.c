@@ -12,16 +12,26 @@
 #include "clients/file/pager.h"
 #include "clients/file/pages.h"
 #include "clients/file/process.h"
+#include "clients/file/statement.h"
 
 enum { HOSTS_MAX = 8, PATHS_MAX = 16 };
 /* Offsets and sizes in the header of an SQLite database. */
 enum { VERSIONS_AT = 18, RESERVED_AT = 20, COUNTER_AT = 24, COUNTER_BYTES = 16 };
 
+/* Some drivers do not notice that an error has ended their transaction. Their later statements must not
+ * commit. */
+enum abort_state {
+    NOT_ABORTED,
+    /* Only the statement COMMIT commits, and returns to NOT_ABORTED. A RELEASE does not, because the driver
+       may believe that its savepoint is nested in the lost transaction. */
+    ABORTED,
+    /* A RELEASE has failed. SQLite then continues in an empty transaction, so the next COMMIT fails, too. */
+    REOPENED,
+};
+
 struct host {
     struct vfs_host sqlite;
     sqlite3_vfs local; /* a copy of SQLite's unix VFS from before this library patched it */
-    /* Journals use the unix VFS's methods for temporary files, but do not sync. */
-    sqlite3_io_methods journal;
 };
 
 struct connection {
@@ -33,6 +43,7 @@ struct connection {
     const char *path, *journal, *wal;
     /* *DB is the SQLite connection. DB is NULL until SQLite sends SQLITE_FCNTL_PDB. */
     sqlite3 **db;
+    const sqlite3 *owner; /* a copy of *DB for other threads; guarded by process_lock() */
     /* SQLite's pager for this file; NULL before SQLITE_FCNTL_PDB, or if its memory layout is unknown. */
     struct pager *pager;
     uint64_t max_age_ms;
@@ -45,8 +56,7 @@ struct connection {
     bool expects_wal;
     /* True if the cluster has committed the transaction, but SQLite can still roll it back. */
     bool is_ahead;
-    /* True from an error that has ended an explicit transaction until the program begins another. */
-    bool is_aborted;
+    enum abort_state abort_state;
     /* The state for intercepting the reads of the encrypting wrapper SQLite3 Multiple Ciphers, if it is in
      * use. INNER is this VFS's file, and OUTER is the wrapper's file around it. */
     struct {
@@ -54,6 +64,11 @@ struct connection {
         const sqlite3_io_methods *original;
         sqlite3_io_methods methods;
     } cipher;
+    /* The journal uses the unix VFS's methods for temporary files, except to write and to sync. */
+    struct {
+        const sqlite3_io_methods *original;
+        sqlite3_io_methods methods;
+    } journal_io;
     int last_failure; /* the SQLite error code of the last failure, as passed to fail() */
 };
 
@@ -82,24 +97,34 @@ static struct connection *connection_of(sqlite3_file *f)
     return ((struct file *)f)->c;
 }
 
-/* True if the running statement is inside an explicit transaction, or is its COMMIT. A COMMIT has already
- * turned autocommit on. It differs from a write in autocommit mode in that SQLite calls it read-only. */
+static bool is_running(const struct connection *c, const char *keyword)
+{
+    return statement_is_running(&c->host->sqlite, *c->db, keyword);
+}
+
+/* True if the running statement is inside a transaction that the program has begun, or commits one. VACUUM
+ * begins its own, and a committing statement has already turned autocommit on. */
 static bool is_in_explicit_transaction(const struct connection *c)
 {
-    const struct vfs_host *h = &c->host->sqlite;
-
-    if (c->db == NULL || h->is_import) {
+    if (c->db == NULL || c->host->sqlite.is_import || is_running(c, "VACUUM")) {
         return false;
     }
-    if (!h->get_autocommit(*c->db)) {
-        return true;
-    }
-    for (sqlite3_stmt *s = h->next_stmt(*c->db, NULL); s != NULL; s = h->next_stmt(*c->db, s)) {
-        if (h->stmt_busy(s) && !h->stmt_readonly(s)) {
-            return false;
+    return !c->host->sqlite.get_autocommit(*c->db) || is_running(c, "COMMIT") || is_running(c, "END") ||
+           is_running(c, "RELEASE");
+}
+
+/* A transaction spans all files that its SQLite connection has attached, so they share this state. */
+static void set_abort_state(const struct connection *c, enum abort_state state)
+{
+    process_lock();
+    LIST_EACH (&connections, at) {
+        struct connection *other = CONTAINER_OF(at, struct connection, link);
+
+        if (other->owner == c->owner) {
+            other->abort_state = state;
         }
     }
-    return c->lock > SQLITE_LOCK_SHARED;
+    process_unlock();
 }
 
 /* Reports E if it is the transaction's first error, and returns the code for SQLite. Only IOERR and FULL make
@@ -110,7 +135,7 @@ static int fail(struct connection *c, const struct error *e, int code)
     struct error reported = *e;
 
     if (aborts) {
-        c->is_aborted = true;
+        set_abort_state(c, is_running(c, "RELEASE") ? REOPENED : ABORTED);
         error_append(&reported, "; the transaction has ended: open a new connection");
     }
     if (!c->has_reported) {
@@ -256,7 +281,6 @@ static int file_lock(sqlite3_file *f, int level)
     notice_exclusive(c);
     if (begins) {
         c->has_reported = false;
-        c->is_aborted = c->is_aborted && !is_in_explicit_transaction(c);
         c->is_exclusive = c->pager != NULL ? c->pager->is_exclusive : c->is_exclusive;
         rv = pages_begin(c->pages, c->is_exclusive ? 0 : c->max_age_ms, &e);
     }
@@ -312,20 +336,18 @@ static int file_unlock(sqlite3_file *f, int level)
 }
 
 /* Commits to the cluster. Never returns SQLITE_BUSY: SQLite has already ended the transaction, so a repeated
- * COMMIT would succeed without its changes.
- *
- * Some drivers do not notice that an error has ended their transaction, and each of their later statements
- * would commit by itself. So after such an error, only explicit transactions commit. */
+ * COMMIT would succeed without its changes. */
 static int commit(struct connection *c, bool is_last_phase)
 {
     struct error e;
 
     notice_exclusive(c);
-    c->is_aborted = c->is_aborted && !is_in_explicit_transaction(c);
-    if (c->is_aborted) {
+    if (c->abort_state == ABORTED && (is_running(c, "COMMIT") || is_running(c, "END"))) {
+        set_abort_state(c, NOT_ABORTED);
+    } else if (c->abort_state != NOT_ABORTED) {
         error_set(&e, Q_IO,
                   "a write outside of a transaction is refused, because an error has ended the last "
-                  "transaction: open a new connection, or begin a new transaction");
+                  "transaction: open a new connection, or write between BEGIN and COMMIT");
         pages_fail(c->pages, &e);
     }
     if (pages_commit(c->pages, !is_last_phase || c->is_exclusive, &e) != 0) {
@@ -480,6 +502,9 @@ static int meet_connection(sqlite3_file *f, sqlite3 **db)
         meet_cipher(c, f);
     }
     c->db = db;
+    process_lock();
+    c->owner = *db;
+    process_unlock();
     c->pager = pager_find(c->host->sqlite.vfs_find(NULL), c->path, f);
     return SQLITE_OK;
 }
@@ -560,16 +585,16 @@ static struct host *host_of(const sqlite3_vfs *vfs)
     return found;
 }
 
-/* True if PATH names the journal or the WAL of a file of the cluster. */
-static bool is_side_file(const char *path)
+/* Returns the connection whose journal or WAL is PATH, or NULL if PATH belongs to no file of the cluster. */
+static struct connection *find_by_side_file(const char *path)
 {
-    bool found = false;
+    struct connection *found = NULL;
 
     process_lock();
     LIST_EACH (&connections, at) {
-        const struct connection *c = CONTAINER_OF(at, struct connection, link);
+        struct connection *c = CONTAINER_OF(at, struct connection, link);
 
-        found = found || path == c->journal || path == c->wal;
+        found = path == c->journal || path == c->wal ? c : found;
     }
     process_unlock();
     return found;
@@ -719,8 +744,24 @@ static int open_database(struct host *h, sqlite3_vfs *vfs, const char *path, sql
     return open_path(h, vfs, path, f, flags, ret_flags);
 }
 
-static int open_journal(struct host *h, sqlite3_vfs *vfs, const char *path, sqlite3_file *f, int *ret_flags)
+static int journal_write(sqlite3_file *f, const void *bytes, int n, sqlite3_int64 at)
 {
+    const struct connection *owner =
+        (const void *)((const char *)f->pMethods - offsetof(struct connection, journal_io.methods));
+    int rc = owner->journal_io.original->xWrite(f, bytes, n, at);
+    struct error e;
+
+    if (rc == SQLITE_OK) {
+        return rc;
+    }
+    error_set(&e, rc == SQLITE_FULL ? Q_NO_SPACE : Q_IO,
+              "cannot write the journal: set SQLITE_TMPDIR to a directory with free space");
+    return fail(find_by_side_file(owner->journal), &e, SQLITE_IOERR_WRITE);
+}
+
+static int open_journal(struct connection *c, sqlite3_vfs *vfs, sqlite3_file *f, int *ret_flags)
+{
+    const struct host *h = c->host;
     int flags =
         SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_EXCLUSIVE | SQLITE_OPEN_DELETEONCLOSE;
     struct error e;
@@ -730,16 +771,14 @@ static int open_journal(struct host *h, sqlite3_vfs *vfs, const char *path, sqli
         error_set(
             &e, Q_IO,
             "cannot create a temporary file for the journal: set SQLITE_TMPDIR to a writable directory");
-        h->sqlite.report(path, &e);
+        h->sqlite.report(c->journal, &e);
         return rc;
     }
-    process_lock();
-    if (h->journal.iVersion == 0) {
-        h->journal = *f->pMethods;
-        h->journal.xSync = no_sync;
-    }
-    process_unlock();
-    f->pMethods = &h->journal;
+    c->journal_io.original = f->pMethods;
+    c->journal_io.methods = *f->pMethods;
+    c->journal_io.methods.xWrite = journal_write;
+    c->journal_io.methods.xSync = no_sync;
+    f->pMethods = &c->journal_io.methods;
     return SQLITE_OK;
 }
 
@@ -752,22 +791,24 @@ static int vfs_open(sqlite3_vfs *vfs, const char *path, sqlite3_file *f, int fla
         symbolic[0] = '\0';
         return rc;
     }
-    if (!is_side_file(path)) {
+    struct connection *c = find_by_side_file(path);
+    if (c == NULL) {
         return h->local.xOpen(vfs, path, f, flags, ret_flags);
     }
     f->pMethods = NULL;
-    return (flags & SQLITE_OPEN_WAL) != 0 ? SQLITE_CANTOPEN : open_journal(h, vfs, path, f, ret_flags);
+    return (flags & SQLITE_OPEN_WAL) != 0 ? SQLITE_CANTOPEN : open_journal(c, vfs, f, ret_flags);
 }
 
 static int vfs_delete(sqlite3_vfs *vfs, const char *path, int syncs)
 {
-    return is_side_file(path) ? SQLITE_OK : host_of(vfs)->local.xDelete(vfs, path, syncs);
+    return find_by_side_file(path) != NULL ? SQLITE_OK : host_of(vfs)->local.xDelete(vfs, path, syncs);
 }
 
 static int vfs_access(sqlite3_vfs *vfs, const char *path, int flags, int *ret_has)
 {
     *ret_has = 0;
-    return is_side_file(path) ? SQLITE_OK : host_of(vfs)->local.xAccess(vfs, path, flags, ret_has);
+    return find_by_side_file(path) != NULL ? SQLITE_OK
+                                           : host_of(vfs)->local.xAccess(vfs, path, flags, ret_has);
 }
 
 static int vfs_full_path(sqlite3_vfs *vfs, const char *name, int n, char *ret_path)

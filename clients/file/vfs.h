@@ -36,7 +36,7 @@ struct vfs_host {
     __typeof__(sqlite3_get_autocommit) *get_autocommit;
     __typeof__(sqlite3_next_stmt) *next_stmt;
     __typeof__(sqlite3_stmt_busy) *stmt_busy;
-    __typeof__(sqlite3_stmt_readonly) *stmt_readonly;
+    __typeof__(sqlite3_sql) *sql;
     /* Reports the message of an error to the user, because a VFS can return only a code to SQLite. */
     void (*report)(const char *name, const struct error *e);
     /* True if the program is `quorate file import`. It stacks no other VFS on this one, and may open any path

@@ -5,6 +5,7 @@ import http.client
 import http.server
 import json
 import os
+import resource
 import shutil
 import signal
 import sqlite3
@@ -181,9 +182,7 @@ class Files(unittest.TestCase):
 
     def test_after_a_failed_commit_only_a_new_transaction_writes(self):
         for n, begin in enumerate(("BEGIN", "BEGIN IMMEDIATE", "PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE", "PRAGMA locking_mode = EXCLUSIVE; BEGIN")):
-            self.db.executescript(f"{begin}; INSERT INTO t(v) VALUES ('failed')")
-            cluster_sql("UPDATE stored_files SET owner = NULL")
-            self.fails("IOERR_FSYNC", self.db, "COMMIT")
+            self.lose_transaction(self.db, begin)
 
             for sql in ("INSERT INTO t(v) VALUES ('alone')", "INSERT INTO t(v) VALUES ('alone') RETURNING k", "CREATE TABLE alone(x)"):
                 self.fails("IOERR_FSYNC", self.db, sql)
@@ -191,6 +190,60 @@ class Files(unittest.TestCase):
 
             self.db.executescript(f"{begin}; INSERT INTO t(v) VALUES ('inside'); COMMIT; INSERT INTO t(v) VALUES ('later')")
         self.assertEqual(one(self.connect(), "SELECT group_concat(v) FROM t"), ",".join(["inside,later"] * 4))
+
+    def lose_transaction(self, db, begin="BEGIN"):
+        db.executescript(f"{begin}; INSERT INTO main.t(v) VALUES ('failed')")
+        cluster_sql("UPDATE stored_files SET owner = NULL")
+        self.fails("IOERR_FSYNC", db, "COMMIT")
+
+    def test_after_a_lost_transaction_a_savepoint_does_not_commit(self):
+        self.lose_transaction(self.db)
+
+        self.db.executescript("SAVEPOINT nested; INSERT INTO t(v) VALUES ('nested')")
+        self.fails("IOERR_FSYNC", self.db, "/* commit */ RELEASE nested")
+        for sql in ("SAVEPOINT next", "INSERT INTO t(v) VALUES ('next')", "RELEASE next"):
+            self.db.execute(sql)
+        self.fails("IOERR_FSYNC", self.db, "COMMIT")
+        self.fails("IOERR_FSYNC", self.db, "INSERT INTO t(v) VALUES ('alone')")
+
+        self.db.executescript("BEGIN; INSERT INTO t(v) VALUES ('inside'); -- release\n /* it */ end; INSERT INTO t(v) VALUES ('later')")
+        self.assertEqual(one(self.connect(), "SELECT group_concat(v) FROM t"), "inside,later")
+
+    def test_a_lost_transaction_affects_attached_files_but_no_other_connection(self):
+        quorate("file", "link", "beside", "beside.db")
+        self.db.executescript("ATTACH 'beside.db' AS beside; CREATE TABLE beside.u(v)")
+        other = self.connect()
+        self.lose_transaction(self.db)
+
+        self.fails("IOERR_FSYNC", self.db, "INSERT INTO u VALUES ('alone')")
+        other.execute("INSERT INTO t(v) VALUES ('other')")
+
+        self.db.executescript("BEGIN; INSERT INTO t(v) VALUES ('inside'); COMMIT; INSERT INTO u VALUES ('later')")
+        self.assertEqual(one(self.db, "SELECT group_concat(v) FROM (SELECT v FROM t UNION ALL SELECT v FROM u)"), "other,inside,later")
+
+    def test_after_a_failed_write_of_the_journal_the_rest_of_its_transaction_is_not_committed(self):
+        self.db.execute(FILL, [100])
+        limits = resource.getrlimit(resource.RLIMIT_FSIZE)
+        self.db.execute("BEGIN")
+        resource.setrlimit(resource.RLIMIT_FSIZE, (200_000, limits[1]))
+        try:
+            self.fails("IOERR_WRITE", self.db, "UPDATE t SET v = randomblob(3900)")
+        finally:
+            resource.setrlimit(resource.RLIMIT_FSIZE, limits)
+
+        self.fails("IOERR_FSYNC", self.db, "DELETE FROM t")
+
+        self.assertEqual(one(self.connect(), "SELECT count(*) FROM t WHERE v = zeroblob(3900)"), 100)
+
+    def test_a_failed_vacuum_refuses_no_later_write(self):
+        self.db.execute(FILL, [20])
+        self.db.set_progress_handler(lambda: cluster_sql("UPDATE stored_files SET owner = NULL"), 20)
+        self.fails("IOERR_FSYNC", self.db, "VACUUM")
+        self.db.set_progress_handler(None, 0)
+
+        self.db.execute("DELETE FROM t WHERE k > 5")
+
+        self.assertEqual(one(self.connect(), "SELECT count(*) FROM t"), 5)
 
     def test_after_a_failed_read_the_rest_of_its_transaction_is_not_committed(self):
         self.db.execute(FILL, [20])

@@ -1,0 +1,11 @@
+/* statement: tells which statement an SQLite connection is running, which SQLite does not tell a VFS. Call it
+ * only inside a method of that connection's file. */
+#ifndef QUORATE_CLIENTS_FILE_STATEMENT_H
+#define QUORATE_CLIENTS_FILE_STATEMENT_H
+
+#include "clients/file/vfs.h"
+
+/* True if a running statement of DB begins with KEYWORD. */
+bool statement_is_running(const struct vfs_host *host, sqlite3 *db, const char *keyword);
+
+#endif
