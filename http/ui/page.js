@@ -395,13 +395,15 @@ const LEAVING = ["peer_down", "stopping", "ended_unexpectedly", "stalled", "hand
 const RETURNING = ["started", "peer_up"];
 
 // Returns the ROWS, oldest first, that tell how the leader before ELECTION went and returned, and for how long it was gone.
-function failoverOf({ replaces, time_ms: at }, rows) {
-    const isOfOld = (e) => e.node === replaces || (e.event.startsWith("peer_") && e.evidence.id === replaces);
-    const near = rows.filter((e) => e.time_ms > at - CAUSE_MS && isOfOld(e) && [...LEAVING, ...RETURNING].includes(e.event));
+function failoverOf({ replaces, losses, time_ms: at }, rows) {
+    const isAboutOld = (e) => (e.event.startsWith("peer_") ? e.evidence.id : e.node) === replaces;
+    const since = Math.min(at, ...losses.map((e) => e.time_ms)) - CAUSE_MS;
+    const near = rows.filter((e) => e.time_ms > since && (e.node === replaces || isAboutOld(e)) && [...LEAVING, ...RETURNING].includes(e.event));
     const from = Math.min(at, near.find((e) => LEAVING.includes(e.event))?.time_ms ?? at);
-    const gone = near.find((e) => ["peer_down", "stopping"].includes(e.event) && e.time_ms < at + SILENCE_MS);
-    const back = gone && near.find((e) => RETURNING.includes(e.event) && e.time_ms > gone.time_ms);
-    const goneAgain = back && near.find((e) => ["peer_down", "stopping"].includes(e.event) && e.time_ms > back.time_ms);
+    const about = near.filter(isAboutOld);
+    const gone = about.find((e) => ["peer_down", "stopping"].includes(e.event) && e.time_ms < at + SILENCE_MS);
+    const back = gone && about.find((e) => RETURNING.includes(e.event) && e.time_ms > gone.time_ms);
+    const goneAgain = back && about.find((e) => ["peer_down", "stopping"].includes(e.event) && e.time_ms > back.time_ms);
     const until = Math.min(goneAgain?.time_ms ?? Infinity, Math.max(at, gone ? back?.time_ms ?? Infinity : at) + CAUSE_MS);
     return { steps: near.filter((e) => e.time_ms >= from && e.time_ms < until), goneMs: back ? back.time_ms - from : null };
 }
@@ -413,7 +415,10 @@ function joinFailovers(elections, rows) {
     const failovers = [...elections].reverse().map((election) => {
         const { steps, goneMs } = failoverOf(election, sorted), own = steps.filter((e) => !taken.has(e));
         own.forEach((e) => taken.add(e));
-        return { ...election, steps: own, advice: goneMs === null ? "" : `node ${election.replaces} was back after ${duration(goneMs)}` };
+        const outage = election.losses.filter((e) => e.time_ms < election.time_ms - CAUSE_MS).sort((a, b) => a.time_ms - b.time_ms)[0];
+        const facts = [outage && `Node ${outage.node} knew no leader for ${duration(election.time_ms - outage.time_ms)}`,
+            goneMs !== null && `Node ${election.replaces} was back after ${duration(goneMs)}`];
+        return { ...election, level: outage ? "warn" : "info", steps: own, advice: facts.filter(Boolean).join(". ") };
     });
     return [...rows.filter((e) => !taken.has(e)), ...failovers].sort((a, b) => b.time_ms - a.time_ms);
 }

@@ -341,6 +341,10 @@ class GivenReports(Cluster):
                  [f"{line} 2 events", "It was so.", "Lost the connection to node 3."]),
                 ("it dies again", failover + back + [at(702, 2, "peer_down", id=1)],
                  [f"{line} Node 1 was back after 10 min. 4 events", "Lost the connection to node 1."]),
+                ("no majority was left", [at(79, 2, "peer_down", id=1), at(81, 2, "role", silence, term=2, leader=0), failover[1]],
+                 [f"{line} Node 2 knew no leader for 20 s. 2 events"]),
+                ("it loses another node", failover[:2] + [at(111, 1, "peer_down", id=3), at(119, 1, "peer_up", id=3)],
+                 [line, "Lost the connection to node 3.", "Connected to node 3."]),
                 ("it was never gone", failover[:2] + [at(200, 2, "peer_down", id=1)], [line, "Lost the connection to node 1."])):
             with self.subTest(name):
                 self.assertEqual(self.rows_of(*events), rows)
