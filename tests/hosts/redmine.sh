@@ -26,7 +26,7 @@ mount_shared() {
 }
 
 # await_redmine HOST...: waits until Redmine responds there, also through that host's load balancer.
-await_redmine() { for name; do eventually "admin 'curl -fsSm 20 $name:3000/robots.txt $name/robots.txt'" >/dev/null || return; done; }
+await_redmine() { for name; do eventually "admin 'curl -fsSm 20 $name:3000/login $name/login'" >/dev/null || return; done; }
 
 # run_reminders: starts the scheduled job on each host, as its timer does. Prints the hosts where it has run to its end.
 run_reminders() {
