@@ -1,7 +1,7 @@
 """Turns the results of scripts/figures into the tables of the README and of docs/performance.md.
 
-Each figure is the median of the rounds. Each ratio is one of two such medians, so that a reader can check it. Its spread is the least and the
-greatest ratio within one round, so both systems of a ratio come from one file of results.
+Each figure is the median of the rounds. Each ratio is one of two such medians, so that a reader can check it. Its range is that of the ratios of
+the single rounds, so both systems of a ratio come from one file of results.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from pathlib import Path
 from statistics import geometric_mean, median
 
 RATE, P50, P99, CPU, CLIENT_CPU, ERRORS = range(6)  # the figures in a line of results (measurements.sh)
-DEFAULT, CONCURRENT = "quorate-plain", "quorate"  # Quorate's names in the results
+DEFERRED, CONCURRENT = "quorate-plain", "quorate"  # Quorate's name in the results, by transaction mode
 OTHERS = {"postgresql": "PostgreSQL", "etcd": "etcd", "dqlite": "dqlite"}
 CLIENTS = (16, 64)
 WORKS = [work + pause for work in ("tpcb", "update", "reading", "compute") for pause in ("", "_paused")]
 DELAY_MS = 1
 TITLES = {"put": "put of a key", "get": "get of a key", "queue": "message through a queue", "single": "single `INSERT`", "tpcb": "TPC-B",
           "reading": "mostly reading"}
-README_CLIENTS = 64
+README_CLIENTS, README_DELAYED_CLIENTS = 64, 16
 
 
 class Results:
@@ -42,7 +42,7 @@ class Results:
         return f"{median(one[which] for one in rounds):,.{1 if which == P99 else 0}f}" if rounds else ""
 
     def ratio(self, works: list[str], clients: int, other: str) -> str:
-        """Quorate's rate divided by the other system's, with its spread. For several works, it is the geometric mean."""
+        """Quorate's rate divided by the other system's, with its range. For several works, it is the geometric mean."""
         if any((work, clients, other) not in self.rounds for work in works):
             return ""
         ours, theirs = ([[one[RATE] for one in self.rounds[work, clients, system]] for work in works] for system in (self.ours, other))
@@ -69,12 +69,18 @@ def table(head: list[str], rows: list[list[str]]) -> str:
     return "\n".join([first, "|" + "---|" * len(head), *others])
 
 
-def readme_summary(keys: Results, sql: Results, machine: str, commit: str) -> str:
-    """docs/performance.md names the processor."""
-    rows = [[title, r.cell(work, README_CLIENTS, r.ours), r.cell(work, README_CLIENTS, "postgresql"), r.ratio([work], README_CLIENTS, "postgresql")]
-            for title, r, work in [("keys written", keys, "put_unshared"), ("keys read", keys, "get_unshared"), ("SQL transactions (TPC-B)", sql, "tpcb")]]
-    return (f"With default options, three nodes and {README_CLIENTS} clients share one {machine.partition(' of ')[0]} (commit {commit}):\n\n"
-            + table(["each second", "Quorate", "PostgreSQL", "ratio (least–most)"], rows))
+def readme_summary(keys: Results, sql: Results, delayed: Results, delayed_concurrent: Results, machine: str, commit: str) -> str:
+    """The last two rows are Quorate's worst case and its remedy. docs/performance.md names the processor."""
+    cases = [("keys written", keys, "put_unshared", README_CLIENTS),
+             ("keys read", keys, "get_unshared", README_CLIENTS),
+             ("SQL transactions (TPC-B)", sql, "tpcb", README_CLIENTS),
+             (f"TPC-B, {DELAY_MS} ms network delay", delayed, "tpcb", README_DELAYED_CLIENTS),
+             ("the same, `concurrent`", delayed_concurrent, "tpcb", README_DELAYED_CLIENTS)]
+    rows = [[title, r.cell(work, clients, r.ours), r.cell(work, clients, "postgresql"), r.ratio([work], clients, "postgresql")]
+            for title, r, work, clients in cases]
+    return (f"Three nodes and {README_CLIENTS} clients ({README_DELAYED_CLIENTS} with delay) share one {machine.partition(' of ')[0]} (commit {commit}). "
+            "Transactions are `deferred`, as in a new cluster, except in the last row:\n\n"
+            + table(["per second", "Quorate", "PostgreSQL", "ratio (range)"], rows))
 
 
 def comparison(third: str, *parts: tuple[str, Results]) -> str:
@@ -83,7 +89,7 @@ def comparison(third: str, *parts: tuple[str, Results]) -> str:
     rows = [[beginning + TITLES[work.removesuffix("_unshared")], str(clients), r.cell(work, clients, r.ours), r.cell(work, clients, r.ours, P99),
              *(cell for other in others for cell in (r.cell(work, clients, other), r.ratio([work], clients, other)))]
             for beginning, r in parts for work, clients in sorted(r.works(), key=lambda item: (list(TITLES).index(item[0].removesuffix("_unshared")), item[1]))]
-    return table(["each second", "clients", "Quorate", "its p99, ms", *(name for other in others for name in (OTHERS[other], "ratio"))], rows)
+    return table(["per second", "clients", "Quorate", "p99, ms", *(name for other in others for name in (OTHERS[other], "ratio"))], rows)
 
 
 def concurrent_table(r: Results) -> str:
@@ -91,12 +97,12 @@ def concurrent_table(r: Results) -> str:
         return [work.replace("_", " "), *(cell for n in CLIENTS for cell in (r.cell(work, n, r.ours), r.ratio([work], n, "postgresql")))]
 
     means = ["geometric mean", *(cell for n in CLIENTS for cell in ("", r.ratio(WORKS, n, "postgresql")))]
-    head = ["commits a second", *(name for n in CLIENTS for name in (f"{n} clients", "ratio"))]
+    head = ["commits per second", *(name for n in CLIENTS for name in (f"{n} clients", "ratio"))]
     return table(head, [*map(row, WORKS), means, row("tpcb_mixed"), row("single_mixed")])
 
 
 def rows_table(r: Results) -> str:
-    return table(["rows", "updates a second", "p99, ms", "CPU time of each, µs"], [
+    return table(["rows", "updates per second", "p99, ms", "CPU per update, µs"], [
         [work.split("_")[-2].replace("K", ",000").replace("M", " million"), *(r.cell(work, clients, r.ours, which) for which in (RATE, P99, CPU))]
         for work, clients in r.works()])
 
@@ -114,7 +120,7 @@ def filled(page: Path, sections: dict[str, str]) -> str:
 
 def write_pages(folder: Path, root: Path) -> None:
     """Changes no page if results or marks are missing."""
-    keys, sql, delayed_keys, delayed_sql = (Results(folder / name, DEFAULT) for name in ("keys", "sql", "delayed-keys", "delayed-sql"))
+    keys, sql, delayed_keys, delayed_sql = (Results(folder / name, DEFERRED) for name in ("keys", "sql", "delayed-keys", "delayed-sql"))
     concurrent, delayed_concurrent = (Results(folder / name, CONCURRENT) for name in ("concurrent", "delayed-concurrent"))
     rows = Results(folder / "rows", "quorate")
     run = json.loads((folder / "settings.json").read_text())
@@ -123,7 +129,7 @@ def write_pages(folder: Path, root: Path) -> None:
         f"- Commit {run['commit']}: {(folder / 'versions').read_text()}.",
         f"- `scripts/figures --rounds {run['rounds']} --seconds {run['seconds']}`",
         f"- Conflicts and failed requests: {errors([keys, sql, concurrent, rows, delayed_keys, delayed_sql, delayed_concurrent])}."])
-    pages = {root / "README.md": {"summary": readme_summary(keys, sql, run["machine"], run["commit"])},
+    pages = {root / "README.md": {"summary": readme_summary(keys, sql, delayed_sql, delayed_concurrent, run["machine"], run["commit"])},
              root / "docs/performance.md": {
                  "run": conditions, "keys": comparison("etcd", ("", keys)), "sql": comparison("dqlite", ("", sql)), "concurrent": concurrent_table(concurrent),
                  "delayed-keys": comparison("etcd", ("", delayed_keys)),
