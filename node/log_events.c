@@ -66,7 +66,7 @@ static const struct log_event events[] = {
     {"compacted", "info", LOG_BY_EVENT, "log entries that are in the database were removed", NULL},
     {"content_disputed", "error", LOG_ALWAYS,
      "members have different data, and no majority can say which is right",
-     "[Start the missing members, or decide](../run/repair.md#two-nodes-differ-and-the-third-is-away)"},
+     "[Start the missing members, or decide](../run/repair.md#two-nodes-differ-and-the-third-is-down)"},
     {"content_wrong", "error", LOG_ALWAYS, "the data of this node is wrong; it fetches that of the others",
      "Check disk and memory"},
     {"converted", "info", LOG_ALWAYS, "the database has checksums now", NULL},
