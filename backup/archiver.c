@@ -39,16 +39,17 @@ enum archiver_metric { M_OBJECTS, M_BYTES, M_FAILURES, M_HOLES, M_INDEX, M_COMPL
 
 static const struct metric archiver_metric_table[ARCHIVER_METRICS] = {
     [M_OBJECTS] = {METRIC_COUNTER, "quorate_archive_written_objects_total", NULL,
-                   "Objects that this node wrote to the archive of the log."},
-    [M_BYTES] = {METRIC_COUNTER, "quorate_archive_written_bytes_total", NULL, "Bytes of these objects."},
+                   "Objects that this node wrote to the log archive."},
+    [M_BYTES] = {METRIC_COUNTER, "quorate_archive_written_bytes_total", NULL,
+                 "Bytes that this node wrote to the log archive."},
     [M_FAILURES] = {METRIC_COUNTER, "quorate_archive_failures_total", NULL,
-                    "Attempts to archive the log that failed, or got no answer."},
+                    "Attempts to archive the log that failed or hung."},
     [M_HOLES] = {METRIC_COUNTER, "quorate_archive_holes_total", NULL,
-                 "Holes that this node had to leave in the archive of the log."},
+                 "Gaps that this node had to leave in the log archive."},
     [M_INDEX] = {METRIC_GAUGE, "quorate_archive_last_index", NULL,
                  "Last log entry that this node knows to be archived."},
     [M_COMPLETE] = {METRIC_GAUGE_MILLI, "quorate_archive_complete_timestamp_seconds", NULL,
-                    "Unix time up to which this node knows the archive to have all writes; 0: never."},
+                    "Unix time up to which the archive is complete, as far as this node knows; 0: unknown."},
 };
 
 enum archiver_state { ARCHIVER_IDLE, ARCHIVER_LOOKING, ARCHIVER_ARCHIVING };

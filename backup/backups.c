@@ -56,7 +56,7 @@ enum counter {
 static const struct metric counter_table[COUNTERS] = {
     [C_MADE] = {METRIC_COUNTER, "quorate_backup_made_total", NULL, "Backups that this node made."},
     [C_FAILURES] = {METRIC_COUNTER, "quorate_backup_failures_total", NULL,
-                    "Backups that failed, or whose directory does not answer."},
+                    "Backups that failed, or whose directory did not respond."},
     [C_BYTES_NEW] = {METRIC_COUNTER, "quorate_backup_written_bytes_total", NULL, "Bytes that backups wrote."},
     [C_CHUNKS_NEW] = {METRIC_COUNTER, "quorate_backup_written_chunks_total", NULL,
                       "Chunks that backups wrote."},

@@ -55,8 +55,8 @@ static void help_all(FILE *to)
     fprintf(to, "  %-22s %s\n", "-V, --version", "print the version");
     fprintf(to,
             "\nPages that messages name, such as docs/run/backup.md, are in /usr/share/doc/quorate-client,\n"
-            "or in share/doc/quorate of the archive.\n");
-    fprintf(to, "\nExit status: 0 done, 1 failed, 2 wrong usage. The reason is on standard error.\n"
+            "or in share/doc/quorate of the tarball.\n");
+    fprintf(to, "\nExit status: 0 success, 1 failed, 2 wrong usage. The reason is on standard error.\n"
                 "quorate COMMAND --help shows the options of a command.\n");
 }
 

@@ -39,22 +39,17 @@ static void help(void)
     fputs("usage: quorated --id N --dir DIR --members 1=HOST:PORT,2=HOST:PORT,3=HOST:PORT [OPTIONS]\n"
           "       quorated --dir DIR --join HOST:PORT --listen HOST:PORT [OPTIONS]\n"
           "       quorated --dir DIR [OPTIONS]\n"
-          "       quorated --temporary [--http HOST:PORT] [OPTIONS]\n"
-          "\n"
+          "       quorated --temporary [--http HOST:PORT] [OPTIONS]\n\n"
           "Runs one node of a replicated SQLite database and key-value store. The first form starts a\n"
-          "new cluster, the second adds a machine to a cluster, the third starts a node again.\n"
-          "The fourth runs a single node for tests, prints its URL when it is ready, and leaves no files.\n"
-          "\n"
-          "Each option can also stand in the environment (--http-memory is QUORATE_HTTP_MEMORY) or in an\n"
-          "INI file (--config). Flags win over the environment, the environment over the file.\n"
-          "TIME is 300ms, 10s, 5m, 12h or 7d; without a unit, milliseconds. BYTES may be 64K, 32M or 1G.\n"
-          "\n"
+          "new cluster, the second adds a machine to a cluster, the third restarts a node.\n"
+          "The fourth runs a single node for tests, prints its URL when it is ready, and leaves no files.\n\n"
+          "Each option can also be set in the environment (--http-memory is QUORATE_HTTP_MEMORY) or in an\n"
+          "INI file (--config). Flags override the environment, which overrides the file.\n"
+          "TIME is 300ms, 10s, 5m, 12h or 7d; without a unit, milliseconds. BYTES may be 64K, 32M or 1G.\n\n"
           "Exit status: 0 stopped by a signal, 1 failed, 2 an option is missing or wrong. The reason is on\n"
-          "standard error.\n"
-          "\n"
+          "standard error.\n\n"
           "Pages that messages name, such as docs/run/repair.md, are in /usr/share/doc/quorate-server,\n"
-          "or in share/doc/quorate of the archive.\n"
-          "\n",
+          "or in share/doc/quorate of the tarball.\n\n",
           stdout);
     options_help(stdout);
 }

@@ -26,13 +26,13 @@
 static const struct metric counters[API_METRICS] = {
     [API_HRANA_PIPELINES] = {.name = "quorate_hrana_requests_total",
                              .labels = "route=\"pipeline\"",
-                             .help = "HTTP requests in the protocol of libSQL."},
+                             .help = "HTTP requests in Hrana, libSQL's protocol."},
     [API_HRANA_CURSORS] = {.name = "quorate_hrana_requests_total",
                            .labels = "route=\"cursor\"",
-                           .help = "HTTP requests in the protocol of libSQL."},
-    [API_HRANA_FAILED] = {.name = "quorate_hrana_requests_failed_total",
-                          .help = "Requests in the protocol of libSQL that failed as a whole, which ends the "
-                                  "stream in most clients."},
+                           .help = "HTTP requests in Hrana, libSQL's protocol."},
+    [API_HRANA_FAILED] =
+        {.name = "quorate_hrana_requests_failed_total",
+         .help = "Hrana requests that failed as a whole, which closes the stream in most clients."},
     [API_SUBSCRIBERS] = {.kind = METRIC_GAUGE,
                          .name = "quorate_http_subscribers",
                          .help = "Open streams and waiting requests of /v1/follow."},

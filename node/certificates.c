@@ -232,7 +232,7 @@ int certificates_new(const struct certificates_config *config, struct certificat
         .kind = METRIC_GAUGE,
         .name = "quorate_certificate_expires_timestamp_seconds",
         .labels = config->is_node ? "port=\"peers\"" : NULL,
-        .help = "When the certificate of the HTTP port, or of this node, or one of its chain, expires."};
+        .help = "Earliest expiry of the HTTPS certificate, the node certificate and their chains."};
     rv = make_context(config, &c->context, e);
     if (rv == 0 && config->is_node) {
         rv = read_identity(config, c->context, c->identity, e);

@@ -12,7 +12,7 @@ static const struct metric gauge_table[LAST_START_GAUGES] = {
     [REPLAYED] = {METRIC_GAUGE, "quorate_start_replayed_entries", NULL,
                   "Entries of its own log that this node applied at its start."},
     [AFTER_CRASH] = {METRIC_GAUGE, "quorate_start_after_crash", NULL,
-                     "1 if the run before this one was killed, failed, or lost power."},
+                     "1 if the node's previous process was killed, failed, or lost power."},
 };
 
 void last_start_begin(struct last_start *s, const struct replica_role *role, struct metrics *metrics)

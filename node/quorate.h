@@ -62,7 +62,7 @@ const char *quorate_version(void);
 
 enum quorate_code {
     QUORATE_OK = 0,
-    QUORATE_INVALID = 1,     /* an argument, option or request is wrong */
+    QUORATE_INVALID = 1,     /* an argument, option or request is invalid */
     QUORATE_TOO_BIG = 2,     /* a limit is exceeded; the text names it */
     QUORATE_NOMEM = 3,       /* out of memory */
     QUORATE_IO = 4,          /* a file or network operation failed */
@@ -72,10 +72,10 @@ enum quorate_code {
     QUORATE_DENIED = 8,      /* permission is denied */
     QUORATE_NOT_FOUND = 9,   /* no such key, member, file or directory */
     QUORATE_CONFLICT = 10,   /* a condition does not hold, or a directory or port is in use */
-    QUORATE_NO_LEADER = 11,  /* no leader can be reached; nothing was done */
-    QUORATE_NOT_LEADER = 12, /* this node does not lead; nothing was done */
-    QUORATE_BUSY = 13,       /* a queue is full, or the database is locked; nothing was done */
-    QUORATE_TIMEOUT = 14,    /* time ran out; nothing was done, unless the function says otherwise */
+    QUORATE_NO_LEADER = 11,  /* no leader can be reached; the request had no effect */
+    QUORATE_NOT_LEADER = 12, /* this node is not the leader; the request had no effect */
+    QUORATE_BUSY = 13,       /* a queue is full, or the database is locked; the request had no effect */
+    QUORATE_TIMEOUT = 14,    /* timed out without effect, unless the function says otherwise */
     QUORATE_UNKNOWN = 15,    /* it is unknown whether the request has taken or will take effect */
     QUORATE_CLOSED = 16,     /* the node is stopping, has failed, or belongs to another process */
     QUORATE_SQL = 17         /* the statement failed, or exceeded a limit while it ran */
@@ -89,10 +89,10 @@ enum quorate_reason {
     QUORATE_KEY_REUSED = 34,        /* another request used this idempotency key; number: its log index */
     QUORATE_ALREADY_DONE = 35,      /* the write already ran; its result is gone; number: its log index */
     QUORATE_STALE_READ = 36,        /* the node's data is older than the read allows */
-    QUORATE_OLD_MEMBER = 37,        /* a member runs an older release, or is away during an upgrade */
-    QUORATE_ROLLED_BACK = 38,       /* the open transaction has ended: run it again */
+    QUORATE_OLD_MEMBER = 37,        /* a member runs an older release, or is down during an upgrade */
+    QUORATE_ROLLED_BACK = 38,       /* the open transaction was rolled back: run it again */
     QUORATE_SYNTAX = 39,            /* the statement is not valid SQL */
-    QUORATE_NO_SUCH_TABLE = 40,     /* the statement names a table that is not there */
+    QUORATE_NO_SUCH_TABLE = 40,     /* the statement names a table that does not exist */
     QUORATE_NO_SUCH_COLUMN = 41,    /* the statement names a column that does not exist */
     QUORATE_NO_SUCH_OBJECT = 42,    /* the SQL names a missing function, index, view or collation */
     QUORATE_EXISTS = 43,            /* a table, column, index, view or trigger of that name already exists */

@@ -22,13 +22,12 @@ static const struct metric counter_table[APPLIER_COUNTERS] = {
     [C_ENTRIES] = {METRIC_COUNTER, "quorate_apply_entries_total", NULL, "Log entries applied."},
     [C_COMMANDS] = {METRIC_COUNTER, "quorate_apply_commands_total", NULL,
                     "Commands in the log entries that were applied."},
-    [C_RUNS] = {METRIC_COUNTER, "quorate_apply_runs_total", NULL,
-                "Pieces of work given to the apply thread."},
+    [C_RUNS] = {METRIC_COUNTER, "quorate_apply_runs_total", NULL, "Work items given to the apply thread."},
     [C_DIGESTS_CHECKED] = {METRIC_COUNTER, "quorate_apply_digests_checked_total", NULL,
-                           "Digests of the leader compared with this node's."},
+                           "Comparisons of this node's digest with the leader's."},
     [G_APPLIED] = {METRIC_GAUGE, "quorate_applied_index", NULL, "Highest index applied to the database."},
     [H_APPLY] = {METRIC_HISTOGRAM, "quorate_apply_seconds", NULL,
-                 "Time of one transaction, of one entry or several."},
+                 "Duration of one SQLite transaction that applies log entries."},
 };
 
 struct run_entry {

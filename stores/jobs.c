@@ -35,9 +35,11 @@ enum counter { C_RUNS, C_ROWS, C_FAILED };
 
 static const struct metric counter_table[JOBS_COUNTERS] = {
     [C_RUNS] = {METRIC_COUNTER, "quorate_job_calls_total", NULL,
-                "Calls of procedures at intervals or times, by this node as leader."},
-    [C_ROWS] = {METRIC_COUNTER, "quorate_job_rows_total", NULL, "Rows that these calls changed or deleted."},
-    [C_FAILED] = {METRIC_COUNTER, "quorate_job_failures_total", NULL, "Those calls that failed."},
+                "Scheduled procedure calls that this node made as leader."},
+    [C_ROWS] = {METRIC_COUNTER, "quorate_job_rows_total", NULL,
+                "Rows that scheduled procedure calls changed or deleted."},
+    [C_FAILED] = {METRIC_COUNTER, "quorate_job_failures_total", NULL,
+                  "Scheduled procedure calls that failed."},
 };
 
 struct job {

@@ -410,7 +410,7 @@ static const struct args_option list_options[] = {WHOSE_OPTION, PLACE_OPTIONS};
 
 static const struct args_option verify_options[] = {
     COMMAND_QUIET,
-    {"remove-damaged", .help = "remove damaged chunks; the next backup copies what it needs of them"},
+    {"remove-damaged", .help = "remove damaged chunks; the next backup copies them again if it needs them"},
     PLACE_HISTORY_OPTION,
     WHOSE_OPTION,
     PLACE_OPTIONS,
@@ -429,7 +429,7 @@ const struct command backup_commands[] = {
     {"backup list", "DIR", "list the backups in a directory, and the moments that can be restored",
      COMMAND_OPTIONS(list_options), .words_min = 1, .files = run_list},
     {"backup verify", "DIR", "read all backups and the archived log in a directory, and report damage",
-     "Says for each backup whether it is whole. Exits with 1 if something is damaged. Damage that\n"
+     "Reports whether each backup is intact. Exits with 1 if something is damaged. Damage that\n"
      "several backups share is reported once.\n",
      COMMAND_OPTIONS(verify_options), .words_min = 1, .files = run_verify},
     {"backup prune", "DIR", "remove old backups", COMMAND_OPTIONS(prune_options), .words_min = 1,

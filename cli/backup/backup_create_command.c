@@ -81,12 +81,12 @@ static int run_backup_purge(const struct args *a, struct client *client, struct 
 
 const struct command backup_create_commands[] = {
     {"backup create", "--to DIR", "back up the database into a directory or an object store",
-     "The first backup copies everything. Each later one fetches and stores only the changes of the\n"
-     "pages. An interrupted backup is continued by the next one. If DIR has\n"
-     "the backups of another history, as after a restore, the backup goes to a folder in it.\n",
+     "The first backup copies everything. Each later one fetches and stores only the changed\n"
+     "pages. The next backup resumes an interrupted one. If DIR has the backups\n"
+     " of another history, as after a restore, the backup goes to a folder in it.\n",
      COMMAND_OPTIONS(create_options), .ask = run_backup_create},
     {"backup purge", "DIR", "make a backup, then remove all older ones and their archived log",
-     "No moment before the new backup can be restored afterwards. Nodes may go on backing up to DIR.\n"
+     "No moment before the new backup can be restored afterwards. Nodes may keep backing up to DIR.\n"
      "Nothing is removed until the new backup is complete. To remove the data of a person, use\n"
      "quorate forget --purge --purge-backups DIR, which cleans the nodes first.\n",
      COMMAND_OPTIONS(purge_options), .words_min = 1, .ask = run_backup_purge},

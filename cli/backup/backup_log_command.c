@@ -327,7 +327,7 @@ static int run_backup_log(const struct args *a, struct env *env, struct error *e
 
 const struct command backup_log_commands[] = {
     {"backup log", "DIR", "show the writes in the archived log, each with its index and time",
-     "quorate restore --before INDEX gives the state before a line. Lines with the same index were\n"
+     "quorate restore --before INDEX restores the state before a line. Lines with the same index were\n"
      "committed together. Statements that failed are shown, too. Exits with 1 if a part of the log\n"
      "is damaged.\n",
      COMMAND_OPTIONS(options), .words_min = 1, .files = run_backup_log},

@@ -10,7 +10,7 @@
 #define LEFT_OUT_OPTION                                                                                      \
     {                                                                                                        \
         "leave-out", ARGS_TEXTS, "INDEX",                                                                    \
-            .help = "do not apply this log entry, in which the nodes hang or die; may be repeated"           \
+            .help = "skip this log entry, which makes the nodes hang or crash; repeatable"                   \
     }
 
 /* Errors: Q_INVALID. RET_LEFT must be closed with replay_left_out_close(), also then. */

@@ -21,7 +21,7 @@
 #define PLACE_HISTORY_OPTION                                                                                 \
     {                                                                                                        \
         "history", ARGS_TEXT, "FOLDER",                                                                      \
-            .help = "the history in this folder of the backups, or with . the one in the directory itself"   \
+            .help = "use the history in this subfolder of the backups; . is the directory itself"            \
     }
 
 /* Each command that calls place_check_plain() must have this option in its option table. */

@@ -40,8 +40,9 @@ static const struct args_option options[] = {
      .help = "all nodes of the new cluster: 1=host:port,2=host:port,3=host:port"},
     {"cluster-name", ARGS_TEXT, "NAME", .help = "name of the new cluster (default: the name in the backup)"},
     {"foreign-keys", .help = "the new cluster enforces foreign keys, as quorated --foreign-keys"},
-    {"sql-instructions", ARGS_NUMBER, "N", NULL, 100000, INT64_C(1) << 50, "the same option of quorated"},
-    {"no-scan", .help = "do not read the database of a backup again to compare it with its digest"},
+    {"sql-instructions", ARGS_NUMBER, "N", NULL, 100000, INT64_C(1) << 50,
+     "the value of quorated --sql-instructions"},
+    {"no-scan", .help = "do not check the restored database against its digest"},
     RESTORE_LOG_OPTIONS,
     NODE_KEY_OPTION,
     PLACE_OPTIONS,
@@ -616,14 +617,12 @@ const struct command restore_commands[] = {
     {"restore", "--from DIR|FILE [--at TIME] --file FILE | --table TABLE | --dir DIR",
      "restore any moment as an SQLite file, some tables, or a node of a new cluster",
      "Without --at, --before or --index it restores the newest state: the last backup and the\n"
-     "archived log behind it. What is read is verified, and stays unchanged.\n"
-     "After an earlier restore or recovery it takes the history that succeeded the old one, except\n"
-     "with --index, or --at before that. It fails and asks for --history if histories compete, or if\n"
-     "another one contains the index of --before or --index.\n"
-     "\n"
-     "--file replaces no file. For all tables of a running cluster: quorate load --replace FILE\n"
-     "For a database of quorate run: quorate file restore NAME\n"
-     "\n"
+     "archived log after it. It verifies the backups that it reads, and does not change them.\n"
+     "After an earlier restore or recovery it uses the newer history, except with --index, or an\n"
+     "--at before that history began. It asks for --history if the choice is ambiguous, or if\n"
+     "another history contains the index of --before or --index.\n\n"
+     "--file overwrites no file. For all tables of a running cluster: quorate load --replace FILE\n"
+     "For a database of quorate run: quorate file restore NAME\n\n"
      "--dir needs --id and --members. Run it on each machine with the same --members, and the\n"
      "--history and --before or --index that the first prints; then start quorated. Or restore one\n"
      "machine, and let the others join it. Nodes of the old cluster and of the new one refuse each\n"

@@ -13,7 +13,7 @@
 #define WHOSE_OPTION                                                                                         \
     {                                                                                                        \
         "backups-of", ARGS_TEXT, "NAME",                                                                     \
-            .help = "the backups must be of this database; needed if the command is for another one"         \
+            .help = "the database that the backups belong to, if the command is for another one"             \
     }
 
 struct whose {

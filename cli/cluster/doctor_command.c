@@ -29,7 +29,7 @@ struct doctor {
 static const struct args_option options[] = {
     {"config", ARGS_TEXT, "FILE",
      .help = "check this machine, too, by the configuration file of its node: /etc/quorate/quorated.ini"},
-    {"ignore", ARGS_TEXTS, "CHECK", .help = "leave out this check, such as backup; may be repeated"},
+    {"ignore", ARGS_TEXTS, "CHECK", .help = "skip this check, such as backup; repeatable"},
 };
 
 static int ask_status(struct doctor *d, const char *url, json_t **ret_status, struct error *e)
@@ -445,7 +445,7 @@ static int doctor_run(const struct args *a, struct error *e)
 const struct command doctor_commands[] = {
     {"doctor", "", "find ordinary mistakes: clocks, disks, addresses, versions, backups, open ports",
      "Asks the endpoints and the nodes that they name. Each finding says why it matters, and what to do.\n"
-     "Exits with 1 if there is one. Without --database and --endpoint, it looks at all databases.\n",
+     "Exits with 1 if there is one. Without --database and --endpoint, it checks all databases.\n",
      COMMAND_OPTIONS(options), .run = doctor_run},
     {.name = NULL},
 };

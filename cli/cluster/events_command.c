@@ -14,8 +14,8 @@
 enum { TARGET_MAX = 64, LOOK_MS = 1000 };
 
 static const struct args_option options[] = {
-    {"follow", .help = "go on, and print new events as they happen"},
-    {"last", ARGS_NUMBER, "N", "50", 1, 10000, "print at most so many old events"},
+    {"follow", .help = "keep running, and print new events as they occur"},
+    {"last", ARGS_NUMBER, "N", "50", 1, 10000, "print at most this many past events"},
 };
 
 struct history {

@@ -144,12 +144,11 @@ static int key_rotate_run(const struct args *a, struct client *client, struct er
 }
 
 const struct command key_rotate_commands[] = {
-    {"key rotate", "", "encrypt the files of each node with a new data key, one node after the other",
-     "Also completes the encryption of a node that has got its first key, and the way back of a node\n"
-     "with encrypt = false. Reads and writes go on. The disk needs room for a second database file.\n"
-     "\n"
-     "If this command is interrupted, the node at work goes on; run it again for the others. Nodes\n"
-     "without a key are skipped. Exits with 1 if a node failed or does not answer.\n",
+    {"key rotate", "", "encrypt the files of each node with a new data key, one node at a time",
+     "Also finishes encrypting a node that has got its first key, and decrypting a node with\n"
+     "encrypt = false. Reads and writes continue. The disk needs space for a second database file.\n\n"
+     "If this command is interrupted, the current node continues; run it again for the others. Nodes\n"
+     "without a key are skipped. Exits with 1 if a node failed or does not respond.\n",
      COMMAND_OPTIONS(options), .ask = key_rotate_run},
     {.name = NULL},
 };

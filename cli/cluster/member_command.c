@@ -19,13 +19,13 @@ static const struct args_option list_options[] = {
 };
 static const struct args_option change_options[] = {
     COMMAND_QUIET,
-    {"no-wait", .help = "return when the change is decided, before it is done"},
+    {"no-wait", .help = "return when the change is accepted, before it is complete"},
     {"wait", ARGS_TIME, "TIME", "10m", 1, INT64_C(7) * 86400000,
-     "give up if the change takes longer; the default counts only time in which no node catches up"},
+     "give up if the change takes longer; the default does not count time in which a node is catching up"},
 };
 static const struct args_option transfer_options[] = {
     COMMAND_QUIET,
-    {"no-wait", .help = "return when the change is decided, before it is done"},
+    {"no-wait", .help = "return when the change is accepted, before it is complete"},
 };
 
 static int read_id(const char *word, uint64_t *ret_id, struct error *e)
@@ -356,16 +356,15 @@ static int transfer(const struct args *a, struct client *client, struct error *e
 
 const struct command member_commands[] = {
     {"member list", "", "list the members and their roles",
-     "wanted is the role that the member is to have (auto: voter if there are too few, else standby),\n"
-     "behind the number of log entries that it lacks. (under way) means that the change is not done "
-     "yet.\n",
+     "wanted is the member's target role (auto: voter if there are too few, else standby). behind is\n"
+     "the number of log entries that it lacks. (under way) means that the change is in progress.\n",
      COMMAND_OPTIONS(list_options), .ask = member_command_list},
     {"member add", "ID ADDRESS", "let a new machine join with this id",
      "Only needed to choose id and address beforehand: quorated --join MEMBER adds a machine by itself.\n",
      COMMAND_OPTIONS(change_options), .words_min = 2, .ask = member_add},
-    {"member remove", "ID", "remove a member for good",
-     "Its id is not used again, and its directory cannot come back. A leader first transfers\n"
-     "leadership. If the others could not go on without the member, the command is refused and says\n"
+    {"member remove", "ID", "remove a member permanently",
+     "Its id is never reused, and its directory cannot rejoin. A leader first transfers\n"
+     "leadership. If the others could not continue without the member, the command is refused and says\n"
      "what to do.\n",
      COMMAND_OPTIONS(change_options), .words_min = 1, .how = "remove", .ask = change_member},
     {"member promote", "ID", "make a standby a voter",
@@ -374,11 +373,11 @@ const struct command member_commands[] = {
     {"member demote", "ID", "make a voter a standby",
      "It keeps its copy of the database and does not vote any more.\n", COMMAND_OPTIONS(change_options),
      .words_min = 1, .how = "demote", .ask = change_member},
-    {"member transfer", "[ID]", "make another member the leader",
-     "Without ID, the member with the most recent log. A node that the option preferred-leader names\n"
+    {"member transfer", "[ID]", "transfer leadership to another member",
+     "Without ID, the most up-to-date member leads. A node that the option preferred-leader names\n"
      "takes leadership back after 10 minutes, or after its restart.\n",
      COMMAND_OPTIONS(transfer_options), .words_max = 1, .ask = transfer},
-    {"member replace", "OLD [NEW]", "remove a member and make another one a voter in its place",
+    {"member replace", "OLD [NEW]", "replace a member with another, which becomes a voter",
      "NEW is a standby. Without NEW, the next machine that joins replaces OLD, which must be dead.\n"
      "quorated --join MEMBER --replace OLD on the new machine does all of this.\n",
      COMMAND_OPTIONS(change_options), .words_min = 1, .words_max = 2, .how = "replace", .ask = change_member},

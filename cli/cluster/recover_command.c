@@ -29,10 +29,10 @@ enum {
 };
 
 static const struct args_option options[] = {
-    {"dry-run", .help = "show what is there and what would be done, and change nothing"},
+    {"dry-run", .help = "show what each directory has and what would happen, and change nothing"},
     {"yes", .help = "do not ask for confirmation"},
     {"cluster-name", ARGS_TEXT, "NAME", "quorate", 0, 0,
-     "as the nodes were started; only for a directory that version 0.1 has used last"},
+     "the value that the nodes had; only for a directory last used by version 0.1"},
     {"foreign-keys", .help = "as --cluster-name"},
     {"sql-instructions", ARGS_NUMBER, "N", NULL, 100000, INT64_C(1) << 50, "as --cluster-name"},
     LEFT_OUT_OPTION,
@@ -513,14 +513,12 @@ static int recover_run(const struct args *a, struct env *env, struct error *e)
 }
 
 const struct command recover_commands[] = {
-    {"recover", "DIR...", "make a new cluster of a node that is left, after a majority was lost for good",
-     "DIR is the directory of a stopped node. Of several, the most advanced one is taken. The command\n"
+    {"recover", "DIR...", "make a new cluster from a surviving node, after a majority is permanently lost",
+     "DIR is the directory of a stopped node. Of several, the most up-to-date one is used. The command\n"
      "shows what each has, and asks before it changes anything. It refuses if a majority of the\n"
-     "members is among the directories or runs: then nothing is lost. Repeat --key-file if the\n"
-     "directories are encrypted with different keys.\n"
-     "\n"
-     "With --leave-out, it is the way out of a log entry in which all nodes hang or die. Stop them first.\n"
-     "\n"
+     "members is running or among the directories, because nothing is lost then. Repeat --key-file if the\n"
+     "directories are encrypted with different keys.\n\n"
+     "--leave-out skips a log entry that makes all nodes hang or crash. Stop the nodes first.\n\n"
      "If it is interrupted, run it again.\n",
      COMMAND_OPTIONS(options), .words_min = 1, .words_max = DIRS_MAX, .files = recover_run},
     {.name = NULL},

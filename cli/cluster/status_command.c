@@ -543,7 +543,7 @@ static int status_run(const struct args *a, struct client *client, struct error 
 }
 
 const struct command status_commands[] = {
-    {"status", "", "show each node: its role, how far it is, and whether it is ready",
+    {"status", "", "show each node's role, log position and readiness",
      "Asks the endpoints and every node that they know. Exits with 1 unless there is one leader.\n"
      "It also shows the files of quorate run, if the account has the permission query or call:file.list.\n"
      "Without --database and --endpoint, each named database of the same directory gets a line, too.\n",

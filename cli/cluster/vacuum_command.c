@@ -152,11 +152,10 @@ static int vacuum_run(const struct args *a, struct client *client, struct error 
 }
 
 const struct command vacuum_commands[] = {
-    {"vacuum", "", "shrink the database file of each node, one node after the other",
+    {"vacuum", "", "shrink the database file of each node, one node at a time",
      "Each node writes its content to a new file, without the unused pages that deletes have left.\n"
-     "Reads and writes go on. The disk needs room for both files.\n"
-     "\n"
-     "If this command is interrupted, the work goes on; run it again to see the progress. Exits\n"
+     "Reads and writes continue. The disk needs space for both files.\n\n"
+     "If this command is interrupted, the vacuum continues; run it again to see the progress. Exits\n"
      "with 1 if a node failed or was skipped.\n",
      COMMAND_OPTIONS(options), .ask = vacuum_run},
     {.name = NULL},

@@ -260,16 +260,15 @@ static const struct args_option options[] = {
     {"discard", ARGS_NUMBER, "ID", NULL, 1, INT64_MAX,
      "the content of node ID is wrong: replace it with that of the others"},
     {"keep", ARGS_NUMBER, "ID", NULL, 1, INT64_MAX,
-     "the content of node ID is right: the node may lead and answer"},
+     "the content of node ID is correct: the node may lead and serve requests"},
 };
 
 const struct command verify_commands[] = {
     {"verify", "", "check the content of each node against its digest",
-     "Each node reads its whole database, one node after the other, and compares it with its\n"
-     "digest. A node with wrong data stops serving and fetches the data of the others. Exits with\n"
-     "1 if data is wrong or disputed, or if a node did not answer. A check may take any time; it\n"
-     "fails if the node or its disk hangs for 10 minutes, or for --timeout if that is given.\n"
-     "\n"
+     "Each node reads its whole database, one node at a time, and compares it with its\n"
+     "digest. A diverged node stops serving and fetches the data of the others. Exits with\n"
+     "1 if data is wrong or disputed, or if a node did not respond. A check may take any time; it\n"
+     "fails if the node or its disk hangs for 10 minutes, or for --timeout if that is given.\n\n"
      "If no majority can decide which of two contents is right, both are kept and the leader's is\n"
      "served, until --discard or --keep decides.\n",
      COMMAND_OPTIONS(options), .ask = verify_run},

@@ -25,9 +25,9 @@ static int end_write(const struct args *a, struct client *client, struct error *
 }
 
 const struct command write_commands[] = {
-    {"write end", "ID", "end a long write or a migration",
+    {"write end", "ID", "cancel a long write or a migration",
      "quorate status lists the long writes with their ids. The client gets an error, and its\n"
-     "transaction is rolled back. A write that is in the log (stage applying) cannot be ended.\n",
+     "transaction is rolled back. A write that is in the log (stage applying) cannot be cancelled.\n",
      .words_min = 1, .ask = end_write},
     {.name = NULL},
 };

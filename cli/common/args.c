@@ -17,11 +17,11 @@ static const struct args_option common[] = {
      .help = "use this database of the directory in QUORATE_DIRECTORY, with its endpoints and its login"},
     {"ca-cert", ARGS_TEXT, "FILE",
      .help = "CA certificates for https, PEM (default: QUORATE_CA_CERT, or those of the system)"},
-    {"cert", ARGS_TEXT, "FILE", .help = "certificate to show to https nodes, PEM (default: QUORATE_CERT)"},
+    {"cert", ARGS_TEXT, "FILE", .help = "client certificate for https, PEM (default: QUORATE_CERT)"},
     {"cert-key", ARGS_TEXT, "FILE", .help = "its key (default: QUORATE_CERT_KEY, or the file of --cert)"},
     {"user", ARGS_TEXT, "NAME",
-     .help = "log in with this name; the password is in QUORATE_PASSWORD, unless QUORATE_USER is another "
-             "name, or asked for"},
+     .help = "log in with this name; prompts for the password, unless QUORATE_PASSWORD is set and "
+             "QUORATE_USER names no other user"},
     {"password-file", ARGS_TEXT, "FILE", .help = "file with the password of --user"},
     {"token-file", ARGS_TEXT, "FILE", .help = "log in with the token in this file (default: QUORATE_TOKEN)"},
     {"timeout", ARGS_TIME, "TIME", "10s", 1, 86400000, "give up after this long"},

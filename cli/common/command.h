@@ -25,7 +25,7 @@ enum outcome {
 #define COMMAND_KEY                                                                                          \
     {                                                                                                        \
         "idempotency-key", ARGS_TEXT, "KEY",                                                                 \
-            .help = "do it once, however often this KEY is used within an hour"                              \
+            .help = "execute only once, however often this KEY is used within an hour"                       \
     }
 
 #define COMMAND_OPTIONS(table) .options = (table), .option_count = sizeof(table) / sizeof(table)[0]

@@ -275,8 +275,8 @@ static int blob_list(const struct args *a, struct client *client, struct error *
 
 const struct command blob_commands[] = {
     {"blob put", "NAME [FILE|-]", "store a file of up to 1 GiB beside the rows",
-     "FILE - is standard input, which is the default. The blob is there when the command ends, whole;\n"
-     "until then, and if it fails, the old one is. Prints its size and SHA-256.\n",
+     "FILE - is standard input, which is the default. The blob is replaced atomically;\n"
+     "if the command fails, the old one stays. Prints its size and SHA-256.\n",
      COMMAND_OPTIONS(put_options), .words_min = 1, .words_max = 2, .run = blob_put},
     {"blob get", "NAME [FILE|-]", "write a blob to a file",
      "FILE - is standard output, which is the default. A file is replaced when the new one is complete.\n",

@@ -14,8 +14,9 @@ enum { TARGET_MAX = 64 * 1024 };
 static const struct args_option call_options[] = {
     COMMAND_QUIET,
     {"level", ARGS_TEXT, "LEVEL", "linearizable", 0, 0, "read level: none, weak, linearizable or strong"},
-    {"wait", ARGS_TIME, "TIME", NULL, 1, 3600000, "if the call finds nothing, wait this long until it does"},
-    {"dry-run", .help = "print what it would answer, and change nothing"},
+    {"wait", ARGS_TIME, "TIME", NULL, 1, 3600000,
+     "if the call returns nothing, wait up to this long for a result"},
+    {"dry-run", .help = "print the result, but change nothing"},
     COMMAND_KEY,
 };
 
@@ -76,9 +77,9 @@ static int call(const struct args *a, struct client *client, struct error *e)
 
 static const struct args_option audit_options[] = {
     {"since", ARGS_TEXT, "TIME", .help = "only writes of the last TIME"},
-    {"like", ARGS_TEXT, "PATTERN", .help = "only writes with a text like this, such as %DROP TABLE%"},
+    {"like", ARGS_TEXT, "PATTERN", .help = "only writes that match this LIKE pattern, such as %DROP TABLE%"},
     {"limit", ARGS_NUMBER, "N", "100", 1, 10000, "at most the newest N"},
-    {"keep", ARGS_TEXT, "TIME", .help = "begin the audit, and keep its rows for TIME; 0 ends it"},
+    {"keep", ARGS_TEXT, "TIME", .help = "turn the audit on, and keep its rows for TIME; 0 turns it off"},
 };
 
 static int begin_audit(const struct args *a, struct client *client, struct error *e)
@@ -132,7 +133,7 @@ const struct command call_commands[] = {
 
 const struct command audit_commands[] = {
     {"audit", "", "show who changed what",
-     "quorate audit --keep 365d         # begins it: from now on each write has a row\n"
+     "quorate audit --keep 365d         # turns it on: from now on each write has a row\n"
      "quorate audit --since 2h --like '%accounts%'\n",
      COMMAND_OPTIONS(audit_options), .ask = audit},
     {.name = NULL},

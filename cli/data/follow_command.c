@@ -16,18 +16,18 @@ enum { TARGET_MAX = 64 * 1024, WAIT_MS = 20000, AT_ONCE = 1000 };
 static const struct args_option options[] = {
     {"enable", .help = "begin to record the changes of the table, or of the namespace"},
     {"exec", ARGS_TEXT, "COMMAND",
-     .help = "give the changes to this shell command, some at a time, in place of printing them"},
+     .help = "pass the changes to this shell command in batches, instead of printing them"},
     {"from", ARGS_TEXT, "POSITION",
-     .help = "first change to print, or latest for those from now on (default: behind what the group has "
-             "committed, or the first)"},
+     .help = "first change to print, or latest for those from now on (default: after the group's saved "
+             "position, or the beginning)"},
     {"group", ARGS_TEXT, "NAME",
-     .help = "commit each printed position, or that after which COMMAND succeeded, and continue there the "
-             "next time"},
+     .help =
+         "save the position after each change is printed or COMMAND succeeds, and resume there next time"},
     {"keys", .help = "NAME is a namespace of keys"},
     {"log", .help = "NAME is a log"},
-    {"no-wait", .help = "end when there are no more changes"},
+    {"no-wait", .help = "exit when there are no more changes"},
     {"prefix", ARGS_TEXT, "TEXT", .help = "with --keys: only keys that begin with this"},
-    {"queue", .help = "NAME is a queue: wait until it has a message to take; without --exec, end then"},
+    {"queue", .help = "NAME is a queue: wait until it has a message to take; without --exec, then exit"},
 };
 
 enum kind { TABLE, KEYS, LOG, QUEUE, KINDS };

@@ -287,16 +287,16 @@ const struct command kv_commands[] = {
     {"kv put", "NAMESPACE KEY VALUE|-", "write the value of a key",
      "VALUE - is standard input. Prints the new version of the key.\n", COMMAND_OPTIONS(put_options),
      .words_min = 2, .words_max = 3, .how = "PUT", .ask = write_value},
-    {"kv patch", "NAMESPACE KEY PATCH|-", "change members of a JSON value",
-     "PATCH is a JSON merge patch, such as '{\"name\":\"Ada\",\"old\":null}': null removes a member.\n"
-     "PATCH - is standard input. A key that does not exist is made. Prints the new version.\n",
+    {"kv patch", "NAMESPACE KEY PATCH|-", "change fields of a JSON value",
+     "PATCH is a JSON merge patch, such as '{\"name\":\"Ada\",\"old\":null}': null removes a field.\n"
+     "PATCH - is standard input. A missing key is created. Prints the new version.\n",
      COMMAND_OPTIONS(put_options), .words_min = 2, .words_max = 3, .how = "PATCH", .ask = write_value},
-    {"kv add", "NAMESPACE VALUE|-", "store a value under its SHA-256",
+    {"kv add", "NAMESPACE VALUE|-", "store a value with its SHA-256 as the key",
      "VALUE - is standard input. Prints the key. The same value again changes nothing.\n",
      COMMAND_OPTIONS(add_options), .words_min = 1, .words_max = 2, .how = "POST", .ask = write_value},
     {"kv touch", "NAMESPACE KEY", "renew the time to live of a key",
      "quorate kv touch sessions ada --ttl 30m\n"
-     "The key keeps its value and version, so no client that waits for a change is answered.\n",
+     "The key keeps its value and version, so clients that wait for a change are not woken.\n",
      COMMAND_OPTIONS(touch_options), .words_min = 2, .ask = touch},
     {"kv delete", "NAMESPACE KEY", "delete a key", COMMAND_OPTIONS(delete_options), .words_min = 2,
      .how = "DELETE", .ask = write_value},

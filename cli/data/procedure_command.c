@@ -130,7 +130,7 @@ static int change(const struct args *a, struct client *client, struct client_req
 
 #define CONDITION_OPTIONS                                                                                    \
     {"if-etag", ARGS_TEXT, "ETAG",                                                                           \
-     .help = "only if it is still as procedure show --json told with this etag"},                            \
+     .help = "only if it still has this etag, as procedure show --json prints it"},                          \
     {                                                                                                        \
         "if-exists", .help = "only if there is such a procedure"                                             \
     }
@@ -155,11 +155,11 @@ static int delete_procedure(const struct args *a, struct client *client, struct 
 static const struct args_option put_options[] = {
     COMMAND_QUIET,
     {"parameters", ARGS_TEXT, "LIST",
-     .help = "parameters with defaults, such as \"from, to, amount=1\"; \"\": those of the SQL, all required "
-             "(default: as in the file, or as before)"},
-    {"every", ARGS_TEXT, "DURATION", .help = "interval at which the leader calls it, such as 1h; 0: no more"},
-    {"at", ARGS_TEXT, "TIME",
-     .help = "time of each day at which the leader calls it: 03:30 (UTC), 03:30+01:00"},
+     .help = "parameters with defaults, such as \"from, to, amount=1\"; \"\": all parameters in the SQL are "
+             "required (default: as in the file, or unchanged)"},
+    {"every", ARGS_TEXT, "DURATION",
+     .help = "interval at which the leader calls it, such as 1h; 0 removes the schedule"},
+    {"at", ARGS_TEXT, "TIME", .help = "daily time at which the leader calls it: 03:30 (UTC), 03:30+01:00"},
     {"cron", ARGS_TEXT, "FIELDS",
      .help = "times as in a crontab, such as \"*/5 * * * 1-5\"; an offset such as +01:00 may follow"},
     CONDITION_OPTIONS,
@@ -324,9 +324,9 @@ const struct command procedure_commands[] = {
     {"procedure show", "NAME", "print the SQL of a procedure", COMMAND_OPTIONS(show_options), .words_min = 1,
      .ask = show_procedure},
     {"procedure history", "NAME", "list the versions of a procedure", .words_min = 1, .ask = list_versions},
-    {"procedure put", "NAME.sql... | NAME FILE", "make or replace procedures from files of SQL, all or none",
+    {"procedure put", "NAME.sql... | NAME FILE", "create or replace procedures from SQL files, atomically",
      "FILE - is standard input. The SQL uses parameters as :name. It is one transaction, and its last\n"
-     "statement gives the answer. Comments before its first statement may stand for options:\n"
+     "statement gives the result. Comments before its first statement can replace options:\n"
      "  -- parameters: sku, n=1\n"
      "  -- every: 1h              (or -- at: 03:30, or -- cron: */5 * * * 1-5)\n",
      COMMAND_OPTIONS(put_options), .words_min = 1, .words_max = UINT32_MAX, .ask = put_procedures},

@@ -15,14 +15,14 @@
 static const struct args_option add_options[] = {
     COMMAND_QUIET,
     {"time", ARGS_TEXT, "COLUMN:UNIT",
-     .help = "when a row was made, in s or ms since 1970, or iso (2026-01-31 12:00:00)"},
+     .help = "column with the row's time, in s or ms since 1970, or iso (2026-01-31 12:00:00)"},
     {"after", ARGS_TEXT, "DURATION", .help = "age at which the rule applies to a row, such as 30d"},
     {"delete", .help = "delete the row"},
     {"hash", ARGS_TEXTS, "COLUMN", .help = "replace the value by a pseudonym, the same for equal values"},
     {"remove", ARGS_TEXTS, "COLUMN", .help = "set the value to NULL"},
-    {"round", ARGS_TEXTS, "COLUMN:DIGITS", .help = "round the number to so many decimals"},
+    {"round", ARGS_TEXTS, "COLUMN:DIGITS", .help = "round the number to this many decimals"},
     {"replace", ARGS_TEXTS, "COLUMN:TEXT", .help = "replace the value by this text"},
-    {"subject", ARGS_TEXT, "COLUMN", .help = "column that says whose row it is, for quorate forget"},
+    {"subject", ARGS_TEXT, "COLUMN", .help = "column that identifies the person, for quorate forget"},
     {"name", ARGS_TEXT, "NAME", .help = "name of the rule (default: the table)"},
     {"every", ARGS_TEXT, "DURATION", .help = "time between two runs (default: as before, or 1h)"},
     {"confirm", .help = "confirm the rule in the same step, so that it is never off"},
@@ -210,15 +210,14 @@ static const struct args_option forget_options[] = {
     {"dry-run", .help = "only say how many rows each rule would change"},
     {"missing-ok", .help = "succeed also if no row has this subject"},
     {"purge",
-     .help = "then remove the copies from the files of each node, and name the backups that have some"},
-    {"backups", ARGS_TEXTS, "DIR",
-     .help = "with --purge: also look at this directory of backups; may be repeated"},
+     .help = "then remove the copies from the files of each node, and list the backups that still have some"},
+    {"backups", ARGS_TEXTS, "DIR", .help = "with --purge: also check this directory of backups; repeatable"},
     {"purge-backups", ARGS_TEXTS, "DIR",
-     .help = "with --purge: make a backup in DIR, and remove all older ones and their log; may be repeated"},
+     .help = "with --purge: make a backup in DIR, and remove all older ones and their log; repeatable"},
     PLACE_OPTIONS,
     PLACE_PLAIN_OPTION,
     {"timeout", ARGS_TIME, "TIME", "5m", 1, INT64_C(86400000),
-     "give up if a step takes this long; the command may be repeated"},
+     "give up if a step takes this long; the command can be run again"},
 };
 
 /* True if ROOT, the response of /v1/forget, shows that any row matched the subject to forget, such as a
@@ -378,24 +377,23 @@ static int rule_forget(const struct args *a, struct client *client, struct error
 
 const struct command rule_commands[] = {
     {"rule add", "TABLE --time COLUMN:UNIT --after DURATION ...",
-     "delete or hide rows after a time; shows the effect first",
+     "delete or mask rows after a time; previews the effect",
      "quorate rule add events --time created_at:iso --after 30d --delete\n"
      "quorate rule add visits --time at:ms --after 90d --hash person_id --remove device_id\n"
      "--hash, --remove, --round and --replace may be repeated. A new or changed rule is off until\n"
      "`quorate rule confirm`, unless --confirm is given. The same rule again changes nothing.\n"
      "No rule reaches the rows in the files of `quorate file list`.\n",
      COMMAND_OPTIONS(add_options), .words_min = 1, .ask = rule_add},
-    {"rule list", "", "list the rules for how long rows stay, with their state and runs", .ask = rule_list},
+    {"rule list", "", "list the retention rules, with their state and runs", .ask = rule_list},
     {"rule show", "NAME", "show what a rule would do now", .words_min = 1, .ask = show},
     {"rule confirm", "NAME", "apply a rule from now on, at its interval", .words_min = 1, .ask = confirm},
     {"rule delete", "NAME", "delete a rule", .words_min = 1, .ask = delete_rule},
-    {"forget", "SUBJECT", "apply all rules with a subject to the rows of SUBJECT now, however new they are",
-     "Only confirmed rules count. It fails if no row has this subject, or after all other rules if one is\n"
-     "broken. `quorate call rule.subject` says whose keys, messages and records are. It does not reach\n"
-     "the rows in the files of `quorate file list`.\n"
-     "\n"
+    {"forget", "SUBJECT", "erase a person's data: apply the retention rules to all rows of SUBJECT now",
+     "Only confirmed rules with a --subject apply. The command fails if no row has this subject. If a rule\n"
+     "is broken, it applies the others, and then fails. `quorate call rule.subject` adds keys, messages\n"
+     "and records. The rows in the files of `quorate file list` are not covered.\n\n"
      "--purge writes up to 5 segments of log to replace the old ones, vacuums each node, and deletes\n"
-     "snapshots and kept answers. It needs all members, and may be repeated. Backups and the archived\n"
+     "snapshots and stored responses. It needs all members, and is idempotent. Backups and the archived\n"
      "log keep the data unless --purge-backups names them. See docs/PRIVACY.md.\n",
      COMMAND_OPTIONS(forget_options), .words_min = 1, .ask = rule_forget},
     {.name = NULL},

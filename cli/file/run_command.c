@@ -136,7 +136,7 @@ static const struct args_option options[] = {
      "memory for the pages of each connection"},
     {"timeout", ARGS_TIME, "TIME", "60s", 1, INT64_C(86400000),
      "how long a statement waits for the cluster before it fails"},
-    {"local-ok", .help = "do not name the local databases that a process opens before any link"},
+    {"local-ok", .help = "do not warn about local databases that a process opens before any link"},
 };
 
 const struct command run_commands[] = {
@@ -145,7 +145,7 @@ const struct command run_commands[] = {
      "quorate run -- sqlite3 shop.db\n"
      "Where the program or its children open a file of `quorate file link`, they use the cluster. Their\n"
      "other databases stay local. The exit status is the program's.\n"
-     "It reaches programs that use the system's libsqlite3.so.0, Ruby and Rails with the gem sqlite3, and\n"
+     "It works for programs that use the system's libsqlite3.so.0, Ruby and Rails with the gem sqlite3, and\n"
      "Node.js with better-sqlite3 or libsql. Others with their own SQLite, such as most in Go and Rust,\n"
      "report \"file is not a database\". See docs/use/files.md.\n",
      COMMAND_OPTIONS(options), .words_min = 1, .words_max = UINT_MAX, .run = run_program},

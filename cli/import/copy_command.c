@@ -543,7 +543,7 @@ const struct command copy_commands[] = {
      "An SQLite file replaces all tables, on all nodes at the same moment; if that fails, the old\n"
      "ones stay. Keys and values stay as they are. If the cluster has files of quorate run, the\n"
      "load needs --replace-files. Any other file is SQL that runs as one transaction. FILE - is\n"
-     "standard input. If you give --timeout, SQL of up to 16 MiB must end within it; other files\n"
+     "standard input. If you give --timeout, SQL of up to 16 MiB must finish within it; other files\n"
      "may take longer while they make progress. To begin a new cluster with a large SQLite file,\n"
      "quorate restore --from FILE is several times faster.\n",
      COMMAND_OPTIONS(load_options), .words_min = 1, .run = run_load},

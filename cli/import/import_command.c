@@ -36,7 +36,7 @@ static const struct args_option options[] = {
     {"key", ARGS_TEXT, "FIELD", .help = "field that is the key; in a merge also A,B; not for deb822"},
     {"dry-run", .help = "list the keys that differ, and change nothing; exit status 3 if there are any"},
     {"on-conflict", ARGS_TEXT, "RULE",
-     .help = "merge; if a key has other values: fail, keep, replace or newer=COLUMN"},
+     .help = "merge; what to do if a key's values differ: fail, keep, replace or newer=COLUMN"},
     {"append", .help = "without --key: add all rows, even if the file was imported already"},
     {"replace", .help = "delete the rows that an earlier import of this file added, then add all"},
     {"limit", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "read at most N rows, objects or stanzas"},

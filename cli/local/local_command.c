@@ -53,7 +53,8 @@ static const struct args_option start_options[] = {
     {"at", ARGS_TEXT, "TIME", .help = "with --restore: the state at this time, as for quorate restore"},
     {"before", ARGS_TEXT, "INDEX", .help = "with --restore: the state before this entry"},
     {"index", ARGS_TEXT, "BACKUP", .help = "with --restore: exactly this backup"},
-    {"history", ARGS_TEXT, "FOLDER", .help = "with --restore: the history in this folder of the backups"},
+    {"history", ARGS_TEXT, "FOLDER",
+     .help = "with --restore: use the history in this subfolder of the backups"},
 };
 
 /* ---- what the commands share ---- */
@@ -815,12 +816,14 @@ enum { TARGET_MAX = 96, ASK_MS = 10000 };
     DIR_OPTIONS,                                                                                             \
     {                                                                                                        \
         "wait", ARGS_TIME, "TIME", "5m", 1, INT64_C(7) * 86400000,                                           \
-            "give up if the change takes longer; the default counts only time in which no node catches up"   \
+            "give up if the change takes longer; the default does not count time in which a node is "        \
+            "catching "                                                                                      \
+            "up"                                                                                             \
     }
 
 static const struct args_option add_options[] = {
     MEMBER_OPTIONS,
-    {"replace", ARGS_NUMBER, "N", NULL, 1, LOCAL_ID_MAX, "first remove node N, which is lost for good"},
+    {"replace", ARGS_NUMBER, "N", NULL, 1, LOCAL_ID_MAX, "first remove node N, which is permanently lost"},
 };
 static const struct args_option remove_options[] = {MEMBER_OPTIONS};
 

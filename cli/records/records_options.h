@@ -24,7 +24,7 @@
     {"null", ARGS_TEXTS, "TEXT", .help = "CSV: text that means NULL, besides the empty field; repeatable"}, \
     {"type", ARGS_TEXTS, "COLUMN=TYPE", \
      .help = "CSV: text, integer, real or any; TYPE alone is for all; repeatable"}, \
-    {"last-line", ARGS_NUMBER, "LINE", NULL, 1, INT64_MAX, "CSV: leave out the lines behind it, such as sums"}, \
+    {"last-line", ARGS_NUMBER, "LINE", NULL, 1, INT64_MAX, "CSV: skip the lines after it, such as totals"}, \
     {"skip-bad", .help = "CSV: leave out rows that cannot be read, and name them"}, \
     {"rows", ARGS_TEXT, "FIELD", \
      .help = "JSON: field that has the rows, such as a table of TinyDB"}, \

@@ -31,7 +31,7 @@ static int run_hash(const struct args *a, struct error *e)
 
 static const struct args_option token_options[] = {
     {"perm", ARGS_TEXTS, "PERMISSION",
-     .help = "such as execute, call:NAME or follow:TABLE, in place of query; may be repeated"},
+     .help = "such as execute, call:NAME or follow:TABLE, in place of query; repeatable"},
 };
 
 /* Returns the values of --perm as JSON text, which the caller frees. Errors: Q_INVALID if a node would refuse
@@ -112,13 +112,13 @@ static int run_token(const struct args *a, struct error *e)
 }
 
 const struct command account_commands[] = {
-    {"account hash", "", "print the hash of a password, for the file of accounts",
+    {"account hash", "", "print the hash of a password, for the accounts file",
      "The password is typed, or the first line of standard input. The hash is the value of\n"
      "\"password\" in the file that the option auth of quorated names.\n",
      .offline = true, .run = run_hash},
-    {"account token", "NAME", "make a token, and its line for the file of accounts",
+    {"account token", "NAME", "make a token, and its line for the accounts file",
      "The token goes to standard output: > FILE, which only you can read then, and later\n"
-     "--token-file FILE. The line for the file of accounts goes to standard error; the token\n"
+     "--token-file FILE. The line for the accounts file goes to standard error; the token\n"
      "cannot be read out of it.\n",
      COMMAND_OPTIONS(token_options), .words_min = 1, .offline = true, .run = run_token},
     {.name = NULL},

@@ -747,7 +747,9 @@ static const struct args_option options[] = {
     {"database", ARGS_TEXT, "NAME",
      .help = "create this database beside the default one, or change only this one (default: all)"},
     {"list", .help = "list the databases, with their ports, machines and backups"},
-    {"drop", .help = "print the commands that delete --database; with names: these machines have done it"},
+    {"drop",
+     .help =
+         "print the commands that delete --database; with names: record that these machines have run them"},
     {"run", .help = "with a new --database or with --drop: also run the printed commands"},
     {"http-port", ARGS_NUMBER, "PORT", "4001", 1, 65535,
      "port for clients; a new database gets the next free one"},
@@ -765,9 +767,10 @@ static const struct args_option options[] = {
     {"at", ARGS_TEXT, "TIME", .help = "with --restore: the state at this time, as for quorate restore"},
     {"before", ARGS_NUMBER, "INDEX", NULL, 2, INT64_MAX, "with --restore: the state before this entry"},
     {"index", ARGS_TEXT, "BACKUP", .help = "with --restore: exactly this backup"},
-    {"history", ARGS_TEXT, "FOLDER", .help = "with --restore: the history in this folder of the backups"},
+    {"history", ARGS_TEXT, "FOLDER",
+     .help = "with --restore: use the history in this subfolder of the backups"},
     {"backups-of", ARGS_TEXT, "NAME",
-     .help = "with --restore: the backups must be of this database; needed if another one is restored"},
+     .help = "with --restore: the database that the backups belong to, if you restore another one"},
     {"backup-key-file", ARGS_TEXT, "FILE",
      .help = "with --restore: this key in place of that in quorated.ini; \"\" for plain backups"},
     {"backup-credentials", ARGS_TEXT, "FILE",
@@ -782,7 +785,7 @@ static const struct args_option options[] = {
      .help = "permissions of that account; by default it can only read"},
     {"trial", .help = "all nodes run on this machine, at 127.0.0.1, 127.0.0.2, ..., with their data in DIR"},
     {"install",
-     .help = "without DIR, as root on a server: make the user and the systemd units for this archive"},
+     .help = "without DIR, as root on a server: make the user and the systemd units for this tarball"},
 };
 
 const struct command setup_commands[] = {
@@ -795,7 +798,7 @@ const struct command setup_commands[] = {
      "for the others. With --remove, --renew and --replace, NAME may be the id of the member.\n"
      "With --database, the same machines, or those that you name, get another database: "
      "docs/run/databases.md.\n"
-     "On a server without the Debian packages, first unpack the archive in /opt, and run its\n"
+     "On a server without the Debian packages, first unpack the tarball in /opt, and run its\n"
      "quorate setup --install: docs/run/install.md.\n",
      COMMAND_OPTIONS(options), .words_max = SETUP_NODES_MAX + 1, .offline = true, .run = setup_run},
     {.name = NULL},

@@ -24,12 +24,12 @@ static const struct args_option options[] = {
     {"separator", ARGS_TEXT, "TEXT", .help = "text between the values of csv and list"},
     {"level", ARGS_TEXT, "LEVEL", "linearizable", 0, 0, "read level: none, weak, linearizable or strong"},
     {"wait", ARGS_TIME, "TIME", NULL, 1000, 86400000,
-     "if the statements, which only read, return no row, wait for one this long"},
+     "for reads: if there is no row, wait up to this long for one"},
     {"transaction", .help = "run all statements or none"},
     {"bail", .help = "stop at the first statement that fails; earlier ones stay"},
-    {"interactive", .help = "take standard input as typed, also without a terminal: BEGIN opens a "
-                            "transaction at once, and an error ends nothing"},
-    {"dry-run", .help = "print what it would answer, and change nothing"},
+    {"interactive", .help = "treat standard input as a terminal: BEGIN opens a transaction at once, and "
+                            "errors do not stop the shell"},
+    {"dry-run", .help = "print the result, but change nothing"},
     {"timer", .help = "print how long each statement took"},
     COMMAND_KEY,
 };
@@ -210,12 +210,10 @@ const struct command sql_commands[] = {
     {"sql", "[STATEMENT...]", "run SQL statements, or open an SQL shell",
      "Runs the statements in one request and prints their results. If one fails, the others still\n"
      "run, unless --bail or --transaction is given. Without statements: opens a shell on a terminal,\n"
-     "or runs the statements of standard input one by one, up to the first that fails.\n"
-     "\n"
-     "In the shell, BEGIN opens a transaction, and leaving it without COMMIT rolls it back.\n"
-     "\n"
+     "or runs the statements of standard input one by one, up to the first that fails.\n\n"
+     "In the shell, BEGIN opens a transaction, and leaving it without COMMIT rolls it back.\n\n"
      "Commands such as .tables and .schema work everywhere; quorate sql .help lists them. --json\n"
-     "prints the node's answer.\n",
+     "prints the node's response.\n",
      COMMAND_OPTIONS(options), .words_max = 1000, .ask = sql_command_run},
     {.name = NULL},
 };

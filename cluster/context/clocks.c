@@ -19,7 +19,7 @@ void clocks_init(struct clocks *k, struct context *context)
     k->context = context;
     k->gauge = (struct metric){.kind = METRIC_GAUGE,
                                .name = "quorate_clock_wrong",
-                               .help = "1 while the clock of this node is far from that of the majority."};
+                               .help = "1 while this node's clock is far from the majority's."};
 }
 
 /* ---- The majority's time ---- */

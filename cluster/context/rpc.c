@@ -31,7 +31,7 @@ static const struct {
 static const struct metric requests_row = {
     .kind = METRIC_COUNTER,
     .name = "quorate_requests_served_total",
-    .help = "Requests of other nodes that this node answered.",
+    .help = "Requests that this node served for other nodes.",
 };
 
 static const struct error stopping = {.code = Q_CLOSED, .text = "this node is stopping"};

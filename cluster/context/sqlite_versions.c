@@ -324,10 +324,11 @@ int sqlite_versions_open(struct sqlite_versions *v, struct error *e)
     v->gauges[SQLITE_GAUGE_PINNED] = (struct metric){
         .kind = METRIC_GAUGE,
         .name = "quorate_sqlite_pinned",
-        .help = "1 if the node runs the SQLite of its release, and 0 if another, such as the system's."};
-    v->gauges[SQLITE_GAUGE_KEPT] = (struct metric){.kind = METRIC_GAUGE,
-                                                   .name = "quorate_sqlite_kept",
-                                                   .help = "1 while the built-in SQLite cannot take over."};
+        .help = "1 if the node runs the built-in SQLite, and 0 if another, such as the system's."};
+    v->gauges[SQLITE_GAUGE_KEPT] =
+        (struct metric){.kind = METRIC_GAUGE,
+                        .name = "quorate_sqlite_kept",
+                        .help = "1 while the cluster cannot switch to the built-in SQLite."};
     TRY(build_id_own(LINKED_SQLITE, &v->own, e));
     v->own.number += config->sqlite_later;
     if (build_pinned() != 0) {

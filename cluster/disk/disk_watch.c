@@ -30,7 +30,7 @@ enum gauge { G_HANGS, G_SLOW, G_WAIT };
 
 static const struct metric gauge_table[DISK_WATCH_GAUGES] = {
     [G_HANGS] = {METRIC_GAUGE, "quorate_disk_hangs", NULL,
-                 "1 while a call to the log, the database or a file of snapshots does not return."},
+                 "1 while an operation on the log, the database or a snapshot file hangs."},
     [G_SLOW] = {METRIC_GAUGE, "quorate_disk_slow", NULL,
                 "1 while this node's disk is far slower than those of the other voters."},
     [G_WAIT] = {METRIC_GAUGE, "quorate_disk_wait_milliseconds", NULL,

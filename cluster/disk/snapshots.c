@@ -26,7 +26,7 @@ static const struct metric counter_table[SNAPSHOTS_COUNTERS] = {
     [C_FAILED] = {METRIC_COUNTER, "quorate_ship_images_failed_total", NULL,
                   "Snapshots that failed while they were taken."},
     [C_CHUNKS_NEW] = {METRIC_COUNTER, "quorate_ship_chunks_written_total", NULL,
-                      "Chunks hashed for a new snapshot, because their names were not cached."},
+                      "Chunks hashed for a new snapshot, because their hashes were not cached."},
     [C_SWEPT] = {METRIC_COUNTER, "quorate_ship_chunks_swept_total", NULL,
                  "Chunk files of earlier releases that were deleted."},
     [C_DAMAGED] = {METRIC_COUNTER, "quorate_ship_images_damaged_total", NULL,

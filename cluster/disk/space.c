@@ -29,7 +29,7 @@ enum {
 enum gauge { G_FREE, G_FULL, G_BALLAST };
 
 static const struct metric gauge_table[SPACE_GAUGES] = {
-    [G_FREE] = {METRIC_GAUGE, "quorate_disk_free_bytes", NULL, "Free bytes on the disk of the data."},
+    [G_FREE] = {METRIC_GAUGE, "quorate_disk_free_bytes", NULL, "Free bytes on the data disk."},
     [G_FULL] = {METRIC_GAUGE, "quorate_disk_full", NULL,
                 "1 while this node refuses writes because its disk is full."},
     [G_BALLAST] = {METRIC_GAUGE, "quorate_disk_ballast_bytes", NULL, "Size of the ballast file."},

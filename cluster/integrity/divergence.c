@@ -13,11 +13,11 @@ enum counter { G_FENCED, G_DISPUTED, C_INQUIRIES, C_CORRECTIONS };
 
 static const struct metric counter_table[DIVERGENCE_COUNTERS] = {
     [G_FENCED] = {METRIC_GAUGE, "quorate_fenced", NULL,
-                  "1 while this node has wrong data and answers no requests."},
+                  "1 while this node has diverged or damaged data, and serves no requests."},
     [G_DISPUTED] = {METRIC_GAUGE, "quorate_content_disputed", NULL,
                     "1 while data is disputed between members."},
     [C_INQUIRIES] = {METRIC_COUNTER, "quorate_digest_inquiries_total", NULL,
-                     "Differences for which the members compared their data."},
+                     "Digest mismatches that made the members compare their data."},
     [C_CORRECTIONS] = {METRIC_COUNTER, "quorate_digest_corrections_total", NULL,
                        "Log entries that corrected a wrong digest."},
 };

@@ -204,10 +204,10 @@ void operator_log_clock_init(struct clock_log *l)
     l->behind = (struct metric){
         .kind = METRIC_GAUGE_MILLI,
         .name = "quorate_clock_behind_seconds",
-        .help = "How far the clock was behind the leader's, at least, at the last log entry."};
+        .help = "Lower bound of how far this node's clock was behind the leader's at the last log entry."};
     l->delay = (struct metric){.kind = METRIC_HISTOGRAM,
                                .name = "quorate_loop_delay_seconds",
-                               .help = "How late the node did what was due: heartbeats are as late.",
+                               .help = "Lag of the event loop, which also delays heartbeats.",
                                .histogram = &l->delays};
 }
 

@@ -44,14 +44,16 @@ enum counter { C_TRIED, C_UNTRIED, C_REFUSED, C_AGAIN, G_WAITING, H_TIME, TRIALS
 
 static const struct metric counter_table[TRIALS_COUNTERS] = {
     [C_TRIED] = {METRIC_COUNTER, "quorate_writes_tried_total", NULL,
-                 "Long writes that this node tried beside the writer."},
-    [C_UNTRIED] = {METRIC_COUNTER, "quorate_writes_untried_total", NULL, "SQL writes that needed no try."},
+                 "Long writes for which this node made a trial run."},
+    [C_UNTRIED] = {METRIC_COUNTER, "quorate_writes_untried_total", NULL,
+                   "SQL writes that needed no trial run."},
     [C_REFUSED] = {METRIC_COUNTER, "quorate_writes_refused_total", NULL,
                    "Writes refused because they exceeded a limit."},
     [C_AGAIN] = {METRIC_COUNTER, "quorate_writes_tried_again_total", NULL,
-                 "Writes tried again, because other writes had made them larger."},
-    [G_WAITING] = {METRIC_GAUGE, "quorate_writes_waiting_for_a_try", NULL, "Writes that wait to be tried."},
-    [H_TIME] = {METRIC_HISTOGRAM, "quorate_try_seconds", NULL, "Time of one try."},
+                 "Writes that needed another trial run, because other writes had increased their work."},
+    [G_WAITING] = {METRIC_GAUGE, "quorate_writes_waiting_for_a_try", NULL,
+                   "Writes that are waiting for a trial run."},
+    [H_TIME] = {METRIC_HISTOGRAM, "quorate_try_seconds", NULL, "Duration of a long write's trial run."},
 };
 
 const struct error trials_not_leader = {.code = Q_NOT_LEADER, .text = "this node does not lead any more"};

@@ -18,10 +18,12 @@ enum counter { G_WAITING, H_WAITED, C_PASSED };
 
 static const struct metric counter_table[WRITE_LOCK_COUNTERS] = {
     [G_WAITING] = {METRIC_GAUGE, "quorate_turn_waiting", NULL,
-                   "Transactions and SQL writes that wait for their turn."},
-    [H_WAITED] = {METRIC_HISTOGRAM, "quorate_turn_wait_seconds", NULL, "Time that one of them has waited."},
-    [C_PASSED] = {METRIC_COUNTER, "quorate_turn_passed_on_total", NULL,
-                  "Transactions that got the turn while the COMMIT before them was still on its way."},
+                   "Transactions and SQL writes that are waiting for the write lock."},
+    [H_WAITED] = {METRIC_HISTOGRAM, "quorate_turn_wait_seconds", NULL,
+                  "Time that a transaction or SQL write waited for the write lock."},
+    [C_PASSED] =
+        {METRIC_COUNTER, "quorate_turn_passed_on_total", NULL,
+         "Transactions that got the write lock while the previous COMMIT was still being replicated."},
 };
 
 static const struct transitions transitions[TICKET_STATES] = {

@@ -21,8 +21,7 @@ static const struct metric counter_table[SNAPSHOT_SENDER_COUNTERS] = {
                       "Bytes of snapshots sent to other members."},
     [C_CHUNKS] = {METRIC_COUNTER, "quorate_ship_chunks_sent_total", NULL,
                   "Whole chunks of snapshots sent to other members."},
-    [C_DELTAS] = {METRIC_COUNTER, "quorate_ship_deltas_sent_total", NULL,
-                  "Chunks of which only the difference was sent."},
+    [C_DELTAS] = {METRIC_COUNTER, "quorate_ship_deltas_sent_total", NULL, "Chunks sent as a delta."},
     [C_REFUSED] = {METRIC_COUNTER, "quorate_ship_questions_refused_total", NULL,
                    "Requests for snapshots that were refused."},
 };

@@ -10,21 +10,20 @@
 
 static const struct metric counter_table[TXN_COUNTERS] = {
     [C_COMMITTED] = {METRIC_COUNTER, "quorate_transactions_total", "end=\"committed\"",
-                     "Open transactions that this node had as the leader, by their end: `failed` if the "
-                     "server ended them, `conflict` if another one had changed what they had read."},
+                     "Open transactions on this node as leader, by outcome: `failed` if the server aborted "
+                     "them, `conflict` if their reads had become stale."},
     [C_ROLLED_BACK] = {METRIC_COUNTER, "quorate_transactions_total", "end=\"rolled_back\"", ""},
     [C_FAILED] = {METRIC_COUNTER, "quorate_transactions_total", "end=\"failed\"", ""},
     [C_CONFLICT] = {METRIC_COUNTER, "quorate_transactions_total", "end=\"conflict\"", ""},
     [G_OPEN] = {METRIC_GAUGE, "quorate_transactions_open", NULL, "Transactions that are open on this node."},
     [C_REVALIDATED] = {METRIC_COUNTER, "quorate_commits_checked_again_total", NULL,
-                       "COMMITs of concurrent transactions that were checked again, because the one before "
-                       "them was not done."},
+                       "Concurrent COMMITs that were validated again, because an earlier COMMIT had failed."},
     [C_UPGRADED] =
         {METRIC_COUNTER, "quorate_transactions_made_exclusive_total", NULL,
-         "Concurrent transactions that took the turn, because they were large or changed the schema."},
+         "Concurrent transactions that took the write lock, because they were large or changed the schema."},
     [C_EARLY_LOCKS] = {METRIC_COUNTER, "quorate_transactions_early_turns_total", NULL,
-                       "Times that a deferred transaction asked for the turn before a read, because the "
-                       "leader did not know that it only reads."},
+                       "Times that a deferred transaction requested the write lock before a read, because a "
+                       "write might follow."},
 };
 
 /* ---- requests ---- */

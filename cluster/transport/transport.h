@@ -16,7 +16,7 @@
     X(ENCRYPTED, METRIC_GAUGE, "quorate_peers_encrypted", NULL,                                              \
       "Members that this node is connected to by TLS.")                                                      \
     X(CERTIFIED, METRIC_GAUGE, "quorate_peers_certified", NULL,                                              \
-      "Members whose certificate this node has accepted, and which have accepted its own.")                  \
+      "Members that this node is connected to with mutually accepted certificates.")                         \
     X(UP_DIALLED, METRIC_COUNTER, "quorate_peers_connections_total", "side=\"dialled\"",                     \
       "Connections established with other members.")                                                         \
     X(UP_ACCEPTED, METRIC_COUNTER, "quorate_peers_connections_total", "side=\"accepted\"", "")               \
@@ -38,7 +38,7 @@
       "Bytes sent to other members and received from them.")                                                 \
     X(BYTES_RECEIVED, METRIC_COUNTER, "quorate_peers_bytes_total", "direction=\"received\"", "")             \
     X(DROPPED_URGENT, METRIC_COUNTER, "quorate_peers_frames_dropped_total", "queue=\"urgent\"",              \
-      "Messages dropped for lack of a connection or room in its queue.")                                     \
+      "Messages dropped because there was no connection, or its queue was full.")                            \
     X(DROPPED_BULK, METRIC_COUNTER, "quorate_peers_frames_dropped_total", "queue=\"bulk\"", "")
 
 enum transport_metric {

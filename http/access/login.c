@@ -412,18 +412,17 @@ static void measure_accounts(struct login *l)
 int login_new(uv_loop_t *loop, struct env *env, struct accounts *accounts, struct metrics *metrics,
               struct login **ret_login, struct error *e)
 {
-    static const char logins[] = "Logins of HTTP clients that were not remembered.";
+    static const char logins[] = "HTTP logins that were checked, and not found in the login cache.";
     const struct metric table[M_COUNT] = {
         [M_RIGHT] = {.name = "quorate_logins_total", .labels = "result=\"right\"", .help = logins},
         [M_WRONG] = {.name = "quorate_logins_total", .labels = "result=\"wrong\"", .help = logins},
         [M_BUSY] = {.name = "quorate_logins_total", .labels = "result=\"busy\"", .help = logins},
         [M_DIGEST] = {.kind = METRIC_GAUGE,
                       .name = "quorate_accounts_digest",
-                      .help = "A number that differs between nodes with different accounts."},
-        [M_FULL_DIGEST] =
-            {.kind = METRIC_GAUGE,
-             .name = "quorate_accounts_full_digest",
-             .help = "A number that also differs between nodes whose accounts have different tokens."},
+                      .help = "Hash of the accounts, to compare between nodes."},
+        [M_FULL_DIGEST] = {.kind = METRIC_GAUGE,
+                           .name = "quorate_accounts_full_digest",
+                           .help = "Hash of the accounts, including their tokens."},
     };
     struct login *l = calloc(1, sizeof *l);
     const struct thread_config config = {.loop = loop,

@@ -55,15 +55,15 @@ static const struct http_route routes[] = {
      .help = "run statements that read or write", "export qualify_columns" OF_READS OF_SQL, STATEMENTS,
      RESULTS, .prefix = true, .takes = HTTP_BODY_LARGE, .dry = true},
     {"/db/sql", GET, RIGHT_QUERY, analyze_api_handle,
-     .help = "show how a statement goes into the log; nothing is run", "q timings pretty", NULL,
-     "`{\"results\":[{\"original\":SQL,\"rewritten\":SQL}]}`; `from_log` lists functions whose "
-     "values come from the log",
+     .help = "show a statement as it would be logged, without running it", "q timings pretty", NULL,
+     "`{\"results\":[{\"original\":SQL,\"rewritten\":SQL}]}`; `from_log` lists the functions, such as "
+     "`random()`, whose values the log entry fixes",
      .prefix = true},
     {"/db/sql", POST, RIGHT_QUERY, analyze_api_handle, .help = "the same for several statements",
      "timings pretty", STATEMENTS, "the same", .prefix = true},
 
     {"/v3/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline,
-     .help = "run requests on a stream of [Hrana](../use/hrana.md); writes need `execute`, too",
+     .help = "run requests on a stream of [Hrana](../use/hrana.md); writes also need `execute`",
      "patient timeout", "`{\"baton\":TEXT,\"requests\":[...]}`",
      "`{\"baton\":TEXT,\"base_url\":null,\"results\":[...]}`", .group = "The protocol of libSQL",
      .takes = HTTP_BODY_LARGE},
@@ -73,19 +73,17 @@ static const struct http_route routes[] = {
      "`{\"baton\":TEXT,\"batch\":{\"steps\":[...]}}`",
      "lines of JSON: the baton, then the beginning, the rows and the end of each step",
      .takes = HTTP_BODY_LARGE},
-    {"/v3", GET, NEEDS_NOTHING, hrana_api_version, .help = "say that the node has version 3", NULL, NULL,
-     "text"},
-    {"/v2", GET, NEEDS_NOTHING, hrana_api_version, .help = "say that the node has version 2", NULL, NULL,
-     "text"},
-    {"/v3-protobuf", GET | POST, NEEDS_NOTHING, hrana_api_protobuf, .help = "say that the node has only JSON",
-     NULL, NULL, "404", .prefix = true},
+    {"/v3", GET, NEEDS_NOTHING, hrana_api_version, .help = "confirm support for Hrana 3", NULL, NULL, "text"},
+    {"/v2", GET, NEEDS_NOTHING, hrana_api_version, .help = "confirm support for Hrana 2", NULL, NULL, "text"},
+    {"/v3-protobuf", GET | POST, NEEDS_NOTHING, hrana_api_protobuf,
+     .help = "report that Protobuf is not supported", NULL, NULL, "404", .prefix = true},
 
     {"/v1/call/{name}", POST, NEEDS_CALL, call_api_call, .help = "run a procedure as one transaction",
      "dry_run patient wait redirect" OF_READS OF_ALL,
-     "`{\"PARAMETER\":VALUE}`, or an array of them: a call for each, all or none",
-     "`{\"rows\":[{\"COLUMN\":VALUE}],\"index\":N}`; for an array `results` with `rows` for each, or "
-     "`element`, from 0, beside the error. "
-     "Errors: 404 `not_found`, 409 `conflict`, 410 `gone`, 422 `invalid`",
+     "`{\"PARAMETER\":VALUE}`, or an array of these, for several calls in one transaction",
+     "`{\"rows\":[{\"COLUMN\":VALUE}],\"index\":N}`; for an array, `results` has the `rows` of each call, "
+     "and an error has the failed call's index (from 0) in `element`. Errors: 404 `not_found`, 409 "
+     "`conflict`, 410 `gone`, 422 `invalid`",
      .group = "Procedures", .takes = HTTP_BODY_LARGE, .dry = true},
     {"/v1/procedures", GET, RIGHT_QUERY, procedure_api_list, .help = "list the procedures", "redirect" OF_ALL,
      NULL,
@@ -93,62 +91,61 @@ static const struct http_route routes[] = {
      "\"at\":TEXT,\"cron\":TEXT,\"next_at\":MS,\"version\":N}]}`"},
     {"/v1/procedures/{name}", GET, RIGHT_QUERY, procedure_api_show, .help = "show a procedure",
      "version versions redirect" OF_ALL, NULL,
-     "the same with `body`, and for your own `etag`, which is also the header `ETag`"},
-    {"/v1/procedures/{name}", PUT, RIGHT_PROCEDURE, deploy_api_handle, .help = "make or replace a procedure",
-     "parameters every at cron dry_run redirect" OF_ALL,
+     "the same fields and `body`; your own procedures also have `etag` and the header `ETag`"},
+    {"/v1/procedures/{name}", PUT, RIGHT_PROCEDURE, deploy_api_handle,
+     .help = "create or replace a procedure", "parameters every at cron dry_run redirect" OF_ALL,
      "its SQL statements, which use parameters as `:name`",
-     "`{\"rows\":[],\"changed\":1,\"result\":\"added\",\"etag\":TEXT,\"version\":N,\"index\":N}` "
-     "with `every` `at` `cron` `next_at`; 412 if `If-Match` or `If-None-Match: *` does not hold",
+     "`{\"rows\":[],\"changed\":1,\"result\":\"added\",\"etag\":TEXT,\"version\":N,\"index\":N}`, and "
+     "`every` `at` `cron` `next_at`; 412 if `If-Match` or `If-None-Match: *` does not hold",
      .dry = true},
     {"/v1/procedures", POST, RIGHT_PROCEDURE, deploy_api_handle,
-     .help = "make or replace [several procedures](../use/deploying.md), all or none",
+     .help = "create or replace [several procedures](../use/deploying.md) atomically",
      "dry_run redirect" OF_ALL,
      "`[{\"name\":NAME,\"body\":SQL}]`; each may have `parameters`, `every`, `at` or `cron`, and `etag` or "
      "`exists`",
-     "`procedures` with `name` `result` `etag` `version` `every` `at` `cron` `next_at`, or `element`, "
-     "from 0, beside the error",
+     "`procedures` with `name` `result` `etag` `version` `every` `at` `cron` `next_at`; an error has the "
+     "failed procedure's index (from 0) in `element`",
      .takes = HTTP_BODY_LARGE, .dry = true},
     {"/v1/procedures/{name}", DELETE, RIGHT_PROCEDURE, deploy_api_handle, .help = "delete a procedure",
      "redirect" OF_ALL, NULL, "`{\"rows\":[],\"changed\":1,\"index\":N}`; `changed` is 0 if there was none"},
-    {"/v1/rules", GET, RIGHT_PRIVACY, call_api_rules,
-     .help = "list the [rules](../PRIVACY.md) for how long rows stay", "redirect" OF_ALL, NULL,
+    {"/v1/rules", GET, RIGHT_PRIVACY, call_api_rules, .help = "list the [retention rules](../PRIVACY.md)",
+     "redirect" OF_ALL, NULL,
      "`rows` with `name` `source` `time` `unit` `after` `subject` `changes` `confirmed` `ran_at` "
      "`error`, `every`, and the [figures](../PRIVACY.md#state-and-figures) `state` `runs` `duration_ms` "
      "`deleted` `hidden` `total_deleted` `total_hidden`"},
-    {"/v1/rules/{name}", GET, RIGHT_PRIVACY, call_api_rule, .help = "say what a rule would do now",
+    {"/v1/rules/{name}", GET, RIGHT_PRIVACY, call_api_rule, .help = "show what a rule would do now",
      "redirect" OF_ALL, NULL,
      "up to three rows, each with `rows` (how many it would change) and `of` (how many there are)"},
-    {"/v1/rules/{name}", PUT, RIGHT_PRIVACY, call_api_rule,
-     .help = "make or change a rule; the same rule again changes nothing", "redirect" OF_ALL,
-     "`{\"source\":TABLE,\"time\":COLUMN,\"unit\":\"s\",\"after\":\"30d\"}`, or the unit `ms` or "
-     "`iso`; `subject`: "
-     "the column that says whose rows they are; `changes`: `[[\"hash\",COLUMN],[\"remove\",COLUMN],"
-     "[\"round\",COLUMN,DIGITS],[\"replace\",COLUMN,TEXT]]`. Without changes rows are deleted. `confirm`: "
-     "`true`, or a new or changed rule is off until it is confirmed; `every`: the interval",
-     "`rows`: one, with `name`, [`result`](../PRIVACY.md#set-rules-at-each-start), `confirmed`, `every` "
-     "and `warning`; 400 or 422 if it cannot work on this table"},
+    {"/v1/rules/{name}", PUT, RIGHT_PRIVACY, call_api_rule, .help = "create or change a rule; idempotent",
+     "redirect" OF_ALL,
+     "`{\"source\":TABLE,\"time\":COLUMN,\"unit\":\"s\",\"after\":\"30d\"}`, where `unit` may also be `ms` "
+     "or `iso`. `subject` is the column that identifies a person, and `every` the interval. The rule deletes "
+     "rows, unless it has `changes`: "
+     "`[[\"hash\",COLUMN],[\"remove\",COLUMN],[\"round\",COLUMN,DIGITS],[\"replace\",COLUMN,TEXT]]`. Without "
+     "`\"confirm\":true`, a new or changed rule is off",
+     "one row with `name`, [`result`](../PRIVACY.md#set-rules-at-each-start), `confirmed`, `every` and "
+     "`warning`; 400 or 422 if the rule does not fit the table"},
     {"/v1/rules/{name}", POST, RIGHT_PRIVACY, call_api_rule,
-     .help = "confirm a rule: the leader applies it at its interval", "redirect" OF_ALL, NULL,
+     .help = "confirm a rule, so that the leader applies it at its interval", "redirect" OF_ALL, NULL,
      "`{\"rows\":[],\"changed\":1,\"index\":N}`"},
     {"/v1/rules/{name}", DELETE, RIGHT_PRIVACY, call_api_rule, .help = "delete a rule", "redirect" OF_ALL,
      NULL, "`{\"rows\":[{\"name\":NAME}],\"index\":N}`; no row if there was none"},
     {"/v1/changes/{table}", GET, RIGHT_QUERY, call_api_changes, .events = true,
      .help = "read the changes of a table, in the order of the writes, since `changes.enable` was called",
      "from group max wait redirect" OF_READS OF_ALL, NULL,
-     "`{\"changes\":[{\"position\":N,\"at\":MS,\"op\":\"put\",\"key\":{...},\"row\":{...}}],"
-     "\"next\":N,\"index\":N}`, or with `Accept: text/event-stream` an event for each change; 404 "
-     "the table is not followed; 410 the changes were deleted. "
-     "[Events](../use/changes.md#procedures) have no 410 and no 5xx"},
+     "`{\"changes\":[{\"position\":N,\"at\":MS,\"op\":\"put\",\"key\":{...},\"row\":{...}}],\"next\":N,"
+     "\"index\":N}`, or with `Accept: text/event-stream` an event for each change; 404 if its changes are "
+     "not recorded; 410 if they were deleted. An [event stream](../use/changes.md#procedures) never gets 410 "
+     "or 5xx"},
     {"/v1/forget", POST, RIGHT_PRIVACY, forget_api_forget,
-     .help = "apply all confirmed rules with a `subject` to the rows of this one now, and to the recorded "
-             "changes, but not to the files of `quorate run`, of which the answer then has a `warning`; may "
-             "be repeated",
+     .help = "erase one subject: apply every confirmed rule with a `subject` to its rows and recorded "
+             "changes; idempotent. Files of `quorate run` are not covered, and cause a `warning`",
      "redirect" OF_ALL,
-     "`{\"subject\":TEXT}`, or a number; with `\"dry_run\":true` rows are only counted; with "
-     "`\"answers\":true` the answers kept for retries that contain the subject are dropped, too",
+     "`{\"subject\":TEXT}`, or a number. `\"dry_run\":true` only counts the rows. `\"answers\":true` also "
+     "deletes responses that are stored for retries and contain the subject",
      "`{\"rules\":[{\"name\":NAME,\"rows\":N}],\"changes\":N,\"found\":BOOLEAN,\"index\":N}`, and `stores` "
-     "in the form of `rules` for [keys, messages and records](../PRIVACY.md#keys-messages-and-records); "
-     "if rules fail, the others are applied, and it is 400 with `error`, also beside the `name` of each",
+     "in the form of `rules` for [keys, messages and records](../PRIVACY.md#keys-messages-and-records). If a "
+     "rule fails, the others are still applied; the status is 400, and that rule has an `error`",
      .dry = true},
     {"/v1/audit", GET, RIGHT_AUDIT, call_api_audit,
      .help = "list the newest writes of the [audit](../run/audit.md)", "since like limit redirect" OF_ALL,
@@ -159,9 +156,9 @@ static const struct http_route routes[] = {
     {"/v1/follow/tables/{table}", GET, RIGHT_QUERY, follow_api_table, .events = true,
      .help = "follow the [changes](../use/changes.md) of a table, since `changes.enable` was called",
      "from group max wait heartbeat" OF_ALL, NULL,
-     "`{\"changes\":[{\"position\":N,\"at\":MS,\"op\":OP,...}],\"next\":N,\"more\":BOOL}`, or with "
-     "`Accept: text/event-stream` a stream that stays open, with an event for each change; 404 the table is "
-     "not followed, or was dropped",
+     "`{\"changes\":[{\"position\":N,\"at\":MS,\"op\":OP,...}],\"next\":N,\"more\":BOOL}`, or with `Accept: "
+     "text/event-stream` a stream that stays open, with an event for each change; 404 if its changes are not "
+     "recorded, or it was dropped",
      .group = "Following changes"},
     {"/v1/follow/keys/{namespace}", GET, RIGHT_QUERY, follow_api_keys, .events = true,
      .help = "follow the keys of a namespace, since `changes.enable_keys` was called",
@@ -170,7 +167,7 @@ static const struct http_route routes[] = {
      .help = "follow the records of a log", "from group max wait heartbeat" OF_ALL, NULL,
      "the same, but no 404"},
     {"/v1/follow/queues/{queue}", GET, RIGHT_QUERY, follow_api_queue, .events = true,
-     .help = "hear when a queue has a message to take", "wait heartbeat" OF_ALL, NULL,
+     .help = "wait until a queue has a message available", "wait heartbeat" OF_ALL, NULL,
      "`{\"changes\":[{\"op\":\"ready\"}],\"more\":false}`, or such events"},
 
     {"/v1/kv/{namespace}/{key}", GET, RIGHT_QUERY, kv_api_handle,
@@ -181,18 +178,19 @@ static const struct http_route routes[] = {
     {"/v1/kv/{namespace}/{key}", PUT, RIGHT_EXECUTE, kv_api_handle, .help = "set the value of a key",
      "ttl redirect" OF_ALL, "the value", "`{\"version\":N,\"index\":N}`", .takes = HTTP_BODY_LARGE},
     {"/v1/kv/{namespace}/{key}", PATCH, RIGHT_EXECUTE, kv_api_handle,
-     .help = "change members of a JSON value, or make a new key", "ttl redirect" OF_ALL,
+     .help = "change fields of a JSON value, or create the key", "ttl redirect" OF_ALL,
      "a JSON merge patch, with `Content-Type: application/merge-patch+json`; or none, to renew only the time "
      "to live",
-     "`{\"version\":N,\"index\":N}`; 409 the value is not JSON; 415 another type", .takes = HTTP_BODY_LARGE},
+     "`{\"version\":N,\"index\":N}`; 409 if the value is not JSON; 415 for another content type",
+     .takes = HTTP_BODY_LARGE},
     {"/v1/kv/{namespace}/{key}", POST, RIGHT_EXECUTE, kv_api_handle,
      .help = "renew the time to live of a key, and get its value", "ttl redirect" OF_ALL, NULL,
      "as for GET; 405 without `ttl`, or with a body", .takes = HTTP_BODY_LARGE},
     {"/v1/kv/{namespace}/{key}", DELETE, RIGHT_EXECUTE, kv_api_handle, .help = "delete a key",
      "redirect" OF_ALL, NULL, "`{\"version\":0,\"deleted\":BOOL,\"index\":N}`"},
     {"/v1/kv/{namespace}", POST, RIGHT_EXECUTE, kv_api_handle,
-     .help = "store a value under its SHA-256; the same value again changes nothing", "ttl redirect" OF_ALL,
-     "the value", "`{\"key\":ID,\"version\":N,\"index\":N}`", .takes = HTTP_BODY_LARGE},
+     .help = "store a value with its SHA-256 as the key; idempotent", "ttl redirect" OF_ALL, "the value",
+     "`{\"key\":ID,\"version\":N,\"index\":N}`", .takes = HTTP_BODY_LARGE},
     {"/v1/kv/{namespace}", GET, RIGHT_QUERY, kv_api_handle,
      .help = "list the keys of a namespace, sorted by their bytes",
      "prefix after after_base64 limit values count redirect" OF_WAITING OF_READS OF_ALL, NULL,
@@ -203,11 +201,11 @@ static const struct http_route routes[] = {
 
     {"/v1/blobs/{name}", GET, RIGHT_QUERY, blob_api_handle,
      .help = "get a blob; its name may contain slashes", "redirect" OF_WAITING OF_READS OF_ALL, NULL,
-     "its bytes, with the `Content-Type` that it was put with; the header `ETag` is its SHA-256. "
-     "206 only the part that `Range` names",
+     "its bytes, with its stored `Content-Type`; the header `ETag` is its SHA-256. With `Range`, 206 and "
+     "that part",
      .group = "Blobs"},
     {"/v1/blobs/{name}", PUT, RIGHT_EXECUTE, blob_api_handle,
-     .help = "store a blob of up to 1 GiB, whole or not at all", "timeout pretty", "its bytes",
+     .help = "store a blob of up to 1 GiB atomically", "timeout pretty", "its bytes",
      "`{\"size\":N,\"sha256\":HEX,\"index\":N}`", .takes = HTTP_BODY_BLOB},
     {"/v1/blobs/{name}", DELETE, RIGHT_EXECUTE, blob_api_handle, .help = "delete a blob", "redirect" OF_ALL,
      NULL, "`{\"deleted\":BOOL,\"index\":N}`"},
@@ -216,14 +214,13 @@ static const struct http_route routes[] = {
      "`{\"blobs\":[{\"name\":NAME,\"size\":N,\"sha256\":HEX,\"type\":TYPE,\"at\":MS}],"
      "\"more\":BOOL,\"next\":NAME}`"},
 
-    {"/readyz", GET, RIGHT_READY, ready_api_readyz, .help = "say whether the node serves requests",
-     "sync noleader leader timeout", NULL, "200 or 503, and lines of text that say why", .prefix = true,
-     .group = "State of a node"},
-    {"/healthz", GET, NEEDS_NOTHING, health_api_healthz, .help = "say that the process runs", NULL, NULL,
+    {"/readyz", GET, RIGHT_READY, ready_api_readyz, .help = "readiness check", "sync noleader leader timeout",
+     NULL, "200 or 503, with the reasons as text", .prefix = true, .group = "State of a node"},
+    {"/healthz", GET, NEEDS_NOTHING, health_api_healthz, .help = "liveness check", NULL, NULL,
      "`ok`; with the header `Quorate-Find-Attempt` also [`running` or "
      "`lost`](../use/failover.md#silent-connections)"},
     {"/status", GET, RIGHT_STATUS, status_api_status, .help = "show the state of the node and the cluster",
-     "key pretty", NULL, "JSON; `quorate` in it has what `quorate status` shows", .prefix = true},
+     "key pretty", NULL, "JSON; its field `quorate` has what `quorate status` shows", .prefix = true},
     {"/v1/events", GET, RIGHT_STATUS, status_api_events,
      .help = "list the recent [events](../run/monitoring.md#events) of the node", "after pretty", NULL,
      "`{\"node\":ID,\"events\":[...]}`"},
@@ -246,8 +243,8 @@ static const struct http_route routes[] = {
      "all redirect pretty", NULL, "`{\"cluster\":NAME,\"leader\":ID,\"members\":[...]}`", .group = "Members"},
     {"/v1/cluster/members", POST, RIGHT_JOIN, cluster_api_change,
      .help = "let a new machine join with this id", IN_COMMON, "`{\"id\":4,\"address\":\"HOST:PORT\"}`"},
-    {"/v1/cluster/members/{id}", DELETE, RIGHT_REMOVE, cluster_api_change, .help = "remove a member for good",
-     IN_COMMON},
+    {"/v1/cluster/members/{id}", DELETE, RIGHT_REMOVE, cluster_api_change,
+     .help = "remove a member permanently", IN_COMMON},
     {"/v1/cluster/members/{id}/promote", POST, RIGHT_JOIN | RIGHT_REMOVE, cluster_api_change,
      .help = "make a standby a voter", IN_COMMON},
     {"/v1/cluster/members/{id}/demote", POST, RIGHT_JOIN | RIGHT_REMOVE, cluster_api_change,
@@ -256,90 +253,88 @@ static const struct http_route routes[] = {
      .help = "tell the members the new address of a stopped member", IN_COMMON,
      "`{\"address\":\"HOST:PORT\"}`"},
     {"/v1/cluster/members/{id}/replace", POST, RIGHT_JOIN | RIGHT_REMOVE, cluster_api_change,
-     .help = "remove a member and make another one a voter in its place", IN_COMMON,
-     "`{\"with\":5}`, or none: the next machine that joins"},
-    {"/v1/cluster/transfer", POST, RIGHT_LEADER_OPS, cluster_api_transfer,
-     .help = "make another member the leader", IN_COMMON,
-     "`{\"to\":2}`, or none: the member with the most recent log",
+     .help = "replace a member with another, which becomes a voter", IN_COMMON,
+     "`{\"with\":5}`, or empty for the next machine that joins"},
+    {"/v1/cluster/transfer", POST, RIGHT_LEADER_OPS, cluster_api_transfer, .help = "transfer leadership",
+     IN_COMMON, "`{\"to\":2}`, or empty for the most up-to-date member",
      "`{\"done\":false}`; with `wait` `{\"done\":true,\"leader\":N}`"},
     {"/v1/cluster/overview", GET, RIGHT_STATUS, members_api_overview,
-     .help = "get `/status` and `/metrics` of every member, from any one, and with `after` the events, "
-             "the last hour's curves and recent digests",
+     .help = "get `/status` and `/metrics` of all members; `after` adds their events, the last hour's graphs "
+             "and recent digests",
      "after" OF_ALL, NULL,
-     "`{\"id\":N,\"leader\":N,\"nodes\":[{\"id\":N,\"api_address\":URL,\"reachable\":true,"
-     "\"report\":{\"status\":{...},\"metrics\":{NAME:N}}}]}`; `report` is null if the member does not "
-     "answer, or runs release 0.1"},
+     "`{\"id\":N,\"leader\":N,\"nodes\":[{\"id\":N,\"api_address\":URL,\"reachable\":true,\"report\":{"
+     "\"status\":{...},\"metrics\":{NAME:N}}}]}`; `report` is null if the member does not respond, or runs "
+     "release 0.1"},
     {"/ui", GET, RIGHT_UI, ui_api_handle,
      .help = "[status page](../run/monitoring.md#the-status-page) for a browser", NULL, NULL, "HTML",
      .prefix = true},
     {"/nodes", GET, RIGHT_STATUS, members_api_nodes,
-     .help = "list the members as rqlite does, and ask each whether it is there", "nonvoters ver" OF_ALL,
-     NULL, "a JSON object with a member for each id", .prefix = true},
+     .help = "list the members as rqlite does, and check whether each is reachable", "nonvoters ver" OF_ALL,
+     NULL, "a JSON object with a field for each id", .prefix = true},
     {"/leader", GET, RIGHT_LEADER_OPS, members_api_leader, .help = "show the leader as `/nodes` does",
      "timeout pretty", NULL, "JSON; 503 if there is none"},
-    {"/leader", POST, RIGHT_LEADER_OPS, cluster_api_leader,
-     .help = "make another member the leader, as rqlite does", "wait redirect timeout",
-     "`{\"id\":\"2\"}` as `application/json`, or none", ""},
-    {"/remove", DELETE, RIGHT_REMOVE, cluster_api_remove, .help = "remove a member for good, as rqlite does",
-     "redirect timeout", "`{\"id\":\"4\"}`", "200, also if there is no such member", .prefix = true},
+    {"/leader", POST, RIGHT_LEADER_OPS, cluster_api_leader, .help = "transfer leadership, as rqlite does",
+     "wait redirect timeout", "`{\"id\":\"2\"}` as `application/json`, or none", ""},
+    {"/remove", DELETE, RIGHT_REMOVE, cluster_api_remove,
+     .help = "remove a member permanently, as rqlite does", "redirect timeout", "`{\"id\":\"4\"}`",
+     "200, also if there is no such member", .prefix = true},
 
     {"/db/backup", GET, RIGHT_BACKUP, dump_api_backup, .help = "copy the database",
      "fmt tables vacuum compress noleader redirect", NULL, "an SQLite file, or SQL", .prefix = true,
      .group = "The whole database"},
     {"/db/load", POST, RIGHT_LOAD, load_api_load,
-     .help = "replace the database by an SQLite file, or run SQL as one transaction",
+     .help = "replace the database with an SQLite file, or run SQL as one transaction",
      "replace_files patient timeout", "the file", "`{\"results\":[]}`; 503 if another load is running",
      .prefix = true, .takes = HTTP_BODY_FILE},
     {"/boot", POST, RIGHT_LOAD, load_api_boot,
      .help = "the same with an SQLite file, for a cluster of one node", "replace_files patient timeout",
      "the file", "", .takes = HTTP_BODY_FILE},
     {"/v1/verify", POST, RIGHT_SNAPSHOT, verify_api_handle,
-     .help = "compare the content of the node with its digest, or decide about disputed content",
-     "content pretty", NULL,
+     .help = "check the node's data against its digest, or resolve a dispute", "content pretty", NULL,
      "`{\"node\":N,\"index\":N,\"ok\":BOOL,\"differing\":TABLES}`; `verdict` if they differ"},
     {"/v1/vacuum", POST, RIGHT_SNAPSHOT, vacuum_api_handle,
-     .help = "shrink the database file of each node, one node after the other", IN_COMMON, NULL,
+     .help = "shrink the database file of each node, one node at a time", IN_COMMON, NULL,
      "`{\"running\":true,\"error\":TEXT,\"nodes\":[...]}`"},
     {"/v1/vacuum", GET, RIGHT_SNAPSHOT, vacuum_api_handle,
      .help = "show the progress of the last vacuum that this node started", "pretty", NULL, "the same"},
     {"/v1/writes/{id}", DELETE, RIGHT_LEADER_OPS, writes_api_end,
-     .help = "end a [long write](../use/large-tables.md#watch-and-end-it) that `long_writes` in `/status` "
-             "lists, so that nothing of it is done",
-     "timeout pretty", NULL, "`{\"ended\":ID}`; 404 there is no such write; 409 it is in the log"},
+     .help = "cancel and roll back a [long write](../use/large-tables.md#watch-and-end-it) from "
+             "`long_writes` in `/status`",
+     "timeout pretty", NULL,
+     "`{\"ended\":ID}`; 404 if there is no such write; 409 if it is already in the log"},
     {"/v1/key/rotate", POST, RIGHT_SNAPSHOT, key_api_rotate,
-     .help = "give this node a [new data key](../run/key-changes.md), and encrypt its files again; "
+     .help = "give this node a [new data key](../run/key-changes.md), and re-encrypt its files; "
              "`disk_encryption` in `/status` shows the progress",
      "pretty", NULL, "202 `{\"rotating\":true}`; 503 with the reason `conflict` if the node has no key"},
     {"/snapshot", POST, RIGHT_SNAPSHOT, compact_api_snapshot,
-     .help = "make a checkpoint, and remove log entries that no member needs", NULL, NULL,
+     .help = "run a checkpoint, and remove log entries that no member needs", NULL, NULL,
      "204 if there were none"},
-    {"/reap", POST, RIGHT_SNAPSHOT, compact_api_reap, .help = "the same, as rqlite's shell asks for it", NULL,
-     NULL, "`{\"snapshots_reaped\":N,\"wals_checkpointed\":N}`"},
+    {"/reap", POST, RIGHT_SNAPSHOT, compact_api_reap, .help = "the same, for rqlite's shell", NULL, NULL,
+     "`{\"snapshots_reaped\":N,\"wals_checkpointed\":N}`"},
     {"/v1/wipe", POST, RIGHT_SNAPSHOT, compact_api_wipe,
-     .help = "replace the node's log files by new ones, for a [purge](../PRIVACY.md#purge); ask until it "
-             "needs nothing",
+     .help = "replace the node's log files, for a [purge](retention.md#a-purge-over-http); poll until "
+             "`needs` is `nothing`",
      "index pretty", NULL, "`{\"needs\":WHAT}`: `entries`, `compaction`, `time` or `nothing`"},
 
     {"/v1/snapshots", POST, RIGHT_BACKUP, snapshot_api_collection,
-     .help = "take a snapshot of the node's database, or find a recent one, which is kept for 10 minutes "
-             "after its last use",
+     .help = "take a snapshot of the node's database, or reuse a recent one; it is kept for 10 minutes after "
+             "its last use",
      "index" OF_ALL, NULL,
-     "`{\"node\":N,\"index\":N,\"term\":N,\"bytes\":N,\"chunks\":N,\"hash\":HEX}`; 202 if it takes "
-     "longer than `timeout`: ask again",
+     "`{\"node\":N,\"index\":N,\"term\":N,\"bytes\":N,\"chunks\":N,\"hash\":HEX}`; 202 if it takes longer "
+     "than `timeout`: retry",
      .group = "Snapshots, for backups"},
     {"/v1/snapshots", GET, RIGHT_BACKUP, snapshot_api_collection, .help = "list the snapshots of the node",
      "pretty", NULL, "`{\"snapshots\":[...]}`"},
     {"/v1/snapshots", DELETE, RIGHT_SNAPSHOT, snapshot_api_collection,
      .help = "delete the snapshots of the node, and cancel its restore test; a backup that reads one fails",
-     "pretty", NULL, "`{\"deleted\":true}`; 202 and `false` while files are left: ask again"},
+     "pretty", NULL, "`{\"deleted\":true}`; 202 and `false` while files remain: retry"},
     {"/v1/snapshots/{index}-{term}/manifest", GET, RIGHT_BACKUP, snapshot_api_manifest,
-     .help = "get the manifest of a snapshot: its chunks", NULL, NULL,
-     "[its bytes](../internals/formats.md)"},
+     .help = "get a snapshot's list of chunks", NULL, NULL, "[its bytes](../internals/formats.md)"},
     {"/v1/chunks/{hash}", GET, RIGHT_BACKUP, snapshot_api_chunk, .help = "get a chunk", "snapshot", NULL,
      "[its bytes](../internals/formats.md)"},
     {"/v1/chunks/{hash}", POST, RIGHT_BACKUP, snapshot_api_chunk,
-     .help = "get the difference between a chunk and one that the client has", "snapshot",
-     "the sums of the client's chunk, 2048 bytes", "[its bytes](../internals/formats.md)"},
+     .help = "get a chunk as a delta from one that the client has", "snapshot",
+     "the block checksums of the client's chunk, 2048 bytes", "[its bytes](../internals/formats.md)"},
 };
 
 static const struct route_parameter parameters[] = {
@@ -347,75 +342,75 @@ static const struct route_parameter parameters[] = {
     {"after_base64", "the same, in base64"},
     {"all", "show removed members, too"},
     {"associative", "rows are objects, by column name"},
-    {"at", "time of each day at which the leader calls the procedure: `03:30` (UTC), `03:30+01:00`"},
+    {"at", "daily time at which the leader calls the procedure: `03:30` (UTC), `03:30+01:00`"},
     {"blob_array", "BLOBs are arrays of numbers, not base64"},
-    {"compress", "as a gzip file"},
-    {"content", "the disputed content of this node is wrong (`discard`) or right (`keep`)"},
-    {"count", "`/v1/kv/{namespace}`: only the number of keys; `/v1/kv/`: the number of keys of each, too"},
+    {"compress", "compress the dump with gzip"},
+    {"content", "declare this node's disputed data wrong (`discard`) or correct (`keep`)"},
+    {"count",
+     "`/v1/kv/{namespace}`: only the number of keys; `/v1/kv/`: also each namespace's number of keys"},
     {"cron", "times at which the leader calls the procedure, as in a crontab: `*/5 * * * 1-5`"},
     {"db_timeout", "time limit of each statement in a request that only reads; writes have "
                    "[other limits](../use/http.md#large-and-long-writes)"},
-    {"dry_run", "the leader answers as if it had run this, and nothing is changed"},
-    {"every",
-     "interval at which the leader calls the procedure, such as `1h`; `0`: no more. Default: as before"},
-    {"packed",
-     "for `quorate sql`: an element of `values` can be base64 of several rows in the encoding of commands"},
-    {"exact", "values look as in SQL, whatever the type of their column: a BLOB is `x'00ff'`"},
-    {"export", "`timeout` begins again with each 4 MiB of rows, as it does if none is given: "
-               "[large results](../use/http.md#large-results)"},
+    {"dry_run", "the leader returns the request's result, but changes nothing"},
+    {"every", "interval at which the leader calls the procedure, such as `1h`; `0` removes the schedule. "
+              "Default: unchanged"},
+    {"packed", "for `quorate sql`: an element of `values` may hold several rows in binary form, as base64"},
+    {"exact", "do not convert values by their column's type; a BLOB is `x'00ff'`"},
+    {"export", "restart `timeout` after each 4 MiB of rows, as the default timeout does; see [large "
+               "results](../use/http.md#large-results)"},
     {"fmt", "`binary` (default), `delete` (an SQLite file without WAL mode) or `sql`"},
-    {"freshness", "with `level=none`: refuse if the node has not heard of the leader for this long"},
-    {"freshness_strict", "with `freshness`: also compare how old the node's data is"},
-    {"index",
-     "the snapshot has at least the log up to this index; `/v1/wipe`: no byte of the log up to it stays"},
-    {"from",
-     "position of the first change. Default, or with `0`: behind what `group` has committed, or the first. "
-     "`/v1/follow/` also takes `latest`: only changes from now on"},
-    {"group", "name of a group of consumers, which commits positions with `changes.commit`, or for a log "
-              "with `log.commit`"},
+    {"freshness", "with `level=none`: fail if the node has not heard from the leader for this long"},
+    {"freshness_strict", "with `freshness`: also fail if the node's data lags by more than that time"},
+    {"index", "the snapshot must include this log index; `/v1/wipe`: erase the log up to this index"},
+    {"from", "position of the first change. If omitted or `0`: after the position that `group` has "
+             "committed, or else the beginning. `/v1/follow/` also takes `latest`: only changes from now on"},
+    {"group",
+     "consumer group, which saves its position with `changes.commit`, or for a log with `log.commit`"},
     {"heartbeat",
-     "interval at which a stream of events gets a comment, from `100ms` to `1h`. Default: `15s`"},
-    {"key", "only this part of the answer, such as `store.leader`"},
-    {"leader", "answer 503 unless this node leads"},
+     "interval between keep-alive comments in an event stream, from `100ms` to `1h`. Default: `15s`"},
+    {"key", "only this part of the response, such as `store.leader`"},
+    {"leader", "return 503 unless this node is the leader"},
     {"level",
      "[read level](../DURABILITY.md#read-levels): `none`, `weak`, `linearizable`, `strong`, or `auto` "
      "(`none` on a standby, else `weak`). Default: `weak` for SQL, `linearizable` for keys"},
-    {"like", "only writes with a text like this, such as `%DROP TABLE%`"},
+    {"like", "only writes that match this `LIKE` pattern, such as `%DROP TABLE%`"},
     {"limit", "at most this many keys (100 without it, up to 10000), or rows"},
-    {"linearizable_timeout", "time limit for asking the other members"},
+    {"linearizable_timeout", "timeout for a linearizable read's check with the other members"},
     {"max", "at most this many changes, up to 10000. Default: 100"},
-    {"noleader", "`/readyz`: only whether the node answers; `/db/backup`: copy what the node has, without "
-                 "asking the leader"},
+    {"noleader", "`/readyz`: check only that the node responds; `/db/backup`: copy this node's data without "
+                 "contacting the leader"},
     {"nonvoters", "show standbys, too"},
-    {"parameters", "parameters with defaults, such as `from, to, amount=1`; empty: those of the SQL, all "
-                   "required. Default: as before"},
-    {"patient", "`timeout` limits only the waits, and not the time in which the request's own write runs. "
-                "This is the default without `timeout`: [large tables](../use/large-tables.md#limits)"},
+    {"parameters", "parameters with defaults, such as `from, to, amount=1`; if empty, all parameters in the "
+                   "SQL are required. Default: unchanged"},
+    {"patient", "`timeout` limits only waiting, not the execution of the request's own write. This is the "
+                "default without `timeout`; see [large tables](../use/large-tables.md#limits)"},
     {"prefix", "only keys that begin with this"},
     {"pretty", "indent the JSON"},
     {"q", "the SQL statement"},
     {"qualify_columns", "columns are named `table.column`"},
-    {"queue", "answer `{\"results\":[],\"sequence_number\":N}` in place of results, when the write is done"},
-    {"raft_index", "the answer has the log index of the write"},
-    {"redirect", "if another node leads, answer 301 with its URL, and forward nothing"},
-    {"replace_files", "an SQLite file also replaces the [files](../use/files.md) of `quorate run`. Without "
-                      "it, the load gets 400 if there are any"},
-    {"since", "only writes since this Unix time in ms, or of the last `2h`"},
-    {"snapshot", "`INDEX-TERM` of the snapshot that has the chunk, so that it is kept"},
-    {"sync", "wait until the node has all that was committed at the request"},
+    {"queue",
+     "after the write has committed, return `{\"results\":[],\"sequence_number\":N}` instead of its results"},
+    {"raft_index", "include the write's log index"},
+    {"redirect", "if another node is the leader, return 301 with its URL instead of forwarding the request"},
+    {"replace_files", "an SQLite file also replaces the [files](../use/files.md) of `quorate run`. Otherwise "
+                      "the load gets 400 if such files exist"},
+    {"since", "only writes since this Unix time in ms, or within a period such as `2h`"},
+    {"snapshot",
+     "`INDEX-TERM` of the snapshot that contains the chunk, so that the node keeps that snapshot"},
+    {"sync", "wait until the node has applied everything that was committed when the request arrived"},
     {"tables", "with `fmt=sql`: only these tables, comma separated"},
     {"timeout", "time limit of the request, such as `500ms` or `1m30s`"},
-    {"timings", "the answer says how long each statement took"},
-    {"transaction", "run all statements or none"},
+    {"timings", "include each statement's duration"},
+    {"transaction", "run all statements in one transaction"},
     {"ttl", "the key expires after this time, such as `7d`"},
     {"vacuum", "leave out unused pages"},
-    {"values", "the answer has the values, in base64"},
-    {"ver", "`2`: the answer is `{\"nodes\":[...]}`"},
+    {"values", "include the values, in base64"},
+    {"ver", "with `2`, the response is `{\"nodes\":[...]}`"},
     {"version", "this version of the procedure: `name` `version` `put_at` `parameters` `etag` `body`"},
     {"versions", "all versions of the procedure that are kept, without `body`"},
-    {"wait", "writes: answer when the change is done. Reads with `If-None-Match`: answer when the result is "
-             "another one, or 304 after this time, at most `1h`. `/v1/call/` without `If-None-Match`: wait "
-             "for so long until the call finds something. `/v1/follow/`: wait for so long for a change"},
+    {"wait", "a write responds only when the change is complete. A read with `If-None-Match` waits up to "
+             "this long (at most `1h`) for a different result, and then returns 304. Without that header, "
+             "`/v1/call/` waits until the call returns something. `/v1/follow/` waits for a change"},
 };
 
 const struct http_route *api_routes(unsigned *ret_count)

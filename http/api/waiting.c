@@ -24,7 +24,7 @@ static const struct metric counts[COUNTS] = {
                  .help = "Requests that wait for a change."},
     [WOKEN] = {.kind = METRIC_COUNTER,
                .name = "quorate_http_waiting_reads_total",
-               .help = "Reads repeated because a table had changed."},
+               .help = "Waiting reads that ran again, because a table had changed."},
 };
 
 /* The waiting requests that make the same read. */

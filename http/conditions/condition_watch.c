@@ -13,7 +13,7 @@ void condition_watch_init(struct condition_watch *w, struct metrics *metrics)
                  condition_table[c].severity);
         w->since_ms[c] = 0;
         w->gauge[c] = (struct metric){METRIC_GAUGE, "quorate_condition", w->labels[c],
-                                      .help = "1 while this node has the lasting problem of this name."};
+                                      .help = "1 while this node has the named condition."};
     }
     metrics_register(metrics, w->gauge, CONDITIONS_OF_NODE);
 }

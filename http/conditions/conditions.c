@@ -9,22 +9,22 @@
 const struct condition_row condition_table[CONDITIONS] = {
     [CONDITION_NOT_READY] = {"not_ready", "warning", "ready", "QuorateNodeNotReady",
                              "the node is not ready; the alert also fires if it is down",
-                             "the node answers no requests", "read the reasons in its /readyz"},
+                             "the node serves no requests", "read the reasons in its /readyz"},
     [CONDITION_STUCK_ENTRY] =
-        {"stuck_entry", "warning", "stuck-entry", NULL, "the node has been in one log entry for 10 s",
+        {"stuck_entry", "warning", "stuck-entry", NULL, "the node has been applying one log entry for 10 s",
          "the node applies no later write",
          "if it is a migration, wait; otherwise leave the entry out: docs/run/recovery.md"},
     [CONDITION_WRONG_DATA] =
         {"wrong_data", "critical", "data", "QuorateWrongData",
-         "the node is fenced, because its database is damaged or differs from those of the majority",
-         "the node answers nothing until its database is rebuilt from the others'",
+         "the node is fenced, because its database is damaged or differs from the majority's",
+         "the node serves no requests until its database is rebuilt from another node's",
          "start the other nodes, and wait; if all are fenced, restore a backup; if it recurs, check disk and "
          "memory: docs/run/repair.md"},
     [CONDITION_CONTENT_DISPUTED] = {"content_disputed", "critical", "data", "QuorateContentDisputed",
-                                    "members have different data, and no majority can say which is right",
+                                    "members have different data, and no majority agrees on one version",
                                     "one of them has wrong data",
-                                    "start the members that are away, so that a majority decides; or say "
-                                    "whose content is wrong: quorate verify --discard ID"},
+                                    "start the members that are down, so that a majority decides; or name "
+                                    "the node whose data is wrong: quorate verify --discard ID"},
     [CONDITION_LOG_DAMAGED] =
         {"log_damaged", "warning", "data", NULL, "entries of the node's log are damaged",
          "the node does not vote until other members have sent these entries again",
@@ -37,14 +37,14 @@ const struct condition_row condition_table[CONDITIONS] = {
          "move the originals back, or replace the node (docs/run/machines.md); if writes "
          "are refused, run quorate dump FILE, and restore from that file: docs/run/repair.md"},
     [CONDITION_DISK_HANGS] =
-        {"disk_hangs", "critical", "disk-wait", "QuorateDiskHangs", "a call to the disk does not return",
-         "the node leaves leadership to others, and writes wait for it if another node fails",
-         "look at that disk (iostat -x, dmesg); if it is failing, replace the machine: docs/run/machines.md"},
+        {"disk_hangs", "critical", "disk-wait", "QuorateDiskHangs", "a disk operation does not return",
+         "the node avoids being the leader, and writes wait for it if another node fails",
+         "check that disk (iostat -x, dmesg); if it is failing, replace the machine: docs/run/machines.md"},
     [CONDITION_DISK_SLOW] =
         {"disk_slow", "warning", "disk-wait", "QuorateDiskSlow",
          "the disk is far slower than those of the other voters",
-         "the node leaves leadership to others, and writes wait for it if another node fails",
-         "look at that disk (iostat -x, dmesg); if it is failing, replace the machine: docs/run/machines.md"},
+         "the node avoids being the leader, and writes wait for it if another node fails",
+         "check that disk (iostat -x, dmesg); if it is failing, replace the machine: docs/run/machines.md"},
     [CONDITION_DISK_FULL] = {"disk_full", "critical", "disk-space", "QuorateDiskFull",
                              "less than the option space-min-bytes is free",
                              "a node with a full disk refuses writes",
@@ -60,19 +60,19 @@ const struct condition_row condition_table[CONDITIONS] = {
                                    "connections are refused when no file descriptor is left",
                                    "systemctl edit quorated: LimitNOFILE=65536"},
     [CONDITION_CANNOT_DIAL] = {"cannot_dial", "warning", "peers", NULL,
-                               "the node hears from a member, but cannot connect to its address",
+                               "the node receives messages from a member, but cannot connect to its address",
                                "the two nodes cannot form a majority together",
                                "open the peer port between the two machines; if that member has another "
                                "address: quorate member move ID HOST:PORT"},
     [CONDITION_SECOND_PROCESS] =
         {"second_process", "warning", "peers", NULL,
-         "the node refuses a second process of a member, such as that of a cloned machine",
+         "the node refuses a second process with a member's id, such as a cloned machine",
          "the copy can take the place of the member when that one restarts",
-         "stop the copy, whose address peer_refused in the log has: docs/run/repair.md"},
+         "stop the copy; the log event peer_refused has its address: docs/run/repair.md"},
     [CONDITION_CLOCK_WRONG] = {"clock_wrong", "warning", "clock", "QuorateClockWrong",
-                               "the clock of the node is more than 10 s from that of the majority",
+                               "the node's clock differs from the majority's by more than 10 s",
                                "SQL takes its time from the leader: when another node leads, locks, leases "
-                               "and ttl end too early or too late",
+                               "and keys expire too early or too late",
                                "set the clock on that machine: timedatectl set-ntp true"},
     [CONDITION_PREFERRED_LEADER_WRONG] =
         {"preferred_leader_wrong", "warning", "leader", NULL,
@@ -80,8 +80,8 @@ const struct condition_row condition_table[CONDITIONS] = {
          "leadership may stay far from the clients that write",
          "set preferred-leader to the id of the same voter on all nodes: docs/run/data-centres.md"},
     [CONDITION_SQLITE_KEPT] = {"sqlite_kept", "warning", "sqlite-kept", NULL,
-                               "the built-in SQLite cannot take over",
-                               "each change of the schema repeats the attempt, while reads and writes wait",
+                               "the cluster cannot switch to the built-in SQLite",
+                               "each schema change retries the switch, while reads and writes wait",
                                "remove the cause that the node logs with sqlite_kept: docs/run/upgrade.md"},
     [CONDITION_FILE_REFUSED] =
         {"file_refused", "warning", "config", NULL,
@@ -90,17 +90,17 @@ const struct condition_row condition_table[CONDITIONS] = {
          "correct what the reason names; the node reads the file again by itself"},
     [CONDITION_CERTIFICATE_REFUSED] =
         {"certificate_file_refused", "warning", "certificate", NULL,
-         "the node cannot use the present files of a certificate",
+         "the node cannot use the current certificate or key file",
          "the old certificate stays in use, and the next start of the node may fail",
          "replace the files of the certificate; the node reads them again by itself"},
     [CONDITION_CERTIFICATE_EXPIRES] = {"certificate_expires", "warning", "certificate",
                                        "QuorateCertificateExpires",
-                                       "a certificate of the node, or one of its chain, ends within 14 days",
+                                       "a certificate of the node, or of its chain, expires within 14 days",
                                        "clients and other nodes refuse a certificate that has expired",
                                        "renew it: docs/run/security.md"},
     [CONDITION_KEY_CHANGE_UNFINISHED] =
         {"key_change_unfinished", "warning", "encryption", NULL,
-         "files of the node are not encrypted as its options say, or a change of its keys has failed",
+         "files of the node are not encrypted as its options say, or a key rotation has failed",
          "these files are plain, or an old key opens them", "run quorate key rotate"},
     [CONDITION_DATA_KEY_OLD] = {"data_key_old", "info", "key-age", NULL, "the data key is older than a year",
                                 "a data key that was copied once opens all files that still use it",
@@ -130,26 +130,25 @@ const struct condition_row condition_table[CONDITIONS] = {
          "rows stay longer than the rule allows", "quorate rule list shows its state and error"},
     [CONDITION_JOB_BEHIND] =
         {"job_behind", "warning", "jobs", NULL,
-         "a sweep of the stores has failed, or has found more work at each call for a minute",
+         "the job that deletes expired keys and messages has failed, or has had a backlog for a minute",
          "expired keys and messages fill the database",
-         "wait if many have expired at once; otherwise write fewer of them, and look for job_failed: quorate "
-         "events"},
+         "wait if many expired at once; otherwise write fewer, and check for job_failed: quorate events"},
 
     [CONDITION_CLUSTER_DOWN] = {"cluster_down", "critical", "unreachable", "QuorateClusterDown",
-                                "no node answers", "a cluster without a majority of its voters stops",
+                                "no node responds", "a cluster without a majority of its voters stops",
                                 "start the node on its machine: systemctl start quorated"},
     [CONDITION_NO_LEADER] =
         {"no_leader", "critical", "leader", "QuorateNoLeader", "no node knows a leader",
          "writes and linearizable reads fail",
          "start the missing voters; if their disks are lost: quorate recover DIR on a machine that is left"},
     [CONDITION_HISTORIES_DIFFER] = {"histories_differ", "critical", "history", "QuorateHistoriesDiffer",
-                                    "nodes of one cluster were recovered or restored apart",
+                                    "nodes of one cluster were recovered or restored separately",
                                     "they are separate databases, and a write to one is missing in the other",
                                     "stop the nodes of all histories but one, keep their directories, and "
                                     "replace them: docs/run/recovery.md"},
     [CONDITION_VERSIONS_DIFFER] = {"versions_differ", "info", "version", "QuorateUpgradeUnfinished",
                                    "the nodes run different releases",
-                                   "new functions wait until all nodes have the newer version",
+                                   "new features wait until all nodes have the newer version",
                                    "upgrade the nodes with the older version"},
     [CONDITION_SQLITE_DIFFERS] =
         {"sqlite_differs", "info", "sqlite", "QuorateSqliteDiffers",
@@ -161,12 +160,12 @@ const struct condition_row condition_table[CONDITIONS] = {
                                    "each node decides with its own accounts what a client may do",
                                    "copy the file of the option auth to all nodes"},
     [CONDITION_NO_RECENT_BACKUP] = {"no_recent_backup", "critical", "backup", "QuorateNoBackupForADay",
-                                    "the nodes are to make backups, and have made none for a day",
+                                    "backups are configured, but the nodes have made none for a day",
                                     "deleted rows, and the loss of a majority of disks, need a backup",
                                     "read the reason: quorate events"},
     [CONDITION_ARCHIVE_BEHIND] = {"archive_behind", "critical", "backup", "QuorateArchiveBehind",
-                                  "the archive lacks the writes of more than 10 minutes; with a long "
-                                  "backup-log-every, raise the limit of the alert",
+                                  "the archive lags by more than 10 minutes; with a long backup-log-every, "
+                                  "raise the alert's threshold",
                                   "a restore lacks the writes since then", "read the reason: quorate events"},
     [CONDITION_RESTORE_TEST_FAILED] = {"restore_test_failed", "critical", "backup", "QuorateRestoreTestFails",
                                        "the last restore test has failed", "a restore may fail, too",

@@ -13,12 +13,12 @@ enum { USED, BOUND, REFUSED, COUNTS };
 static const struct metric table[COUNTS] = {
     [USED] = {.kind = METRIC_GAUGE,
               .name = "quorate_http_memory_bytes",
-              .help = "Memory for requests and unread answers."},
+              .help = "Memory for requests and unread responses."},
     [BOUND] = {.kind = METRIC_GAUGE,
                .name = "quorate_http_memory_max_bytes",
                .help = "Limit of quorate_http_memory_bytes."},
     [REFUSED] = {.name = "quorate_http_memory_refused_total",
-                 .help = "Requests and answers refused for lack of this memory."},
+                 .help = "Requests and responses refused because http-memory was exhausted."},
 };
 
 struct http_memory {

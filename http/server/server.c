@@ -142,7 +142,7 @@ static void on_connection_closed(struct connections *all)
 
 static void init_metrics(struct connections *all)
 {
-    static const char answers[] = "HTTP answers by status class.";
+    static const char answers[] = "HTTP responses by status class.";
     const struct metric table[CONNECTIONS_METRICS] = {
         [CONNECTIONS_2XX] = {.name = "quorate_http_answers_total",
                              .labels = "class=\"2xx\"",
@@ -158,7 +158,7 @@ static void init_metrics(struct connections *all)
                              .help = answers},
         [CONNECTIONS_RECEIVED] = {.name = "quorate_http_received_bytes_total",
                                   .help = "Bytes read from clients."},
-        [CONNECTIONS_SENT] = {.name = "quorate_http_sent_bytes_total", .help = "Answer bytes for clients."},
+        [CONNECTIONS_SENT] = {.name = "quorate_http_sent_bytes_total", .help = "Bytes sent to clients."},
         [CONNECTIONS_ACCEPTED] = {.name = "quorate_http_accepted_total",
                                   .help = "Client connections accepted."},
         [CONNECTIONS_OPEN] = {.kind = METRIC_GAUGE,
@@ -166,7 +166,7 @@ static void init_metrics(struct connections *all)
                               .help = "Client connections open now."},
         [CONNECTIONS_SECONDS] = {.kind = METRIC_HISTOGRAM,
                                  .name = "quorate_http_answer_seconds",
-                                 .help = "Time from the last byte of a request to its answer.",
+                                 .help = "Time from the last byte of a request to its response.",
                                  .histogram = &all->seconds},
     };
     memcpy(all->metrics, table, sizeof table);

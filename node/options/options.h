@@ -22,127 +22,129 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(config, "config", OPTION_TEXT, "", 0, 4000, "read options from this INI file", "")                     \
     X(id, "id", OPTION_NUMBER, "0", 1, INT64_MAX, "id of this node in --members, or any free id",            \
       "With `--join`, the cluster chooses one if it is not given.")                                          \
-    X(dir, "dir", OPTION_TEXT, "", 1, 4000, "directory for the data of this node alone", "")                 \
+    X(dir, "dir", OPTION_TEXT, "", 1, 4000, "data directory; each node needs its own", "")                   \
     X(temporary, "temporary", OPTION_FLAG, "false", 0, 1,                                                    \
-      "for tests: a single node in a directory of its own, which is deleted when the node stops",            \
+      "for tests: a single node whose directory is deleted when it stops",                                   \
       "See [for your tests](../use/http.md#for-your-tests).")                                                \
     X(small, "small", OPTION_FLAG, "false", 0, 1,                                                            \
       "for small hosts: defaults that need less disk, memory and threads",                                   \
       "See [small hosts](../run/small-hosts.md).")                                                           \
     X(members, "members", OPTION_TEXT, "", 1, 16384,                                                         \
-      "first members of a new cluster, the same list on each: 1=host:port,2=host:port,3=host:port",          \
+      "initial members of a new cluster, the same list on each node: "                                       \
+      "1=host:port,2=host:port,3=host:port",                                                                 \
       "Ignored after the first start: use `quorate member`.")                                                \
-    X(join, "join", OPTION_TEXT, "", 0, 4096, "host:port of members of the cluster that this machine joins", \
-      "A member also looks for the others there, such as when all have new addresses.")                      \
+    X(join, "join", OPTION_TEXT, "", 0, 4096, "host:port of members of an existing cluster to join",         \
+      "After joining, the node still uses them to find members whose addresses have changed.")               \
     X(replace, "replace", OPTION_NUMBER, "0", 1, INT64_MAX,                                                  \
       "with --join: id of a lost member that this machine replaces", "")                                     \
     X(join_timeout, "join-timeout", OPTION_TIME, "0", 0, 86400000,                                           \
-      "with --join: give up after this long without an answer; 0: never", "")                                \
+      "with --join: give up after this long without a response; 0: never", "")                               \
     X(bootstrap_wait, "bootstrap-wait", OPTION_TIME, "15s", 0, INT64_C(365) * 86400000,                      \
       "new cluster: how long a majority waits for missing members", "")                                      \
     X(cluster_name, "cluster-name", OPTION_TEXT, "quorate", 1, 255,                                          \
       "name of the cluster, the same on each node",                                                          \
-      "Clusters with the same network and secret need different names.")                                     \
+      "Clusters that share a network and a secret need different names.")                                    \
     X(listen, "listen", OPTION_TEXT, "", 0, 255,                                                             \
       "host:port to listen on for the other members (default: the address in --members)", "")                \
     X(advertise, "advertise", OPTION_TEXT, "", 0, 255,                                                       \
       "host:port where the other members reach this node (default: the address to listen on)",               \
-      "Needed behind address translation, and with `--listen 0.0.0.0:PORT`.")                                \
+      "Needed behind NAT, and with `--listen 0.0.0.0:PORT`.")                                                \
     X(voters, "voters", OPTION_NUMBER, "3", 1, 63,                                                           \
       "number of members that vote; further members are standbys",                                           \
       "With 5, the cluster survives the loss of two machines.")                                              \
     X(preferred_leader, "preferred-leader", OPTION_NUMBER, "0", 0, INT64_MAX,                                \
-      "id of the node that leads while it is healthy, the same on each node; 0: none",                       \
+      "id of the node that should lead while it is healthy, the same on each node; 0: none",                 \
       "Set it to [keep the leader beside the "                                                               \
       "writers](../run/data-centres.md#keep-the-leader-beside-the-writers).")                                \
     X(secret_file, "secret-file", OPTION_TEXT, "", 0, 4000,                                                  \
       "file with the secret that all members share (or set QUORATE_SECRET)", "")                             \
     X(secret_file_2, "secret-file-2", OPTION_TEXT, "", 0, 4000,                                              \
-      "file with another secret that is accepted, if it is there; with this option both are read again",     \
+      "file with a second accepted secret; may be missing. Enables reloading of both files",                 \
       "Set it to be able to [change the secret](../run/node-security.md) without a restart.")                \
     X(secret, "secret", OPTION_TEXT, "", 16, 1024,                                                           \
       "the secret itself; only in the environment or the INI file", "")                                      \
     X(peer_security, "peer-security", OPTION_TEXT, "auto", 1, 16,                                            \
       "how connections between nodes are protected: auto, tls, or certificate",                              \
-      "`auto` uses plain connections with nodes of older releases, which do not know TLS; `tls` never. "     \
-      "`certificate` also refuses nodes without a [certificate](../run/node-security.md).")                  \
+      "`auto` uses TLS, except with old releases that lack it. `tls` always requires TLS. `certificate`"     \
+      " also refuses nodes without a [certificate](../run/node-security.md).")                               \
     X(node_cert, "node-cert", OPTION_TEXT, "", 0, 4000,                                                      \
-      "PEM file with the certificate that this node shows to other nodes, and those of its issuers",         \
-      "Needed with `node-key` and `node-ca-cert`. See [certificates of nodes](../run/node-security.md).")    \
+      "PEM file with the certificate chain that this node presents to other nodes",                          \
+      "Requires `node-key` and `node-ca-cert`. See [certificates of nodes](../run/node-security.md).")       \
     X(node_key, "node-key", OPTION_TEXT, "", 0, 4000, "PEM file with the key of --node-cert", "")            \
     X(node_ca_cert, "node-ca-cert", OPTION_TEXT, "", 0, 4000,                                                \
       "PEM file with the CA that signs the certificates of all nodes", "")                                   \
     X(http, "http", OPTION_TEXT, "127.0.0.1:4001", 0, 255, "host:port for clients; empty: no HTTP",          \
-      "Clients on other machines need an address of this one.")                                              \
+      "The default accepts only local clients.")                                                             \
     X(http_advertise, "http-advertise", OPTION_TEXT, "", 0, 255,                                             \
       "URL or host:port where clients reach this node (default: --http, or the host of --advertise)",        \
-      "Needed behind a proxy or address translation.")                                                       \
+      "Needed behind a proxy or NAT.")                                                                       \
     X(http_allow_origin, "http-allow-origin", OPTION_TEXT, "", 0, 4096,                                      \
       "origins of web pages that may send requests, such as https://app.example.com; *: all", "")            \
-    X(auth, "auth", OPTION_TEXT, "", 0, 4000,                                                                \
-      "file with the accounts of clients; empty: all may do everything",                                     \
-      "See [accounts](../run/security.md). Changes count within 10 s.")                                      \
+    X(auth, "auth", OPTION_TEXT, "", 0, 4000, "accounts file; empty: every client may do everything",        \
+      "See [accounts](../run/security.md). Changes take effect within 10 s.")                                \
     X(http_cert, "http-cert", OPTION_TEXT, "", 0, 4000,                                                      \
-      "PEM file with the certificate for HTTPS, and those of its issuers; without it: plain HTTP",           \
-      "Needed with `http-key`. The files are [read again](../run/security.md#renew-certificates) when they " \
+      "PEM file with the certificate chain for HTTPS; without it: plain HTTP",                               \
+      "Requires `http-key`. The files are [reloaded](../run/security.md#renew-certificates) when they "      \
       "change.")                                                                                             \
     X(http_key, "http-key", OPTION_TEXT, "", 0, 4000, "PEM file with the key of --http-cert", "")            \
     X(http_ca_cert, "http-ca-cert", OPTION_TEXT, "", 0, 4000,                                                \
-      "PEM file with the CA of the clients' certificates; others are refused", "")                           \
+      "PEM file with the CA for client certificates; other certificates are refused", "")                    \
     X(http_verify_client, "http-verify-client", OPTION_FLAG, "false", 0, 1,                                  \
       "refuse clients without a certificate", "Needs `http-ca-cert`.")                                       \
     X(secure, "secure", OPTION_FLAG, "false", 0, 1,                                                          \
-      "do not start if clients on other machines need no certificate or account",                            \
-      "Checks that `http` is on loopback, or has `http-cert` and `auth`. `quorate setup` sets it.")          \
+      "refuse to start if remote clients could connect without HTTPS or without a login",                    \
+      "Requires that `http` is on loopback, or that `http-cert` and `auth` are set. `quorate setup` "        \
+      "sets it.")                                                                                            \
     X(connections_max, "http-connections", OPTION_NUMBER, "4096", 1, 100000,                                 \
       "maximum number of client connections",                                                                \
-      "Raise it after `clients_crowded` in the log, with the limit on open files.")                          \
+      "If the node logs `clients_crowded`, raise it and the limit on open files.")                           \
     X(http_memory, "http-memory", OPTION_SIZE, "256M", 1 << 20, INT64_C(1) << 40,                            \
-      "memory for requests and unread answers",                                                              \
+      "memory for requests and unread responses",                                                            \
       "The default is at most 1/4 of the memory. Raise it if `quorate_http_memory_refused_total` grows.")    \
     X(idle, "http-idle-timeout", OPTION_TIME, "60s", 100, 86400000,                                          \
       "close a client connection after this long without a request",                                         \
-      "Keep it above that of a proxy before the node.")                                                      \
+      "Keep it above your proxy's idle timeout.")                                                            \
     X(request_max, "request-max", OPTION_SIZE, "256M", 1024, INT64_C(1) << 30,                               \
-      "largest body of a request; files to load have no limit", "")                                          \
+      "maximum size of a request body; does not apply to loads", "")                                         \
     X(request_timeout, "request-timeout", OPTION_TIME, "10s", 10, 3600000,                                   \
-      "time limit of requests that name none",                                                               \
+      "timeout for requests that set none",                                                                  \
       "Unless you set it, a write may [run for longer](../use/large-tables.md#limits).")                     \
     X(foreign_keys, "foreign-keys", OPTION_FLAG, "false", 0, 1,                                              \
-      "enforce foreign keys for all clients, or for none; the same on each node",                            \
+      "turn foreign keys on or off by default for all clients; the same on each node",                       \
       "Without it, only clients of libSQL have them on. After the first start, use [`PRAGMA "                \
       "cluster_foreign_keys`](../use/sql.md#foreign-keys).")                                                 \
     X(extensions, "extensions", OPTION_TEXT, "", 0, 4000,                                                    \
-      "files of SQLite extensions whose functions reads may call, with commas between them",                 \
+      "comma-separated SQLite extension files; only reads may call their functions",                         \
       "Set it on every node. See [extensions](../use/sql.md#extensions).")                                   \
     X(sql_instructions, "sql-instructions", OPTION_NUMBER, "1000000000", 100000, INT64_C(1) << 50,           \
       "SQLite instructions that one write may run; the same on each node",                                   \
       "The default is about 20 s of work, and grows with the database. After the first start, use [`PRAGMA " \
       "cluster_sql_instructions`](../use/sql.md#the-limit-of-instructions).")                                \
     X(write_time_max, "write-time-max", OPTION_TIME, "0", 0, INT64_C(31) * 86400000,                         \
-      "time that a write may take at the leader; 0: half of the request's time limit",                       \
-      "See [the limits of a request without one](../use/large-tables.md#limits).")                           \
+      "maximum run time of a write on the leader; 0: half of the request's timeout",                         \
+      "See [requests without a timeout](../use/large-tables.md#limits).")                                    \
     X(write_memory_max, "write-memory-max", OPTION_SIZE, "512M", 1 << 20, INT64_C(1) << 50,                  \
-      "memory that a write may need",                                                                        \
+      "maximum memory for one write",                                                                        \
       "The default is at most a third of the memory of the smallest member.")                                \
     X(write_disk_max, "write-disk-max", OPTION_SIZE, "0", 0, INT64_C(1) << 50,                               \
-      "bytes that a write may put on the disk; 0: all that are free", "")                                    \
+      "maximum disk space for one write; 0: all free space", "")                                             \
     X(transactions, "transactions", OPTION_TEXT, "exclusive", 1, 16,                                         \
       "what a plain BEGIN opens: exclusive, deferred or concurrent",                                         \
-      "See [which to take](../use/transaction-modes.md). Set it on every node.")                             \
+      "See [how to choose](../use/transaction-modes.md). Set it on every node.")                             \
     X(transaction_turn, "transaction-turn", OPTION_TIME, "5s", 10, 3600000,                                  \
-      "time after which an open transaction is rolled back if other writes wait for it",                     \
-      "Keep it below `request-timeout`, or the writes that wait fail. If you set it, it also ends "          \
+      "how long a transaction may hold the write lock while other writes wait; it is then rolled back",      \
+      "Keep it below `request-timeout`, or the waiting writes fail. If you set it, it also limits "          \
       "[migrations](../use/large-tables.md#limits).")                                                        \
     X(transaction_timeout, "transaction-timeout", OPTION_TIME, "30s", 10, 86400000,                          \
-      "time after which any open transaction is rolled back; it begins anew with each 1,000 changed rows",   \
-      "If you set it, it also ends [migrations](../use/large-tables.md#limits).")                            \
+      "time after which any open transaction is rolled back; restarts after each 1,000 changed rows",        \
+      "If you set it, it also limits [migrations](../use/large-tables.md#limits).")                          \
     X(transaction_bytes, "transaction-bytes", OPTION_SIZE, "256M", 1024, INT64_C(1) << 30,                   \
-      "bytes of the statements that write in one open transaction, with their values", "")                   \
-    X(readers, "readers", OPTION_NUMBER, "2", 1, 16, "threads that run reads; one more runs short ones",     \
-      "Raise it if reads wait for each other and processors are idle.")                                      \
+      "maximum size of an open transaction's writing statements, with their values", "")                     \
+    X(readers, "readers", OPTION_NUMBER, "2", 1, 16,                                                         \
+      "number of reader threads; an extra thread serves short reads",                                        \
+      "Raise it if reads wait for each other while CPUs are idle.")                                          \
     X(wal_max, "wal-max", OPTION_SIZE, "1G", 1 << 20, INT64_C(1) << 40,                                      \
-      "size of the WAL at which a long read that keeps it from being emptied is ended",                      \
+      "WAL size at which long reads that block its reset are interrupted",                                   \
       "Raise it if `quorate_reads_ended_total` grows. See [long reads](limits.md#long-reads).")              \
     X(caller_reads, "caller-reads", OPTION_FLAG, "false", 0, 1,                                              \
       "C library: run short reads on the calling thread", "")                                                \
@@ -150,9 +152,10 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "accept a database that another version of SQLite has written",                                        \
       "Set it only during an [upgrade](../run/upgrade.md#another-version-of-sqlite).")                       \
     X(max_rules, "max-rules", OPTION_NUMBER, "255", 0, 255,                                                  \
-      "keep the cluster at these rules for log entries, though all members know newer ones",                 \
-      "Set it during an [upgrade](../run/upgrade.md#go-back-to-the-older-version), to be able to go back.")  \
-    X(storage, "storage", OPTION_TEXT, "sqlite", 1, 16, "sqlite, or memory, which also writes files",        \
+      "highest command version that the cluster may use, even if all members support a newer one",           \
+      "Set it during an [upgrade](../run/upgrade.md#go-back-to-the-older-version), so that you can "         \
+      "downgrade.")                                                                                          \
+    X(storage, "storage", OPTION_TEXT, "sqlite", 1, 16, "sqlite or memory; both write files",                \
       "For a node that leaves no files, use `temporary`.")                                                   \
     X(election, "election-timeout", OPTION_TIME, "300ms", 50, 60000,                                         \
       "start an election after this long without a leader",                                                  \
@@ -160,24 +163,26 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(heartbeat, "heartbeat-interval", OPTION_TIME, "75ms", 5, 10000,                                        \
       "interval between the leader's heartbeats; at most half of --election-timeout", "")                    \
     X(read_lease, "read-lease", OPTION_TIME, "0", 0, 2000,                                                   \
-      "as leader, serve linearizable reads for this long without asking a majority; 0: always ask",          \
+      "as leader, serve linearizable reads for this long after a majority has confirmed it; 0: always "      \
+      "confirm",                                                                                             \
       "It [trusts the clocks](../run/data-centres.md#a-read-lease). At most half of `--election-timeout`.")  \
     X(inflight, "batches-inflight", OPTION_NUMBER, "2", 1, 4,                                                \
-      "log entries that the leader replicates at the same time", "")                                         \
+      "number of log entries that the leader replicates concurrently", "")                                   \
     X(queue_bytes, "queue-bytes", OPTION_SIZE, "64M", 65536, INT64_C(1) << 34,                               \
-      "bytes of writes that may wait; further ones are refused",                                             \
+      "maximum size of queued writes; further writes are refused",                                           \
       "The default is at most 1/16 of the memory. Raise it if `quorate_batcher_refused_total` grows.")       \
     X(queue_commands, "queue-commands", OPTION_NUMBER, "100000", 1, 10000000,                                \
-      "number of writes that may wait; further ones are refused",                                            \
+      "maximum number of queued writes; further writes are refused",                                         \
       "Raise it if `quorate_batcher_refused_total` grows.")                                                  \
     X(snapshot_rate, "ship-rate", OPTION_SIZE, "0", 0, INT64_C(1) << 40,                                     \
-      "bytes a second of snapshots that this node sends, at least 128K; 0: no limit", "")                    \
+      "rate limit for sending snapshots, in bytes a second, at least 128K; 0: no limit", "")                 \
     X(verify_installs, "verify-installs", OPTION_FLAG, "false", 0, 1,                                        \
-      "read the whole database after a snapshot was installed, before it is served", "")                     \
+      "verify the whole database of a received snapshot before serving it", "")                              \
     X(segment_bytes, "segment-bytes", OPTION_SIZE, "16M", 65536, INT64_C(1) << 30,                           \
-      "size of a log file; a multiple of 4K", "Members may differ: a larger entry gets a larger file.")      \
+      "size of a log file; a multiple of 4K",                                                                \
+      "It may differ between members; an entry that does not fit gets a larger file.")                       \
     X(cache_bytes, "log-cache-bytes", OPTION_SIZE, "32M", 65536, INT64_C(1) << 34,                           \
-      "log entries that are kept in memory",                                                                 \
+      "size of the in-memory cache of log entries",                                                          \
       "The default is at most 1/32 of the memory. Raise it if `quorate_log_cold_reads_total` grows fast.")   \
     X(compact_bytes, "compact-bytes", OPTION_SIZE, "32M", 65536, INT64_C(1) << 40,                           \
       "bytes of new log after which the log is compacted", "")                                               \
@@ -185,30 +190,35 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "bytes of new WAL after which it is copied into the database file",                                    \
       "A lower value keeps the WAL smaller, and makes writes slower.")                                       \
     X(sqlite_cache_bytes, "sqlite-cache-bytes", OPTION_SIZE, "32000K", 16384, INT64_C(1) << 30,              \
-      "SQLite's page cache for writes; each reader and open transaction has a quarter of it",                \
-      "The default is at most 1/32 of the memory. Keep it below `write-memory-max`, which counts it.")       \
+      "SQLite's page cache for writes; each reader and open transaction gets a cache of a quarter of "       \
+      "this size",                                                                                           \
+      "The default is at most 1/32 of the memory. Keep it below `write-memory-max`, which includes this"     \
+      " cache.")                                                                                             \
     X(split_bytes, "split-bytes", OPTION_SIZE, "8M", 256, 8 << 20,                                           \
-      "a larger write goes into the log in parts; the pieces of a load have at most half this size",         \
-      "It applies to the requests that this node gets. A write in parts waits for open transactions.")       \
+      "size above which a write is split into several log entries; a load uses pieces of at most half "      \
+      "this size",                                                                                           \
+      "It applies to requests sent to this node. A split write waits for open transactions.")                \
     X(log_keep_bytes, "log-keep-bytes", OPTION_SIZE, "256M", 0, INT64_C(1) << 40,                            \
-      "log kept for members that are away; beyond that they get a snapshot; 0: no limit",                    \
-      "Raise it if members of a large database are away for long.")                                          \
+      "size of the log kept for offline members; one that lags further gets a snapshot; 0: no limit",        \
+      "Raise it if the database is large and members can be down for long.")                                 \
     X(ballast_bytes, "ballast-bytes", OPTION_SIZE, "64M", 0, INT64_C(1) << 40,                               \
-      "disk space to reserve, and to free when the disk is full; 0: none", "Lower it on a small disk.")      \
+      "disk space to reserve, which is released when the disk is full; 0: none",                             \
+      "Lower it on a small disk.")                                                                           \
     X(space_min_bytes, "space-min-bytes", OPTION_SIZE, "0", 0, INT64_C(1) << 50,                             \
-      "refuse writes when fewer bytes are free on the disk; 0: two log files and 32M, 64M by default",       \
+      "refuse writes when fewer bytes are free on the disk; 0: twice --segment-bytes plus 32M, normally"     \
+      " 64M",                                                                                                \
       "Lower it on a small disk.")                                                                           \
     X(io_uring, "io-uring", OPTION_FLAG, "true", 0, 1, "write the log with io_uring if the kernel has it",   \
       "")                                                                                                    \
     X(key_file, "key-file", OPTION_TEXT, "", 0, 4000,                                                        \
       "file with the master key that encrypts the files of this node (or set QUORATE_KEY)", "")              \
     X(key_file_2, "key-file-2", OPTION_TEXT, "", 0, 4000,                                                    \
-      "file with another master key, if it is there; with this option both are read again", "")              \
+      "file with a second master key; may be missing. Enables reloading of both files", "")                  \
     X(key, "key", OPTION_TEXT, "", 0, 1024,                                                                  \
       "the master key itself; only in the environment or the INI file", "")                                  \
     X(key_command, "key-command", OPTION_TEXT, "", 0, 4000, "shell command that prints the master key", "")  \
     X(encrypt, "encrypt", OPTION_FLAG, "true", 0, 1,                                                         \
-      "with a master key: encrypt new files; false goes back to plain files", "")                            \
+      "with a master key: encrypt new files; false writes them unencrypted again", "")                       \
     X(backup_dir, "backup-dir", OPTION_TEXT, "", 0, 4000,                                                    \
       "directory, or s3://BUCKET/PREFIX, for the backups that this node makes", "")                          \
     X(backup_every, "backup-every", OPTION_TIME, "0", 0, INT64_C(31) * 86400000,                             \
@@ -219,7 +229,7 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(backup_log_every, "backup-log-every", OPTION_TIME, "10s", 0, 86400000,                                 \
       "interval at which new log entries are archived beside the backups; 0: never", "")                     \
     X(backup_test_every, "backup-test-every", OPTION_TIME, "0", 0, INT64_C(31) * 86400000,                   \
-      "interval at which a node restores the backups aside, to test them; 0: never", "")                     \
+      "interval at which a node tests the backups by restoring them; 0: never", "")                          \
     X(backup_key_file, "backup-key-file", OPTION_TEXT, "", 0, 4000,                                          \
       "file with the master key that encrypts the backups", "")                                              \
     X(backup_credentials, "backup-credentials", OPTION_TEXT, "", 0, 4000,                                    \

@@ -10,20 +10,20 @@
 #define RIGHTS(X)                                                                                            \
     X(ALL, "all", "everything")                                                                              \
     X(QUERY, "query", "read with SQL, and read keys, blobs, changes and the list of procedures")             \
-    X(EXECUTE, "execute", "write with SQL, and write keys and blobs; it can also read")                      \
+    X(EXECUTE, "execute", "write with SQL (which can also read), and write keys and blobs")                  \
     X(STATUS, "status", "see the state of nodes and the cluster, and metrics")                               \
     X(READY, "ready", "ask whether a node is ready")                                                         \
     X(BACKUP, "backup", "copy the whole database")                                                           \
     X(LOAD, "load", "replace the whole database")                                                            \
     X(SNAPSHOT, "snapshot", "compact the log, verify and vacuum the database")                               \
     X(JOIN, "join", "add members")                                                                           \
-    X(JOIN_READ_ONLY, "join-read-only", "nothing: only rqlite knows it")                                     \
+    X(JOIN_READ_ONLY, "join-read-only", "nothing; accepted for compatibility with rqlite")                   \
     X(REMOVE, "remove", "remove members; with `join`: also promote, demote, move and replace them")          \
-    X(LEADER_OPS, "leader-ops", "see the leader, and make another member the leader")                        \
+    X(LEADER_OPS, "leader-ops", "see the leader, transfer leadership, and cancel long writes")               \
     X(UI, "ui", "see the status page and the licences")                                                      \
-    X(PROCEDURE, "procedure", "make and delete procedures")                                                  \
+    X(PROCEDURE, "procedure", "create and delete procedures")                                                \
     X(AUDIT, "audit", "read and configure the [audit](../run/audit.md)")                                     \
-    X(PRIVACY, "privacy", "set [rules for how long rows stay](../PRIVACY.md), and forget persons")
+    X(PRIVACY, "privacy", "set [retention rules](../PRIVACY.md), and erase a person's data")
 
 #define RIGHTS_INDEX(name, text, help) RIGHT_INDEX_##name,
 enum { RIGHTS(RIGHTS_INDEX) RIGHTS_COUNT };

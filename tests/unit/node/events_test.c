@@ -72,8 +72,8 @@ SCENE_TEST(an_event_has_cause_evidence_and_advice)
     assert_string_equal(
         events_after(s, 0),
         "{\"events\":[{\"id\":5000000,\"time_ms\":5000,\"event\":\"disk_full\",\"level\":"
-        "\"error\",\"times\":1,\"meaning\":\"less than space-min-bytes is free; writes need a "
-        "majority with room\",\"evidence\":{\"free\":100,\"needed\":200},\"cause\":\"the disk of "
+        "\"error\",\"times\":1,\"meaning\":\"less than space-min-bytes is free; writes continue only if "
+        "a majority has space\",\"evidence\":{\"free\":100,\"needed\":200},\"cause\":\"the disk of "
         "\\\"node 2\\\" is full\",\"advice\":\"Free space (docs/run/repair.md)\"}]}");
 }
 
