@@ -232,7 +232,8 @@ int certificates_new(const struct certificates_config *config, struct certificat
         .kind = METRIC_GAUGE,
         .name = "quorate_certificate_expires_timestamp_seconds",
         .labels = config->is_node ? "port=\"peers\"" : NULL,
-        .help = "Earliest expiry of the HTTPS certificate, the node certificate and their chains."};
+        .help =
+            "Earliest expiry in the HTTPS certificate chain, or with the label port, in the node's chain."};
     rv = make_context(config, &c->context, e);
     if (rv == 0 && config->is_node) {
         rv = read_identity(config, c->context, c->identity, e);
