@@ -82,8 +82,8 @@ static int run_backup_purge(const struct args *a, struct client *client, struct 
 const struct command backup_create_commands[] = {
     {"backup create", "--to DIR", "back up the database into a directory or an object store",
      "The first backup copies everything. Each later one fetches and stores only the changed\n"
-     "pages. The next backup resumes an interrupted one. If DIR has the backups\n"
-     " of another history, as after a restore, the backup goes to a folder in it.\n",
+     "pages. The next backup resumes an interrupted one. If DIR has the backups of another\n"
+     "history, as after a restore, the backup goes to a folder in it.\n",
      COMMAND_OPTIONS(create_options), .ask = run_backup_create},
     {"backup purge", "DIR", "make a backup, then remove all older ones and their archived log",
      "No moment before the new backup can be restored afterwards. Nodes may keep backing up to DIR.\n"

@@ -59,7 +59,7 @@ static const struct http_route routes[] = {
      "`{\"results\":[{\"original\":SQL,\"rewritten\":SQL}]}`; `from_log` lists the functions, such as "
      "`random()`, whose values the log entry fixes",
      .prefix = true},
-    {"/db/sql", POST, RIGHT_QUERY, analyze_api_handle, .help = "the same for several statements",
+    {"/db/sql", POST, RIGHT_QUERY, analyze_api_handle, .help = "like `GET /db/sql`, for several statements",
      "timings pretty", STATEMENTS, "the same", .prefix = true},
 
     {"/v3/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline,
@@ -67,7 +67,7 @@ static const struct http_route routes[] = {
      "patient timeout", "`{\"baton\":TEXT,\"requests\":[...]}`",
      "`{\"baton\":TEXT,\"base_url\":null,\"results\":[...]}`", .group = "The protocol of libSQL",
      .takes = HTTP_BODY_LARGE},
-    {"/v2/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline, .help = "the same, for clients of version 2",
+    {"/v2/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline, .help = "like `/v3/pipeline`, for Hrana 2",
      "patient timeout", "the same", "the same", .takes = HTTP_BODY_LARGE},
     {"/v3/cursor", POST, RIGHT_QUERY, hrana_api_cursor, .help = "run a batch on a stream", "patient timeout",
      "`{\"baton\":TEXT,\"batch\":{\"steps\":[...]}}`",
@@ -91,7 +91,8 @@ static const struct http_route routes[] = {
      "\"at\":TEXT,\"cron\":TEXT,\"next_at\":MS,\"version\":N}]}`"},
     {"/v1/procedures/{name}", GET, RIGHT_QUERY, procedure_api_show, .help = "show a procedure",
      "version versions redirect" OF_ALL, NULL,
-     "the same fields and `body`; your own procedures also have `etag` and the header `ETag`"},
+     "the fields of `GET /v1/procedures`, and `body`; your own procedures also have `etag` and the header "
+     "`ETag`"},
     {"/v1/procedures/{name}", PUT, RIGHT_PROCEDURE, deploy_api_handle,
      .help = "create or replace a procedure", "parameters every at cron dry_run redirect" OF_ALL,
      "its SQL statements, which use parameters as `:name`",
@@ -115,7 +116,8 @@ static const struct http_route routes[] = {
      "`deleted` `hidden` `total_deleted` `total_hidden`"},
     {"/v1/rules/{name}", GET, RIGHT_PRIVACY, call_api_rule, .help = "show what a rule would do now",
      "redirect" OF_ALL, NULL,
-     "up to three rows, each with `rows` (how many it would change) and `of` (how many there are)"},
+     "up to three sample rows that it would change, each with `rows` (the number of such rows) and `of` (the "
+     "table's row count)"},
     {"/v1/rules/{name}", PUT, RIGHT_PRIVACY, call_api_rule, .help = "create or change a rule; idempotent",
      "redirect" OF_ALL,
      "`{\"source\":TABLE,\"time\":COLUMN,\"unit\":\"s\",\"after\":\"30d\"}`, where `unit` may also be `ms` "
@@ -165,10 +167,10 @@ static const struct http_route routes[] = {
      "prefix from group max wait heartbeat" OF_ALL, NULL, "the same"},
     {"/v1/follow/logs/{log}", GET, RIGHT_QUERY, follow_api_log, .events = true,
      .help = "follow the records of a log", "from group max wait heartbeat" OF_ALL, NULL,
-     "the same, but no 404"},
+     "as for tables, but never 404"},
     {"/v1/follow/queues/{queue}", GET, RIGHT_QUERY, follow_api_queue, .events = true,
      .help = "wait until a queue has a message available", "wait heartbeat" OF_ALL, NULL,
-     "`{\"changes\":[{\"op\":\"ready\"}],\"more\":false}`, or such events"},
+     "`{\"changes\":[{\"op\":\"ready\"}],\"more\":false}`, or an event stream of these"},
 
     {"/v1/kv/{namespace}/{key}", GET, RIGHT_QUERY, kv_api_handle,
      .help = "get the value of a key; a key may contain slashes", "redirect" OF_WAITING OF_READS OF_ALL, NULL,
@@ -226,15 +228,15 @@ static const struct http_route routes[] = {
      "`{\"node\":ID,\"events\":[...]}`"},
     {"/v1/files", GET, RIGHT_STATUS, file_status_handle,
      .help =
-         "list the first 1,000 [files](../use/files.md#watch-files) of `quorate run`, as this node has them",
+         "list the first 1,000 [files](../use/files.md#watch-files) of `quorate run`, from this node's copy",
      "pretty", NULL,
-     "`{\"files\":[{\"name\":NAME,\"bytes\":N,\"commits\":N,\"changed_at\":MS,\"state\":TEXT,"
-     "\"old_pages\":N}],\"more\":BOOL}`; if the node cannot read, or the account has neither `query` nor "
+     "`{\"files\":[{\"name\":NAME,\"bytes\":N,\"commits\":N,\"changed_at\":MS,\"state\":TEXT,\"old_pages\":N}"
+     "],\"more\":BOOL}`; if the node cannot list them, or the account has neither `query` nor "
      "`call:file.list`: `{\"files\":null,\"denied\":BOOL,\"error\":TEXT}`"},
     {"/metrics", GET, RIGHT_STATUS, status_api_metrics,
      .help = "show the [metrics](metrics.md), for Prometheus", NULL, NULL, "text"},
     {"/debug/vars", GET, RIGHT_STATUS, status_api_vars,
-     .help = "the same metrics as JSON, and the memory of the process", "key pretty", NULL, "JSON"},
+     .help = "show the metrics as JSON, and the memory of the process", "key pretty", NULL, "JSON"},
     {"/licenses", GET, RIGHT_UI, licences_handle,
      .help = "show the licences of the program and its libraries", NULL, NULL, "text"},
     {"/", ANY, NEEDS_NOTHING, on_root, .help = "redirect to `/status`; browsers to `/ui`", NULL, NULL, "302"},
@@ -287,11 +289,11 @@ static const struct http_route routes[] = {
      "replace_files patient timeout", "the file", "`{\"results\":[]}`; 503 if another load is running",
      .prefix = true, .takes = HTTP_BODY_FILE},
     {"/boot", POST, RIGHT_LOAD, load_api_boot,
-     .help = "the same with an SQLite file, for a cluster of one node", "replace_files patient timeout",
-     "the file", "", .takes = HTTP_BODY_FILE},
+     .help = "replace the database of a one-node cluster with an SQLite file",
+     "replace_files patient timeout", "the file", "", .takes = HTTP_BODY_FILE},
     {"/v1/verify", POST, RIGHT_SNAPSHOT, verify_api_handle,
      .help = "check the node's data against its digest, or resolve a dispute", "content pretty", NULL,
-     "`{\"node\":N,\"index\":N,\"ok\":BOOL,\"differing\":TABLES}`; `verdict` if they differ"},
+     "`{\"node\":N,\"index\":N,\"ok\":BOOL,\"differing\":TABLES}`; also `verdict` if data and digest differ"},
     {"/v1/vacuum", POST, RIGHT_SNAPSHOT, vacuum_api_handle,
      .help = "shrink the database file of each node, one node at a time", IN_COMMON, NULL,
      "`{\"running\":true,\"error\":TEXT,\"nodes\":[...]}`"},
@@ -308,9 +310,9 @@ static const struct http_route routes[] = {
      "pretty", NULL, "202 `{\"rotating\":true}`; 503 with the reason `conflict` if the node has no key"},
     {"/snapshot", POST, RIGHT_SNAPSHOT, compact_api_snapshot,
      .help = "run a checkpoint, and remove log entries that no member needs", NULL, NULL,
-     "204 if there were none"},
-    {"/reap", POST, RIGHT_SNAPSHOT, compact_api_reap, .help = "the same, for rqlite's shell", NULL, NULL,
-     "`{\"snapshots_reaped\":N,\"wals_checkpointed\":N}`"},
+     "204 if there were no such entries"},
+    {"/reap", POST, RIGHT_SNAPSHOT, compact_api_reap, .help = "like `POST /snapshot`, for rqlite's shell",
+     NULL, NULL, "`{\"snapshots_reaped\":N,\"wals_checkpointed\":N}`"},
     {"/v1/wipe", POST, RIGHT_SNAPSHOT, compact_api_wipe,
      .help = "replace the node's log files, for a [purge](retention.md#a-purge-over-http); poll until "
              "`needs` is `nothing`",
@@ -338,8 +340,8 @@ static const struct http_route routes[] = {
 };
 
 static const struct route_parameter parameters[] = {
-    {"after", "only keys that sort after this one; `/v1/events`: only events with a higher `id`"},
-    {"after_base64", "the same, in base64"},
+    {"after", "list only keys that sort after this one; `/v1/events`: only events with a higher `id`"},
+    {"after_base64", "like `after`, with the key in base64"},
     {"all", "show removed members, too"},
     {"associative", "rows are objects, by column name"},
     {"at", "daily time at which the leader calls the procedure: `03:30` (UTC), `03:30+01:00`"},
@@ -374,7 +376,7 @@ static const struct route_parameter parameters[] = {
      "[read level](../DURABILITY.md#read-levels): `none`, `weak`, `linearizable`, `strong`, or `auto` "
      "(`none` on a standby, else `weak`). Default: `weak` for SQL, `linearizable` for keys"},
     {"like", "only writes that match this `LIKE` pattern, such as `%DROP TABLE%`"},
-    {"limit", "at most this many keys (100 without it, up to 10000), or rows"},
+    {"limit", "maximum number of keys or rows. For keys, the default is 100 and the limit 10000"},
     {"linearizable_timeout", "timeout for a linearizable read's check with the other members"},
     {"max", "at most this many changes, up to 10000. Default: 100"},
     {"noleader", "`/readyz`: check only that the node responds; `/db/backup`: copy this node's data without "
