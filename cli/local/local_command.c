@@ -817,8 +817,7 @@ enum { TARGET_MAX = 96, ASK_MS = 10000 };
     {                                                                                                        \
         "wait", ARGS_TIME, "TIME", "5m", 1, INT64_C(7) * 86400000,                                           \
             "give up if the change takes longer; the default does not count time in which a node is "        \
-            "catching "                                                                                      \
-            "up"                                                                                             \
+            "catching up"                                                                                    \
     }
 
 static const struct args_option add_options[] = {
