@@ -42,7 +42,7 @@ static const struct log_event events[] = {
     {"certificate_expires", "warn", LOG_ALWAYS, "the HTTPS certificate or the node certificate expires soon",
      "[Renew it](../run/security.md#renew-certificates)"},
     {"certificate_refused", "error", LOG_ALWAYS,
-     "other nodes refuse this node's certificate, if they have the same `node-ca-cert`",
+     "this node's certificate fails its own `node-ca-cert`, so other nodes will probably refuse it",
      "[Put the CA that signed it into node-ca-cert](../run/node-security.md#errors)"},
     {"charter_damaged", "warn", LOG_ALWAYS,
      "the stored cluster settings are damaged, so the node cannot check its options against them",
