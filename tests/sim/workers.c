@@ -842,8 +842,12 @@ static bool ask_once(struct workers *w, const char *sql, void (*on_row)(struct w
     struct group_node *leader = group_leader(w->group);
 
     if (leader == NULL) {
-        group_fail(w->group, "no leader answers a last question to the stores");
-        return false;
+        /* Even without faults, the preferred leader can be taking over. */
+        w->again = now_us(w) < w->until_us;
+        if (!w->again) {
+            group_fail(w->group, "no leader answers a last question to the stores");
+        }
+        return w->again;
     }
     buf_clear(&w->command);
     command_put_sql(&w->command, COMMAND_SQL_REQUEST, 0, 1);
