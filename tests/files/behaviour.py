@@ -5,6 +5,7 @@ import http.client
 import http.server
 import json
 import os
+import re
 import resource
 import shutil
 import signal
@@ -534,7 +535,11 @@ class Files(unittest.TestCase):
         one(reader, "SELECT max(v) FROM t")
 
         self.db.executescript("DELETE FROM t WHERE k > 2; VACUUM")
+        seen.clear()
+
         self.assertEqual(one(reader, "SELECT sum(k) FROM t"), 3)
+        firsts = [int(first) for first in re.findall(rb'"first":(\d+)', b"".join(seen))]
+        self.assertLess(max(firsts), one(reader, "PRAGMA page_count"))
 
     def test_the_parts_of_a_transaction_that_is_rolled_back_never_show(self):
         self.db.execute(FILL, [300])
