@@ -1,6 +1,7 @@
 /* Acts on the network. */
 #include <inttypes.h>
 
+#include "tests/sim/leases.h"
 #include "tests/sim/nemesis_acts.h"
 
 enum { FLAP_US = 100000 };
@@ -71,10 +72,48 @@ static void swizzle_link(struct errand *errand)
     back->other = errand->other;
 }
 
+static void clog_towards(struct nemesis *n, const struct group_node *to, bool clogged)
+{
+    for (unsigned i = 0; i < n->group->count; i++) {
+        sim_net_clog(net_of(n), n->group->nodes[i].machine, to->machine, clogged);
+    }
+}
+
+static void deliver_responses(struct errand *errand)
+{
+    clog_towards(errand->nemesis, errand->node, false);
+    nemesis_finish(errand->nemesis, FAULT_SWIZZLE);
+}
+
+static void transfer_unheard(struct errand *errand)
+{
+    uint64_t election_us = errand->nemesis->swarm->election_ms * UINT64_C(1000);
+
+    leases_begin_transfer(errand->node);
+    errand_new(errand->nemesis, rng_between(&errand->rng, election_us / 4, election_us * 3 / 4),
+               deliver_responses)
+        ->node = errand->node;
+}
+
+/* The leader gets the responses to a renewal of its lease only after its successor was elected. */
+static void delay_responses(struct nemesis *n, struct group_node *leader)
+{
+    group_say(n->group, "node %" PRIu64 " gets its responses late, and transfers leadership", leader->id);
+    nemesis_begin(n, FAULT_SWIZZLE);
+    clog_towards(n, leader, true);
+    errand_new(n, nemesis_between(n, 1, n->swarm->election_ms * UINT64_C(250)), transfer_unheard)->node =
+        leader;
+}
+
 /* FoundationDB's swizzle: links stop one after the other and come back in another order. */
 void act_SWIZZLE(struct nemesis *n)
 {
     struct group *g = n->group;
+
+    if (n->swarm->leases && group_leader(g) != NULL && nemesis_between(n, 0, 1)) {
+        delay_responses(n, group_leader(g));
+        return;
+    }
     group_say(g, "links stop one by one");
     for (unsigned i = 0; i < g->count; i++) {
         for (unsigned j = 0; j < i; j++) {
