@@ -185,13 +185,12 @@ int succession_check_top(const struct backup_place_config *config, const struct 
     above.dir = parent;
     int rv = backup_place_list_histories(&above, target->index, target->term, &all, &count, e);
     if (rv == 0 && count > 0 && strcmp(all->folder, BACKUP_PLACE_TOP) == 0 && contains(all, target)) {
-        rv =
-            error_set(e, Q_CONFLICT,
-                      "--history . is ambiguous, because it is also the name of the history in %.150s, which "
-                      "contains that index: for that history, give that directory",
-                      parent);
+        rv = error_set(
+            e, Q_CONFLICT,
+            "--history . is also the name of the history in %.150s, which contains that index, too: "
+            "for that history, give that directory",
+            parent);
     }
     free(all);
-    return rv == 0 ? 0
-                   : error_append(e, "; for the history in %.150s, use --history %s", config->dir, folder);
+    return rv == 0 ? 0 : error_append(e, "; to avoid this doubt, use --history %s", folder);
 }

@@ -23,7 +23,7 @@
 int succession_choose(const struct backup_place_config *config, const struct restore_target *target,
                       char ret_folder[BACKUP_PLACE_FOLDER_MAX], struct error *e);
 /* Checks that BACKUP_PLACE_TOP may stand for CONFIG->dir itself. If that is a history's folder, the name
- * belongs to the history in the directory above, and a printed index of that one must not select the folder.
+ * belongs to the history in the directory above, so an index that was printed for that one may be meant.
  * Errors: Q_CONFLICT the history above contains the index of TARGET; those of backup_place_list_histories().
  */
 int succession_check_top(const struct backup_place_config *config, const struct restore_target *target,

@@ -47,7 +47,7 @@ int place_open(const struct args *a, struct env *env, const char *dir, enum back
 int place_check_history(const struct args *a, struct error *e);
 /* Opens the history of DIR that --history names, or else that succession_choose() finds for TARGET.
  * RET_FOLDER, if not NULL, gets its name for --history. Errors: Q_CONFLICT two histories have that name;
- * those of these two, of succession_check_top() and of place_open(). */
+ * those of these two and of place_open(). */
 int place_open_history(const struct args *a, struct env *env, const char *dir,
                        const struct restore_target *target, enum backup_use use,
                        struct backup_place **ret_place, char ret_folder[BACKUP_PLACE_FOLDER_MAX],
