@@ -213,7 +213,9 @@ void reader_pool_keep_snapshots(struct reader_pool *pool, bool keeps)
     pool->keeps_none = !keeps;
     for (struct reader *reader = pool->free_list; reader != NULL && pool->keeps_none;
          reader = reader->next_free) {
-        end_snapshot(reader);
+        if (reader->db != NULL) {
+            end_snapshot(reader);
+        }
     }
     pthread_mutex_unlock(&pool->lock);
 }

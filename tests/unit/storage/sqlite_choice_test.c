@@ -1,5 +1,7 @@
 /* A store between the system's SQLite and the pinned one. The system's writes the real 0.1 + 0.2 into JSON
  * as 0.3, and the pinned one with all its digits. */
+#include <sys/resource.h>
+
 #include "storage/transactions/open_transaction.h"
 #include "storage/transfer/adopt.h"
 #include "storage/transfer/load_source.h"
@@ -77,6 +79,23 @@ KIT_TEST(the_entry_that_names_the_pinned_sqlite_and_all_later_ones_run_on_it, ki
     RUN(k, "INSERT INTO t VALUES (2, " JSON ")");
 
     expect_read(k, "SELECT written AS w FROM t", "rows w... | " NEW_JSON " | " NEW_JSON);
+}
+
+KIT_TEST(a_checkpoint_and_a_read_work_after_a_reader_could_not_open_the_pinned_sqlite, kit_open_faulty)
+{
+    struct rlimit files;
+
+    begin_old(k);
+    expect_read(k, "SELECT " JSON " AS j", "rows j... | " OLD_JSON);
+    upgrade(k);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &files), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, files.rlim_max}), 0);
+    bool has_read = kit_can_read(k, QUERY("SELECT 1"));
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &files), 0);
+    assert_false(has_read);
+
+    assert_int_equal(kit_checkpoint(k), kit_position(k).index);
+    expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON);
 }
 
 KIT_TEST(entries_that_come_together_each_run_on_their_own_sqlite, kit_open_faulty)
