@@ -40,7 +40,8 @@ struct attempt {
     struct steps steps;
     struct transaction *transaction; /* NULL: it makes the tables */
     unsigned from, to;
-    bool hangs_up; /* when the client waits no longer */
+    bool hangs_up;         /* when the client waits no longer */
+    bool has_skip_records; /* false before command version 3 */
 };
 
 struct client {
@@ -288,17 +289,21 @@ static bool may_commit(const struct transaction *t, unsigned from, unsigned to)
     return t->commit != 0 && from <= t->commit && t->commit < to;
 }
 
-/* Whether its failure would not keep another attempt from committing (docs/use/hrana.md). */
+/* True if no skip record can keep another attempt from committing after this failure
+ * (docs/known-problems.md). */
 static bool may_come_late(const struct attempt *a, const struct stream_answer *answer)
 {
     struct cursor outcomes = answer->outcomes;
     struct outcome outcome;
-    bool full = false;
+    bool is_unrecorded = false;
 
     while (answer->error.code == Q_OK && outcome_next(&outcomes, &outcome)) {
-        full = full || (outcome.end == OUTCOME_FAILED && outcome.code == SQLITE_FULL);
+        is_unrecorded =
+            is_unrecorded ||
+            (outcome.end == OUTCOME_FAILED &&
+             (outcome.code == SQLITE_FULL || (outcome.code == SQLITE_BUSY && !a->has_skip_records)));
     }
-    return a->from <= 1 && may_commit(a->transaction, a->from, a->to) && full;
+    return a->from <= 1 && may_commit(a->transaction, a->from, a->to) && is_unrecorded;
 }
 
 static void free_attempt(struct attempt *a)
@@ -365,7 +370,9 @@ static void send(struct client *c, struct group_node *node)
                           .transaction = c->transaction,
                           .from = c->from,
                           .to = c->to,
-                          .hangs_up = one_in(c, 2)};
+                          .hangs_up = one_in(c, 2),
+                          .has_skip_records = command_version_has(replica_next_command_version(node->replica),
+                                                                  ABILITY_KEPT_FAILURES)};
     list_push(&c->all->attempts, &a->link);
     buf_init(&a->steps.bytes, STEPS_BYTES);
     if (c->transaction == NULL) {
