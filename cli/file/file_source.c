@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "cli/common/input.h"
-#include "clients/file/vfs.h"
+#include "clients/file/vfs_host.h"
 
 int file_source_open(struct file_source *s, const char *name, const char *dump, struct error *e)
 {

@@ -3,7 +3,7 @@
 #ifndef QUORATE_CLIENTS_FILE_STATEMENT_H
 #define QUORATE_CLIENTS_FILE_STATEMENT_H
 
-#include "clients/file/vfs.h"
+#include "clients/file/vfs_host.h"
 
 /* True if a running statement of DB begins with KEYWORD. */
 bool statement_is_running(const struct vfs_host *host, sqlite3 *db, const char *keyword);
