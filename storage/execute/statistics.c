@@ -111,6 +111,9 @@ int statistics_run(const struct sql *s, bool optimizes)
     sqlite3_stmt *state = NULL;
     struct buf names = {.max = SIZE_MAX};
 
+    if (s->tracker != NULL) {
+        s->tracker->into->is_unknown = true; /* it reads tables that no statement of the client names */
+    }
     authorizer_trust(w->authorizer, true);
     int rc = statement_names(w->db, tables_sql, &names);
     if (rc == SQLITE_OK) {
