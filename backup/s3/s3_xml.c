@@ -135,7 +135,7 @@ int s3_xml_listing(const void *p, size_t n, const char *prefix, void (*each)(voi
                    void *ctx, char ret_token[S3_TOKEN_MAX], struct error *e)
 {
     struct cursor in = cursor_of(p, n);
-    char truncated[8];
+    char truncated[8] = "";
 
     if (find_text(&in, "<ListBucketResult") == NULL || find_text(&in, "</ListBucketResult>") == NULL) {
         return error_set(e, Q_IO, "its answer is no listing of S3: check host, port and bucket");
@@ -144,10 +144,12 @@ int s3_xml_listing(const void *p, size_t n, const char *prefix, void (*each)(voi
     s3_xml_text(in, "IsTruncated", truncated, sizeof truncated);
     /* A token means that more names may follow, whatever IsTruncated says. */
     bool is_usable = s3_xml_text(in, "NextContinuationToken", ret_token, S3_TOKEN_MAX);
-    if (ret_token[0] != '\0' ? !is_usable : strcasecmp(truncated, "false") != 0) {
-        return error_set(e, Q_IO,
-                         "its listing has no continuation token, and does not say that it is complete: it "
-                         "lacks ListObjectsV2");
+    bool claims_more =
+        truncated[0] != '\0' ? strcasecmp(truncated, "false") != 0 : find_text(&in, "<NextMarker>") != NULL;
+    if (ret_token[0] != '\0' ? !is_usable : claims_more) {
+        return error_set(
+            e, Q_IO,
+            "its listing is truncated, but has no usable continuation token: it lacks ListObjectsV2");
     }
     TRY(list_entries(in, "Contents", "Key", prefix, each, ctx, e));
     return list_entries(in, "CommonPrefixes", "Prefix", prefix, each, ctx, e);

@@ -343,10 +343,11 @@ TEST_CASE(a_listing_that_may_lack_names_is_refused)
     must_fail(list(LISTING(COMPLETE OBJECT("p/folder/a"))), &e, Q_IO, "delimiter");
 }
 
-TEST_CASE(a_listing_that_does_not_say_that_it_is_complete_is_refused)
+TEST_CASE(a_listing_without_the_flag_is_the_last_page_unless_it_has_a_marker)
 {
-    must_fail(list(LISTING(OBJECT("p/a"))), &e, Q_IO, "complete");
-    must_fail(list(LISTING("<NextMarker>p/a</NextMarker>" OBJECT("p/a"))), &e, Q_IO, "complete");
+    must(list(LISTING(OBJECT("p/a"))), &e);
+    assert_string_equal(token, "");
+    must_fail(list(LISTING("<NextMarker>p/a</NextMarker>" OBJECT("p/a"))), &e, Q_IO, "truncated");
 }
 
 TEST_CASE(any_token_continues_a_listing)
