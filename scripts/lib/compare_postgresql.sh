@@ -1,24 +1,23 @@
-# PostgreSQL for scripts/compare: a primary and two standbys, and pgbench as their client. Sourced.
+# PostgreSQL for scripts/compare: a primary and two standbys, and pgbench as their client. Sourced after conda.sh.
 # shellcheck disable=SC2154 # the variables are those of scripts/compare
 
-# postgresql_packages: the packages of the version that "postgresql" stands for.
-postgresql_packages() {
-    apt-cache depends postgresql | sed -n 's/.*Depends: postgresql-\([0-9]*\)$/postgresql-\1\npostgresql-client-\1/p'
-}
-postgresql_bin() { echo "$dir"/debian/usr/lib/postgresql/*/bin; }
+# PostgreSQL refuses to run as root, and the user that runs it instead cannot read root's home directory.
+postgresql_place=${XDG_CACHE_HOME:-$HOME/.cache}/quorate/postgresql
+[ "$(id -u)" -ne 0 ] || postgresql_place=/var/cache/quorate-postgresql
+postgresql_bin=$postgresql_place/bin
+postgresql_install() { (umask 022 && conda_install "$postgresql_place" postgresql=18); }
+
 # postgresql_prepare: sets the command that runs a program of PostgreSQL. It ends with this shell, and becomes the program, so
-# that $! is that. PostgreSQL refuses to run as root.
+# that $! is that.
 postgresql_prepare() {
     local other_user=()
     [ "$(id -u)" -ne 0 ] || other_user=(--reuid=nobody --regid=nogroup --clear-groups)
     password=$(</proc/sys/kernel/random/uuid)
-    as_postgresql=(setpriv "${other_user[@]}" --pdeathsig=KILL env PGPASSWORD="$password"
-        LD_LIBRARY_PATH="$(echo "$dir"/debian/usr/lib/*-linux-gnu)")
+    as_postgresql=(setpriv "${other_user[@]}" --pdeathsig=KILL env PGPASSWORD="$password")
 }
 
 postgresql_start() {
-    local bin data=$dir/postgresql ports node
-    bin=$(postgresql_bin)
+    local data=$dir/postgresql ports node
     mapfile -t ports < <(free_ports 3)
     postgresql_port=${ports[0]}
     postgresql_prepare
@@ -26,7 +25,7 @@ postgresql_start() {
     echo "$password" >"$data/password"
     [ "$(id -u)" -ne 0 ] || chown -R nobody:nogroup "$data"
     # The standbys begin as copies of a primary that has never run.
-    "${as_postgresql[@]}" "$bin/initdb" -D "$data/node1" --username=bench --auth=md5 --pwfile="$data/password" \
+    "${as_postgresql[@]}" "$postgresql_bin/initdb" -D "$data/node1" --username=bench --auth=scram-sha-256 --pwfile="$data/password" \
         --locale=C --encoding=UTF8 --no-sync >"$data.log"
     cat >>"$data/node1/postgresql.conf" <<END
 listen_addresses = '127.0.0.1'
@@ -41,7 +40,7 @@ END
         touch "$data/node$node/standby.signal"
     done
     for node in 1 2 3; do
-        "${as_postgresql[@]}" "$bin/postgres" -D "$data/node$node" -p "${ports[node - 1]}" \
+        "${as_postgresql[@]}" "$postgresql_bin/postgres" -D "$data/node$node" -p "${ports[node - 1]}" \
             -c cluster_name="node$node" >>"$data.log" 2>&1 &
         postgresql_pids+=($!)
         # A standby that finds no primary waits for seconds.
@@ -68,7 +67,7 @@ postgresql_fill() {
         'DELETE FROM queue WHERE id = :taken;' >"$data.queue"
 }
 postgresql_sql() {
-    "${as_postgresql[@]}" "$(postgresql_bin)/psql" -qAtX -v ON_ERROR_STOP=1 -h 127.0.0.1 -p "$postgresql_port" -U bench -d postgres -c "$1"
+    "${as_postgresql[@]}" "$postgresql_bin/psql" -qAtX -v ON_ERROR_STOP=1 -h 127.0.0.1 -p "$postgresql_port" -U bench -d postgres -c "$1"
 }
 postgresql_ready() {
     [ "$(postgresql_sql "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = 'quorum'" 2>/dev/null)" = 2 ]
@@ -87,7 +86,7 @@ postgresql_measure() {
     local log=$dir/postgresql/transactions client from to cpu own_cpu value size
     value=$(printf "%${value_size}s" '' | tr ' ' v)
     rm -f "$log".*
-    "${as_postgresql[@]}" "$(postgresql_bin)/pgbench" -n -M prepared -h 127.0.0.1 -p "$postgresql_port" -U bench -c "$2" \
+    "${as_postgresql[@]}" "$postgresql_bin/pgbench" -n -M prepared -h 127.0.0.1 -p "$postgresql_port" -U bench -c "$2" \
         -T 100000 -f "$dir/postgresql.${1%_unshared}" -D keys="$keys" -D value="$value" --log --log-prefix="$log" postgres \
         >"$dir/pgbench.log" 2>&1 &
     client=$!

@@ -20,12 +20,12 @@ download_packages() {
     "${fetch[@]}"
 }
 
-# unpack_packages DIR TO: the packages of DIR as a tree of files. Two are left out: the C library must be the one of this
-# machine's loader, and LLVM is large and only speeds up long queries of PostgreSQL.
+# unpack_packages DIR TO: the packages of DIR as a tree of files. The C library is left out, because it must match this
+# machine's loader.
 unpack_packages() {
     local package
     for package in "$1"/*.deb; do
-        case ${package##*/} in libc6_* | libllvm*) continue ;; esac
+        case ${package##*/} in libc6_*) continue ;; esac
         dpkg-deb -x "$package" "$2"
     done
 }
