@@ -123,6 +123,7 @@ static int end_without_rights(struct embedded *n)
 
     embedded_start(n);
     embedded_execute(n, "CREATE TABLE t (x)");
+    until_segments_are_prepared(); /* setuid() reaches one thread after the other */
     if (setgid(65534) != 0 || setuid(65534) != 0) {
         return 2;
     }
