@@ -12,14 +12,14 @@ const USAGE = `usage: quorate-forward [OPTIONS] [URL,URL,...]
 
 Give a client of libSQL one local URL for all nodes of a Quorate cluster.
 
-Sends each request to one node after the other until one answers; the cluster does a write once.
+Retries each request on the next node until one responds; the cluster applies a write only once.
 The URLs of the nodes are the arguments, or else QUORATE_ENDPOINT. Each client sends its own token.
 
 Options:
   --listen HOST:PORT  address for clients, with plain HTTP; port 0 takes a free one [127.0.0.1:4000]
   --ca-cert FILE      CA of the nodes' certificates [QUORATE_CA_CERT, or else the CAs of Node.js]
-  --timeout TIME      limit for a request with all its repetitions, such as 500ms, 30s or 2m. Without
-                      it, a request takes as long as a node runs it, and 30 s limit its other waits
+  --timeout TIME      time limit for a request and its retries, such as 500ms, 30s or 2m. By default,
+                      a request waits as long as a node is executing it, and otherwise 30 s
   --prefer-first      use the first URL while it works, and do not move to the leader
   --help              show this text
   --version           show the version
