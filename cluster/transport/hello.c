@@ -47,6 +47,7 @@ static uint8_t *put_address(uint8_t *p, const char *address)
 
     assert(hello_address_ok(address, n));
     put_le32(p, (uint32_t)n);
+    /* NOLINTNEXTLINE(bugprone-not-null-terminated-result): the length precedes the text */
     memcpy(p + 4, address, n);
     return p + 4 + n;
 }
