@@ -168,6 +168,16 @@ static bool unsettled(void *ctx)
     return false;
 }
 
+/* TCP never drops one frame of a live connection, but the simulated network does. A node that has forwarded a
+ * stream's request in that frame waits twice the timeouts of the request and of transactions. */
+static bool may_await_dropped_request(const struct life *life)
+{
+    bool idle = long_writers_idle(&life->long_writers) && long_readers_idle(&life->long_readers) &&
+                (life->streams == NULL || stream_clients_idle(life->streams));
+
+    return !idle && sim_net_counters(sim_network(life->sim)).dropped > 0;
+}
+
 static bool settles(struct life *life)
 {
     uint64_t began_us = sim_now_us(life->sim);
@@ -175,9 +185,7 @@ static bool settles(struct life *life)
                    sim_run_while(life->sim, unsettled, life,
                                  began_us + HEAL_US + liveness_sending_us(&life->group, &life->swarm));
 
-    /* If the network has dropped a transaction's request, its node waits twice its timeout and that of
-     * transactions. */
-    if (!settled && !(long_writers_idle(&life->long_writers) && long_readers_idle(&life->long_readers))) {
+    if (!settled && may_await_dropped_request(life)) {
         settled = sim_run_while(life->sim, unsettled, life, sim_now_us(life->sim) + HEAL_US);
     }
     if (!settled) {
