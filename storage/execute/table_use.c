@@ -169,7 +169,7 @@ struct table_use table_use_bound(const struct store_names *names, struct cursor 
 void table_use_close_names(struct store_names *names)
 {
     free(names->name);
-    *names = (struct store_names){.known = false};
+    memset(names, 0, sizeof *names);
 }
 
 /* Records that NAME leads to USE, if that is anything. Sets *RET_GREW if it is new. */
