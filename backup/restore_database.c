@@ -161,6 +161,7 @@ struct replaying {
     uint32_t end_sum;        /* of the digest after that entry, if an object ends with it; else 0 */
     uint64_t batch_index;    /* of the last entry that can have changed data */
     uint32_t sqlite_version; /* of the object with that entry */
+    bool changes_later;      /* true if a later entry was read that names the pinned SQLite */
     uint64_t bytes;
 };
 
@@ -199,21 +200,46 @@ static int read_entry(struct replaying *r, struct archive_entry *ret_entry, stru
     return 0;
 }
 
+/* Reads the next batch after the restored moment. Returns false if no further one can be read. */
+static bool read_later_batch(struct replaying *r, struct batch *ret_batch)
+{
+    struct archive_entry entry;
+    struct error unreadable;
+
+    while (archive_reader_next(r->reader, &entry, &unreadable) == 0 && entry.index != 0) {
+        if (entry.type == ARCHIVE_COMMANDS &&
+            batch_decode(entry.data, entry.len, ret_batch, &unreadable) == 0) {
+            r->changes_later = r->changes_later || ret_batch->pinned_sqlite == build_pinned();
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The digests of the last applied entries are in those behind them, as far as these can be read. */
 static int compare_later_entries(struct replaying *r, struct error *e)
 {
     struct batch batch = {.digest_index = 0};
-    struct archive_entry entry;
-    struct error unreadable;
-    int rv = 0;
 
-    while (rv == 0 && batch.digest_index < r->index &&
-           archive_reader_next(r->reader, &entry, &unreadable) == 0 && entry.index != 0) {
-        if (entry.type == ARCHIVE_COMMANDS && batch_decode(entry.data, entry.len, &batch, &unreadable) == 0) {
-            rv = replay_compare(r->replay, &batch, e);
-        }
+    while (batch.digest_index < r->index && read_later_batch(r, &batch)) {
+        TRY(replay_compare(r->replay, &batch, e));
     }
-    return rv;
+    return 0;
+}
+
+/* An object names the SQLite that its node had when it wrote the object. If that is the pinned one, and the
+ * cluster changed to it after the restored moment, it says nothing about the SQLite that ran the entries. */
+static bool is_version_of_later_change(struct replaying *r)
+{
+    struct batch batch;
+
+    if (store_sqlite(r->store) != LOADED_SQLITE ||
+        r->sqlite_version != build_id_of(build_sqlite(LINKED_SQLITE)).number) {
+        return false;
+    }
+    while (!r->changes_later && read_later_batch(r, &batch)) {
+    }
+    return r->changes_later;
 }
 
 /* True if the cluster may compute other results than this program. RET_HOW then names the difference. */
@@ -266,6 +292,9 @@ static int confirm_end(struct replaying *r, struct error *e)
     uint64_t confirmed = replay_confirmed(r->replay)->index;
     if (confirmed >= r->batch_index || leaves_out(d) || (r->end_sum != 0 && has_end_sum(r))) {
         return 0;
+    }
+    if (is_version_of_later_change(r)) {
+        r->sqlite_version = 0;
     }
     if (d->ignores_digests) {
         if (find_difference(r, &how)) {

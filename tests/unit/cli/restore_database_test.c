@@ -14,7 +14,7 @@ struct scene {
     struct scratch scratch;
     struct kit kit;
     struct backup_place place;
-    const char *semantics, *sqlite; /* of the next backup */
+    const char *semantics, *sqlite; /* of the next backup; NULL: the SQLite of the database */
     int64_t clock_ms;               /* is added to the time of an entry */
     int64_t backup_clock_ms;        /* and to the time at which a backup is made */
     uint64_t wrong_digest;          /* the leader names another one for this index */
@@ -22,6 +22,7 @@ struct scene {
     struct archive_name name;       /* of the last object */
     struct manifest last_backup;
     bool archives_other_history, archives_digest;
+    bool omits_digests, changes_sqlite; /* of the next entries */
     /* Of the last restore. */
     unsigned restores;
     bool ignores_digests;
@@ -38,7 +39,8 @@ static void write_sql(struct scene *s, const char *sql)
                           .command_version = COMMAND_VERSION_MAX,
                           .commands = 1,
                           .time_ms = (uint64_t)((int64_t)before.index * 1000 + 1000 + s->clock_ms),
-                          .digest_index = before.index};
+                          .pinned_sqlite = s->changes_sqlite ? build_pinned() : 0,
+                          .digest_index = s->omits_digests ? 0 : before.index};
     struct buf command = EXECUTE(sql), entry = {.max = SIZE_MAX}, results = {.max = SIZE_MAX};
     struct error e;
 
@@ -111,7 +113,8 @@ static void back_up(struct scene *s)
                      .made_ms = (uint64_t)((int64_t)at.time_ms + 1 + s->backup_clock_ms)}};
     memcpy(config.manifest.digest, at.digest, sizeof at.digest);
     snprintf(config.manifest.semantics, sizeof config.manifest.semantics, "%s", s->semantics);
-    snprintf(config.manifest.sqlite, sizeof config.manifest.sqlite, "%s", s->sqlite);
+    snprintf(config.manifest.sqlite, sizeof config.manifest.sqlite, "%s",
+             s->sqlite != NULL ? s->sqlite : held.sqlite);
     assert_int_equal(take_new(&config, &take, &e), 0);
     assert_int_equal(take_step(take, 100, &copied, &e), 0);
     assert_int_equal(take_finish(take, backup->catalog, &e), 0);
@@ -421,6 +424,29 @@ SCENE(entries_that_no_digest_confirms_need_the_sqlite_of_the_cluster)
     s->ignores_digests = true;
     expect_restored(s, NEWEST, 25, RESTORE_EXACT);
     assert_non_null(strstr(s->notes.text, "entries 21 to 25"));
+}
+
+SCENE(entries_that_were_archived_after_the_change_to_the_pinned_sqlite_are_restored)
+{
+    if (build_pinned() == 0) {
+        skip();
+    }
+    s->sqlite = NULL;
+    s->omits_digests = true;
+    archive_up_to(s, 12);
+    back_up(s);
+    s->object.sqlite_version = 3000 + build_pinned();
+    archive_up_to(s, 15);
+    archive_up_to(s, 17);
+    expect_refused(s, BEFORE(15), Q_MISMATCH, "another SQLite"); /* it may have been the system's */
+
+    s->changes_sqlite = true;
+    archive_up_to(s, 18);
+    expect_restored(s, BEFORE(15), 14, RESTORE_EXACT);
+
+    s->omits_digests = false;
+    archive_up_to(s, 19);
+    expect_restored(s, BEFORE(18), 17, RESTORE_EXACT);
 }
 
 SCENE(a_time_that_two_leaders_had_is_ambiguous)
