@@ -172,7 +172,9 @@ frozen_results() {
 }
 
 # frozen_under_new_leader NODE KEY: the results are those in ./frozen, but the leader keeps the request with the deep statement out of the log.
+# For SQLite 3.40, that statement is not deep.
 frozen_under_new_leader() {
+    grep -q 'nested too deeply' frozen || { frozen_results "$1" "$2" | diff frozen -; return; }
     frozen_results "$1" "$2" | diff <(head -n 3 frozen) - &&
         execute_each "$1" "$2-deep" "$(mixed_values 20000)" | grep -q '^{"results":\[{"error":"this statement is nested too deeply.*nothing was done'
 }
