@@ -81,8 +81,9 @@ static bool can_take_vote(const struct policy_member *m)
 /* The question whether the other voters can do without the vote of one member. */
 struct vote_loss {
     const struct policy_member *member;
-    bool for_step;    /* the vote ends now; false: it is only requested */
-    bool is_replaced; /* another member will get a vote */
+    bool for_step;       /* the vote ends now; false: it is only requested */
+    bool is_replaced;    /* another member will get a vote */
+    bool counts_leaving; /* of a request: voters that work count, although they will lose their vote */
 };
 
 /* A voter with a full disk still commits membership changes, but no writes. That is enough if a successor
@@ -92,18 +93,20 @@ static bool disk_suffices(const struct policy_member *m, const struct vote_loss 
     return !disk_hangs(m) && (!is_full(m) || is_full(loss->member) || loss->is_replaced);
 }
 
-/* True if a majority of the other voters answers, with disks that suffice. A request counts only the voters
+/* True if a majority of the other voters answers, with disks that suffice. A request counts the voters
  * that keep their vote. A step counts all, but one that is behind commits nothing, and counts as silent. */
 static bool majority_remains(const struct policy_view *view, const struct vote_loss *loss,
                              unsigned *ret_voters, unsigned *ret_answer)
 {
     *ret_voters = *ret_answer = 0;
     for (EACH(m, view)) {
-        if (m->role == ROLE_VOTER && m != loss->member && (loss->for_step || keeps_vote(m))) {
-            bool answers = loss->for_step ? is_ready(m) && has_request(m, loss->member) : m->answers;
+        bool answers = loss->for_step ? is_ready(m) && has_request(m, loss->member) : m->answers;
+        bool works = answers && disk_suffices(m, loss);
 
+        if (m->role == ROLE_VOTER && m != loss->member &&
+            (loss->for_step || keeps_vote(m) || (works && loss->counts_leaving))) {
             (*ret_voters)++;
-            *ret_answer += answers && disk_suffices(m, loss);
+            *ret_answer += works;
         }
     }
     return *ret_answer > *ret_voters / 2;
@@ -210,12 +213,30 @@ static int check_address(const struct check *c, uint64_t id, uint64_t replaced, 
     return 0;
 }
 
+/* True if a member other than M keeps its vote, or may get one. */
+static bool has_future_voter(const struct policy_view *view, const struct policy_member *m)
+{
+    for (EACH(other, view)) {
+        if (other != m && keeps_vote(other)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Leaving voters count for the removal of a dead one. Otherwise:
+ * 1. Of the voters A, B and C, an operator replaces A and B. C dies before their successors vote.
+ * 2. A and B wait for their successors, which get no vote while C is a voter.
+ * 3. C cannot be removed, because no other voter keeps its vote. */
 static int check_may_lose_vote(const struct check *c, const struct policy_member *m, const char *verb,
                                struct error *e)
 {
     bool names_successor = c->request->with != 0 || c->request->incarnation != 0;
+    bool is_replaced = c->request->verb == REPLICA_REPLACE && names_successor;
     const struct vote_loss loss = {.member = m,
-                                   .is_replaced = c->request->verb == REPLICA_REPLACE && names_successor};
+                                   .is_replaced = is_replaced,
+                                   .counts_leaving =
+                                       !m->answers && (is_replaced || has_future_voter(c->view, m))};
     unsigned voters, answer;
 
     if (m->role != ROLE_VOTER) {

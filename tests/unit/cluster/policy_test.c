@@ -632,6 +632,24 @@ TEST_CASE(of_two_dead_voters_either_is_replaced_first)
            "busy: voter 5 does not answer: remove or replace it first");
 }
 
+TEST_CASE(a_voter_that_dies_while_the_others_are_leaving_can_be_removed_or_replaced)
+{
+    static const char moving[] = "1Vl 2Vl 3Va*! 4Sv+ 5Sv+";
+
+    expect_next(moving,
+                "rest: node 2 stays a voter as long as only 1 of the other 2 answer and are up to date");
+    expect(moving, OF(REMOVE, 3), "leaving 3 h3:1");
+    expect(moving, OF(DEMOTE, 3), "standby 3 h3:1");
+    expect(moving, JOIN_FOR(3, 0, "d:1"), "leaving 3 h3:1 and admit 6/77 auto d:1");
+    expect_next("1Vl 2Vl 3Vl! 4Sv+ 5Sv+", "remove 3");
+    expect_next("1Vl 2Vl 4Sv+ 5Sv+", "promote 4");
+
+    expect("1Va* 2Vl 3Vl 4Va*! 5Va*!", OF(REMOVE, 4), "leaving 4 h4:1");
+    expect("1Vl 2Vl 3Va*!", JOIN_FOR(3, 0, "d:1"), "leaving 3 h3:1 and admit 4/77 auto d:1");
+    expect("1Vl 2Vl 3Va*!", OF(REMOVE, 3),
+           "conflict: without node 3 only 0 of 0 voters"); /* none would be left */
+}
+
 TEST_CASE(who_joins_may_take_anothers_place)
 {
     struct scene c;
