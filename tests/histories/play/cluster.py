@@ -18,6 +18,7 @@ from .judge import require
 from .majority import Majority
 from .plain import Result
 
+KEPT_BYTES = 4000  # A longer answer may be above 16 KiB in the form in which nodes keep it.
 LIVE = f"a healthy majority serves a request that is repeated for {WAIT_SECONDS} s"
 
 
@@ -42,6 +43,11 @@ def db_results(answer: Answer) -> list[Result]:
     """Of a route below /db/."""
     require(answer.status == 200 and "results" in answer.json, "a request is served", answer)
     return [Result(r["error"]) if "error" in r else Result("", r.get("values", []), r.get("rows_affected", 0)) for r in answer.json["results"]]
+
+
+def may_be_dropped(results: list[Result]) -> bool:
+    """True if these results are so large that a retry may get 409 instead."""
+    return len(str([result.rows for result in results])) > KEPT_BYTES
 
 
 def is_applying(node: Node) -> bool:

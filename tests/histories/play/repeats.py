@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from script import Step
 
-from .cluster import is_settled
+from .cluster import KEPT_BYTES, is_settled
 from .judge import require, require_equal
 from .plain import is_read
 from .streams import end_turn, pipeline, results, writer
 from .world import Sent, World, verb
 
 FIRST = "a repeated request gets its first answer"
-KEPT_BYTES = 4000  # A longer answer may be above 16 KiB in the form in which nodes keep it.
 
 
 def is_awaited(world: World, sent: Sent) -> bool:

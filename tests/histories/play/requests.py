@@ -7,7 +7,7 @@ import base64
 from kit import Answer
 from script import Step
 
-from .cluster import Request, db_results
+from .cluster import Request, db_results, may_be_dropped
 from .judge import require, require_equal
 from .plain import QUEUE_PUT, Connection, Result, is_read
 from .streams import SAME, end_turn
@@ -58,7 +58,10 @@ def request(world: World, step: Step) -> None:
         elif whole and not rights[-1].error and connection.run("COMMIT").error:
             require('"error"' in answer.text, SAME, f"the COMMIT fails in plain SQLite: {answer}")
         else:
-            judge(step.lines, db_results(answer), rights)
+            if answer.json.get("reason") == "already_done":
+                require(may_be_dropped(rights), "a request is served", answer)
+            else:
+                judge(step.lines, db_results(answer), rights)
             world.plain.stores.queue += [] if whole and rights[-1].error else messages
 
 

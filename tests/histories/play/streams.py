@@ -9,7 +9,7 @@ from typing import Any
 from kit import Answer
 from script import Step
 
-from .cluster import Request, db_results
+from .cluster import Request, db_results, may_be_dropped
 from .judge import require, require_equal
 from .plain import Result, changes_rows, is_read
 from .world import VERBS, Sent, Stream, Transaction, World, verb
@@ -143,7 +143,12 @@ def send(world: World, step: Step) -> None:
         end_turn(world, unless=step.words[0])
     stream = stream_of(world, step)
     lines = tuple(f"{sql} /*{' ' * PADDING}*/" if "padded" in step.words and changes_rows(sql) else sql for sql in step.lines)
-    judge(world, stream, exchange(world, step, stream, step.lines, pipeline(stream.baton, executes(lines))))
+    request = pipeline(stream.baton, executes(lines))
+    answer = world.cluster.deliver(request, step)
+    if answer.status == 409 and world.cluster.term() != world.term:
+        judge_refused_repetition(world, stream, step.lines, answer)
+    else:
+        judge(world, stream, take_answer(world, stream, step.lines, request, answer))
 
 
 def change_setting(world: World, step: Step, pragma: str) -> bool:
@@ -172,9 +177,10 @@ def table_rebuilds(world: World, step: Step) -> None:
 
 
 def judge_refused_repetition(world: World, stream: Stream, lines: tuple[str, ...], answer: Answer) -> None:
-    """The first attempt must have done all lines, and its write must make one of its reads fail."""
-    is_done = answer.json.get("outcome") == "done" and not any(stream.plain.run_as_client(sql).error for sql in lines)
-    require(is_done and any(stream.plain.run(sql).error for sql in lines if is_read(sql)), "a request is served", answer)
+    """The first attempt must have done all lines, and have large results, or a write that makes one of its reads fail."""
+    rights = [stream.plain.run_as_client(sql) for sql in lines]
+    is_done = answer.json.get("outcome") == "done" and not any(right.error for right in rights)
+    require(is_done and (may_be_dropped(rights) or any(stream.plain.run(sql).error for sql in lines if is_read(sql))), "a request is served", answer)
     give_up(world, stream)
 
 
