@@ -12,6 +12,7 @@ Call = dict[str, Any]
 Answer = dict[str, Any]
 
 ROLLBACK: Call = {"call": "rollback", "statements": []}
+RECONNECT: Call = {"call": "reconnect", "statements": []}
 WITH_VALUES = " <- "
 ENDS = re.compile(r"COMMIT|END|RELEASE|ROLLBACK$")
 

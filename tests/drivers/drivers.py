@@ -23,6 +23,7 @@ class Driver:
     has_connection: bool = True  # PRAGMAs and counters last from one call to the next, and SQL may begin and end a transaction.
     keeps_failures: bool = True  # A failed transaction refuses all statements, also a repeated COMMIT.
     survives_elections: bool = False  # An open transaction continues at the next leader.
+    needs_reconnect: bool = False  # After an error in a transaction, the program must open a new connection.
 
     def command(self) -> list[str]:
         path = str(HERE / "interpreters" / self.interpreter)
@@ -34,7 +35,7 @@ DRIVERS = {
     "asyncio": Driver("awaited.py", ("many", "batch", "other"), (*LOSSES, *OUTAGES, "cancel", "cancel_early"), survives_elections=True),
     "libsql": Driver("libsql.mjs", ("batch",), (*LOSSES, *OUTAGES, "cancel"), has_connection=False),
     "c": Driver("c_library.py", ("many", "other"), ("kill_running", "no_majority", "cancel_waiting", "cancel_early")),
-    "run": Driver("dbapi.py", ("many", "tune"), (*LOSSES, *OUTAGES), keeps_failures=False, survives_elections=True),
+    "run": Driver("dbapi.py", ("many", "tune"), (*LOSSES, *OUTAGES), keeps_failures=False, survives_elections=True, needs_reconnect=True),
 }
 
 

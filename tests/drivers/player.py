@@ -8,7 +8,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from calls import ROLLBACK, Answer, Call, atomic_parts, call_of, is_commit, may_end_transaction, texts
+from calls import RECONNECT, ROLLBACK, Answer, Call, atomic_parts, call_of, is_commit, may_end_transaction, texts
 from counters import Counters
 from drivers import LOSSES
 from interpreter import Interpreter
@@ -135,8 +135,17 @@ class Judge:
             again, _ = self.subject.ask(call)
             if "outcome" not in again and not (is_commit(call) and "error" in again):
                 return self.compare_answer(call, again)
+        needs_reconnect = self.driver.needs_reconnect and not self.is_autocommit(call)
         self.roll_back(atomic_parts(call) if may_be_done else atomic_parts(call)[:-1])
+        if needs_reconnect:
+            self.subject.ask(RECONNECT)
+            self.on_file(RECONNECT)
         self.counters.follow(call, answer)
+
+    def is_autocommit(self, call: Call) -> bool:
+        """With an isolation level, the module sqlite3 begins transactions by itself."""
+        begins = self.subject.first.option("isolation") != "none" or any(sql.startswith(("BEGIN", "SAVEPOINT")) for sql in texts(call))
+        return not (self.in_transaction or begins)
 
     def roll_back(self, parts: list[Call]) -> None:
         """PARTS may have been done, in their order. The file does each until it has the rows of the cluster."""

@@ -74,8 +74,12 @@ def run(db, call):
     return {}
 
 
-def serve(db):
+def serve(connect):
+    db = connect()
     for call in read_calls():
+        if call["call"] == "reconnect":
+            db.close()
+            db = connect()
         set_timeout(db, call)
         try:
             answer = run(db, call)
@@ -87,7 +91,7 @@ def serve(db):
 
 
 def serve_file():
-    serve(sqlite3.connect(SETTINGS["file"], timeout=30, factory=File, **OPTIONS))
+    serve(lambda: sqlite3.connect(SETTINGS["file"], timeout=30, factory=File, **OPTIONS))
 
 
 if __name__ == "__main__":
@@ -96,4 +100,4 @@ if __name__ == "__main__":
     else:
         import quorate
         signal.signal(signal.SIGINT, signal.default_int_handler)  # A shell starts background jobs with SIGINT ignored.
-        serve(quorate.connect(SETTINGS["endpoints"], **OPTIONS))
+        serve(lambda: quorate.connect(SETTINGS["endpoints"], **OPTIONS))
