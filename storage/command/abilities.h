@@ -115,6 +115,7 @@ enum ability {
     ABILITY_UNICODE_17 = COMMAND_VERSION_6,    /* REGEXP refuses the letters that Unicode 17 has added */
     ABILITY_READ_LEASE = COMMAND_VERSION_6,    /* a batch names its leader's read lease */
     ABILITY_COPY_ADVICE = COMMAND_VERSION_6,   /* a refused table rebuild says to drop the copy */
+    ABILITY_ADDED_COUNTERS = COMMAND_VERSION_6, /* a load that adds tables keeps only the source's counters */
 };
 
 static inline bool command_version_has(unsigned command_version, enum ability ability)

@@ -291,9 +291,10 @@ struct stream {
     bool begun, ended;    /* HEADER came; END came */
     sqlite3_stmt *insert; /* of the table that rows are for; NULL: none */
     unsigned values;
-    bool twin;      /* that table's rows came before */
-    bool adds;      /* the old content stays */
-    bool renumbers; /* the rows go beside others, and get new rowids */
+    bool twin;            /* that table's rows came before */
+    bool adds;            /* the old content stays */
+    bool renumbers;       /* the rows go beside others, and get new rowids */
+    int64_t last_counter; /* with ADDS: the highest rowid of sqlite_sequence before the load */
 };
 
 static struct stream stream_of(struct sql *w, struct stage *stage)
@@ -321,6 +322,33 @@ static int run_setting(struct stream *s, const char *name, uint32_t value, struc
     return s->adds && value == 0 ? 0 : statement_once(s->w->db, sql, e);
 }
 
+static bool drops_new_counters(const struct stream *s)
+{
+    return s->adds && sql_can(s->w, ABILITY_ADDED_COUNTERS);
+}
+
+static int find_last_counter(struct stream *s, struct error *e)
+{
+    static const char what[] = "reading sqlite_sequence";
+    int64_t exists = 0;
+
+    TRY(statement_ask(s->w->db, "SELECT count(*) FROM main.sqlite_schema WHERE name = 'sqlite_sequence'",
+                      what, &exists, e));
+    return exists == 0 ? 0
+                       : statement_ask(s->w->db, "SELECT ifnull(max(rowid), 0) FROM main.sqlite_sequence",
+                                       what, &s->last_counter, e);
+}
+
+/* SQLite has made a counter for each table without a twin. It would hide the counter of the source. */
+static int drop_new_counters(struct stream *s, struct error *e)
+{
+    char sql[100];
+
+    sqlite3_snprintf(sizeof sql, sql, "DELETE FROM main.sqlite_sequence WHERE rowid > %lld",
+                     (long long)s->last_counter);
+    return statement_once(s->w->db, sql, e);
+}
+
 static int run_header(struct stream *s, struct cursor *c, struct error *e)
 {
     uint8_t version = cursor_u8(c);
@@ -330,6 +358,9 @@ static int run_header(struct stream *s, struct cursor *c, struct error *e)
         return malformed(e);
     }
     s->begun = true;
+    if (drops_new_counters(s)) {
+        TRY(find_last_counter(s, e));
+    }
     TRY(run_setting(s, "user_version", user_version, e));
     return run_setting(s, "application_id", application_id, e);
 }
@@ -485,6 +516,8 @@ static int run_table(struct stream *s, struct cursor *c, struct error *e)
     TRY(rv);
     if (!s->renumbers) {
         TRY(empty_table(s, t.name, e));
+    } else if (drops_new_counters(s)) {
+        TRY(drop_new_counters(s, e));
     }
     return begin_rows(s, &t, t.name, c, e);
 }

@@ -666,6 +666,22 @@ SCENE_TEST(added_views_are_counted_with_those_of_the_database)
     sqlite3_free(added);
 }
 
+SCENE_TEST(an_added_table_without_a_twin_has_only_the_counter_of_its_source)
+{
+    kit_answer(
+        &s->kit,
+        EXECUTE("CREATE TABLE old (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO old VALUES (5)"));
+    make_source(s, "CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT CHECK (t.id > 0));"
+                   "INSERT INTO t VALUES (1), (7); DELETE FROM t WHERE id = 7");
+    expect_step(s, LOAD_BEGIN, 0, NULL, 0, "load changed");
+    send_pieces(s, LOAD_PIECE_MAX);
+
+    expect_step(s, LOAD_ADD, s->pieces, NULL, 0, "load changed");
+
+    expect_read(&s->kit, "SELECT group_concat(name || '=' || seq) AS c FROM sqlite_sequence",
+                "rows c | 'old=5,t=7'");
+}
+
 SCENE_TEST(a_generated_value_that_is_too_large_is_reported_with_its_table_and_the_limit)
 {
     make_source(s,
