@@ -21,6 +21,7 @@
 #include "node/options/options.h"
 #include "node/quorate.h"
 #include "node/version.h"
+#include "storage/sqlite/spare_blocks.h"
 
 enum {
     EXIT_USAGE = 2,
@@ -28,10 +29,11 @@ enum {
      * cluster may be started one after the other. */
     READY_MS = 10000,
     READY_LOOK_MS = 100,
-    LATE_LOOK_MS = 1000, /* after READY_MS */
+    LATE_LOOK_MS = 1000, /* after READY_MS; also the lifetime of spare blocks */
     /* A watchdog gets as many messages in its time, if the loop answers each question within LOOP_MS. */
     WATCHDOG_MESSAGES = 4,
     LOOP_MS = 1000,
+    LITTLE_MEMORY = 1024 * 1024 * 1024,
 };
 
 static void help(void)
@@ -166,17 +168,28 @@ static bool tell_ready(struct quorate *node, bool prints, const sigset_t *signal
     return false;
 }
 
+static bool has_little_memory(void)
+{
+    return machine_memory_bytes() < LITTLE_MEMORY;
+}
+
 /* Waits for one of SIGNALS, and returns it. Meanwhile a watchdog hears from the node, as long as its loop
- * thread answers. If IS_LATE, the service manager hears when the node has become ready, which clears it. */
+ * thread answers. If IS_LATE, the service manager hears when the node has become ready, which clears it. With
+ * little memory, it also frees SQLite's spare blocks. */
 static int wait_for_signal(struct quorate *node, const sigset_t *signals, bool *is_late)
 {
     uint64_t watchdog_every_ms = watchdog_ms() / WATCHDOG_MESSAGES;
+    bool keeps_blocks = has_little_memory();
     struct node_status status;
     struct error e;
 
     call_limits()->timeout_ms = LOOP_MS;
     for (;;) {
-        bool looks = *is_late && (watchdog_every_ms == 0 || watchdog_every_ms > LATE_LOOK_MS);
+        if (keeps_blocks) {
+            spare_blocks_expire();
+        }
+        bool looks =
+            (*is_late || keeps_blocks) && (watchdog_every_ms == 0 || watchdog_every_ms > LATE_LOOK_MS);
         uint64_t every_ms = looks ? LATE_LOOK_MS : watchdog_every_ms;
         const struct timespec every = {.tv_sec = (time_t)(every_ms / 1000),
                                        .tv_nsec = (long)(every_ms % 1000 * 1000000)};
@@ -217,12 +230,10 @@ static void raise_descriptor_limit(void)
  * heap, because it could not use the gaps between them. */
 static void share_freed_memory(void)
 {
-    enum { LITTLE_MEMORY = 1024 * 1024 * 1024, LARGE_BLOCK = 2 * 1024 * 1024 };
-
-    if (machine_memory_bytes() < LITTLE_MEMORY) {
+    if (has_little_memory()) {
         mallopt(M_ARENA_MAX, 1);
-        mallopt(M_MMAP_THRESHOLD, LARGE_BLOCK);
-        mallopt(M_TRIM_THRESHOLD, 2 * LARGE_BLOCK);
+        mallopt(M_MMAP_THRESHOLD, SPARE_BLOCK_MIN);
+        mallopt(M_TRIM_THRESHOLD, 2 * SPARE_BLOCK_MIN);
     }
 }
 

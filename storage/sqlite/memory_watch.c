@@ -13,6 +13,7 @@
 #include "storage/sqlite/dispatch.h"
 #include "storage/sqlite/host_process.h"
 #include "storage/sqlite/page_cache.h"
+#include "storage/sqlite/spare_blocks.h"
 
 #define LIMIT_MAX (INT64_C(1) << 50) /* so that sums of limits do not overflow */
 
@@ -62,7 +63,7 @@ static bool may_allocate(int more)
 
 static void *counted_malloc(const sqlite3_mem_methods *below, int n)
 {
-    void *p = may_allocate(n) ? below->xMalloc(n) : NULL;
+    void *p = may_allocate(n) ? spare_blocks_malloc(below, n) : NULL;
 
     thread_memory_add(p != NULL ? below->xSize(p) : 0);
     return p;
@@ -70,14 +71,20 @@ static void *counted_malloc(const sqlite3_mem_methods *below, int n)
 
 static void counted_free(const sqlite3_mem_methods *below, void *p)
 {
-    thread_memory_remove(below->xSize(p));
-    below->xFree(p);
+    int n = below->xSize(p);
+
+    thread_memory_remove(n);
+    if (atomic_load(&lent) > 0) {
+        below->xFree(p); /* large reads and spare blocks together could take the memory for the next entry */
+    } else {
+        spare_blocks_free(below, p, n);
+    }
 }
 
 static void *counted_realloc(const sqlite3_mem_methods *below, void *old, int n)
 {
     int before = below->xSize(old);
-    void *p = may_allocate(n - before) ? below->xRealloc(old, n) : NULL;
+    void *p = may_allocate(n - before) ? spare_blocks_realloc(below, old, before, n) : NULL;
 
     thread_memory_add(p != NULL ? below->xSize(p) - before : 0);
     return p;
