@@ -233,12 +233,18 @@ static int check_may_lose_vote(const struct check *c, const struct policy_member
 {
     bool names_successor = c->request->with != 0 || c->request->incarnation != 0;
     bool is_replaced = c->request->verb == REPLICA_REPLACE && names_successor;
-    const struct vote_loss loss = {.member = m,
-                                   .is_replaced = is_replaced,
-                                   .counts_leaving =
-                                       !m->answers && (is_replaced || has_future_voter(c->view, m))};
+    bool leaves_voter = is_replaced || has_future_voter(c->view, m);
+    const struct vote_loss loss = {
+        .member = m, .is_replaced = is_replaced, .counts_leaving = !m->answers && leaves_voter};
     unsigned voters, answer;
 
+    if (m->role != ROLE_VOTER && keeps_vote(m) && !leaves_voter) {
+        return error_set(e, Q_CONFLICT,
+                         "node %" PRIu64
+                         " is the last member that can take over from the voters: replace it, "
+                         "or add other nodes, then %s it",
+                         m->id, verb);
+    }
     if (m->role != ROLE_VOTER) {
         return 0;
     }
@@ -724,10 +730,17 @@ static void end_vote(const struct policy_view *view, const struct policy_member 
     assert(m->role == ROLE_VOTER);
     if (!majority_remains(view, &loss, &voters, &answer)) {
         const struct policy_member *bad = find_bad_disk(view, &loss);
+        const struct policy_member *silent = find_silent_voter(view);
 
         if (bad != NULL && is_full(bad)) {
             wait_for(step, "node %" PRIu64 " stays a voter while the disk of node %" PRIu64 " is full", m->id,
                      bad->id);
+        }
+        if (silent != NULL && keeps_vote(silent)) {
+            wait_for(step,
+                     "node %" PRIu64 " stays a voter while node %" PRIu64
+                     " is down: start, remove or replace node %" PRIu64,
+                     m->id, silent->id, silent->id);
         }
         wait_for(step,
                  "node %" PRIu64

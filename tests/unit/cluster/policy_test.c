@@ -223,9 +223,9 @@ TEST_CASE(a_voter_that_answers_stays_until_its_successor_votes)
 TEST_CASE(no_voter_goes_whom_the_rest_needs)
 {
     expect_next("1Va* 2Vl 3Va*!",
-                "rest: node 2 stays a voter as long as only 1 of the other 2 answer and are up to date");
+                "rest: node 2 stays a voter while node 3 is down: start, remove or replace node 3");
     expect_next("1Va* 2Vs 3Va*!",
-                "rest: node 2 stays a voter as long as only 1 of the other 2 answer and are up to date");
+                "rest: node 2 stays a voter while node 3 is down: start, remove or replace node 3");
     expect_next("1Vl",
                 "rest: node 1 stays a voter as long as only 0 of the other 0 answer and are up to date");
     expect_next("1Va* 2Vl 3Va*~",
@@ -239,7 +239,7 @@ TEST_CASE(a_leader_that_has_to_go_hands_over_to_the_most_advanced)
     expect_next("1Vl 2Va* 3Va*", "hand over 3");
     expect_next("1Vs 2Va* 3Va*", "hand over 3");
     expect_next("1Vl 2Va* 3Va*!",
-                "rest: node 1 stays a voter as long as only 1 of the other 2 answer and are up to date");
+                "rest: node 1 stays a voter while node 3 is down: start, remove or replace node 3");
     expect_next("1Vl 2Va* 3Va* 4Vs 5Vl~", "remove 5");
     expect_next("1Vl 2Va* 3Va* 4Vs", "demote 4");
 }
@@ -636,8 +636,7 @@ TEST_CASE(a_voter_that_dies_while_the_others_are_leaving_can_be_removed_or_repla
 {
     static const char moving[] = "1Vl 2Vl 3Va*! 4Sv+ 5Sv+";
 
-    expect_next(moving,
-                "rest: node 2 stays a voter as long as only 1 of the other 2 answer and are up to date");
+    expect_next(moving, "rest: node 2 stays a voter while node 3 is down: start, remove or replace node 3");
     expect(moving, OF(REMOVE, 3), "leaving 3 h3:1");
     expect(moving, OF(DEMOTE, 3), "standby 3 h3:1");
     expect(moving, JOIN_FOR(3, 0, "d:1"), "leaving 3 h3:1 and admit 6/77 auto d:1");
@@ -648,6 +647,17 @@ TEST_CASE(a_voter_that_dies_while_the_others_are_leaving_can_be_removed_or_repla
     expect("1Vl 2Vl 3Va*!", JOIN_FOR(3, 0, "d:1"), "leaving 3 h3:1 and admit 4/77 auto d:1");
     expect("1Vl 2Vl 3Va*!", OF(REMOVE, 3),
            "conflict: without node 3 only 0 of 0 voters"); /* none would be left */
+}
+
+TEST_CASE(the_last_successor_of_leaving_voters_can_only_be_replaced)
+{
+    static const char last[] = "1Vl 2Vl 5Sv!";
+
+    expect("1Vl 2Vl 4Sv! 5Sv!", OF(REMOVE, 4), "leaving 4 h4:1");
+    expect(last, OF(REMOVE, 5), "conflict: node 5 is the last member that can take over from the voters");
+    expect(last, OF(DEMOTE, 5), "conflict: node 5 is the last member that can take over from the voters");
+    expect(last, JOIN_FOR(5, 0, "d:1"), "leaving 5 h5:1 and admit 6/77 auto d:1");
+    expect("1Vl 2Vl 5Sv! 6Sa+", OF(REMOVE, 5), "leaving 5 h5:1");
 }
 
 TEST_CASE(who_joins_may_take_anothers_place)
