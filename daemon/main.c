@@ -168,28 +168,23 @@ static bool tell_ready(struct quorate *node, bool prints, const sigset_t *signal
     return false;
 }
 
-static bool has_little_memory(void)
-{
-    return machine_memory_bytes() < LITTLE_MEMORY;
-}
-
 /* Waits for one of SIGNALS, and returns it. Meanwhile a watchdog hears from the node, as long as its loop
  * thread answers. If IS_LATE, the service manager hears when the node has become ready, which clears it. With
  * little memory, it also frees SQLite's spare blocks. */
-static int wait_for_signal(struct quorate *node, const sigset_t *signals, bool *is_late)
+static int wait_for_signal(struct quorate *node, const sigset_t *signals, bool has_little_memory,
+                           bool *is_late)
 {
     uint64_t watchdog_every_ms = watchdog_ms() / WATCHDOG_MESSAGES;
-    bool keeps_blocks = has_little_memory();
     struct node_status status;
     struct error e;
 
     call_limits()->timeout_ms = LOOP_MS;
     for (;;) {
-        if (keeps_blocks) {
+        if (has_little_memory) {
             spare_blocks_expire();
         }
         bool looks =
-            (*is_late || keeps_blocks) && (watchdog_every_ms == 0 || watchdog_every_ms > LATE_LOOK_MS);
+            (*is_late || has_little_memory) && (watchdog_every_ms == 0 || watchdog_every_ms > LATE_LOOK_MS);
         uint64_t every_ms = looks ? LATE_LOOK_MS : watchdog_every_ms;
         const struct timespec every = {.tv_sec = (time_t)(every_ms / 1000),
                                        .tv_nsec = (long)(every_ms % 1000 * 1000000)};
@@ -230,11 +225,9 @@ static void raise_descriptor_limit(void)
  * heap, because it could not use the gaps between them. */
 static void share_freed_memory(void)
 {
-    if (has_little_memory()) {
-        mallopt(M_ARENA_MAX, 1);
-        mallopt(M_MMAP_THRESHOLD, SPARE_BLOCK_MIN);
-        mallopt(M_TRIM_THRESHOLD, 2 * SPARE_BLOCK_MIN);
-    }
+    mallopt(M_ARENA_MAX, 1);
+    mallopt(M_MMAP_THRESHOLD, SPARE_BLOCK_MIN);
+    mallopt(M_TRIM_THRESHOLD, 2 * SPARE_BLOCK_MIN);
 }
 
 int main(int argc, char **argv)
@@ -261,7 +254,10 @@ int main(int argc, char **argv)
     umask(S_IRWXG | S_IRWXO); /* what a node writes is for its user alone */
     take_signals(&signals);
     raise_descriptor_limit();
-    share_freed_memory();
+    bool has_little_memory = machine_memory_bytes() < LITTLE_MEMORY;
+    if (has_little_memory) {
+        share_freed_memory();
+    }
     descriptors_fill(); /* before there is a descriptor to get one of their numbers */
     hooks.cancel_fd = signalfd(-1, &signals, SFD_CLOEXEC);
     bool temporary = options_number(&options, OPTION_temporary) != 0;
@@ -276,7 +272,7 @@ int main(int argc, char **argv)
     }
     bool is_late = false;
     if (!tell_ready(node, temporary, &signals, &is_late)) {
-        while (!is_end(node, wait_for_signal(node, &signals, &is_late))) {
+        while (!is_end(node, wait_for_signal(node, &signals, has_little_memory, &is_late))) {
         }
     }
     notify("STOPPING=1\nSTATUS=stopping");
