@@ -827,8 +827,7 @@ uint64_t batcher_poll(struct batcher *b)
     b->command_version = position.command_version;
     while (!list_empty(&b->queue) && consensus_leads(consensus) && gathers_until(b) == 0 &&
            head_is_ready(b) && count_own_batches(b) < b->config.inflight_max && batcher_long_index(b) == 0 &&
-           consensus_last(consensus) < position.index + b->config.backlog_max && conditions_hold(b) &&
-           start_run(b, &position)) {
+           conditions_hold(b) && start_run(b, &position)) {
     }
     start_grace_period(b);
     metric_set(&b->counters[G_QUEUED], (int64_t)b->queued_commands);

@@ -90,7 +90,6 @@ struct batcher_config {
     struct env *env;
     struct consensus *consensus;
     unsigned inflight_max; /* limit of the batches that are not yet applied here */
-    unsigned backlog_max;  /* limit of the entries that are not yet applied here; commands wait beyond it */
     uint64_t queue_bytes, queue_commands;
     uint64_t grace_ms; /* time from the loss of leadership until outcomes are reported as unknown */
     uint16_t lease_ms; /* as in struct batch */

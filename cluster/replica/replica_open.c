@@ -16,10 +16,7 @@
 #include "raft_glue/repair/offline.h"
 #include "storage/sqlite/page_sum.h"
 
-enum {
-    BACKLOG_MAX = 64, /* commands wait while more committed entries are not applied */
-    VOTERS_DEFAULT = 3,
-};
+enum { VOTERS_DEFAULT = 3 };
 
 /* ---- identity: the configuration at this start, and what the directory has stored ---- */
 
@@ -675,7 +672,6 @@ static int open_batcher_and_applier(struct replica *r, struct error *e)
         .env = env,
         .consensus = r->context.consensus,
         .inflight_max = r->config.batches_inflight,
-        .backlog_max = BACKLOG_MAX,
         .queue_bytes = r->config.queue_bytes,
         .queue_commands = r->config.queue_commands,
         .grace_ms = r->config.election_ms / 2,

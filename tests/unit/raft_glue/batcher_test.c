@@ -82,7 +82,6 @@ static void open_scene(struct scene *s)
         .env = s->env,
         .consensus = &s->consensus,
         .inflight_max = 2,
-        .backlog_max = 64,
         .queue_bytes = 4 * 1024 * 1024,
         .queue_commands = 2500,
         .grace_ms = GRACE_MS,
