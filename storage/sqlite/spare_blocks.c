@@ -39,7 +39,7 @@ void spare_blocks_expire(void)
 /* SQLite's other memory is about to grow by BYTES, or to shrink. */
 static void give_way(int bytes)
 {
-    if (count > 0 && (growth += bytes) >= SPARE_BLOCK_MIN) {
+    if (count > 0 && atomic_fetch_add(&growth, bytes) + bytes >= SPARE_BLOCK_MIN) {
         free_all();
     }
 }
