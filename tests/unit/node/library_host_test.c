@@ -111,6 +111,7 @@ static void drop_line(void *ctx, const char *line)
 LIBRARY_TEST(closed_standard_streams_get_no_file_of_the_node)
 {
     char target[3][256] = {"", "", ""}, link[32];
+    struct quorate_queue *queue = NULL;
     int kept[3];
 
     for (int i = 0; i < 3; i++) {
@@ -123,6 +124,7 @@ LIBRARY_TEST(closed_standard_streams_get_no_file_of_the_node)
     for (int i = 0; i < 3; i++) {
         close(i); /* once more: now for what is opened later */
     }
+    int rv = quorate_queue_new(n->node, 0, 0, &queue, &n->e); /* its descriptor certainly stays open */
     write_much(n);
     for (int i = 0; i < 3; i++) {
         ssize_t length;
@@ -130,10 +132,14 @@ LIBRARY_TEST(closed_standard_streams_get_no_file_of_the_node)
         length = readlink(link, target[i], sizeof target[i] - 1);
         target[i][length > 0 ? length : 0] = '\0';
     }
+    quorate_queue_free(queue);
     embedded_stop(n);
     for (int i = 0; i < 3; i++) {
         dup2(kept[i], i);
         close(kept[i]);
+    }
+    assert_int_equal(rv, 0);
+    for (int i = 0; i < 3; i++) {
         assert_true(target[i][0] == '\0' || strcmp(target[i], "/dev/null") == 0);
     }
 }
