@@ -18,7 +18,8 @@ SAME_SETTINGS = ("CMAKE_C_COMPILER", "CMAKE_BUILD_TYPE", "CMAKE_C_FLAGS", "QUORA
 def build_settings(programs: Path) -> dict[str, str]:
     """Those of CMake. Empty if the programs are not in the folder of their build."""
     cache = programs.parent / "CMakeCache.txt"
-    return dict(re.findall(r"^(\w+):\w+=(.*)$", cache.read_text(), re.M)) if cache.exists() else {}
+    text = cache.read_text().replace("-Werror", "") if cache.exists() else ""  # .ci/run sets it, and it changes no code
+    return {name: value.strip() for name, value in re.findall(r"^(\w+):\w+=(.*)$", text, re.M)}
 
 
 def build_guarded_commit(new: Path) -> Path:
