@@ -19,6 +19,7 @@ for play in [
     case("an applied segment", Moment.RUNS, Scope.ALL),
     case("a prepared segment", Moment.RUNS, Scope.SOLE),
     case("all segments", Moment.RUNS, Scope.ALL),
+    case("the WAL", Moment.RUNS, Scope.ONE),
     case("the WAL", Moment.RUNS, Scope.ALL),
     case("the database", Moment.RUNS, Scope.ONE),
     case("the file meta", Moment.KILLED, Scope.SOLE),

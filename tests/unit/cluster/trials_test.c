@@ -910,6 +910,17 @@ TEST_CASE_WITH(the_retry_of_an_ended_write_is_refused_for_a_minute, set_up, tear
     assert_int_equal(push(1, "UPDATE t SET a = 1"), 0);
 }
 
+TEST_CASE_WITH(the_retry_of_an_ended_write_does_not_wait_for_the_write_lock, set_up, tear_down)
+{
+    struct write_lock_ticket transaction = {.is_exclusive = true};
+
+    end_long_write_with_key();
+    assert_true(write_lock_take(&scene.write_lock, &transaction));
+
+    assert_int_equal(push(1, "UPDATE t SET a = 1"), Q_SQL);
+    assert_int_equal(write_lock_waiters(&scene.write_lock), 0);
+}
+
 TEST_CASE_WITH(the_retry_of_an_ended_write_runs_in_a_later_term, set_up, tear_down)
 {
     end_long_write_with_key();

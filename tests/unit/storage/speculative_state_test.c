@@ -134,6 +134,17 @@ SCENE_TEST(another_entry_with_the_same_index_and_term_does_not_get_the_pages_of_
     expect_read(&s->k, "SELECT a FROM log", "rows a | 'kept'");
 }
 
+/* Later command versions change the schema with each setting, so SQLite itself forgets it. */
+SCENE_TEST_UNDER(a_rank_of_fts5_from_a_run_that_was_rolled_back_is_forgotten, COMMAND_VERSION_2)
+{
+    kit_execute(&s->k, "INSERT INTO f VALUES ('tea and more words'), ('tea')");
+    assert_true(passes(s, "INSERT INTO f (f, rank) VALUES ('rank', 'bm25(0.0)')"));
+
+    kit_execute(&s->k, "INSERT INTO log SELECT rowid FROM f WHERE f MATCH 'tea' ORDER BY rank LIMIT 1");
+
+    expect_read(&s->k, "SELECT a FROM log", "rows a | 2");
+}
+
 SCENE_TEST(an_entry_does_not_run_behind_one_that_the_store_has_not_seen)
 {
     kit_add(&s->k, EXECUTE("INSERT INTO log VALUES (1)"));
