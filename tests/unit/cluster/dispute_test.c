@@ -362,6 +362,23 @@ CLUSTER_TEST(who_is_wrong_in_one_table_does_not_vouch_for_another, set_up)
 }
 
 /* It would be a witness for what it was given. */
+CLUSTER_TEST(a_node_with_a_wrong_row_that_no_write_has_touched_does_not_vouch, set_up)
+{
+    start(3);
+    write_sql("CREATE TABLE u AS SELECT * FROM t");
+    struct group_node *one = cluster_follower(0), *two = cluster_follower(1);
+    change_behind_its_back(one, wrong_sql);
+    change_behind_its_back(two, "UPDATE u SET x = 'wrong' WHERE id = 1");
+    lead(two); /* it has u recounted before the other node's scan has found the wrong row in t */
+    leave_two(one);
+
+    write_sql("UPDATE u SET x = x || '!' WHERE id = 1");
+    write_sql("INSERT INTO u (x) VALUES ('later')");
+    cluster_run_ms(20000);
+
+    assert_int_equal(status_of(one).installs + status_of(two).installs, 0);
+}
+
 CLUSTER_TEST(disputed_content_is_not_copied_to_a_third_member, set_up)
 {
     struct group_node *third, *outvoted = dispute(&third), *leader = cluster_leader();

@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <sqlite3.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -20,7 +21,7 @@ static void *allocate_8_mib(void *watches)
     if (watches != NULL) {
         memory_watch_begin(&other, 10 * MIB);
     }
-    return sqlite3_malloc(8 * MIB);
+    return memset(sqlite3_malloc(8 * MIB), 1, 8 * MIB); /* only used pages count for the process */
 }
 
 /* Bit 0: the other thread's memory exceeds this thread's limit. Bit 1: this thread's own does. */
