@@ -361,7 +361,6 @@ CLUSTER_TEST(who_is_wrong_in_one_table_does_not_vouch_for_another, set_up)
     expect_read(one, READ_NONE);
 }
 
-/* It would be a witness for what it was given. */
 CLUSTER_TEST(a_node_with_a_wrong_row_that_no_write_has_touched_does_not_vouch, set_up)
 {
     start(3);
@@ -379,6 +378,7 @@ CLUSTER_TEST(a_node_with_a_wrong_row_that_no_write_has_touched_does_not_vouch, s
     assert_int_equal(status_of(one).installs + status_of(two).installs, 0);
 }
 
+/* It would be a witness for what it was given. */
 CLUSTER_TEST(disputed_content_is_not_copied_to_a_third_member, set_up)
 {
     struct group_node *third, *outvoted = dispute(&third), *leader = cluster_leader();
