@@ -1,5 +1,15 @@
-cmake_minimum_required(VERSION 3.25)
+# scripts/lib/tools.sh has the same versions.
+set(newer_tools "If your distribution lacks it, ${CMAKE_CURRENT_LIST_DIR}/scripts/install-tools gets it from conda-forge.")
+if(CMAKE_VERSION VERSION_LESS 4.4)
+    message(FATAL_ERROR "CMake ${CMAKE_VERSION} is too old: Quorate needs CMake 4.4, or later. ${newer_tools}")
+endif()
+cmake_minimum_required(VERSION 4.4)
 project(quorate VERSION 0.6.0 LANGUAGES C)
+if(NOT (CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 16) AND
+   NOT (CMAKE_C_COMPILER_ID MATCHES Clang AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 22))
+    message(FATAL_ERROR "${CMAKE_C_COMPILER} has version ${CMAKE_C_COMPILER_VERSION}: Quorate needs GCC 16 or Clang 22, or later. ${newer_tools} "
+        "Then configure with --fresh, because a build folder keeps its compiler.")
+endif()
 
 # As a part of another project (FetchContent, add_subdirectory) only the library is built, unless more is asked for.
 option(QUORATE_PROGRAMS "Build quorated and quorate" ${PROJECT_IS_TOP_LEVEL})

@@ -1,6 +1,6 @@
 # Compiler settings, dependencies and the few functions that every folder's CMakeLists.txt uses.
 
-set(CMAKE_C_STANDARD 11)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -12,8 +12,8 @@ set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g${QUORATE_DEBUG_LEVEL}")
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 # Without this, such code inlines no public function, because another library might replace it.
 add_compile_options(-fno-semantic-interposition)
-# Links of lists are inside the objects of many types: with this assumption, GCC 12 takes an item out of a list and goes on with
-# the list's old first item.
+# Links of lists are inside the objects of many types: with this assumption, a compiler may take an item out of a list and continue
+# with the list's old first item.
 add_compile_options(-fno-strict-aliasing)
 
 set(QUORATE_SANITIZE "" CACHE STRING "Sanitizers to build with, as -fsanitize= takes them")

@@ -39,6 +39,7 @@ function(sqlite_use_amalgamation folder)
     endif()
     add_library(quorate_sqlite STATIC ${sqlite}/sqlite3.c)
     set_target_properties(quorate_sqlite PROPERTIES C_VISIBILITY_PRESET hidden)
+    set_property(TARGET quorate_sqlite PROPERTY C_STANDARD) # SQLite's own build names none
     target_include_directories(quorate_sqlite PUBLIC ${sqlite})
     target_compile_definitions(quorate_sqlite PRIVATE ${sqlite_options})
     target_compile_options(quorate_sqlite PRIVATE -w)

@@ -1,7 +1,8 @@
 # The toolchain of the preset arm64. scripts/lib/arm64.sh makes its sysroot.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
+set(CMAKE_C_COMPILER clang-22)
+set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
 file(REAL_PATH ${CMAKE_CURRENT_LIST_DIR}/.. checkout)
 set(CMAKE_SYSROOT ${checkout}/build/arm64-sysroot)
 if(NOT EXISTS ${CMAKE_SYSROOT}/packages)

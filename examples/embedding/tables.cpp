@@ -1,32 +1,29 @@
-// A node in a C++ program: smart pointers own the connection and the statement.
+// A node in a C++23 program: smart pointers own the connection and the statement.
 //
 //     tables CONFIG
 #include <quorate.h>
 
-#include <iostream>
 #include <memory>
+#include <print>
 
 int main(int argc, char **argv)
 {
     if (argc != 2) {
-        std::cerr << "usage: tables CONFIG\n";
+        std::println(stderr, "usage: tables CONFIG");
         return 2;
     }
-    quorate_db *opened = nullptr;
-    quorate_stmt *prepared = nullptr;
-    int rv = quorate_db_start(argv[1], &opened);
-    const std::unique_ptr<quorate_db, decltype(&quorate_db_close)> db(opened, quorate_db_close);
+    std::unique_ptr<quorate_db, decltype(&quorate_db_close)> db(nullptr, quorate_db_close);
+    std::unique_ptr<quorate_stmt, decltype(&quorate_finalize)> tables(nullptr, quorate_finalize);
 
+    int rv = quorate_db_start(argv[1], std::out_ptr(db));
     if (rv == QUORATE_DB_OK) {
-        rv = quorate_prepare(db.get(), "SELECT name FROM sqlite_schema WHERE type = 'table'", -1, &prepared, nullptr);
+        rv = quorate_prepare(db.get(), "SELECT name FROM sqlite_schema WHERE type = 'table'", -1, std::out_ptr(tables), nullptr);
     }
-    const std::unique_ptr<quorate_stmt, decltype(&quorate_finalize)> tables(prepared, quorate_finalize);
-
     while (tables && (rv = quorate_step(tables.get())) == QUORATE_DB_ROW) {
-        std::cout << quorate_column_text(tables.get(), 0) << '\n';
+        std::println("{}", reinterpret_cast<const char *>(quorate_column_text(tables.get(), 0)));
     }
     if (rv != QUORATE_DB_DONE) {
-        std::cerr << quorate_errmsg(db.get()) << '\n';
+        std::println(stderr, "{}", quorate_errmsg(db.get()));
         return 1;
     }
 }

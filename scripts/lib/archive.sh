@@ -10,8 +10,11 @@ owner() {
     { dpkg-query -S "$file" 2>/dev/null || dpkg-query -S "${file#/usr}"; } | grep -v '^diversion ' | cut -d : -f 1
 }
 
-# target_cc ARGUMENT...: the compiler for the machines on which the archive runs. A cross-build sets CC and SYSROOT (arm64.sh).
-target_cc() { "${CC:-cc}" ${SYSROOT:+"--sysroot=$SYSROOT"} "$@"; }
+# multiarch: Debian's name for the machines on which the archive runs. A cross-build sets DEB_HOST_MULTIARCH, CC and SYSROOT (arm64.sh).
+multiarch() { echo "${DEB_HOST_MULTIARCH:-$HOSTTYPE-linux-gnu}"; }
+
+# target_cc ARGUMENT...: the compiler for those machines.
+target_cc() { "${CC:-cc}" ${SYSROOT:+"--sysroot=$SYSROOT" "--target=$(multiarch)"} "$@"; }
 
 # link_crypt FILE: a shared library with only crypt_r(), from Debian's static libcrypt. Debian's shared one needs arc4random_buf() of
 # glibc 2.36, which only makes new salts, and RHEL's has another name. A name of its own keeps it from replacing a host program's libcrypt.
@@ -28,7 +31,7 @@ bundle_library() {
     local copy=$1/lib/quorate/$2 file package needed
     [ "$2" != libcrypt.so.1 ] || copy=$1/lib/quorate/libquorate-crypt.so
     [ ! -e "$copy" ] || return 0
-    file=${SYSROOT:-}/usr/lib/$(target_cc -print-multiarch)/$2
+    file=${SYSROOT:-}/usr/lib/$(multiarch)/$2
     [ -e "$file" ] || { echo "the archive needs $2, and there is no $file" >&2 && return 1; }
     package=$(owner "$file")
     if [ "$2" = libcrypt.so.1 ]; then link_crypt "$copy"; else cp "$file" "$copy"; fi
@@ -71,6 +74,18 @@ check_glibc() {
     return $status
 }
 
+# check_compiler_runtime FILE...: fails if a file needs a library of its compiler, or looks for libraries in a folder of this machine.
+# The machines that run it have an older compiler, or none.
+check_compiler_runtime() {
+    local file found status=0
+    for file in "$@"; do
+        found=$({ patchelf --print-needed "$file" && patchelf --print-rpath "$file"; } | grep -E '^lib(gcc_s|atomic|stdc\+\+|[a-z]+san)\.|(^|:)/') || continue
+        echo "a release must run without its compiler, but ${file##*/} needs ${found//$'\n'/ and }: build with the compiler of scripts/install-tools" >&2
+        status=1
+    done
+    return $status
+}
+
 # add_units FOLDER TOP: the systemd units in FOLDER, as patterns for quorate setup --install (cli/setup/server.c).
 add_units() {
     local unit
@@ -85,7 +100,7 @@ build_archive() {
     step "archive"
     local work=$PWD/$1/archive name release machine glibc=$oldest_glibc
     name=quorate-$(sed -n 's/^CMAKE_PROJECT_VERSION:STATIC=//p' "$1/CMakeCache.txt")
-    machine=$(target_cc -print-multiarch | cut -d - -f 1)
+    machine=$(multiarch | cut -d - -f 1)
     # shellcheck source=/dev/null
     release=$(. /etc/os-release && echo "$ID${VERSION_ID:-}")
     local all=$work/all top=$work/$name
@@ -97,6 +112,7 @@ build_archive() {
     mv "$all/share/man" "$top/share"
     mv "$all/share/doc/quorate-client" "$top/share/doc/quorate"
     find "$all" -name 'libquorate.so*' -exec mv {} "$top/lib" ';'
+    check_compiler_runtime "$top"/bin/* "$top"/lib/libquorate.so "$top"/lib/quorate/*.so || return
     add_units "$all/lib/systemd/system" "$top"
     bundle_libraries "$top"
     mv "$all/share/licences/quorate/libraft" "$top/share/licences"

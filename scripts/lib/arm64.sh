@@ -18,9 +18,11 @@ add_to_sysroot() {
 # make_arm64_sysroot: does nothing if the sysroot has the newest packages. It lacks /etc and /var, because qemu prefers its files to the machine's.
 make_arm64_sysroot() (
     step "libraries for arm64"
-    local root=$arm64_sysroot files file link
+    local root=$arm64_sysroot files file link gcc
+    # Clang links the start files and helper functions of Debian's GCC.
+    gcc=$(apt-cache depends gcc | grep -oP 'Depends: gcc-\K\d+$') || exit
     # shellcheck disable=SC2046 # a list of names
-    files=$(fetch_packages arm64 $(apt_names $(library_packages)) libcmocka-dev) || exit
+    files=$(fetch_packages arm64 $(apt_names $(library_packages)) libcmocka-dev libc6-dev "libgcc-$gcc-dev") || exit
     [ "$files" != "$(cat "$root/packages" 2>/dev/null)" ] || exit 0
     rm -rf "$root" && mkdir -p "$root"/{usr/lib,dpkg/{info,updates}} && ln -s usr/lib "$root/lib" || exit
     while read -r file; do add_to_sysroot "$root" "$file" || exit; done <<<"$files"
@@ -29,4 +31,6 @@ make_arm64_sysroot() (
 )
 
 # for_arm64 COMMAND...: runs cpack or build_archive with the tools and libraries of arm64.
-for_arm64() { CC=aarch64-linux-gnu-gcc SYSROOT=$arm64_sysroot DPKG_ADMINDIR=$arm64_sysroot/dpkg DEB_HOST_ARCH=arm64 "$@"; }
+for_arm64() {
+    CC=clang-22 SYSROOT=$arm64_sysroot DPKG_ADMINDIR=$arm64_sysroot/dpkg DEB_HOST_ARCH=arm64 DEB_HOST_MULTIARCH=aarch64-linux-gnu "$@"
+}

@@ -1,14 +1,22 @@
 # Functions that the scripts share. Sourced from the root of the checkout.
 
+. "${BASH_SOURCE[0]%/*}/tools.sh"
+
 # step WORDS: says what begins now, with the seconds since the script began.
 step() { printf '== %4ds  %s\n' "$SECONDS" "$*"; }
 
 # configure_preset PRESET: shows only cmake's lines about the pinned sources, as they come, or all lines if it fails.
 # $cmake_option is one more option of cmake.
 configure_preset() {
-    local log status=0
+    local log kept status=0 fresh=()
     log=$(mktemp)
-    (set -o pipefail && cmake --preset "$1" ${cmake_option:+"$cmake_option"} 2>&1 | tee "$log" | sed -nuE "s/^-- (.* of (SQLite|libraft) [0-9])/\1/p; /^This build uses the system's SQLite/p") ||
+    # A build folder keeps its first compiler, which may be too old.
+    kept=$(grep -soP '^CMAKE_C_COMPILER:\w+=\K.*' "build/$1/CMakeCache.txt") || true
+    if [ -n "$kept" ] && [ -n "$(version_problem cc "$kept")" ]; then
+        echo "Configuring build/$1 from scratch, because its compiler $kept is missing or too old"
+        fresh=(--fresh)
+    fi
+    (set -o pipefail && cmake --preset "$1" "${fresh[@]}" ${cmake_option:+"$cmake_option"} 2>&1 | tee "$log" | sed -nuE "s/^-- (.* of (SQLite|libraft) [0-9])/\1/p; /^This build uses the system's SQLite/p") ||
         { status=1 && cat "$log" >&2; }
     rm -f "$log"
     return $status

@@ -8,15 +8,14 @@ library_packages() {
         libjansson-dev zlib1g-dev libcurl4-openssl-dev libedit-dev libbson-dev libpcre2-dev libllhttp-dev
 }
 
-has_header() { "${CC:-cc}" -E -include "$1" -x c /dev/null; }
+has_header() { ${CC:-cc} -E -include "$1" -x c /dev/null; }
 has_module() (cd / && /usr/bin/python3 -c "import $1") # in the checkout, build/ would count as a module
 
 # describe_package PACKAGE: sets `fedora` to its name in Fedora, or to nothing if only Debian has it. Sets `probe` to a command that
 # succeeds if the machine has what the package contains, from wherever.
 describe_package() {
     case $1 in
-    gcc)                   fedora=gcc                    probe='command -v "${CC:-cc}"' ;;
-    g++)                   fedora=gcc-c++                probe='command -v g++' ;;
+    binutils)              fedora=binutils               probe='command -v objcopy' ;;
     ninja-build)           fedora=ninja-build            probe='command -v ninja' ;;
     pkg-config)            fedora=pkgconf-pkg-config     probe='command -v pkg-config' ;;
     mawk)                  fedora=gawk                   probe='command -v awk' ;;
@@ -28,7 +27,6 @@ describe_package() {
     sqlite3)               fedora=sqlite                 probe='command -v sqlite3' ;;
     iproute2)              fedora=iproute                probe='command -v ip' ;;
     golang-go)             fedora=golang                 probe='command -v go' ;;
-    clang-tidy)            fedora=clang-tools-extra      probe='command -v clang-tidy' ;;
     shellcheck)            fedora=ShellCheck             probe='command -v shellcheck' ;;
     flake8 | mypy)         fedora=python3-$1             probe="command -v $1" ;;
     dpkg-dev)              fedora=dpkg-dev               probe='command -v dpkg-shlibdeps' ;;
@@ -54,9 +52,9 @@ describe_package() {
     libbson-dev)           fedora=libbson-devel          probe='pkg-config bson2 || pkg-config libbson-1.0' ;;
     libpcre2-dev)          fedora=pcre2-devel            probe='pkg-config libpcre2-8' ;;
     libcmocka-dev)         fedora=libcmocka-devel        probe='pkg-config cmocka' ;;
-    libclang-rt-dev)       fedora=compiler-rt            probe='test -e "$(clang -print-file-name=libclang_rt.fuzzer.a)"' ;;
+    libclang-rt-22-dev)    fedora=''                     probe='test -e "$(clang-22 -print-file-name=libclang_rt.fuzzer.a)"' ;;
     lib*-dev)              fedora=${1}el                 probe="pkg-config ${1%-dev}" ;;
-    adduser | clang-format-14 | lintian | promtool | *-arm64-cross)
+    adduser | binutils-* | clang-* | lintian | promtool)
                            fedora=''                     probe="command -v $1" ;;
     *)                     fedora=$1                     probe="command -v $1" ;;
     esac

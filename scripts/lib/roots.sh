@@ -1,5 +1,8 @@
 # Clean roots of Debian, made from this machine's own package source. Sourced after apt.sh, from the root of the checkout. Needs root.
 
+# Where scripts/install-tools puts the compilers, CMake and Node.js for enter_root. Each user can read it.
+tools_of_roots=/var/cache/quorate-tools
+
 # prepare_for_roots: gives this machine what make_root needs: package lists, and mmdebstrap.
 prepare_for_roots() {
     apt-get -q update
@@ -30,13 +33,13 @@ share_network() {
 }
 
 # enter_root ROOT DIRECTORY [--bind FROM TO]... COMMAND...: replaces this process with the command, in that directory of the root. It has an
-# empty environment, /tmp in memory, and this machine's folder FROM as TO. Only the command sees these mounts.
+# empty environment, /tmp in memory, $tools_of_roots on its PATH, and this machine's folder FROM as TO. Only the command sees these mounts.
 # It uses pivot_root, because after chroot the tests could not make user namespaces.
 enter_root() {
     # shellcheck disable=SC2016 # the inner shell expands them
     exec unshare --mount --propagation private bash -ec '
-        root=$1 directory=$2
-        shift 2
+        tools=$1 root=$2 directory=$3
+        set -- --bind "$tools" "$tools" "${@:4}"
         mount --bind "$root" "$root"
         mount -t tmpfs tmpfs "$root/tmp"
         for kernel in /dev /proc /sys; do mount --rbind $kernel "$root$kernel"; done
@@ -48,5 +51,5 @@ enter_root() {
         pivot_root . mnt
         umount --lazy --no-mtab /mnt
         cd "$directory"
-        exec env -i PATH=/usr/sbin:/usr/bin HOME=/root LANG=C.UTF-8 TERM="${TERM:-dumb}" NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt "$@"' enter "$@"
+        exec env -i PATH="$tools/bin:/usr/sbin:/usr/bin" HOME=/root LANG=C.UTF-8 TERM="${TERM:-dumb}" {NODE_EXTRA_CA_CERTS,SSL_CERT_FILE}=/etc/ssl/certs/ca-certificates.crt "$@"' enter "$tools_of_roots" "$@"
 }

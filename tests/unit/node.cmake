@@ -80,12 +80,12 @@ quorate_test(node_host_sqlite_test LABEL unit SOURCES node/host_sqlite_test.c no
 if(TARGET quorate_sqlite)
     target_compile_definitions(node_host_sqlite_test PRIVATE QUORATE_OWN_SQLITE)
 endif()
-# The public header needs nothing but itself, in C as in C++.
+# The public headers need nothing but themselves, and compile as C99 and C++11.
 add_test(NAME node_header_c COMMAND ${CMAKE_C_COMPILER} -std=c99 -pedantic-errors -Wall -Wextra -Werror -fsyntax-only
-    -x c -include ${CMAKE_SOURCE_DIR}/node/quorate.h /dev/null)
+    -x c -I${PROJECT_BINARY_DIR}/include -include quorate.h -include quorate_sqlite3.h /dev/null)
 set_tests_properties(node_header_c PROPERTIES LABELS unit)
 add_test(NAME node_header_cxx COMMAND c++ -std=c++11 -pedantic-errors -Wall -Wextra -Werror -fsyntax-only
-    -x c++ -include ${CMAKE_SOURCE_DIR}/node/quorate.h /dev/null)
+    -x c++ -I${PROJECT_BINARY_DIR}/include -include quorate.h -include quorate_sqlite3.h /dev/null)
 set_tests_properties(node_header_cxx PROPERTIES LABELS api)
 # A whole cluster in the simulator.
 quorate_test(node_archiver_test LABEL unit SOURCES node/archiver_test.c cluster/cluster.c LINKS quorate_node quorate_group)
