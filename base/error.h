@@ -79,7 +79,7 @@ struct error {
  * `rv`. */
 #define TRY(...)                                                                                             \
     do {                                                                                                     \
-        int try_rv = _Generic((__VA_ARGS__), int : (__VA_ARGS__));                                           \
+        int try_rv = _Generic((__VA_ARGS__), int: (__VA_ARGS__));                                            \
         if (try_rv != 0) {                                                                                   \
             return try_rv;                                                                                   \
         }                                                                                                    \

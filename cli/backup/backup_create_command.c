@@ -8,16 +8,16 @@
 #include "cli/net/answer.h"
 
 #define RATE_OPTION                                                                                          \
-    {                                                                                                        \
-        "rate", ARGS_SIZE, "BYTES", "0", 0, INT64_C(1) << 40,                                                \
-            "copy at most so many bytes a second; 0: no limit"                                               \
-    }
+    {"rate", ARGS_SIZE, "BYTES", "0", 0, INT64_C(1) << 40, "copy at most so many bytes a second; 0: no limit"}
 #define TIMEOUT_OPTION                                                                                       \
-    {                                                                                                        \
-        "timeout", ARGS_TIME, "TIME", "10m", 1, 86400000,                                                    \
-            "give up if the snapshot, or another process in DIR, takes longer; the default does not count "  \
-            "time in which they make progress"                                                               \
-    }
+    {"timeout",                                                                                              \
+     ARGS_TIME,                                                                                              \
+     "TIME",                                                                                                 \
+     "10m",                                                                                                  \
+     1,                                                                                                      \
+     86400000,                                                                                               \
+     "give up if the snapshot, or another process in DIR, takes longer; the default does not count "         \
+     "time in which they make progress"}
 
 static const struct args_option create_options[] = {
     COMMAND_QUIET,

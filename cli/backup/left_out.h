@@ -8,10 +8,8 @@
 #include "cluster/directory/replay.h"
 
 #define LEFT_OUT_OPTION                                                                                      \
-    {                                                                                                        \
-        "leave-out", ARGS_TEXTS, "INDEX",                                                                    \
-            .help = "skip this log entry, which makes the nodes hang or crash; repeatable"                   \
-    }
+    {"leave-out", ARGS_TEXTS, "INDEX",                                                                       \
+     .help = "skip this log entry, which makes the nodes hang or crash; repeatable"}
 
 /* Errors: Q_INVALID. RET_LEFT must be closed with replay_left_out_close(), also then. */
 int left_out_take(const struct args *a, struct replay_left_out *ret_left, struct error *e);

@@ -11,24 +11,18 @@
 #define PLACE_OPTIONS                                                                                        \
     {"backup-key-file", ARGS_TEXT, "FILE",                                                                   \
      .help = "master key of encrypted backups (or set QUORATE_BACKUP_KEY_FILE)"},                            \
-    {                                                                                                        \
-        "backup-credentials", ARGS_TEXT, "FILE",                                                             \
-            .help = "keys for an object store, or role:eks, role:ecs or role:ec2 (or set AWS_ACCESS_KEY_ID " \
-                    "and so on)"                                                                             \
-    }
+        {"backup-credentials", ARGS_TEXT, "FILE",                                                            \
+         .help = "keys for an object store, or role:eks, role:ecs or role:ec2 (or set AWS_ACCESS_KEY_ID "    \
+                 "and so on)"}
 
 /* Each command that calls place_open_history() must have this option in its option table. */
 #define PLACE_HISTORY_OPTION                                                                                 \
-    {                                                                                                        \
-        "history", ARGS_TEXT, "FOLDER",                                                                      \
-            .help = "use the history in this subfolder of the backups; . is the directory itself"            \
-    }
+    {"history", ARGS_TEXT, "FOLDER",                                                                         \
+     .help = "use the history in this subfolder of the backups; . is the directory itself"}
 
 /* Each command that calls place_check_plain() must have this option in its option table. */
 #define PLACE_PLAIN_OPTION                                                                                   \
-    {                                                                                                        \
-        "plain", .help = "write the backup without encryption, although the nodes encrypt"                   \
-    }
+    {"plain", .help = "write the backup without encryption, although the nodes encrypt"}
 
 /* True if a backup would be unencrypted although the command line A does not ask for that with --plain. */
 bool place_lacks_key(const struct args *a);

@@ -11,10 +11,8 @@
 /* Each command that calls whose_check() or whose_check_cluster() must have this option in its option
  * table. */
 #define WHOSE_OPTION                                                                                         \
-    {                                                                                                        \
-        "backups-of", ARGS_TEXT, "NAME",                                                                     \
-            .help = "the database that the backups belong to, if the command is for another one"             \
-    }
+    {"backups-of", ARGS_TEXT, "NAME",                                                                        \
+     .help = "the database that the backups belong to, if the command is for another one"}
 
 struct whose {
     char cluster[MANIFEST_NAME_MAX]; /* the cluster's name; "" if no manifest can be read */

@@ -17,16 +17,11 @@ enum outcome {
 
 /* The option --quiet, for a command that prints a report. With it, main() prints the report only if the
  * command fails, and progress and notes are suppressed. */
-#define COMMAND_QUIET                                                                                        \
-    {                                                                                                        \
-        "quiet", .help = "print nothing unless it fails (for cron)"                                          \
-    }
+#define COMMAND_QUIET {"quiet", .help = "print nothing unless it fails (for cron)"}
 
 #define COMMAND_KEY                                                                                          \
-    {                                                                                                        \
-        "idempotency-key", ARGS_TEXT, "KEY",                                                                 \
-            .help = "execute only once, however often this KEY is used within an hour"                       \
-    }
+    {"idempotency-key", ARGS_TEXT, "KEY",                                                                    \
+     .help = "execute only once, however often this KEY is used within an hour"}
 
 #define COMMAND_OPTIONS(table) .options = (table), .option_count = sizeof(table) / sizeof(table)[0]
 

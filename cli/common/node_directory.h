@@ -8,11 +8,9 @@
 
 /* The option --key-file, which a command needs if it calls node_directory_open(). */
 #define NODE_KEY_OPTION                                                                                      \
-    {                                                                                                        \
-        "key-file", ARGS_TEXTS, "FILE",                                                                      \
-            .help = "master key of the node's files (default: QUORATE_KEY_FILE, QUORATE_KEY or "             \
-                    "QUORATE_KEY_COMMAND)"                                                                   \
-    }
+    {"key-file", ARGS_TEXTS, "FILE",                                                                         \
+     .help = "master key of the node's files (default: QUORATE_KEY_FILE, QUORATE_KEY or "                    \
+             "QUORATE_KEY_COMMAND)"}
 
 /* Opens DIR. Use the env and the VFS of RET_DIR for all its files, then call crypt_dir_close(). Of several
  * --key-file options, the first with a matching key is used. Errors: as master_key_read(),

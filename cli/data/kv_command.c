@@ -113,9 +113,7 @@ static int get(const struct args *a, struct client *client, struct error *e)
 #define CONDITIONS                                                                                           \
     {"if-version", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "only if the key has this version"},                \
         {"if-absent", .help = "only if the key does not exist"},                                             \
-    {                                                                                                        \
-        "if-exists", .help = "only if the key exists"                                                        \
-    }
+        {"if-exists", .help = "only if the key exists"}
 
 #define VALUE_OPTIONS                                                                                        \
     COMMAND_QUIET, {"file", ARGS_TEXT, "FILE", .help = "read the value from this file"},                     \

@@ -131,9 +131,7 @@ static int change(const struct args *a, struct client *client, struct client_req
 #define CONDITION_OPTIONS                                                                                    \
     {"if-etag", ARGS_TEXT, "ETAG",                                                                           \
      .help = "only if it still has this etag, as procedure show --json prints it"},                          \
-    {                                                                                                        \
-        "if-exists", .help = "only if there is such a procedure"                                             \
-    }
+        {"if-exists", .help = "only if there is such a procedure"}
 
 static const struct args_option delete_options[] = {CONDITION_OPTIONS};
 

@@ -26,16 +26,16 @@
 
 #define DIR_OPTIONS                                                                                          \
     {"dir", ARGS_TEXT, "DIR", .help = "directory of the cluster"},                                           \
-    {                                                                                                        \
-        "database", ARGS_TEXT, "NAME", .help = "this database in DIR, which is a cluster of its own"         \
-    }
+        {"database", ARGS_TEXT, "NAME", .help = "this database in DIR, which is a cluster of its own"}
 
 #define RESTART_OPTIONS                                                                                      \
-    DIR_OPTIONS,                                                                                             \
-    {                                                                                                        \
-        "timeout", ARGS_TIME, "TIME", "30s", 1, 86400000,                                                    \
-            "give up if the nodes need longer; the default counts only time in which none catches up"        \
-    }
+    DIR_OPTIONS, {"timeout",                                                                                 \
+                  ARGS_TIME,                                                                                 \
+                  "TIME",                                                                                    \
+                  "30s",                                                                                     \
+                  1,                                                                                         \
+                  86400000,                                                                                  \
+                  "give up if the nodes need longer; the default counts only time in which none catches up"}
 
 static const struct args_option dir_options[] = {DIR_OPTIONS};
 static const struct args_option restart_options[] = {RESTART_OPTIONS};
@@ -813,12 +813,14 @@ static int restart(const struct args *a, struct local_cluster *c, const struct l
 enum { TARGET_MAX = 96, ASK_MS = 10000 };
 
 #define MEMBER_OPTIONS                                                                                       \
-    DIR_OPTIONS,                                                                                             \
-    {                                                                                                        \
-        "wait", ARGS_TIME, "TIME", "5m", 1, INT64_C(7) * 86400000,                                           \
-            "give up if the change takes longer; the default does not count time in which a node is "        \
-            "catching up"                                                                                    \
-    }
+    DIR_OPTIONS, {"wait",                                                                                    \
+                  ARGS_TIME,                                                                                 \
+                  "TIME",                                                                                    \
+                  "5m",                                                                                      \
+                  1,                                                                                         \
+                  INT64_C(7) * 86400000,                                                                     \
+                  "give up if the change takes longer; the default does not count time in which a node is "  \
+                  "catching up"}
 
 static const struct args_option add_options[] = {
     MEMBER_OPTIONS,

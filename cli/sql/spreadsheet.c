@@ -38,7 +38,7 @@ bool spreadsheet_converts(const char *text, size_t n)
     if (is_one_of(text, n, "true false wahr falsch #n/a #name? #null! #num! #ref! #value! #div/0! ", n + 1)) {
         return true;
     }
-    for (size_t i = 0, letters; i<n; i += letters> 0 ? letters : 1) {
+    for (size_t i = 0, letters; i < n; i += letters > 0 ? letters : 1) {
         unsigned char c = (unsigned char)text[i];
 
         for (letters = 0;

@@ -162,7 +162,7 @@ void pages_free(struct pages *p)
 static bool is_other_history(const struct pages_state *old, const struct pages_state *new, int64_t base)
 {
     return new->version <= old->version || (base != 0 && base != old->tag) ||
-           (base == 0 && new->cookie == old->cookie &&new->cookie_tag != old->cookie_tag);
+           (base == 0 && new->cookie == old->cookie && new->cookie_tag != old->cookie_tag);
 }
 
 /* Checks that the file's size and version are not negative and cannot overflow later. They come from the

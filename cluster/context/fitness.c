@@ -71,8 +71,8 @@ unsigned fitness_of(const struct fitness *f, uint64_t id)
 
 void fitness_up(struct fitness *f, uint64_t id)
 {
-    uint8_t body[TABLE_AT + MEMBER_MEMORY_TABLE_MAX + PREFERENCE_BYTES] = {
-        (uint8_t)f->own.reasons, [LAGS_AT] = f->own.lags};
+    uint8_t body[TABLE_AT + MEMBER_MEMORY_TABLE_MAX + PREFERENCE_BYTES] = {(uint8_t)f->own.reasons,
+                                                                           [LAGS_AT] = f->own.lags};
 
     put_le32(body + 1, f->own.disk_wait_ms);
     put_le64(body + MEMORY_AT, f->context->config->memory_bytes);

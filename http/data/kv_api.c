@@ -462,8 +462,8 @@ static void put_call(struct exchange *x, const struct kv_path *path, enum kv_con
     static const char *const calls[] = {[HTTP_METHOD_PUT] = "CALL kv.put",
                                         [HTTP_METHOD_PATCH] = "CALL kv.patch",
                                         [HTTP_METHOD_POST] = "CALL kv.add"};
-    static const char *const touching_calls[] = {
-        [HTTP_METHOD_PATCH] = "CALL kv.touch", [HTTP_METHOD_POST] = "CALL kv.get_and_touch"};
+    static const char *const touching_calls[] = {[HTTP_METHOD_PATCH] = "CALL kv.touch",
+                                                 [HTTP_METHOD_POST] = "CALL kv.get_and_touch"};
     bool touches = ((struct kv_exchange *)x)->touches;
     enum http_method method = http_method(x->http);
     const char *call = touches ? touching_calls[method] : calls[method], *ttl = http_param(x->http, "ttl");

@@ -14,10 +14,8 @@ struct field {
 };
 
 #define FIELD(member)                                                                                        \
-    {                                                                                                        \
-        offsetof(struct raft_message, member), sizeof(((struct raft_message *)0)->member),                   \
-            __builtin_types_compatible_p(typeof(((struct raft_message *)0)->member), bool)                   \
-    }
+    {offsetof(struct raft_message, member), sizeof(((struct raft_message *)0)->member),                      \
+     __builtin_types_compatible_p(typeof(((struct raft_message *)0)->member), bool)}
 
 /* The fields of each type, for both directions. */
 static const struct field schemas[][FIELDS_MAX + 1] = {

@@ -51,9 +51,9 @@ static bool hide_tables(const struct run *run, const char **at, const char *end,
                         const struct command_sql *given, struct buf *changed)
 {
     bool of_store = run->called != NULL && run->called->tables[0][0] != '\0';
-    void (*put_stores)(struct buf * sql) = sql_can(run->s, ABILITY_PROTECTED_FILES)
-                                               ? store_tables_put_select
-                                               : store_tables_put_select_without_files;
+    void (*put_stores)(struct buf *sql) = sql_can(run->s, ABILITY_PROTECTED_FILES)
+                                              ? store_tables_put_select
+                                              : store_tables_put_select_without_files;
     const struct own_tables_hidden hidden = {
         .expired_keys = kv_may_expire(run->s->db),
         .extends_with = sql_can(run->s, ABILITY_WIDER_GUARDS),

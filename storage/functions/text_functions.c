@@ -196,7 +196,7 @@ struct trimmed {
     size_t length[LENGTHS_MAX];
     struct slot {
         uint32_t at, bytes; /* as above; 0: free */
-    } * slots;
+    } *slots;
     size_t mask;
 };
 

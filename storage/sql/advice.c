@@ -5,7 +5,7 @@
 #include "storage/command/abilities.h"
 #include "storage/statement/definition.h"
 
-#define NEEDS(minor) 3000000 + (minor)*1000, "this needs SQLite 3." #minor " or later on the nodes"
+#define NEEDS(minor) 3000000 + (minor) * 1000, "this needs SQLite 3." #minor " or later on the nodes"
 
 static const struct {
     const char *message; /* a pattern of LIKE */

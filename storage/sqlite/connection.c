@@ -92,9 +92,9 @@ static int configure(sqlite3 *db, const struct connection_place *place, enum con
 
 uint64_t connection_cache_bytes(const struct connection_place *place, enum connection_use use)
 {
-    static const unsigned divisors[] = {
-        [CONNECTION_WRITE] = 1, [CONNECTION_READ] = 4,  [CONNECTION_PRIVATE] = 4,
-        [CONNECTION_ASIDE] = 1, [CONNECTION_PAGES] = 4, [CONNECTION_CHECKPOINT] = 16};
+    static const unsigned divisors[] = {[CONNECTION_WRITE] = 1,   [CONNECTION_READ] = 4,
+                                        [CONNECTION_PRIVATE] = 4, [CONNECTION_ASIDE] = 1,
+                                        [CONNECTION_PAGES] = 4,   [CONNECTION_CHECKPOINT] = 16};
 
     return (place->cache_bytes > 0 ? place->cache_bytes : CACHE_KIB * UINT64_C(1024)) / divisors[use];
 }

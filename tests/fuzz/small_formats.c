@@ -118,7 +118,7 @@ static void check_symbols(struct buf *in, struct buf *out)
 
 static void run(const uint8_t *p, size_t n)
 {
-    static void (*const checks[])(struct buf * in, struct buf * out) = {
+    static void (*const checks[])(struct buf *in, struct buf *out) = {
         [REQUEST] = check_request, [ANSWER] = check_answer, [RESULT] = check_result,
         [CLUSTER] = check_cluster, [NAMES] = check_names,   [SYMBOLS] = check_symbols};
 

@@ -19,7 +19,7 @@ static struct arguments {
     struct quorate_queue *queue;
     struct quorate_blob *blob;
     struct quorate_follower *follower;
-} * arg;
+} *arg;
 
 static sem_t paused, stopped;
 
