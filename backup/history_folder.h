@@ -3,7 +3,6 @@
 #ifndef QUORATE_BACKUP_HISTORY_FOLDER_H
 #define QUORATE_BACKUP_HISTORY_FOLDER_H
 
-#include <stdbool.h>
 #include <string.h>
 
 enum { HISTORY_FOLDER_DIGITS = 8 };

@@ -1,6 +1,5 @@
 #include "base/blanks.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 /* The last five are the no-break, figure, zero width, narrow no-break and ideographic space. */

@@ -7,7 +7,6 @@
 #define QUORATE_BASE_BUF_H
 
 #include <endian.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

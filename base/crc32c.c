@@ -1,6 +1,5 @@
 #include "base/crc32c.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 static const uint32_t POLYNOMIAL_REVERSED = 0x82f63b78;

@@ -8,7 +8,6 @@
 #ifndef QUORATE_BASE_ENV_H
 #define QUORATE_BASE_ENV_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef QUORATE_BASE_ERROR_H
 #define QUORATE_BASE_ERROR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum error_code {

@@ -2,7 +2,6 @@
 #ifndef QUORATE_BASE_LIST_H
 #define QUORATE_BASE_LIST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/object.h"

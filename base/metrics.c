@@ -1,7 +1,6 @@
 #include "base/metrics.h"
 
 #include <inttypes.h>
-#include <stdbool.h>
 #include <string.h>
 
 /* The upper bounds of the buckets. */

@@ -7,7 +7,7 @@
 #include <stddef.h>
 
 /* A parameter that a callback has, and does not need. */
-#define UNUSED __attribute__((unused))
+#define UNUSED [[maybe_unused]]
 
 /* First member of the struct. Set to the struct's own magic at init, to 0 at close. */
 #define OBJECT_MAGIC unsigned magic

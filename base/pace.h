@@ -4,7 +4,6 @@
 #ifndef QUORATE_BASE_PACE_H
 #define QUORATE_BASE_PACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct pace {

@@ -5,7 +5,7 @@
 
 size_t stack_left(void)
 {
-    static _Thread_local uintptr_t low, high;
+    static thread_local uintptr_t low, high;
     uintptr_t here = (uintptr_t)__builtin_frame_address(0);
     pthread_attr_t attributes;
     void *stack = NULL;

@@ -1,3 +1,3 @@
 #include "base/thread_memory.h"
 
-_Thread_local struct thread_memory thread_memory;
+thread_local struct thread_memory thread_memory;

@@ -12,7 +12,7 @@ struct thread_memory {
     int64_t peak;  /* the highest BYTES since a caller has set this field */
 };
 
-extern _Thread_local struct thread_memory thread_memory __attribute__((visibility("hidden")));
+extern thread_local struct thread_memory thread_memory __attribute__((visibility("hidden")));
 
 static inline void thread_memory_add(int64_t bytes)
 {

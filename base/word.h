@@ -2,7 +2,6 @@
 #ifndef QUORATE_BASE_WORD_H
 #define QUORATE_BASE_WORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

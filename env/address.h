@@ -8,7 +8,6 @@
 #ifndef QUORATE_ENV_ADDRESS_H
 #define QUORATE_ENV_ADDRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 

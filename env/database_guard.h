@@ -22,7 +22,6 @@
 
 #include <limits.h>
 #include <pthread.h>
-#include <stdbool.h>
 
 #include "base/list.h"
 

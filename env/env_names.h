@@ -7,7 +7,6 @@
 #ifndef QUORATE_ENV_ENV_NAMES_H
 #define QUORATE_ENV_ENV_NAMES_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 #include <uv.h>
 

@@ -23,7 +23,6 @@
 #ifndef QUORATE_ENV_ENV_NET_H
 #define QUORATE_ENV_ENV_NET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

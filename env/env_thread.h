@@ -18,7 +18,6 @@
 #define QUORATE_ENV_ENV_THREAD_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <uv.h>
 

@@ -7,7 +7,6 @@
 #define QUORATE_ENV_HELD_FILES_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <sys/stat.h>
 
 #include "base/list.h"

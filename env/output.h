@@ -2,7 +2,6 @@
 #ifndef QUORATE_ENV_OUTPUT_H
 #define QUORATE_ENV_OUTPUT_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 /* Calls fflush(), and remembers a failure for output_finish(). */

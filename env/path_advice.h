@@ -4,8 +4,6 @@
 #ifndef QUORATE_ENV_PATH_ADVICE_H
 #define QUORATE_ENV_PATH_ADVICE_H
 
-#include <stdbool.h>
-
 #include "base/error.h"
 
 /* True if the systemd unit hides PATH, by ProtectHome or PrivateTmp. */

@@ -5,8 +5,6 @@
 #ifndef QUORATE_ENV_SYSTEM_CAS_H
 #define QUORATE_ENV_SYSTEM_CAS_H
 
-#include <stdbool.h>
-
 /* Where the CA certificates are. The paths are static, or borrowed from the environment. */
 struct system_cas {
     const char *file;      /* the PEM file of CA certificates, or NULL */

@@ -13,7 +13,6 @@
 #ifndef QUORATE_ENV_TLS_H
 #define QUORATE_ENV_TLS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef QUORATE_ENV_TLS_CERTIFICATE_H
 #define QUORATE_ENV_TLS_CERTIFICATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"

@@ -276,7 +276,7 @@ int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct
 
 /* Exponential backoff: after a read was too slow to run on the calling thread, the next 1, 3, 7, ... reads go
  * straight to a reader thread. SKIPPED is that number, and SKIPS counts down from it. */
-static _Thread_local unsigned skipped, skips;
+static thread_local unsigned skipped, skips;
 
 static bool may_read_on_caller_thread(const struct quorate *node, const struct buf *command)
 {

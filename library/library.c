@@ -17,7 +17,7 @@
 #include "stores/call_sql.h"
 #include "stores/json_tree.h"
 
-#define SAME_CODE(a, b) _Static_assert((int)(a) == (int)(b), "the public codes are the internal ones")
+#define SAME_CODE(a, b) static_assert((int)(a) == (int)(b), "the public codes are the internal ones")
 SAME_CODE(QUORATE_INVALID, Q_INVALID);
 SAME_CODE(QUORATE_TOO_BIG, Q_TOO_BIG);
 SAME_CODE(QUORATE_NO_SPACE, Q_NO_SPACE);
@@ -42,8 +42,8 @@ SAME_CODE(QUORATE_MEMBER_PROMOTE, REPLICA_PROMOTE);
 SAME_CODE(QUORATE_MEMBER_DEMOTE, REPLICA_DEMOTE);
 SAME_CODE(QUORATE_MEMBER_MOVE, REPLICA_MOVE);
 SAME_CODE(QUORATE_MEMBER_REPLACE, REPLICA_REPLACE);
-_Static_assert(sizeof((struct quorate_error *)0)->text == ERROR_TEXT_MAX,
-               "the public text is the internal one");
+static_assert(sizeof((struct quorate_error *)0)->text == ERROR_TEXT_MAX,
+              "the public text is the internal one");
 
 struct quorate *library_hold_node(struct quorate *node)
 {

@@ -61,7 +61,7 @@ struct queued_call {
 };
 
 /* The queue whose completion callback is running on this thread, or NULL. */
-static _Thread_local const struct quorate_queue *calling;
+static thread_local const struct quorate_queue *calling;
 
 /* Fails if a child of fork() uses its parent's queue. The child lacks the node's threads, may have inherited
  * the queue's lock in a locked state, and shares the queue's eventfd with its parent. */

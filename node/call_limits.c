@@ -1,6 +1,6 @@
 #include "node/call_limits.h"
 
-static _Thread_local struct call_limits limits;
+static thread_local struct call_limits limits;
 
 struct call_limits *call_limits(void)
 {

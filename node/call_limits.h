@@ -3,7 +3,6 @@
 #ifndef QUORATE_NODE_CALL_LIMITS_H
 #define QUORATE_NODE_CALL_LIMITS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
 

@@ -5,7 +5,6 @@
 #ifndef QUORATE_NODE_DIRECTORY_WATCH_H
 #define QUORATE_NODE_DIRECTORY_WATCH_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 /* The owner provides the memory and sets the first part; the rest starts zeroed. */

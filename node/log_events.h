@@ -3,7 +3,6 @@
 #ifndef QUORATE_NODE_LOG_EVENTS_H
 #define QUORATE_NODE_LOG_EVENTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* How the log lines of an event are rate-limited. Of the lines that count as repeats of each other, only one

@@ -12,7 +12,6 @@
 #ifndef QUORATE_NODE_LOG_LINES_H
 #define QUORATE_NODE_LOG_LINES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/error.h"

@@ -9,7 +9,6 @@
 #define QUORATE_NODE_OUTPUT_PATH_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 #include "base/error.h"
 

@@ -1,6 +1,5 @@
 #include "node/public_error.h"
 
-#include <assert.h>
 #include <string.h>
 
 #include "base/buf.h"

@@ -169,7 +169,7 @@ static int request(struct exchange *x, const char *method, const char *path, con
 {
     char url[2 * AWS_ROLE_URL_MAX], line[TOKEN_MAX + 64];
     struct curl_slist headers = {.data = line};
-    __typeof__(x->curl->easy_setopt) set = x->curl->easy_setopt;
+    typeof(x->curl->easy_setopt) set = x->curl->easy_setopt;
     CURLcode code;
     long status = 0;
 

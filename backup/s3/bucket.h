@@ -8,8 +8,6 @@
 #ifndef QUORATE_BACKUP_S3_BUCKET_H
 #define QUORATE_BACKUP_S3_BUCKET_H
 
-#include <stdbool.h>
-
 #include "backup/s3/credentials.h"
 
 enum { BUCKET_NAME_MAX = 256, BUCKET_HOST_MAX = 400, BUCKET_BASE_MAX = 512, BUCKET_PREFIX_MAX = 700 };

@@ -1,9 +1,7 @@
 #include "backup/s3/libcurl.h"
 
-#include <assert.h>
 #include <dlfcn.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 #include <strings.h>
@@ -74,7 +72,7 @@ static size_t on_answer_bytes(const char *p, size_t size, size_t n, void *ctx)
 void libcurl_set_up(const struct libcurl *curl, CURL *easy, const char *ca_file, bool uses_proxy,
                     struct buf *answer)
 {
-    __typeof__(curl->easy_setopt) set = curl->easy_setopt;
+    typeof(curl->easy_setopt) set = curl->easy_setopt;
     struct system_cas cas;
 
     set(easy, CURLOPT_NOSIGNAL, 1L);

@@ -12,23 +12,23 @@
 #include "base/buf.h"
 
 struct libcurl {
-    __typeof__(curl_global_init) *global_init;
-    __typeof__(curl_easy_init) *easy_init;
-    __typeof__(curl_easy_setopt) *easy_setopt;
-    __typeof__(curl_easy_perform) *easy_perform;
-    __typeof__(curl_easy_getinfo) *easy_getinfo;
-    __typeof__(curl_easy_strerror) *easy_strerror;
-    __typeof__(curl_easy_cleanup) *easy_cleanup;
-    __typeof__(curl_slist_append) *slist_append;
-    __typeof__(curl_slist_free_all) *slist_free_all;
-    __typeof__(curl_multi_init) *multi_init;
-    __typeof__(curl_multi_setopt) *multi_setopt;
-    __typeof__(curl_multi_add_handle) *multi_add_handle;
-    __typeof__(curl_multi_remove_handle) *multi_remove_handle;
-    __typeof__(curl_multi_perform) *multi_perform;
-    __typeof__(curl_multi_poll) *multi_poll;
-    __typeof__(curl_multi_info_read) *multi_info_read;
-    __typeof__(curl_multi_cleanup) *multi_cleanup;
+    typeof(curl_global_init) *global_init;
+    typeof(curl_easy_init) *easy_init;
+    typeof(curl_easy_setopt) *easy_setopt;
+    typeof(curl_easy_perform) *easy_perform;
+    typeof(curl_easy_getinfo) *easy_getinfo;
+    typeof(curl_easy_strerror) *easy_strerror;
+    typeof(curl_easy_cleanup) *easy_cleanup;
+    typeof(curl_slist_append) *slist_append;
+    typeof(curl_slist_free_all) *slist_free_all;
+    typeof(curl_multi_init) *multi_init;
+    typeof(curl_multi_setopt) *multi_setopt;
+    typeof(curl_multi_add_handle) *multi_add_handle;
+    typeof(curl_multi_remove_handle) *multi_remove_handle;
+    typeof(curl_multi_perform) *multi_perform;
+    typeof(curl_multi_poll) *multi_poll;
+    typeof(curl_multi_info_read) *multi_info_read;
+    typeof(curl_multi_cleanup) *multi_cleanup;
 };
 
 /* Returns a static table, or NULL with Q_IO if the library is not installed or is too old. A later call tries

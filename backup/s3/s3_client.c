@@ -176,7 +176,7 @@ static int set_target(struct s3_client *c, struct s3_request *r, struct error *e
 
 static void set_options(struct s3_client *c, struct s3_request *r)
 {
-    __typeof__(c->curl->easy_setopt) set = c->curl->easy_setopt;
+    typeof(c->curl->easy_setopt) set = c->curl->easy_setopt;
     CURL *easy = r->attempt->easy;
     long timeout_s = c->credentials.timeout_s;
 

@@ -4,7 +4,6 @@
 #define QUORATE_CLI_BACKUP_FULL_TEXT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* The columns of a row of sqlite_schema, which is a JSON array. */
 enum object_column { OBJECT_TYPE, OBJECT_NAME, OBJECT_TABLE, OBJECT_SQL };

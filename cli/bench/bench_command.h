@@ -3,8 +3,6 @@
 #ifndef QUORATE_CLI_BENCH_BENCH_COMMAND_H
 #define QUORATE_CLI_BENCH_BENCH_COMMAND_H
 
-#include <stdbool.h>
-
 #include "cli/bench/latencies.h"
 #include "cli/net/endpoints.h"
 

@@ -11,7 +11,6 @@
 #ifndef QUORATE_CLI_COMMON_ARGS_H
 #define QUORATE_CLI_COMMON_ARGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

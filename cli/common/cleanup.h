@@ -3,8 +3,6 @@
 #ifndef QUORATE_CLI_COMMON_CLEANUP_H
 #define QUORATE_CLI_COMMON_CLEANUP_H
 
-#include <stdbool.h>
-
 #include "base/error.h"
 
 /* Block and unblock the terminating signals. Hold them from before making PATH until after cleanup_begin():

@@ -3,7 +3,6 @@
 #ifndef QUORATE_CLI_COMMON_MEMORY_H
 #define QUORATE_CLI_COMMON_MEMORY_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,6 +1,5 @@
 #include "cli/common/progress.h"
 
-#include <assert.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>

@@ -2,7 +2,6 @@
 #ifndef QUORATE_CLI_COMMON_PROGRESS_H
 #define QUORATE_CLI_COMMON_PROGRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

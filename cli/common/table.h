@@ -6,7 +6,6 @@
 #ifndef QUORATE_CLI_COMMON_TABLE_H
 #define QUORATE_CLI_COMMON_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

@@ -3,7 +3,6 @@
 #ifndef QUORATE_CLI_IMPORT_BSON_FILE_H
 #define QUORATE_CLI_IMPORT_BSON_FILE_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "base/error.h"

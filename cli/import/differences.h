@@ -5,7 +5,6 @@
 #define QUORATE_CLI_IMPORT_DIFFERENCES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "base/error.h"

@@ -3,7 +3,6 @@
 #ifndef QUORATE_CLI_IMPORT_DIGEST_SET_H
 #define QUORATE_CLI_IMPORT_DIGEST_SET_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "base/error.h"

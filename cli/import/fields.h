@@ -6,8 +6,6 @@
 #ifndef QUORATE_CLI_IMPORT_FIELDS_H
 #define QUORATE_CLI_IMPORT_FIELDS_H
 
-#include <stdbool.h>
-
 #include "cli/records/records.h"
 
 /* The maximum number of columns of an imported table. It leaves room for the rowid in an INSERT. */

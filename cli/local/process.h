@@ -6,7 +6,6 @@
 #ifndef QUORATE_CLI_LOCAL_PROCESS_H
 #define QUORATE_CLI_LOCAL_PROCESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

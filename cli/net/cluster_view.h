@@ -3,7 +3,6 @@
 #ifndef QUORATE_CLI_NET_CLUSTER_VIEW_H
 #define QUORATE_CLI_NET_CLUSTER_VIEW_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,8 +3,6 @@
 #ifndef QUORATE_CLI_NET_ENDPOINTS_H
 #define QUORATE_CLI_NET_ENDPOINTS_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 
 enum { ENDPOINTS_MAX = 32, ENDPOINT_MAX = 300 };

@@ -3,7 +3,6 @@
 #ifndef QUORATE_CLI_NET_NODE_WORDS_H
 #define QUORATE_CLI_NET_NODE_WORDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum node_words {

@@ -5,7 +5,6 @@
 #ifndef QUORATE_CLI_NET_REPLY_H
 #define QUORATE_CLI_NET_REPLY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -18,7 +18,7 @@ enum { FILE_MAX = 4 * 1024 * 1024 };
  * arguments or the environment. */
 static const char *ca_file, *cert_file, *key_file;
 static struct tls_context *context; /* the TLS context of the whole process */
-static _Thread_local char failure[CURL_ERROR_SIZE];
+static thread_local char failure[CURL_ERROR_SIZE];
 
 static int make_context(struct error *e)
 {

@@ -8,8 +8,6 @@
 #ifndef QUORATE_CLI_NET_TRUST_H
 #define QUORATE_CLI_NET_TRUST_H
 
-#include <stdbool.h>
-
 #include "cli/common/args.h"
 
 struct tls_context;

@@ -11,7 +11,6 @@
 #ifndef QUORATE_CLI_RECORDS_CSV_H
 #define QUORATE_CLI_RECORDS_CSV_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -4,7 +4,6 @@
 #ifndef QUORATE_CLI_RECORDS_ENCODINGS_H
 #define QUORATE_CLI_RECORDS_ENCODINGS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { ENCODINGS_ADVICE_MAX = 260 };

@@ -16,7 +16,6 @@
 #define QUORATE_CLI_RECORDS_INSERT_H
 
 #include <stdarg.h>
-#include <stdbool.h>
 
 #include "base/buf.h"
 

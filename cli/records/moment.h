@@ -6,7 +6,6 @@
 #define QUORATE_CLI_RECORDS_MOMENT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum moment_kind { MOMENT_NONE, MOMENT_NUMBER, MOMENT_TIME };

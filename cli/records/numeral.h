@@ -6,7 +6,6 @@
 #ifndef QUORATE_CLI_RECORDS_NUMERAL_H
 #define QUORATE_CLI_RECORDS_NUMERAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef QUORATE_CLI_RECORDS_RECORDS_H
 #define QUORATE_CLI_RECORDS_RECORDS_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <sys/types.h>
 

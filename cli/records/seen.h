@@ -3,7 +3,6 @@
 #ifndef QUORATE_CLI_RECORDS_SEEN_H
 #define QUORATE_CLI_RECORDS_SEEN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

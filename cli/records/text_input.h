@@ -3,7 +3,6 @@
 #ifndef QUORATE_CLI_RECORDS_TEXT_INPUT_H
 #define QUORATE_CLI_RECORDS_TEXT_INPUT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

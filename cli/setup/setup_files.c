@@ -1,6 +1,5 @@
 #include "cli/setup/setup_files.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <limits.h>
 #include <sodium.h>

@@ -4,7 +4,6 @@
 #ifndef QUORATE_CLI_SETUP_SETUP_FILES_H
 #define QUORATE_CLI_SETUP_SETUP_FILES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -2,7 +2,6 @@
 #ifndef QUORATE_CLI_SQL_SPREADSHEET_H
 #define QUORATE_CLI_SQL_SPREADSHEET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* True if a spreadsheet in some locale may read TEXT as a number, amount, date, time, boolean or error. Such

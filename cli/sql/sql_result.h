@@ -3,7 +3,6 @@
 #define QUORATE_CLI_SQL_SQL_RESULT_H
 
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "base/buf.h"

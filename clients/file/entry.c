@@ -48,7 +48,7 @@ int sqlite3_extension_init(UNUSED sqlite3 *db, char **ret_error, const sqlite3_a
     return SQLITE_OK_LOAD_PERMANENTLY;
 }
 
-#define FIND(library, name) ((__typeof__(name) *)dlsym(library, #name))
+#define FIND(library, name) ((typeof(name) *)dlsym(library, #name))
 
 /* Puts the option that loads a script of `quorate run`, from the variable OURS, first in the variable
  * THEIRS, before the interpreter reads it. A parent may have replaced THEIRS, as npm scripts often do. Does

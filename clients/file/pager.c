@@ -1,6 +1,5 @@
 #include "clients/file/pager.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 enum { NEAR_BYTES = 4096, JOURNAL_MODES = 6 };

@@ -90,7 +90,7 @@ static struct pages *_Atomic idle;
 static atomic_flag has_written;
 static atomic_bool has_opened_link;
 /* The name that SQLite is opening, if it is a symbolic link. xOpen() gets only the link's target. */
-static _Thread_local char symbolic[LINK_PATH_MAX];
+static thread_local char symbolic[LINK_PATH_MAX];
 
 static struct connection *connection_of(sqlite3_file *f)
 {

@@ -1,7 +1,6 @@
 #include "cluster/context/api_address.h"
 
 #include <arpa/inet.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

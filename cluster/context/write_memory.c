@@ -1,7 +1,5 @@
 #include "cluster/context/write_memory.h"
 
-#include <assert.h>
-
 #include "cluster/context/fitness.h"
 
 /* The rest is for caches, responses, a trial beside the write, and one allocation beyond the limit. */

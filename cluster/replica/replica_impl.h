@@ -118,7 +118,7 @@ static inline struct replica *replica_of(void *ctx)
     LIST_EACH (&(r)->parts, part_link) {                                                                     \
         struct replica_part *part = CONTAINER_OF(part_link, struct replica_part, link);                      \
         if (part->type->event != NULL) {                                                                     \
-            part->type->event(part, ##__VA_ARGS__);                                                          \
+            part->type->event(part __VA_OPT__(, ) __VA_ARGS__);                                              \
         }                                                                                                    \
     }
 

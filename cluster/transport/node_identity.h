@@ -4,7 +4,6 @@
 #ifndef QUORATE_CLUSTER_TRANSPORT_NODE_IDENTITY_H
 #define QUORATE_CLUSTER_TRANSPORT_NODE_IDENTITY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef QUORATE_CLUSTER_TRANSPORT_SEND_QUEUE_H
 #define QUORATE_CLUSTER_TRANSPORT_SEND_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/kdf.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/mman.h>
 

@@ -3,7 +3,6 @@
 #ifndef QUORATE_HTTP_API_ETAG_H
 #define QUORATE_HTTP_API_ETAG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { ETAG_MAX = 72 };

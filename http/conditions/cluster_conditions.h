@@ -4,8 +4,6 @@
 #ifndef QUORATE_HTTP_CONDITIONS_CLUSTER_CONDITIONS_H
 #define QUORATE_HTTP_CONDITIONS_CLUSTER_CONDITIONS_H
 
-#include <stdbool.h>
-
 #include "http/conditions/conditions.h"
 
 /* Returns a new list with the conditions of each node and of the cluster, or NULL without memory. */

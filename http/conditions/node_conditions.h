@@ -2,8 +2,6 @@
 #ifndef QUORATE_HTTP_CONDITIONS_NODE_CONDITIONS_H
 #define QUORATE_HTTP_CONDITIONS_NODE_CONDITIONS_H
 
-#include <stdbool.h>
-
 #include "http/conditions/conditions.h"
 
 /* Appends the conditions of a node to LIST. OWN is the object "quorate" of its /status, or NULL. If that has

@@ -1,6 +1,5 @@
 #include "http/hrana/pipeline.h"
 
-#include <assert.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,5 @@
 #include "http/hrana/pipeline_json.h"
 
-#include <assert.h>
 #include <math.h>
 
 #include "base/base64.h"

@@ -6,7 +6,6 @@
 #ifndef QUORATE_HTTP_SERVER_FRAMING_H
 #define QUORATE_HTTP_SERVER_FRAMING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef QUORATE_HTTP_SERVER_MEMORY_H
 #define QUORATE_HTTP_SERVER_MEMORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/metrics.h"

@@ -7,7 +7,6 @@
 #ifndef QUORATE_HTTP_SERVER_PARSER_H
 #define QUORATE_HTTP_SERVER_PARSER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #ifndef QUORATE_HTTP_SQL_TIMESTAMP_H
 #define QUORATE_HTTP_SQL_TIMESTAMP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

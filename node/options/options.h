@@ -8,7 +8,6 @@
 #ifndef QUORATE_NODE_OPTIONS_OPTIONS_H
 #define QUORATE_NODE_OPTIONS_OPTIONS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -7,8 +7,6 @@
 #ifndef QUORATE_NODE_OPTIONS_SECRET_H
 #define QUORATE_NODE_OPTIONS_SECRET_H
 
-#include <stdbool.h>
-
 #include "cluster/transport/peers.h"
 
 enum { SECRET_ID_MAX = 9 };

@@ -3,7 +3,6 @@
 #ifndef QUORATE_PACKAGING_GENERATE_GENERATE_H
 #define QUORATE_PACKAGING_GENERATE_GENERATE_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "cli/common/args.h"

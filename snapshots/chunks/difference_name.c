@@ -1,6 +1,5 @@
 #include "snapshots/chunks/difference_name.h"
 
-#include <assert.h>
 #include <string.h>
 
 enum { PART_BYTES = 14, CHUNK_AT = 0, BASE_AT = PART_BYTES, TAG_AT = 2 * PART_BYTES };

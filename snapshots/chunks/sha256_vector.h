@@ -6,7 +6,6 @@
 #ifndef QUORATE_SNAPSHOTS_CHUNKS_SHA256_VECTOR_H
 #define QUORATE_SNAPSHOTS_CHUNKS_SHA256_VECTOR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,8 +4,6 @@
 #ifndef QUORATE_STORAGE_COMMAND_ABILITIES_H
 #define QUORATE_STORAGE_COMMAND_ABILITIES_H
 
-#include <stdbool.h>
-
 /* A release that changes what a command does to the database adds a value here and keeps the code for the
  * lower ones: nodes of both releases run together during an upgrade, and must stay identical. A leader uses
  * the highest version that all members know (cluster/context/command_version.h); once used, an older one

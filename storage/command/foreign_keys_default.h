@@ -3,8 +3,6 @@
 #ifndef QUORATE_STORAGE_COMMAND_FOREIGN_KEYS_DEFAULT_H
 #define QUORATE_STORAGE_COMMAND_FOREIGN_KEYS_DEFAULT_H
 
-#include <stdbool.h>
-
 #define FOREIGN_KEYS_DEFAULT_PRAGMA "cluster_foreign_keys"
 
 enum foreign_keys_default {

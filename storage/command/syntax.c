@@ -1,7 +1,6 @@
 #include "storage/command/syntax.h"
 
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/object.h"

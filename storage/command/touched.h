@@ -6,7 +6,6 @@
 #ifndef QUORATE_STORAGE_COMMAND_TOUCHED_H
 #define QUORATE_STORAGE_COMMAND_TOUCHED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { TOUCHED_SLOTS = 1024, TOUCHED_TABLES_MAX = 30 };

@@ -13,7 +13,6 @@
 #ifndef QUORATE_STORAGE_ENGINE_CHECKPOINT_H
 #define QUORATE_STORAGE_ENGINE_CHECKPOINT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "storage/sqlite/connection.h"

@@ -4,7 +4,6 @@
 #define QUORATE_STORAGE_EXECUTE_TIMED_WAIT_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
 

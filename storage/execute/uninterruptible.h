@@ -4,7 +4,6 @@
 #define QUORATE_STORAGE_EXECUTE_UNINTERRUPTIBLE_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 
 #include "storage/command/command.h"
 

@@ -6,7 +6,6 @@
 #include "base/object.h"
 #include "storage/functions/functions.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

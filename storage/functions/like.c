@@ -1,6 +1,5 @@
 #include "storage/functions/functions.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "storage/functions/builtin.h"

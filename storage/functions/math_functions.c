@@ -8,7 +8,6 @@
 #include "storage/functions/functions.h"
 
 #include <math.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/object.h"

@@ -3,7 +3,6 @@
  * most, and calls cannot be interrupted. */
 #include "storage/functions/functions.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <xxhash.h>

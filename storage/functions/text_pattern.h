@@ -3,7 +3,6 @@
 #ifndef QUORATE_STORAGE_FUNCTIONS_TEXT_PATTERN_H
 #define QUORATE_STORAGE_FUNCTIONS_TEXT_PATTERN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The special characters of a pattern; 0 for none. SQLite reads the first three bytes when it looks for an

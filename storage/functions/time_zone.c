@@ -5,7 +5,6 @@
 #include "storage/functions/functions.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <time.h>
 
 #include "base/object.h"
@@ -16,7 +15,7 @@
  * context, so the thread is all there is to tell them apart by. */
 enum zone { ZONE_OF_MACHINE, ZONE_UTC, ZONE_PROBE };
 
-static _Thread_local enum zone zone;
+static thread_local enum zone zone;
 
 enum { PROBE_SECONDS = 1234 };
 
@@ -27,7 +26,7 @@ static int local_time(const void *seconds, void *ret_tm)
 
     switch (zone) {
     case ZONE_OF_MACHINE: done = localtime_r(&t, ret_tm); break;
-    case ZONE_PROBE: t += PROBE_SECONDS; __attribute__((fallthrough));
+    case ZONE_PROBE: t += PROBE_SECONDS; [[fallthrough]];
     case ZONE_UTC: done = gmtime_r(&t, ret_tm); break;
     }
     return done == NULL;

@@ -1,6 +1,5 @@
 #include "storage/functions/zone_file.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

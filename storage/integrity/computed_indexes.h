@@ -6,7 +6,6 @@
 #define QUORATE_STORAGE_INTEGRITY_COMPUTED_INDEXES_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -14,8 +14,6 @@
 #ifndef QUORATE_STORAGE_INTEGRITY_DIGEST_LAYOUT_H
 #define QUORATE_STORAGE_INTEGRITY_DIGEST_LAYOUT_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 
 typedef unsigned __int128 digest_sum;

@@ -21,7 +21,6 @@
 #define QUORATE_STORAGE_INTEGRITY_DIGEST_TABLE_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 
 #include "storage/command/batch.h"
 #include "storage/integrity/digest_layout.h"

@@ -10,7 +10,6 @@
 #define QUORATE_STORAGE_INTEGRITY_FINDINGS_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 
 #include "base/error.h"
 

@@ -18,7 +18,6 @@
 #ifndef QUORATE_STORAGE_INTEGRITY_PAGE_CHECK_H
 #define QUORATE_STORAGE_INTEGRITY_PAGE_CHECK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "storage/command/store_types.h"

@@ -12,7 +12,6 @@
 #ifndef QUORATE_STORAGE_RW_SETS_RW_SET_H
 #define QUORATE_STORAGE_RW_SETS_RW_SET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

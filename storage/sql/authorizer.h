@@ -8,7 +8,6 @@
 #define QUORATE_STORAGE_SQL_AUTHORIZER_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 
 #include "base/error.h"
 #include "storage/command/foreign_keys_default.h"

@@ -13,8 +13,6 @@
 #ifndef QUORATE_STORAGE_SQL_BUILD_H
 #define QUORATE_STORAGE_SQL_BUILD_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 #include "storage/sqlite/dispatch.h"
 

@@ -1,6 +1,5 @@
 #include "storage/sql/expansion.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,6 @@
 #ifndef QUORATE_STORAGE_SQL_EXPRESSION_H
 #define QUORATE_STORAGE_SQL_EXPRESSION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct token;

@@ -4,7 +4,6 @@
 #define QUORATE_STORAGE_SQL_FUNCTION_LIST_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

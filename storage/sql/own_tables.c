@@ -10,7 +10,7 @@
 #define OTHERS       "substr(%s, 1, 8) <> '" AUTHORIZER_OWN_PREFIX "'"
 #define SHOWS_STORES "quorate\\_%"
 
-_Static_assert(sizeof AUTHORIZER_OWN_PREFIX - 1 == 8, "substr() above takes as many characters");
+static_assert(sizeof AUTHORIZER_OWN_PREFIX - 1 == 8, "substr() above takes as many characters");
 
 static const struct {
     const char *name, *columns, *table; /* TABLE is the column with the names of tables */

@@ -7,7 +7,6 @@
 #define QUORATE_STORAGE_SQL_SCHEMA_LIST_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

@@ -6,8 +6,6 @@
 #ifndef QUORATE_STORAGE_SQL_UNREPORTED_READS_H
 #define QUORATE_STORAGE_SQL_UNREPORTED_READS_H
 
-#include <stdbool.h>
-
 enum unreported_way {
     UNREPORTED_JOIN,   /* the columns that USING or NATURAL compares; a FULL JOIN also returns them */
     UNREPORTED_COPY,   /* INSERT INTO t SELECT * FROM table copies whole rows */

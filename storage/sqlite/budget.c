@@ -10,7 +10,7 @@ static_assert((BUDGET_STEPS & (BUDGET_STEPS - 1)) == 0, "divides 2^32");
 enum { WEIGHTLESS_BYTES = 16 * 1024 * 1024, BYTES_PER_INSTRUCTION = 8 };
 
 /* The budget of the step that runs on this thread. SQLite does not give an SQL function its statement. */
-static _Thread_local struct budget *stepping;
+static thread_local struct budget *stepping;
 
 /* Returns the stack distance from the step at FRAME to the progress handler. The stack grows downwards. */
 static size_t depth_below(const char *frame)

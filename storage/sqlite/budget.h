@@ -25,7 +25,6 @@
 #define QUORATE_STORAGE_SQLITE_BUDGET_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

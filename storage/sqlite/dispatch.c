@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <dlfcn.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -24,7 +23,7 @@ static struct dispatch_table loaded;
 static void *library;
 static struct error load_error;
 
-_Thread_local const struct dispatch_table *dispatch_table = &linked;
+thread_local const struct dispatch_table *dispatch_table = &linked;
 
 /* A program that exports its own SQLite comes first, as it does for a library that is linked with the
  * system's. The built-in functions are not exported. */

@@ -51,12 +51,12 @@
 /* clang-format on */
 
 struct dispatch_table {
-#define DISPATCH_MEMBER(name) __typeof__(name) *(name);
+#define DISPATCH_MEMBER(name) typeof(name) *(name);
     DISPATCH_FUNCTIONS(DISPATCH_MEMBER)
 #undef DISPATCH_MEMBER
 };
 
 /* Of the SQLite that this thread has selected. */
-extern _Thread_local const struct dispatch_table *dispatch_table __attribute__((visibility("hidden")));
+extern thread_local const struct dispatch_table *dispatch_table __attribute__((visibility("hidden")));
 
 #endif

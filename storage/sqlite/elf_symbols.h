@@ -4,8 +4,6 @@
 #ifndef QUORATE_STORAGE_SQLITE_ELF_SYMBOLS_H
 #define QUORATE_STORAGE_SQLITE_ELF_SYMBOLS_H
 
-#include <stdbool.h>
-
 /* Makes the symbols that the library in FD defines protected, as the linker's -Bsymbolic would. Returns false
  * if the file cannot be read or written. */
 bool elf_symbols_protect(int fd);

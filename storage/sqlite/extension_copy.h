@@ -8,8 +8,6 @@
 #ifndef QUORATE_STORAGE_SQLITE_EXTENSION_COPY_H
 #define QUORATE_STORAGE_SQLITE_EXTENSION_COPY_H
 
-#include <stdbool.h>
-
 /* Reports that this process is a host program, which may load extensions into an SQLite of its own. */
 void extension_copy_expect_host(void);
 /* True if the selected SQLite (dispatch.h) needs copies. */

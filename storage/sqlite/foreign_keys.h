@@ -4,7 +4,6 @@
 #define QUORATE_STORAGE_SQLITE_FOREIGN_KEYS_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 
 #include "base/buf.h"
 

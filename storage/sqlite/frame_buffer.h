@@ -8,7 +8,6 @@
 #ifndef QUORATE_STORAGE_SQLITE_FRAME_BUFFER_H
 #define QUORATE_STORAGE_SQLITE_FRAME_BUFFER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

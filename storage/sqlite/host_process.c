@@ -4,7 +4,6 @@
 #include <pthread.h>
 #include <sqlite3.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "storage/sqlite/dispatch.h"
@@ -18,7 +17,7 @@ static const int mutexes[] = {
 enum { MUTEXES = sizeof mutexes / sizeof mutexes[0] };
 
 static atomic_bool guards[SQLITES];
-static _Thread_local bool has_locked[SQLITES]; /* GUARDS may change during a fork() */
+static thread_local bool has_locked[SQLITES]; /* GUARDS may change during a fork() */
 
 /* The loaded SQLite comes first: with a mutex held, it may call the VFS of the linked one. */
 static void lock_all(void)

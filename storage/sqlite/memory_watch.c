@@ -28,11 +28,11 @@ static struct allocator {
 
 static _Atomic int64_t allowed; /* the sum of the limits of all watches */
 
-static _Thread_local int64_t ceiling = INT64_MAX; /* of thread_memory */
-static _Thread_local uint64_t refusals;
+static thread_local int64_t ceiling = INT64_MAX; /* of thread_memory */
+static thread_local uint64_t refusals;
 
 static _Atomic int64_t lent; /* to the reads of all threads */
-static _Thread_local struct read_memory *reading;
+static thread_local struct read_memory *reading;
 
 /* Raises the ceiling of a read by at least NEEDED, if all reads together stay within its limit. */
 static bool borrow(int64_t needed)
@@ -180,8 +180,8 @@ static int64_t read_resident(void)
 /* A watch asks every few instructions, so the answer is kept until the kernel's next tick. */
 static int64_t resident(void)
 {
-    static _Thread_local struct timespec read_at;
-    static _Thread_local int64_t bytes;
+    static thread_local struct timespec read_at;
+    static thread_local int64_t bytes;
     struct timespec now;
 
     clock_gettime(CLOCK_MONOTONIC_COARSE, &now);

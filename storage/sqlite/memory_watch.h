@@ -15,7 +15,6 @@
 #ifndef QUORATE_STORAGE_SQLITE_MEMORY_WATCH_H
 #define QUORATE_STORAGE_SQLITE_MEMORY_WATCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct memory_watch {

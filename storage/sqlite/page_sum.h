@@ -9,7 +9,6 @@
 #ifndef QUORATE_STORAGE_SQLITE_PAGE_SUM_H
 #define QUORATE_STORAGE_SQLITE_PAGE_SUM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #define QUORATE_STORAGE_SQLITE_PAGE_VFS_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/error.h"

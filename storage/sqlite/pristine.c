@@ -16,7 +16,7 @@ enum {
     DBCONFIG_COMMENTS = 1022,
 };
 
-static _Thread_local bool is_opening;
+static thread_local bool is_opening;
 
 static const struct {
     int option, value;

@@ -7,7 +7,6 @@
 #define QUORATE_STORAGE_SQLITE_PRISTINE_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 
 /* Returns the VFS of that name, or NULL. If NAME is NULL, it is SQLite's own VFS for files. */
 sqlite3_vfs *pristine_find_vfs(const char *name);

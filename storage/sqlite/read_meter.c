@@ -4,7 +4,7 @@
 #include <stdatomic.h>
 #include <stddef.h>
 
-static _Thread_local struct {
+static thread_local struct {
     void (*count)(void *ctx, uint64_t bytes);
     void *ctx;
 } meter;

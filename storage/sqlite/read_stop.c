@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stddef.h>
 
-static _Thread_local struct {
+static thread_local struct {
     bool (*ends)(void *ctx);
     void *ctx;
 } condition;

@@ -9,8 +9,6 @@
 #ifndef QUORATE_STORAGE_SQLITE_READ_STOP_H
 #define QUORATE_STORAGE_SQLITE_READ_STOP_H
 
-#include <stdbool.h>
-
 /* Until read_stop_end(), this thread's reads fail if ENDS returns true. Once it has, it must go on so. */
 void read_stop_begin(bool (*ends)(void *ctx), void *ctx);
 void read_stop_end(void);

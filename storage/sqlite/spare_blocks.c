@@ -3,7 +3,6 @@
 #include <pthread.h>
 #include <sqlite3.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { BLOCKS_MAX = 128 };

@@ -4,7 +4,6 @@
 #define QUORATE_STORAGE_SQLITE_SQL_ERROR_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 
 #include "base/error.h"
 

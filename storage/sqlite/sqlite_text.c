@@ -1,7 +1,6 @@
 #include "storage/sqlite/sqlite_text.h"
 
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <string.h>
 
 void sqlite_text_of_real(double real, char ret_text[SQLITE_TEXT_NUMBER_MAX])

@@ -3,7 +3,6 @@
 #define QUORATE_STORAGE_SQLITE_STATEMENT_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"

@@ -9,8 +9,6 @@
 #ifndef QUORATE_STORAGE_SQLITE_STOP_HANDLER_H
 #define QUORATE_STORAGE_SQLITE_STOP_HANDLER_H
 
-#include <stdbool.h>
-
 /* Once MUST_STOP has returned true, this thread's statements are cancelled until the next call. The progress
  * handler of their connection must cancel them, too. NULL removes the handler. */
 void stop_handler_set(bool (*must_stop)(void *ctx), void *ctx);

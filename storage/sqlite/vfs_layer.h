@@ -6,7 +6,6 @@
 #define QUORATE_STORAGE_SQLITE_VFS_LAYER_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

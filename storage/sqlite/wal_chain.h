@@ -12,7 +12,6 @@
 #define QUORATE_STORAGE_SQLITE_WAL_CHAIN_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "storage/sqlite/page_sum.h"

@@ -1,6 +1,5 @@
 #include "storage/sqlite/wal_locks.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The writer's lock and the checkpoint's are the first two (https://www.sqlite.org/walformat.html). SQLite

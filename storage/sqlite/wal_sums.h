@@ -11,7 +11,6 @@
 #define QUORATE_STORAGE_SQLITE_WAL_SUMS_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-static _Thread_local struct {
+static thread_local struct {
     bool is_on, is_exceeded;
     uint64_t max, written;
     bool (*ends)(void *ctx);

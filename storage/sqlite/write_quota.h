@@ -6,7 +6,6 @@
 #ifndef QUORATE_STORAGE_SQLITE_WRITE_QUOTA_H
 #define QUORATE_STORAGE_SQLITE_WRITE_QUOTA_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* SQLite's code for a refused write to a temporary file. It ends the whole transaction. After SQLITE_FULL,

@@ -1,7 +1,6 @@
 #include "storage/stores/named_texts.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

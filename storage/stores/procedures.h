@@ -19,7 +19,6 @@
 #define QUORATE_STORAGE_STORES_PROCEDURES_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 
 #include "storage/command/command.h"
 #include "storage/stores/call_statement.h"

@@ -4,7 +4,6 @@
 #ifndef QUORATE_TESTS_ALLOC_FAILING_H
 #define QUORATE_TESTS_ALLOC_FAILING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Once, before any library has allocated. */

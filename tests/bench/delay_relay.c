@@ -10,7 +10,6 @@
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -103,7 +102,7 @@ static int64_t deliver_due_packets(struct relay *r)
     return -1;
 }
 
-__attribute__((noreturn)) static void run_relay(int device, int64_t delay_ns)
+[[noreturn]] static void run_relay(int device, int64_t delay_ns)
 {
     struct relay r = {.device = device, .delay_ns = delay_ns, .held = STAILQ_HEAD_INITIALIZER(r.held)};
 

@@ -107,7 +107,7 @@ static const struct args_option options[] = {
     {"pids", ARGS_TEXT, "PIDS", "", 0, 0, "processes whose CPU time is counted, comma separated"},
 };
 
-static _Noreturn void die(const char *what, const char *why)
+[[noreturn]] static void die(const char *what, const char *why)
 {
     fprintf(stderr, "etcd_bench: %s: %s\n", what, why);
     exit(1);

@@ -31,6 +31,6 @@ extern const struct sql_client quorate_client, postgresql_client, dqlite_client;
 /* For the clients. ADDRESS: 127.0.0.1:PORT. */
 int sql_connect_socket(const char *address);
 void sql_send(int fd, const void *p, unsigned long n);
-__attribute__((noreturn, format(printf, 1, 2))) void sql_die(const char *format, ...);
+[[noreturn]] __attribute__((format(printf, 1, 2))) void sql_die(const char *format, ...);
 
 #endif

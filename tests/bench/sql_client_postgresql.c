@@ -1,7 +1,6 @@
 /* libpq, with prepared statements. */
 #include <inttypes.h>
 #include <libpq-fe.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 

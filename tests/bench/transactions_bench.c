@@ -7,7 +7,6 @@
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -265,7 +264,7 @@ static void measure(struct client *clients, unsigned count, unsigned seconds)
            (double)cpu_us / (commits + commits_beside + 1), conflicts, commits_beside / took);
 }
 
-__attribute__((noreturn)) static void usage(void)
+[[noreturn]] static void usage(void)
 {
     sql_die(
         "usage: transactions_bench SYSTEM ADDRESS      makes the tables\n"

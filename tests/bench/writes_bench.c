@@ -34,14 +34,14 @@ static const struct quorate_value parameter = {.type = QUORATE_TEXT, .bytes = va
 
 /* The functions of this build, or of another one. */
 struct library {
-    __typeof__(quorate_options_new) *options_new;
-    __typeof__(quorate_options_set) *options_set;
-    __typeof__(quorate_options_free) *options_free;
-    __typeof__(quorate_start) *start;
-    __typeof__(quorate_wait_ready) *wait_ready;
-    __typeof__(quorate_execute) *execute;
-    __typeof__(quorate_query) *query;
-    __typeof__(quorate_stop) *stop;
+    typeof(quorate_options_new) *options_new;
+    typeof(quorate_options_set) *options_set;
+    typeof(quorate_options_free) *options_free;
+    typeof(quorate_start) *start;
+    typeof(quorate_wait_ready) *wait_ready;
+    typeof(quorate_execute) *execute;
+    typeof(quorate_query) *query;
+    typeof(quorate_stop) *stop;
     struct quorate *node;
 };
 

@@ -8,7 +8,6 @@
 #ifndef QUORATE_TESTS_CHAOS_BANK_H
 #define QUORATE_TESTS_CHAOS_BANK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #ifndef QUORATE_TESTS_CHAOS_DEADLINE_H
 #define QUORATE_TESTS_CHAOS_DEADLINE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct deadline {

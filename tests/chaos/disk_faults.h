@@ -3,8 +3,6 @@
 #ifndef QUORATE_TESTS_CHAOS_DISK_FAULTS_H
 #define QUORATE_TESTS_CHAOS_DISK_FAULTS_H
 
-#include <stdbool.h>
-
 #include "base/error.h"
 #include "tests/chaos/fault_control.h"
 

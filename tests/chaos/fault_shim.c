@@ -10,7 +10,6 @@
 #include <limits.h>
 #include <signal.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,9 +28,9 @@ static struct fault_control *control;
 
 #define REAL(name)                                                                                           \
     ({                                                                                                       \
-        static __typeof__(&name) real_;                                                                      \
+        static typeof(&name) real_;                                                                          \
         if (real_ == NULL) {                                                                                 \
-            real_ = (__typeof__(&name))dlsym(RTLD_NEXT, #name);                                              \
+            real_ = (typeof(&name))dlsym(RTLD_NEXT, #name);                                                  \
         }                                                                                                    \
         real_;                                                                                               \
     })

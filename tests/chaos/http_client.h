@@ -8,7 +8,6 @@
 #define QUORATE_TESTS_CHAOS_HTTP_CLIENT_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

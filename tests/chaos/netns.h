@@ -6,7 +6,6 @@
 #ifndef QUORATE_TESTS_CHAOS_NETNS_H
 #define QUORATE_TESTS_CHAOS_NETNS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/error.h"

@@ -1,7 +1,6 @@
 #include "tests/chaos/packets.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdlib.h>
 
 static bool before(const struct packet *a, const struct packet *b)

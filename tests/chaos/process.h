@@ -7,7 +7,6 @@
 #ifndef QUORATE_TESTS_CHAOS_PROCESS_H
 #define QUORATE_TESTS_CHAOS_PROCESS_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "tests/chaos/deadline.h"

@@ -2,7 +2,6 @@
 #ifndef QUORATE_TESTS_CHAOS_STATUS_H
 #define QUORATE_TESTS_CHAOS_STATUS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/chaos/http_client.h"

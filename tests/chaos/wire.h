@@ -6,7 +6,6 @@
 #ifndef QUORATE_TESTS_CHAOS_WIRE_H
 #define QUORATE_TESTS_CHAOS_WIRE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

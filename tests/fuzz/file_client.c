@@ -21,8 +21,8 @@ struct handle {
 
 /* "STATUS HEADER\nBODY", where * stands for a page in base64. The next REPEATS requests get this answer.
  * Later ones, and those of the thread that renews leases, get a refusal. */
-static _Thread_local char *answer;
-static _Thread_local unsigned repeats;
+static thread_local char *answer;
+static thread_local unsigned repeats;
 
 static CURL *new_handle(void)
 {

@@ -4,7 +4,6 @@
 #ifndef QUORATE_TESTS_FUZZ_TARGET_H
 #define QUORATE_TESTS_FUZZ_TARGET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

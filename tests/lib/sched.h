@@ -7,7 +7,6 @@
 #ifndef QUORATE_TESTS_LIB_SCHED_H
 #define QUORATE_TESTS_LIB_SCHED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

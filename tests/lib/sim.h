@@ -21,7 +21,6 @@
 #ifndef QUORATE_TESTS_LIB_SIM_H
 #define QUORATE_TESTS_LIB_SIM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/disk_wait.h"

@@ -3,8 +3,6 @@
 #ifndef QUORATE_TESTS_LIB_SIM_CONN_H
 #define QUORATE_TESTS_LIB_SIM_CONN_H
 
-#include <stdbool.h>
-
 #include "base/env.h"
 
 struct sim_world;

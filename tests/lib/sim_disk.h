@@ -12,7 +12,6 @@
 #ifndef QUORATE_TESTS_LIB_SIM_DISK_H
 #define QUORATE_TESTS_LIB_SIM_DISK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,8 +4,6 @@
 #ifndef QUORATE_TESTS_LIB_SIM_FIBER_H
 #define QUORATE_TESTS_LIB_SIM_FIBER_H
 
-#include <stdbool.h>
-
 struct sim_fiber;
 
 /* RUN begins in the first sim_fiber_resume(). */

@@ -1,7 +1,6 @@
 #include "tests/lib/sim_file.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

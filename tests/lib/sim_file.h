@@ -10,7 +10,6 @@
 #ifndef QUORATE_TESTS_LIB_SIM_FILE_H
 #define QUORATE_TESTS_LIB_SIM_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

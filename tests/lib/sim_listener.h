@@ -2,8 +2,6 @@
 #ifndef QUORATE_TESTS_LIB_SIM_LISTENER_H
 #define QUORATE_TESTS_LIB_SIM_LISTENER_H
 
-#include <stdbool.h>
-
 #include "base/env.h"
 
 struct sim_world;

@@ -22,7 +22,6 @@
 #ifndef QUORATE_TESTS_LIB_SIM_NET_H
 #define QUORATE_TESTS_LIB_SIM_NET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

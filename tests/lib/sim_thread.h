@@ -4,7 +4,6 @@
 #ifndef QUORATE_TESTS_LIB_SIM_THREAD_H
 #define QUORATE_TESTS_LIB_SIM_THREAD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/env.h"

@@ -6,7 +6,6 @@
 #ifndef QUORATE_TESTS_LIB_SIM_TREE_H
 #define QUORATE_TESTS_LIB_SIM_TREE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

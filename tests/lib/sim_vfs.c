@@ -399,8 +399,7 @@ static void seed_sqlite(int seed)
     sqlite3_test_control(SQLITE_TESTCTRL_PRNG_SEED, seed, (sqlite3 *)NULL);
 #ifdef QUORATE_PINNED_SQLITE /* old entries run on the system's SQLite */
     void *library = dlopen("libsqlite3.so.0", RTLD_NOW | RTLD_NODELETE);
-    __typeof__(sqlite3_test_control) *control =
-        library != NULL ? dlsym(library, "sqlite3_test_control") : NULL;
+    typeof(sqlite3_test_control) *control = library != NULL ? dlsym(library, "sqlite3_test_control") : NULL;
 
     if (control != NULL) {
         control(SQLITE_TESTCTRL_PRNG_SEED, seed, (sqlite3 *)NULL);

@@ -5,7 +5,6 @@
 #define QUORATE_TESTS_LIB_SIM_VFS_LOCK_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/list.h"

@@ -11,7 +11,7 @@ enum { ARGUMENTS_MAX = 6 };
 
 __attribute__((visibility("default"))) long syscall(long number, ...)
 {
-    static _Thread_local __typeof__(&syscall) real;
+    static thread_local typeof(&syscall) real;
     long a[ARGUMENTS_MAX];
     va_list arguments;
 

@@ -1,6 +1,5 @@
 /* change_rows [--unseen] DATABASE SQL: changes rows in the file of a stopped node, and keeps the checksums of
  * its pages right. With --unseen the digest is made to fit too. Prints the number of changed rows. */
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -36,7 +36,7 @@ static void delay(char call, int fd)
 #define DELAYED(call, type, name, parameters, ...)                                                           \
     __attribute__((visibility("default"))) type name parameters                                              \
     {                                                                                                        \
-        static _Thread_local __typeof__(&(name)) real;                                                       \
+        static thread_local typeof(&(name)) real;                                                            \
         if (real == NULL) {                                                                                  \
             *(void **)&real = dlsym(RTLD_NEXT, #name);                                                       \
         }                                                                                                    \

@@ -32,7 +32,7 @@ static long seconds_ahead(void)
 
 __attribute__((visibility("default"))) int clock_gettime(clockid_t clock, struct timespec *ret_time)
 {
-    static _Thread_local __typeof__(&clock_gettime) real;
+    static thread_local typeof(&clock_gettime) real;
 
     if (real == NULL) {
         *(void **)&real = dlsym(RTLD_NEXT, "clock_gettime");
@@ -48,7 +48,7 @@ __attribute__((visibility("default"))) int clock_nanosleep(clockid_t clock, int 
                                                            const struct timespec *time,
                                                            struct timespec *ret_left)
 {
-    static _Thread_local __typeof__(&clock_nanosleep) real;
+    static thread_local typeof(&clock_nanosleep) real;
 
     if (real == NULL) {
         *(void **)&real = dlsym(RTLD_NEXT, "clock_nanosleep");

@@ -2,7 +2,6 @@
  * busy machine. The loop's timers fire meanwhile, so ThreadSanitizer sees it if they use what the work owns.
  */
 #include <dlfcn.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <time.h>
@@ -28,7 +27,7 @@ static long lateness_ms(void)
 
 static bool may_be_late(long ms)
 {
-    static _Thread_local long long paid_until_ms;
+    static thread_local long long paid_until_ms;
     struct timespec now;
 
     clock_gettime(CLOCK_MONOTONIC, &now);
@@ -42,7 +41,7 @@ static bool may_be_late(long ms)
 
 __attribute__((visibility("default"))) int uv_async_send(uv_async_t *async)
 {
-    static _Thread_local __typeof__(&uv_async_send) real;
+    static thread_local typeof(&uv_async_send) real;
     long ms = lateness_ms();
 
     if (real == NULL) {

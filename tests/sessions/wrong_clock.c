@@ -20,7 +20,7 @@ static void speed_up(struct timespec *time)
 
 __attribute__((visibility("default"))) int clock_gettime(clockid_t clock, struct timespec *ret_time)
 {
-    static _Thread_local __typeof__(&clock_gettime) real;
+    static thread_local typeof(&clock_gettime) real;
     const char *seconds = clock == CLOCK_REALTIME ? getenv("WRONG_CLOCK_S") : NULL;
 
     if (real == NULL) {
@@ -37,7 +37,7 @@ __attribute__((visibility("default"))) int clock_gettime(clockid_t clock, struct
 __attribute__((visibility("default"))) int gettimeofday(struct timeval *restrict ret_time,
                                                         void *restrict zone)
 {
-    static _Thread_local __typeof__(&gettimeofday) real;
+    static thread_local typeof(&gettimeofday) real;
     const char *seconds = getenv("WRONG_CLOCK_READS") != NULL ? getenv("WRONG_CLOCK_S") : NULL;
 
     if (real == NULL) {

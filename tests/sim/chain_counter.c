@@ -10,8 +10,8 @@ void chain_counter_start(struct coverage *coverage)
 }
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker chooses these names */
-__typeof__(chain_pass_on) __real_chain_pass_on, __wrap_chain_pass_on;
-__typeof__(chain_leave) __real_chain_leave, __wrap_chain_leave;
+typeof(chain_pass_on) __real_chain_pass_on, __wrap_chain_pass_on;
+typeof(chain_leave) __real_chain_leave, __wrap_chain_leave;
 
 bool __wrap_chain_pass_on(struct chain_link *link, struct chain_link *next)
 {

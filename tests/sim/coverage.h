@@ -4,7 +4,6 @@
 #ifndef QUORATE_TESTS_SIM_COVERAGE_H
 #define QUORATE_TESTS_SIM_COVERAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/sim/fault.h"

@@ -39,8 +39,7 @@
 #define FAULT_ENUM(NAME, name, weight, sentence) FAULT_##NAME,
 enum fault { FAULTS(FAULT_ENUM) FAULT_COUNT };
 #undef FAULT_ENUM
-_Static_assert(FAULT_COUNT < 32,
-               "a set of faults is a uint32_t, and the nemesis uses FAULT_COUNT for a heal");
+static_assert(FAULT_COUNT < 32, "a set of faults is a uint32_t, and the nemesis uses FAULT_COUNT for a heal");
 
 const char *fault_name(enum fault fault);
 unsigned fault_weight(enum fault fault);

@@ -17,7 +17,6 @@
 #ifndef QUORATE_TESTS_SIM_HISTORY_H
 #define QUORATE_TESTS_SIM_HISTORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,7 +1,5 @@
 #include "tests/sim/peek.h"
 
-#include <assert.h>
-
 #include "cluster/replica/replica_impl.h"
 #include "cluster/vacuum/vacuum.h"
 #include "raft_glue/core/driver.h"

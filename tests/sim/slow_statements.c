@@ -22,13 +22,13 @@ static struct handler *handlers;
 static bool is_hurried;
 
 /* Of the running piece of work. */
-static _Thread_local uint64_t total_us, taken_us; /* of its slow statement */
-static _Thread_local sqlite3 *completed_on;       /* until the transaction of that statement ends */
+static thread_local uint64_t total_us, taken_us; /* of its slow statement */
+static thread_local sqlite3 *completed_on;       /* until the transaction of that statement ends */
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker chooses these names */
-__typeof__(sqlite3_step) __real_sqlite3_step, __wrap_sqlite3_step;
-__typeof__(sqlite3_progress_handler) __real_sqlite3_progress_handler, __wrap_sqlite3_progress_handler;
-__typeof__(dladdr1) __real_dladdr1, __wrap_dladdr1;
+typeof(sqlite3_step) __real_sqlite3_step, __wrap_sqlite3_step;
+typeof(sqlite3_progress_handler) __real_sqlite3_progress_handler, __wrap_sqlite3_progress_handler;
+typeof(dladdr1) __real_dladdr1, __wrap_dladdr1;
 
 void slow_statements_start(struct sim *sim)
 {

@@ -23,8 +23,8 @@ static struct passed_run runs[RUNS];
 static unsigned count;
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker chooses these names */
-__typeof__(store_run_speculatively) __real_store_run_speculatively, __wrap_store_run_speculatively;
-__typeof__(consensus_submit) __real_consensus_submit, __wrap_consensus_submit;
+typeof(store_run_speculatively) __real_store_run_speculatively, __wrap_store_run_speculatively;
+typeof(consensus_submit) __real_consensus_submit, __wrap_consensus_submit;
 
 void speculation_oracle_start(struct group *g, struct coverage *coverage)
 {

@@ -9,16 +9,16 @@ enum { POLL_US = 2000, MILLION = 1000000 };
 static struct group *group; /* NULL: every call goes to the C library */
 static struct coverage *coverage;
 /* The monotonic clock of a piece of work. It also advances if the sleeps are cut short. */
-static _Thread_local uint64_t waited_us;
+static thread_local uint64_t waited_us;
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker chooses these names */
-__typeof__(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
-__typeof__(nanosleep) __real_nanosleep, __wrap_nanosleep;
-__typeof__(pthread_cond_timedwait) __real_pthread_cond_timedwait, __wrap_pthread_cond_timedwait;
-__typeof__(pthread_cond_wait) __real_pthread_cond_wait, __wrap_pthread_cond_wait;
-__typeof__(pthread_mutex_lock) __real_pthread_mutex_lock, __wrap_pthread_mutex_lock;
-__typeof__(pthread_rwlock_rdlock) __real_pthread_rwlock_rdlock, __wrap_pthread_rwlock_rdlock;
-__typeof__(pthread_rwlock_wrlock) __real_pthread_rwlock_wrlock, __wrap_pthread_rwlock_wrlock;
+typeof(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
+typeof(nanosleep) __real_nanosleep, __wrap_nanosleep;
+typeof(pthread_cond_timedwait) __real_pthread_cond_timedwait, __wrap_pthread_cond_timedwait;
+typeof(pthread_cond_wait) __real_pthread_cond_wait, __wrap_pthread_cond_wait;
+typeof(pthread_mutex_lock) __real_pthread_mutex_lock, __wrap_pthread_mutex_lock;
+typeof(pthread_rwlock_rdlock) __real_pthread_rwlock_rdlock, __wrap_pthread_rwlock_rdlock;
+typeof(pthread_rwlock_wrlock) __real_pthread_rwlock_wrlock, __wrap_pthread_rwlock_wrlock;
 
 void thread_waits_start(struct group *g, struct coverage *c)
 {

@@ -6,12 +6,14 @@
 #ifndef QUORATE_TESTS_TIDY_ANALYZER_H
 #define QUORATE_TESTS_TIDY_ANALYZER_H
 
+#include <stddef.h>
+
 #include "base/error.h"
 
 static inline int analyzer_failure(int code)
 {
     if (code == 0) {
-        __builtin_unreachable();
+        unreachable();
     }
     return code;
 }

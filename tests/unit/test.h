@@ -30,7 +30,7 @@
     {                                                                                                        \
         test_add(__LINE__, (struct CMUnitTest){#name, name, set_up, tear_down, NULL});                       \
     }                                                                                                        \
-    static void name(__attribute__((unused)) void **state)
+    static void name([[maybe_unused]] void **state)
 
 /* TEST_CASE_ON(name, struct scene *s, set_up, tear_down) { ... }: the same with a parameter, which is what
  * set_up() left in *state. A file with many of them gives them a name: #define SCENE_TEST(name)

@@ -21,8 +21,8 @@ void silent_member_reset(void)
 }
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker demands these names */
-__typeof__(command_version_received) __real_command_version_received, __wrap_command_version_received;
-__typeof__(sqlite_versions_received) __real_sqlite_versions_received, __wrap_sqlite_versions_received;
+typeof(command_version_received) __real_command_version_received, __wrap_command_version_received;
+typeof(sqlite_versions_received) __real_sqlite_versions_received, __wrap_sqlite_versions_received;
 
 int __wrap_command_version_received(struct member_versions *versions, uint64_t id, const uint8_t *body,
                                     size_t n, struct error *e)

@@ -156,7 +156,7 @@ static void never_done(struct env_write *write, const struct error *failed)
 
 SCENE_TEST(a_torn_write_leaves_each_sector_old_or_new)
 {
-    static _Alignas(ENV_BLOCK) uint8_t fresh[16 * ENV_BLOCK];
+    static alignas(ENV_BLOCK) uint8_t fresh[16 * ENV_BLOCK];
     struct env_write write = {.data = fresh, .len = sizeof fresh, .done = never_done};
     unsigned kept = 0;
 

@@ -1,7 +1,6 @@
 /* Long writes through the public API: the status shows them, and they can be ended. */
 #include <poll.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

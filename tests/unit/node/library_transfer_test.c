@@ -1,7 +1,6 @@
 /* Blobs, the change feed, dumps and backups through the public API. */
 #include <pthread.h>
 #include <sqlite3.h>
-#include <stdbool.h>
 
 #include "tests/unit/node/connected.h"
 

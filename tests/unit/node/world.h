@@ -6,7 +6,6 @@
 #include "tests/unit/node/scratch.h"
 
 #include <signal.h>
-#include <stdbool.h>
 #include <uv.h>
 
 #include "env/env_uv.h"

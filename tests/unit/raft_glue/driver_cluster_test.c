@@ -56,8 +56,8 @@ struct world {
  * committed, the same entries applied everywhere, and nothing applied that is not durable. */
 
 /* Prints the seed, the time and what broke, and aborts. */
-static _Noreturn __attribute__((format(printf, 2, 3))) void breach(const struct world *w, const char *format,
-                                                                   ...)
+[[noreturn]] static __attribute__((format(printf, 2, 3))) void breach(const struct world *w,
+                                                                      const char *format, ...)
 {
     va_list args;
     fprintf(stderr, "seed %llu, %llu ms: ", LLU(w->seed), LLU(w->now_ms));

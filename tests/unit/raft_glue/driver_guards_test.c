@@ -66,7 +66,7 @@ static enum outcome play(promise_scene *scene, unsigned guards)
     return !kept ? BROKEN : live != 0 ? LEAKED : KEPT;
 }
 
-static _Noreturn void play_in_child(promise_scene *scene, unsigned guards)
+[[noreturn]] static void play_in_child(promise_scene *scene, unsigned guards)
 {
     const int signals[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT};
     int null = open("/dev/null", O_WRONLY);

@@ -3,8 +3,6 @@
 #ifndef QUORATE_TESTS_UNIT_STORAGE_FAULTY_VFS_H
 #define QUORATE_TESTS_UNIT_STORAGE_FAULTY_VFS_H
 
-#include <stdbool.h>
-
 #define FAULTY_VFS "faulty"
 
 /* For as long as the process lives. */

@@ -152,7 +152,7 @@ KIT_TEST(a_swap_puts_another_database_in_the_place_of_this_one, open_with_snapsh
 /* A read that lasts, on a thread of its own. The store asks for the time once before it counts the read, and
  * again when the statement begins. There the read waits until the test has seen it. */
 static atomic_bool started, is_seen;
-static _Thread_local int asks_until_start;
+static thread_local int asks_until_start;
 
 static uint64_t notice_start(void *ctx)
 {

@@ -24,7 +24,7 @@ struct reader {
     uint64_t index;
 };
 
-static _Thread_local struct reader *self;
+static thread_local struct reader *self;
 
 static uint64_t look(void *ctx)
 {

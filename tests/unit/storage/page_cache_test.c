@@ -2,7 +2,6 @@
 #include "storage/sqlite/page_cache.h"
 
 #include <sqlite3.h>
-#include <stdbool.h>
 
 #include "base/rng.h"
 #include "tests/unit/test.h"

@@ -3,7 +3,6 @@
 #define QUORATE_TESTS_UNIT_STORAGE_PLAIN_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 
 #include "tests/unit/test.h"
 
