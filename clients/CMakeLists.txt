@@ -1,6 +1,5 @@
 set(library libquorate-file.so)
-quorate_constants(store file file/store.sql)
-quorate_folder(clients EXCEPT file/entry.c GENERATED ${store} LINKS quorate_base PRIVATE quorate_backup Threads::Threads)
+quorate_folder(clients EXCEPT file/entry.c LINKS quorate_base PRIVATE quorate_backup Threads::Threads)
 # The library takes SQLite's header, and never its code.
 target_include_directories(quorate_clients PUBLIC $<TARGET_PROPERTY:PkgConfig::SQLITE,INTERFACE_INCLUDE_DIRECTORIES>)
 target_compile_definitions(quorate_clients PUBLIC QUORATE_FILE_LIBRARY="${library}")

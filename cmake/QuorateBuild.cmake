@@ -15,6 +15,8 @@ add_compile_options(-fno-semantic-interposition)
 # Links of lists are inside the objects of many types: with this assumption, a compiler may take an item out of a list and continue
 # with the list's old first item.
 add_compile_options(-fno-strict-aliasing)
+# #embed names a file by its path in the checkout, as #include does.
+add_compile_options(--embed-dir=${PROJECT_SOURCE_DIR})
 
 set(QUORATE_SANITIZE "" CACHE STRING "Sanitizers to build with, as -fsanitize= takes them")
 option(QUORATE_WERROR "Treat warnings as errors" OFF)
@@ -70,43 +72,23 @@ if(QUORATE_TESTS)
     pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka>=1.1.5)
 endif()
 
-# quorate_folder(NAME [EXCEPT SOURCES...] [GENERATED SOURCES...] LINKS ... [PRIVATE ...])
+# quorate_folder(NAME [EXCEPT SOURCES...] LINKS ... [PRIVATE ...])
 #
 # A static library quorate_NAME of all sources in this folder and below it, but for EXCEPT.
 # Headers are included as "NAME/header.h", and only from folders that are linked: the include path
 # of a target holds one link to its own folder and nothing else, so an upward include does not compile. LINKS are folders and
 # libraries that the folder's own headers need; PRIVATE only its sources.
 function(quorate_folder name)
-    cmake_parse_arguments(arg "" "" "EXCEPT;GENERATED;LINKS;PRIVATE" ${ARGN})
+    cmake_parse_arguments(arg "" "" "EXCEPT;LINKS;PRIVATE" ${ARGN})
     set(headers ${PROJECT_BINARY_DIR}/headers/${name})
     file(MAKE_DIRECTORY ${headers})
     file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${headers}/${name} SYMBOLIC)
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
     list(REMOVE_ITEM sources ${arg_EXCEPT})
-    add_library(quorate_${name} STATIC ${sources} ${arg_GENERATED})
+    add_library(quorate_${name} STATIC ${sources})
     target_include_directories(quorate_${name} PUBLIC ${headers})
     target_compile_definitions(quorate_${name} PRIVATE _GNU_SOURCE)
     target_link_libraries(quorate_${name} PUBLIC ${arg_LINKS} PRIVATE quorate_warnings ${arg_PRIVATE})
-endfunction()
-
-# quorate_constants(OUT PREFIX FILES...)
-#
-# Text files as constants of C: PREFIX ui and page.css make ui_page_css, which ends with a zero byte. OUT gets the
-# sources that define them.
-function(quorate_constants out prefix)
-    set(sources)
-    foreach(file ${ARGN})
-        set(path ${CMAKE_CURRENT_SOURCE_DIR}/${file})
-        set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${path})
-        cmake_path(GET file FILENAME name)
-        string(MAKE_C_IDENTIFIER ${prefix}_${name} name)
-        file(READ ${path} bytes HEX)
-        string(REGEX REPLACE "([0-9a-f][0-9a-f])" "\\\\x\\1" bytes "${bytes}")
-        file(CONFIGURE OUTPUT ${name}.c CONTENT
-            "extern const char @name@[];\nconst char @name@[] = \"@bytes@\";\n" @ONLY)
-        list(APPEND sources ${CMAKE_CURRENT_BINARY_DIR}/${name}.c)
-    endforeach()
-    set(${out} ${sources} PARENT_SCOPE)
 endfunction()
 
 # quorate_test_helpers(EXECUTABLE SOURCES...)

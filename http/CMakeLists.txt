@@ -13,9 +13,6 @@ else()
     target_link_libraries(quorate_http_parser INTERFACE ${HTTP_PARSER_LIBRARY})
 endif()
 
-quorate_constants(ui ui ui/index.html ui/page.css ui/common.js ui/console.js ui/page.js ui/results.js ui/tables.js)
-
 quorate_folder(http
-    GENERATED ${ui}
     LINKS quorate_base quorate_storage quorate_cluster quorate_stores PkgConfig::UV
     PRIVATE quorate_env quorate_snapshots quorate_http_parser PkgConfig::JANSSON PkgConfig::XXHASH PkgConfig::ZLIB PkgConfig::CRYPTO PkgConfig::SODIUM PkgConfig::XCRYPT m)

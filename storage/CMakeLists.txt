@@ -1,13 +1,4 @@
-# The stores' SQL: stores/queue.sql becomes stores_queue_sql, and older/rules_1/queue.sql rules_1_queue_sql.
-file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} stores/*.sql)
-quorate_constants(stores stores ${files})
-foreach(rules rules_1 rules_2 rules_3)
-    file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} older/${rules}/*.sql)
-    quorate_constants(${rules} ${rules} ${files})
-endforeach()
-
 quorate_folder(storage
-    GENERATED ${stores} ${rules_1} ${rules_2} ${rules_3}
     LINKS quorate_base PkgConfig::SQLITE
     PRIVATE PkgConfig::XXHASH PkgConfig::CRYPTO PkgConfig::PCRE2 Threads::Threads m)
 # Debian's SQLite has the hook; its header shows it only to who asks.

@@ -6,7 +6,9 @@
 #include "cli/net/answer.h"
 #include "stores/file_list.h"
 
-extern const char file_store_sql[];
+static const char file_store_sql[] = {
+#embed "clients/file/store.sql" suffix(, 0)
+};
 
 static const char heading[] = "\n-- procedure ";
 

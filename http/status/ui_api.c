@@ -6,23 +6,42 @@
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
 
-extern const char ui_index_html[], ui_page_css[];
-extern const char ui_common_js[], ui_console_js[], ui_page_js[], ui_results_js[], ui_tables_js[];
-
-static const struct {
-    const char *path, *type, *text;
-} files[] = {
-    {"/ui", "text/html; charset=utf-8", ui_index_html},
-    {"/ui/", "text/html; charset=utf-8", ui_index_html},
-    {"/ui/page.css", "text/css; charset=utf-8", ui_page_css},
-    {"/ui/common.js", "text/javascript; charset=utf-8", ui_common_js},
-    {"/ui/console.js", "text/javascript; charset=utf-8", ui_console_js},
-    {"/ui/page.js", "text/javascript; charset=utf-8", ui_page_js},
-    {"/ui/results.js", "text/javascript; charset=utf-8", ui_results_js},
-    {"/ui/tables.js", "text/javascript; charset=utf-8", ui_tables_js},
+static const uint8_t index_html[] = {
+#embed "http/ui/index.html"
+};
+static const uint8_t page_css[] = {
+#embed "http/ui/page.css"
+};
+static const uint8_t common_js[] = {
+#embed "http/ui/common.js"
+};
+static const uint8_t console_js[] = {
+#embed "http/ui/console.js"
+};
+static const uint8_t page_js[] = {
+#embed "http/ui/page.js"
+};
+static const uint8_t results_js[] = {
+#embed "http/ui/results.js"
+};
+static const uint8_t tables_js[] = {
+#embed "http/ui/tables.js"
 };
 
-enum { FILE_MAX = 256 * 1024 };
+static const struct {
+    const char *path, *type;
+    const uint8_t *bytes;
+    size_t len;
+} files[] = {
+    {"/ui", "text/html; charset=utf-8", index_html, sizeof index_html},
+    {"/ui/", "text/html; charset=utf-8", index_html, sizeof index_html},
+    {"/ui/page.css", "text/css; charset=utf-8", page_css, sizeof page_css},
+    {"/ui/common.js", "text/javascript; charset=utf-8", common_js, sizeof common_js},
+    {"/ui/console.js", "text/javascript; charset=utf-8", console_js, sizeof console_js},
+    {"/ui/page.js", "text/javascript; charset=utf-8", page_js, sizeof page_js},
+    {"/ui/results.js", "text/javascript; charset=utf-8", results_js, sizeof results_js},
+    {"/ui/tables.js", "text/javascript; charset=utf-8", tables_js, sizeof tables_js},
+};
 
 void ui_api_handle(UNUSED void *ctx, struct http_request *r)
 {
@@ -30,8 +49,8 @@ void ui_api_handle(UNUSED void *ctx, struct http_request *r)
 
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
         if (strcmp(http_path(r), files[i].path) == 0) {
-            buf_init(&body, FILE_MAX);
-            buf_put_text(&body, files[i].text);
+            buf_init(&body, files[i].len);
+            buf_put_bytes(&body, files[i].bytes, files[i].len);
             /* This policy lets the status page run only the node's own script files, so displayed text cannot
              * inject a script. */
             http_set_header(r, "Content-Security-Policy",

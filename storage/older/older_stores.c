@@ -4,10 +4,51 @@
 
 #include "storage/command/abilities.h"
 
-extern const char rules_3_log_sql[], rules_2_queue_sql[], rules_2_log_sql[], rules_2_changes_sql[],
-    rules_2_usage_sql[], rules_2_job_sql[], rules_1_audit_sql[], rules_1_queue_sql[], rules_1_log_sql[],
-    rules_1_changes_sql[], rules_1_task_sql[], rules_1_usage_sql[], rules_1_kv_sql[], rules_1_job_sql[],
-    rules_1_blob_sql[];
+static const char rules_3_log_sql[] = {
+#embed "storage/older/rules_3/log.sql" suffix(, 0)
+};
+static const char rules_2_queue_sql[] = {
+#embed "storage/older/rules_2/queue.sql" suffix(, 0)
+};
+static const char rules_2_log_sql[] = {
+#embed "storage/older/rules_2/log.sql" suffix(, 0)
+};
+static const char rules_2_changes_sql[] = {
+#embed "storage/older/rules_2/changes.sql" suffix(, 0)
+};
+static const char rules_2_usage_sql[] = {
+#embed "storage/older/rules_2/usage.sql" suffix(, 0)
+};
+static const char rules_2_job_sql[] = {
+#embed "storage/older/rules_2/job.sql" suffix(, 0)
+};
+static const char rules_1_audit_sql[] = {
+#embed "storage/older/rules_1/audit.sql" suffix(, 0)
+};
+static const char rules_1_queue_sql[] = {
+#embed "storage/older/rules_1/queue.sql" suffix(, 0)
+};
+static const char rules_1_log_sql[] = {
+#embed "storage/older/rules_1/log.sql" suffix(, 0)
+};
+static const char rules_1_changes_sql[] = {
+#embed "storage/older/rules_1/changes.sql" suffix(, 0)
+};
+static const char rules_1_task_sql[] = {
+#embed "storage/older/rules_1/task.sql" suffix(, 0)
+};
+static const char rules_1_usage_sql[] = {
+#embed "storage/older/rules_1/usage.sql" suffix(, 0)
+};
+static const char rules_1_kv_sql[] = {
+#embed "storage/older/rules_1/kv.sql" suffix(, 0)
+};
+static const char rules_1_job_sql[] = {
+#embed "storage/older/rules_1/job.sql" suffix(, 0)
+};
+static const char rules_1_blob_sql[] = {
+#embed "storage/older/rules_1/blob.sql" suffix(, 0)
+};
 
 const char *older_stores_file(uint8_t command_version, unsigned i)
 {

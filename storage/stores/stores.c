@@ -12,8 +12,33 @@
 #include "storage/sql/kv_sql.h"
 #include "storage/stores/named_texts.h"
 
-extern const char stores_audit_sql[], stores_queue_sql[], stores_log_sql[], stores_changes_sql[],
-    stores_task_sql[], stores_usage_sql[], stores_kv_sql[], stores_job_sql[], stores_blob_sql[];
+static const char audit_sql[] = {
+#embed "storage/stores/audit.sql" suffix(, 0)
+};
+static const char queue_sql[] = {
+#embed "storage/stores/queue.sql" suffix(, 0)
+};
+static const char log_sql[] = {
+#embed "storage/stores/log.sql" suffix(, 0)
+};
+static const char changes_sql[] = {
+#embed "storage/stores/changes.sql" suffix(, 0)
+};
+static const char task_sql[] = {
+#embed "storage/stores/task.sql" suffix(, 0)
+};
+static const char usage_sql[] = {
+#embed "storage/stores/usage.sql" suffix(, 0)
+};
+static const char kv_sql[] = {
+#embed "storage/stores/kv.sql" suffix(, 0)
+};
+static const char job_sql[] = {
+#embed "storage/stores/job.sql" suffix(, 0)
+};
+static const char blob_sql[] = {
+#embed "storage/stores/blob.sql" suffix(, 0)
+};
 
 enum store { AUDIT, QUEUE, LOG, CHANGES, TASK, USAGE, KV, JOB, BLOB, STORES };
 
@@ -21,11 +46,11 @@ static const struct {
     const char *file;  /* before its names are expanded */
     enum store tables; /* the store whose file creates the tables */
 } stores[STORES] = {
-    [AUDIT] = {stores_audit_sql, AUDIT}, [QUEUE] = {stores_queue_sql, QUEUE},
-    [LOG] = {stores_log_sql, LOG},       [CHANGES] = {stores_changes_sql, LOG},
-    [TASK] = {stores_task_sql, TASK},    [USAGE] = {stores_usage_sql, USAGE},
-    [KV] = {stores_kv_sql, KV},          [JOB] = {stores_job_sql, JOB},
-    [BLOB] = {stores_blob_sql, BLOB},
+    [AUDIT] = {audit_sql, AUDIT}, [QUEUE] = {queue_sql, QUEUE},
+    [LOG] = {log_sql, LOG},       [CHANGES] = {changes_sql, LOG},
+    [TASK] = {task_sql, TASK},    [USAGE] = {usage_sql, USAGE},
+    [KV] = {kv_sql, KV},          [JOB] = {job_sql, JOB},
+    [BLOB] = {blob_sql, BLOB},
 };
 
 /* The named texts that C code uses too. */

@@ -15,7 +15,7 @@ foreach(folder ${folders})
     get_property(targets DIRECTORY ${PROJECT_SOURCE_DIR}/${folder} PROPERTY BUILDSYSTEM_TARGETS)
     foreach(target ${targets})
         get_target_property(sources ${target} SOURCES)
-        set(own ${sources}) # not those that are generated
+        set(own ${sources}) # not the objects of another target
         list(FILTER own INCLUDE REGEX "^[a-z].*\\.c$")
         if(NOT own)
             continue()
