@@ -14,7 +14,7 @@ enum {
 };
 
 /* The end of the year 9999, which RFC 5280 prescribes for certificates that do not expire. */
-#define NO_EXPIRY INT64_C(253402300799)
+constexpr int64_t NO_EXPIRY = 253402300799;
 
 static const char binding_label[] = "EXPORTER-quorate-peers", identity_name[] = "URI:quorate://";
 

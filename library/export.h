@@ -10,7 +10,7 @@
 #include "node/quorate.h"
 
 /* The calls that make a dump or a backup use this infinite timeout; only a cancellation ends their wait. */
-#define EXPORT_NO_TIMEOUT UINT64_MAX
+constexpr uint64_t EXPORT_NO_TIMEOUT = UINT64_MAX;
 
 /* Waits until NODE has applied all acknowledged writes, then runs the callback WRITE on a new thread. The
  * cancel flag in OPTIONS also applies to that thread. The callback gets FILES, the I/O interface for

@@ -14,7 +14,7 @@
 #include "cluster/replica/replica.h"
 #include "node/metric_history.h"
 
-#define LEADER_LATENCY_ASK (UINT64_MAX - 1)
+constexpr uint64_t LEADER_LATENCY_ASK = UINT64_MAX - 1;
 
 /* The state of the requests for the leader's latencies. Zero the struct before use, and keep it until the
  * replica is freed. */

@@ -14,8 +14,8 @@ enum {
 };
 
 /* Special positions. */
-#define FOLLOW_FIRST  UINT64_C(0)
-#define FOLLOW_LATEST UINT64_MAX
+constexpr uint64_t FOLLOW_FIRST = 0;
+constexpr uint64_t FOLLOW_LATEST = UINT64_MAX;
 
 enum follow_source_kind { SOURCE_TABLE, SOURCE_KEYS, SOURCE_LOG, SOURCE_QUEUE };
 

@@ -25,7 +25,7 @@ enum {
     SYNCS = 11,
     US_PER_MS = 1000,
 };
-#define FREE_BYTES UINT64_C(2000000000)
+constexpr uint64_t FREE_BYTES = 2000000000;
 
 #define add(r, check, ...) doctor_report_add((r), (check), 0, __VA_ARGS__)
 

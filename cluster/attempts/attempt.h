@@ -43,7 +43,7 @@ void attempt_close(struct attempt *a);
 void attempt_note_index(struct attempt *a, uint64_t index);
 
 /* The step number for the key of a transaction that was open before the request. */
-#define ATTEMPT_OPEN_BEFORE UINT32_MAX
+constexpr uint32_t ATTEMPT_OPEN_BEFORE = UINT32_MAX;
 
 /* Completes the SQL command in A's buffer: adds the rights and, if it WRITES, the key of STEP and the sender.
  * Errors: Q_NOMEM. */

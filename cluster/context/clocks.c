@@ -12,7 +12,7 @@ enum {
     CLOCK_GRACE_MS = 1000, /* clocks that jump together have all reported that by then */
 };
 
-#define CLOCK_MAX_MS (UINT64_C(1) << 60) /* sums of such times do not overflow */
+constexpr uint64_t CLOCK_MAX_MS = UINT64_C(1) << 60; /* sums of such times do not overflow */
 
 void clocks_init(struct clocks *k, struct context *context)
 {

@@ -23,7 +23,7 @@ enum {
     ID_HOLDER_TIMEOUT_MS = 2000,
 };
 
-#define INTRODUCED UINT64_MAX /* incarnation of a member that is known only from a handshake */
+constexpr uint64_t INTRODUCED = UINT64_MAX; /* incarnation of a member that is known only from a handshake */
 
 static struct membership *membership_of(void *ctx)
 {

@@ -89,10 +89,10 @@ enum {
 
 /* The last 8 bytes of the nonce of a node that could encrypt a plain connection: "can TLS\n". A random nonce
  * has this ending once in 2^64 times. */
-#define HANDSHAKE_COULD_ENCRYPT UINT64_C(0x0a534c54206e6163)
+constexpr uint64_t HANDSHAKE_COULD_ENCRYPT = 0x0a534c54206e6163;
 
 /* The last 8 bytes of the nonce of a node that accepts the other side's certificate: "cert ok\n". */
-#define HANDSHAKE_ACCEPTED UINT64_C(0x0a6b6f2074726563)
+constexpr uint64_t HANDSHAKE_ACCEPTED = 0x0a6b6f2074726563;
 
 /* Types of the control frames of a connection. */
 enum handshake_type {

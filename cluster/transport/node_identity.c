@@ -4,7 +4,7 @@
 
 #include "base/word.h"
 
-#define NODE_ID_MAX UINT64_C(999999999999999999) /* 18 digits */
+constexpr uint64_t NODE_ID_MAX = 999999999999999999; /* 18 digits */
 
 /* True if TEXT is not empty, and safe to write into a log line. */
 static bool is_word(const char *text, size_t n)

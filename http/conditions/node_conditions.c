@@ -6,10 +6,10 @@
 #include "cluster/disk/file_watch.h"
 #include "stores/json_tree.h"
 
-#define DAY_MS         UINT64_C(86400000)
-#define CERTIFICATE_MS (14 * DAY_MS)
-#define DATA_KEY_MS    (365 * DAY_MS)
-#define FREE_BYTES     UINT64_C(2000000000)
+constexpr uint64_t DAY_MS = 86400000;
+constexpr uint64_t CERTIFICATE_MS = 14 * DAY_MS;
+constexpr uint64_t DATA_KEY_MS = 365 * DAY_MS;
+constexpr uint64_t FREE_BYTES = 2000000000;
 
 /* A member that runs sends a message each second. */
 enum { HEARD_MS = 3000, JOB_BEHIND_MS = 60000 };

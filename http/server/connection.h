@@ -67,7 +67,7 @@ void http_connections_end(struct connections *all, bool now);
 void http_connections_drop_waiting(struct connections *all, uint64_t ms);
 
 /* A client may name its attempt at a request in the header Quorate-Attempt, by 15 hexadecimal digits. */
-#define HTTP_ATTEMPT_MAX ((UINT64_C(1) << 60) - 1)
+constexpr uint64_t HTTP_ATTEMPT_MAX = (UINT64_C(1) << 60) - 1;
 /* Parses R's header NAME as the id that a client gave to one attempt at sending a request. Returns 0 if there
  * is no such id. */
 uint64_t http_attempt_in(const struct http_request *r, const char *name);

@@ -12,7 +12,7 @@
 /* A request for a member's status report normally carries the id after which logged events are wanted. To ask
  * instead whether the member is working on a client's request, a node sends that request's Quorate-Attempt id
  * with this bit set. No event id has this bit. */
-#define QUESTION (UINT64_C(1) << 63)
+constexpr uint64_t QUESTION = UINT64_C(1) << 63;
 
 enum {
     /* The timeout for asking members whether they are working on a client's request. The client waits one

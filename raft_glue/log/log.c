@@ -17,7 +17,7 @@ enum { GROUP_BYTES_MAX = 1 << 20, MARK_SLOTS = 2, MARK_DELAY_US = 50 * 1000 };
 /* The bytes of a segment with one entry, without its payload and padding. */
 enum { HEADERS_BYTES = ENV_BLOCK + FORMAT_GROUP_BYTES + FORMAT_RECORD_BYTES };
 
-#define LOG_MAGIC 0x6c6f6720u
+constexpr unsigned LOG_MAGIC = 0x6c6f6720;
 
 /* One write. Its buffer is used again for the next. */
 struct group {

@@ -9,7 +9,7 @@
 #include "base/crc32c.h"
 #include "base/whole_file.h"
 
-#define HISTORY_BIT (UINT64_C(1) << 63)
+constexpr uint64_t HISTORY_BIT = UINT64_C(1) << 63;
 
 enum { META_SLOTS = 2, META_SUM_AT = META_SLOT_BYTES - 4 };
 

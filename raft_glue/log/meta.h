@@ -82,7 +82,7 @@ enum meta_installing {
 
 /* In place of the boots in a record that is sent to a process: another process of its directory runs, and is
  * the member. Releases up to 0.4.0 take it for a later boot, and so stop too. It is never stored. */
-#define META_SECOND_PROCESS UINT64_MAX
+constexpr uint64_t META_SECOND_PROCESS = UINT64_MAX;
 
 /* The latest known state of one incarnation of a node: see consensus_describe(). */
 struct meta_peer {

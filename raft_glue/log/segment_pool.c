@@ -9,7 +9,7 @@
 #include "base/buf.h"
 #include "base/whole_file.h"
 
-#define POOL_MAGIC 0x706f6f6cu
+constexpr unsigned POOL_MAGIC = 0x706f6f6c;
 
 enum { ZERO_CHUNK = 256 * 1024 };
 

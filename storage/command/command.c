@@ -9,7 +9,7 @@ enum { FLAGS_AT = 2, KEY_BYTES = 1 + 2 * COMMAND_HASH_BYTES, RIGHTS_TAIL_BYTES =
 
 /* STREAM_MORE_FLAGS share a number with total_changes. */
 enum { MORE_FLAGS_SHIFT = 54 };
-#define TOTAL_CHANGES_MASK (UINT64_MAX >> 2)
+constexpr uint64_t TOTAL_CHANGES_MASK = UINT64_MAX >> 2;
 
 void value_put(struct buf *b, const struct value *v)
 {

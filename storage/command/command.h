@@ -135,7 +135,7 @@ enum {
 #define COMMAND_ROWS_PARAMETER "[]"
 /* The same for streams, with ABILITY_BULK: the statement's status counts the changes of all runs. */
 #define COMMAND_MANY_PARAMETER "[many]"
-#define COMMAND_SHARED_TEXT    UINT32_C(0x80000000)
+constexpr uint32_t COMMAND_SHARED_TEXT = 0x80000000;
 /* The Content-Type of a request for SQL whose body is the command itself. */
 #define COMMAND_MEDIA_TYPE "application/x-quorate-command"
 

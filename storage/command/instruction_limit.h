@@ -13,11 +13,11 @@
 /* Ends the message of a write that exceeded the limit. */
 #define INSTRUCTION_LIMIT_NAMES "(option sql-instructions; PRAGMA " INSTRUCTION_LIMIT_PRAGMA " changes it)"
 
-#define INSTRUCTION_LIMIT_MAX (UINT64_C(1) << 50)
+constexpr uint64_t INSTRUCTION_LIMIT_MAX = UINT64_C(1) << 50;
 
 /* A setting is a limit, or one of these. */
-#define INSTRUCTIONS_AS_OPTION UINT64_C(0)
-#define INSTRUCTIONS_GROWING   UINT64_MAX
+constexpr uint64_t INSTRUCTIONS_AS_OPTION = 0;
+constexpr uint64_t INSTRUCTIONS_GROWING = UINT64_MAX;
 
 enum {
     /* For each byte of the database. A row of 20 bytes gets 320: a pass over it takes 10 to 60, and a rebuild

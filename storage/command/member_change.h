@@ -19,7 +19,7 @@ enum {
     STORE_MEMBERS_MAX = 960, /* rows of the table, those of removed members too */
 };
 /* The largest id of a new member. Initial members and older clusters may have larger ones. */
-#define MEMBER_ID_MAX UINT32_MAX
+constexpr uint32_t MEMBER_ID_MAX = UINT32_MAX;
 
 /* The desired state of a member. */
 enum member_state {

@@ -18,8 +18,8 @@ enum { KEYED_HASH_BYTES = 32 };
 typedef bool (*keyed_hash)(void *ctx, const void *p, size_t n, uint8_t ret_hash[KEYED_HASH_BYTES]);
 
 /* 22 s of a 2.x GHz core for a recursion, measured; an UPDATE of ten million rows takes a fifth of it. */
-#define STORE_INSTRUCTIONS_DEFAULT UINT64_C(1000000000)
-#define STORE_INSTRUCTIONS_MIN     UINT64_C(100000)
+constexpr uint64_t STORE_INSTRUCTIONS_DEFAULT = 1000000000;
+constexpr uint64_t STORE_INSTRUCTIONS_MIN = 100000;
 
 /* Bytes of the result of a write that calls a procedure: the messages that a call took and the values that it
  * generated must reach its client, also through another node. */
@@ -169,7 +169,7 @@ struct write_cost {
 };
 
 /* The position of the work that an entry does besides its commands. */
-#define SPECULATIVE_NO_COMMAND UINT32_MAX
+constexpr uint32_t SPECULATIVE_NO_COMMAND = UINT32_MAX;
 
 /* The limits of an entry's speculative run. Its header has the limit of instructions. */
 struct speculative_limits {

@@ -69,7 +69,7 @@ int checkpoint_trim_wal(struct checkpoint *c, uint64_t keep_bytes, uint64_t wal_
  * The number may be too low, but is never above 0 if no page is left. INDEX is the applied index, and
  * WAL_PAGES is the WAL's size at the last commit. The writer is stopped during the call. */
 uint64_t checkpoint_left(const struct checkpoint *c, uint64_t index, uint64_t wal_pages);
-#define CHECKPOINT_LEFT_UNKNOWN UINT64_MAX
+constexpr uint64_t CHECKPOINT_LEFT_UNKNOWN = UINT64_MAX;
 /* Copies and syncs the WAL's pages while the writer runs. checkpoint_left() must have returned more than 0
  * since the last step. Errors: as store_checkpoint(). */
 int checkpoint_step(struct checkpoint *c, struct error *e);

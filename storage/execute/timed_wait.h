@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <time.h>
 
-#define TIMED_WAIT_NO_LIMIT UINT32_MAX /* as a number of milliseconds */
+constexpr uint32_t TIMED_WAIT_NO_LIMIT = UINT32_MAX; /* as a number of milliseconds */
 
 struct timed_wait {
     bool never;

@@ -13,10 +13,10 @@
 #include "storage/functions/zone_file.h"
 #include "storage/sql/authorizer.h"
 
-#define SECOND INT64_C(1000000)
-#define MINUTE (60 * SECOND)
-#define HOUR   (60 * MINUTE)
-#define DAY    (24 * HOUR)
+constexpr int64_t SECOND = 1000000;
+constexpr int64_t MINUTE = 60 * SECOND;
+constexpr int64_t HOUR = 60 * MINUTE;
+constexpr int64_t DAY = 24 * HOUR;
 #define BLANKS " \t\n\v\f\r"
 #define DIGITS "0123456789"
 

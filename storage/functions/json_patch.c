@@ -22,7 +22,7 @@ enum {
     LOW_SURROGATE = 0xdc00,
 };
 
-#define COMPARISONS_MAX UINT64_C(1000000000)
+constexpr uint64_t COMPARISONS_MAX = 1000000000;
 
 /* SQLite's own function, on a connection that has nothing else: here its name is taken. */
 struct patcher {

@@ -15,7 +15,7 @@ enum {
     SUBSEC_MINOR = 42,
 };
 
-#define UNIX_EPOCH_MS INT64_C(210866760000000) /* as a Julian day */
+constexpr int64_t UNIX_EPOCH_MS = 210866760000000; /* as a Julian day */
 
 enum kind { DATE, JULIANDAY, TIME, DATETIME, UNIXEPOCH, STRFTIME, KINDS };
 static const char *const names[KINDS] = {"date", "julianday", "time", "datetime", "unixepoch", "strftime"};

@@ -4,7 +4,7 @@
 #include <string.h>
 
 /* Of one match, about a second. Only elements are counted that are compared again and again. */
-#define STEPS_MAX UINT64_C(400000000)
+constexpr uint64_t STEPS_MAX = 400000000;
 
 enum kind { LITERAL, ANY, SET };
 

@@ -23,7 +23,7 @@ enum { HOOK_SHOWS_DEFAULTS = 3047000, HOOK_SKIPS_VIRTUAL_COLUMNS = 3049000 };
 
 /* SQLite limits the number of columns (SQLITE_MAX_COLUMN: 2,000, at most 32,767), which bounds the bytes of a
  * row. */
-#define ROW_BYTES_MAX ((size_t)32767 * (LONG_VALUE + 16))
+constexpr size_t ROW_BYTES_MAX = (size_t)32767 * (LONG_VALUE + 16);
 
 static digest_sum sum_of(XXH128_hash_t h)
 {

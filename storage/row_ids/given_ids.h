@@ -22,7 +22,7 @@
 
 #define GIVEN_IDS_EXACT    "[id]"
 #define GIVEN_IDS_AT_LEAST "[id or more]"
-#define GIVEN_IDS_MAX      (INT64_C(1) << 62) /* SQLite chooses any higher ids */
+constexpr int64_t GIVEN_IDS_MAX = INT64_C(1) << 62; /* SQLite chooses any higher ids */
 
 enum { GIVEN_IDS_TABLES = 32 };
 

@@ -15,7 +15,7 @@
 #include "storage/sqlite/page_cache.h"
 #include "storage/sqlite/spare_blocks.h"
 
-#define LIMIT_MAX (INT64_C(1) << 50) /* so that sums of limits do not overflow */
+constexpr int64_t LIMIT_MAX = INT64_C(1) << 50; /* so that sums of limits do not overflow */
 
 enum { CEILING_EXTRA = 80 * 1024 * 1024 }; /* above the limit: more than the largest value */
 enum { READ_STEP = 1024 * 1024 };          /* each read has this much, and borrows this much in advance */

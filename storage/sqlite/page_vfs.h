@@ -19,7 +19,7 @@
 struct page_vfs;
 
 enum { PAGE_VFS_TEXT_MAX = 400 };
-#define PAGE_VFS_WHOLE_FILE UINT64_MAX
+constexpr uint64_t PAGE_VFS_WHOLE_FILE = UINT64_MAX;
 
 /* UNDER and errors: as vfs_layer_new(). */
 int page_vfs_new(const char *under, struct page_vfs **ret_vfs, struct error *e);

@@ -410,8 +410,8 @@ int vfs_layer_new_bridge(const char *name, struct vfs_layer **ret_layer, struct 
 /* ---- a clock ---- */
 
 /* The Julian day that SQLite counts from, in ms before 1970, and the last ms of the year 9999. */
-#define JULIAN_MS_OF_1970 INT64_C(210866760000000)
-#define UNIX_MS_MAX       UINT64_C(253402300799999)
+constexpr int64_t JULIAN_MS_OF_1970 = 210866760000000;
+constexpr uint64_t UNIX_MS_MAX = 253402300799999;
 
 struct clock {
     struct vfs_layer layer;

@@ -32,7 +32,7 @@ enum {
 };
 
 /* A min_index that no snapshot reaches, so that need_snapshot() moves the transaction to the newest one. */
-#define NEWEST_SNAPSHOT UINT64_MAX
+constexpr uint64_t NEWEST_SNAPSHOT = UINT64_MAX;
 
 /* The flags that may be true between two runs, for each kind (open_transaction_check_state()):
  *
