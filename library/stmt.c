@@ -173,7 +173,7 @@ static void add_step(const struct quorate_stmt *s, struct steps *steps, struct c
     if (steps->bytes.failed == Q_OK) {
         /* Overwrite the kind of statement, which is the first byte of the encoded step. steps_add() derives
          * it from the SQL text, which does not show whether a WITH statement writes. */
-        steps->bytes.data[at] = (uint8_t)s->kind;
+        steps->bytes.data[at] = s->kind;
     }
     bindings_put(&s->bindings, &steps->bytes);
 }

@@ -10,7 +10,7 @@
 #include "raft_glue/member/consensus.h"
 
 /* All types, also those of the parts of a replica. 15 is unused. */
-enum frame_type {
+enum frame_type : uint8_t {
     FRAME_CONSENSUS = 1,
     FRAME_QUESTION = 2,
     FRAME_ANSWER = 3,

@@ -459,7 +459,7 @@ static void withdraw(struct rpc *rpc, const struct rpc_request *withdrawal)
 static int receive_request(struct rpc *rpc, uint64_t from, const uint8_t *body, size_t n, struct error *e)
 {
     struct cursor c = cursor_of(body, n);
-    struct rpc_request request = {.from = from, .kind = (enum rpc_kind)cursor_u8(&c)};
+    struct rpc_request request = {.from = from, .kind = cursor_u8(&c)};
     struct rpc_head head = rpc_get_head(&c);
 
     request.version_0 = request.kind == RPC_COMMAND_VERSION_0;

@@ -21,7 +21,7 @@
 #include "cluster/context/context.h"
 #include "cluster/context/requester.h"
 
-enum rpc_kind {
+enum rpc_kind : uint8_t {
     /* Writes a command into the log. Body: the command. Reply: its result. */
     RPC_COMMAND = 1,
     /* Body: empty, or for nodes with ABILITY_READ_HELP u64 the client's term. Reply: the index of a leader

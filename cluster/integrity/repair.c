@@ -236,7 +236,7 @@ static int take_entries(struct repair *r, enum log_proof proof, uint64_t before_
         struct log_entry *entry = &r->entries[i];
         entry->index = from + i;
         entry->term = cursor_u64(c);
-        entry->type = (enum log_entry_type)cursor_u8(c);
+        entry->type = cursor_u8(c);
         struct cursor payload = cursor_blob(c);
         entry->data = payload.p;
         entry->len = (uint32_t)cursor_left(&payload);
@@ -389,7 +389,7 @@ static uint32_t put_entries(struct repair *r, const struct log_want *want)
             break;
         }
         buf_put_u64(&r->body, entry.term);
-        buf_put_u8(&r->body, (uint8_t)entry.type);
+        buf_put_u8(&r->body, entry.type);
         buf_put_blob(&r->body, entry.data, entry.len);
     }
     return n;

@@ -7,7 +7,7 @@ void snapshot_put_question(struct buf *b, const struct snapshot_question *questi
     const struct snapshot_question *q = question;
 
     rpc_put_head(b, q->head);
-    buf_put_u8(b, (uint8_t)q->kind);
+    buf_put_u8(b, q->kind);
     if (q->kind == SNAPSHOT_MANIFEST) {
         buf_put_u64(b, q->at_least);
         buf_put_u64(b, q->index);
@@ -32,7 +32,7 @@ int snapshot_get_question(const uint8_t *body, size_t n, struct snapshot_questio
     struct snapshot_question q = {.head = rpc_get_head(&c)};
     uint8_t base = 0;
 
-    q.kind = (enum snapshot_kind)cursor_u8(&c);
+    q.kind = cursor_u8(&c);
     if (q.kind == SNAPSHOT_MANIFEST) {
         q.at_least = cursor_u64(&c);
         q.index = cursor_u64(&c);
@@ -59,7 +59,7 @@ void snapshot_put_answer(struct buf *b, const struct snapshot_answer *answer)
     const struct error *error = &answer->error;
 
     rpc_put_head(b, answer->head);
-    buf_put_u8(b, (uint8_t)answer->kind);
+    buf_put_u8(b, answer->kind);
     buf_put_u16(b, (uint16_t)error->code);
     if (error->code != Q_OK) {
         buf_put_blob(b, error->text, strnlen(error->text, sizeof error->text));
@@ -79,7 +79,7 @@ int snapshot_get_answer(const uint8_t *body, size_t n, struct snapshot_answer *r
     struct cursor c = cursor_of(body, n);
     struct snapshot_answer a = {.head = rpc_get_head(&c), .error = {.code = Q_OK}};
 
-    a.kind = (enum snapshot_kind)cursor_u8(&c);
+    a.kind = cursor_u8(&c);
     uint16_t code = cursor_u16(&c);
     if (code == Q_OK && a.kind == SNAPSHOT_MANIFEST) {
         a.index = cursor_u64(&c);

@@ -25,7 +25,7 @@
 #include "cluster/context/rpc.h"
 #include "snapshots/chunks/delta.h"
 
-enum snapshot_kind { SNAPSHOT_MANIFEST = 1, SNAPSHOT_CHUNK = 2, SNAPSHOT_DELTA = 3 };
+enum snapshot_kind : uint8_t { SNAPSHOT_MANIFEST = 1, SNAPSHOT_CHUNK = 2, SNAPSHOT_DELTA = 3 };
 
 enum {
     SNAPSHOT_PART_BYTES = 256 * 1024,             /* of a manifest in one answer */

@@ -95,7 +95,7 @@ constexpr uint64_t HANDSHAKE_COULD_ENCRYPT = 0x0a534c54206e6163;
 constexpr uint64_t HANDSHAKE_ACCEPTED = 0x0a6b6f2074726563;
 
 /* Types of the control frames of a connection. */
-enum handshake_type {
+enum handshake_type : uint8_t {
     HANDSHAKE_HELLO = 1,
     HANDSHAKE_ANSWER,
     HANDSHAKE_PROOF,

@@ -58,7 +58,7 @@ void join_member_put(struct buf *out, const struct member *m)
     buf_put_u64(out, m->id);
     buf_put_u64(out, m->incarnation);
     buf_put_u64(out, m->changed);
-    buf_put_u8(out, (uint8_t)m->state);
+    buf_put_u8(out, m->state);
     put_string(out, m->address);
 }
 
@@ -124,7 +124,7 @@ void join_member_get(struct cursor *c, struct member *ret_member)
     ret_member->id = cursor_u64(c);
     ret_member->incarnation = cursor_u64(c);
     ret_member->changed = cursor_u64(c);
-    ret_member->state = (enum member_state)cursor_u8(c);
+    ret_member->state = cursor_u8(c);
     hello_get_address(c, ret_member->address);
     c->bad = c->bad || ret_member->id == 0 || ret_member->address[0] == '\0' ||
              ret_member->state < MEMBER_AUTO || ret_member->state > MEMBER_REMOVED;

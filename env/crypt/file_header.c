@@ -30,8 +30,7 @@ int file_header_decode(const void *p, size_t n, struct file_header *ret_header, 
     if (bytes[AT_VERSION] != header_magic[AT_VERSION] || shape < FILE_BLOCKS || shape > FILE_LOOSE) {
         return error_set(e, Q_CORRUPT, "the encryption header is damaged: unknown version or shape");
     }
-    *ret_header =
-        (struct file_header){.shape = (enum file_shape)shape, .key_number = get_le32(bytes + AT_KEY_NUMBER)};
+    *ret_header = (struct file_header){.shape = shape, .key_number = get_le32(bytes + AT_KEY_NUMBER)};
     return 0;
 }
 

@@ -20,7 +20,7 @@
 enum { FILE_HEADER_BYTES = 64, FILE_KEY_BYTES = 64 };
 
 /* The layout of the bytes after the header. These numbers are stored in files. */
-enum file_shape {
+enum file_shape : uint32_t {
     FILE_BLOCKS = 1, /* the file is overwritten in place, in whole blocks */
     FILE_WAL,        /* the file is an SQLite WAL, and is encrypted frame by frame */
     FILE_SEALED,     /* the file is written once, and authenticated (sealed_file.h) */

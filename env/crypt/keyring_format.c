@@ -42,7 +42,7 @@ static bool parse_fields(struct cursor *c, struct keyring_summary *s, struct sea
         s->masters > KEYRING_MASTERS_MAX || s->keys < 1 || s->keys > KEYRING_KEYS_MAX) {
         return false;
     }
-    s->state = (enum keyring_state)state;
+    s->state = state;
     for (unsigned i = 0; i < s->masters; i++) {
         put_le64(s->master[i].bytes, cursor_u64(c));
         parts->slot[i] = cursor_bytes(c, KEYRING_SLOT_BYTES);
@@ -140,7 +140,7 @@ static void put_fields(struct buf *b, const struct keyring_content *content)
 
     buf_put_bytes(b, keyring_magic, sizeof keyring_magic);
     buf_put_u64(b, s->generation);
-    buf_put_u8(b, (uint8_t)s->state);
+    buf_put_u8(b, s->state);
     buf_put_u8(b, (uint8_t)s->masters);
     buf_put_u8(b, (uint8_t)s->keys);
     for (unsigned i = 0; i < s->masters; i++) {

@@ -26,7 +26,7 @@ enum {
 };
 
 /* These numbers are stored in the keyring's file. */
-enum keyring_state {
+enum keyring_state : uint8_t {
     /* Encryption is being turned on: new files are encrypted, and a file without an encryption header is read
      * as plaintext. */
     KEYRING_ENCRYPTING = 1,

@@ -119,7 +119,7 @@ static int encode_entries(const struct raft_append_entries *ae, struct log *log,
                                        .len = (uint32_t)given->buf.len};
         }
         buf_put_u64(b, entry.term);
-        buf_put_u8(b, (uint8_t)entry.type);
+        buf_put_u8(b, entry.type);
         buf_put_blob(b, entry.data, entry.len);
     }
     return 0;

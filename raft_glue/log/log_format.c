@@ -91,7 +91,7 @@ bool format_group_get(const uint8_t *p, size_t n, const uint64_t *salt, struct f
 static void record_fields_put(const struct log_entry *entry, uint8_t *p)
 {
     put_le32(p, entry->len);
-    put_le32(p + 4, (uint32_t)entry->type);
+    put_le32(p + 4, entry->type);
     put_le64(p + 8, entry->index);
     put_le64(p + 16, entry->term);
 }

@@ -108,7 +108,7 @@
 
 #include "base/env.h"
 
-enum log_entry_type {
+enum log_entry_type : uint8_t {
     LOG_LOST = 0,          /* never on disk: the entry is damaged (log_hole()) */
     LOG_COMMANDS = 1,      /* a batch (storage/command/batch.h) */
     LOG_BARRIER = 2,       /* no payload: an entry of a new leader's own term */

@@ -100,7 +100,7 @@ static void decode_format_2_fields(struct cursor *c, struct meta_state *s)
         s->marks[i] = cursor_u32(c);
     }
     s->retired = cursor_u32(c) != 0;
-    s->fence = (enum meta_fence)cursor_u32(c);
+    s->fence = cursor_u32(c);
     s->fence_index = cursor_u64(c);
     if (s->fence == META_FENCE_LEADER && (s->fence_index & HISTORY_BIT) != 0) {
         s->fence = META_FENCE_HISTORY;
@@ -127,7 +127,7 @@ static bool decode_format_3_fields(struct cursor *c, struct meta_state *s)
     s->superseded = (flags & FLAG_SUPERSEDED) != 0;
     s->log_first = cursor_u64(c);
     s->log_before_term = cursor_u64(c);
-    s->installing = (enum meta_installing)cursor_u32(c);
+    s->installing = cursor_u32(c);
     s->installing_index = cursor_u64(c);
     s->installing_term = cursor_u64(c);
     s->min_read_index = cursor_u64(c);

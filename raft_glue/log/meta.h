@@ -62,7 +62,7 @@ enum { CLUSTER_ID_BYTES = 16, META_ORIGIN_BYTES = 32 };
     "disk back, or " META_REPLACE("%" PRIu64)
 
 /* The reason why this node's database is not served any more. The numbers are stored on disk. */
-enum meta_fence {
+enum meta_fence : uint32_t {
     META_NO_FENCE = 0,
     META_FENCE_MAJORITY = 1, /* a majority of the members has another digest there */
     META_FENCE_LEADER = 2,   /* the leader has another digest, and it is not known yet which is right */
@@ -74,7 +74,7 @@ enum meta_fence {
 };
 
 /* The kind of snapshot install that is in progress. The numbers are stored on disk. */
-enum meta_installing {
+enum meta_installing : uint32_t {
     META_NOT_INSTALLING = 0,
     META_INSTALLING_LOG = 1,      /* the log restarts after the snapshot at snapshot_index */
     META_INSTALLING_DATABASE = 2, /* only the database is replaced; the log stays from log_first on */

@@ -15,7 +15,7 @@ void value_put(struct buf *b, const struct value *v)
 {
     uint64_t bits;
 
-    buf_put_u8(b, (uint8_t)v->type);
+    buf_put_u8(b, v->type);
     switch (v->type) {
     case VALUE_NULL: break;
     case VALUE_INTEGER: buf_put_u64(b, (uint64_t)v->integer); break;
@@ -46,7 +46,7 @@ struct value value_get(struct cursor *c)
     default: c->bad = true;
     }
     if (!c->bad) {
-        v.type = (enum value_type)type;
+        v.type = type;
     }
     return v;
 }
@@ -242,7 +242,7 @@ static int get_condition(struct cursor *c, struct kv_command *kv, struct error *
     if (condition > KV_IF_PRESENT) {
         return error_set(e, Q_MISMATCH, "unknown condition %u of a key", condition);
     }
-    kv->condition = (enum kv_condition)condition;
+    kv->condition = condition;
     return kv->condition != KV_IF_VERSION && kv->version != 0 ? corrupt(e) : 0;
 }
 
@@ -333,7 +333,7 @@ static int get_load(struct cursor *c, struct load_command *ret_load, struct erro
     if (!c->bad && !known) {
         return error_set(e, Q_MISMATCH, "unknown step %u of a load", step);
     }
-    load.step = (enum load_step)step;
+    load.step = step;
     load.number = has_number(load.step) ? cursor_u64(c) : 0;
     if (has_bytes(load.step)) {
         load.bytes = cursor_blob(c);
@@ -577,7 +577,7 @@ bool command_has_rows(const struct command_sql *statement, const char *name, str
 static void put_header(struct buf *b, enum command_op op, unsigned flags)
 {
     buf_put_u8(b, COMMAND_FORMAT);
-    buf_put_u8(b, (uint8_t)op);
+    buf_put_u8(b, op);
     buf_put_u16(b, (uint16_t)flags);
 }
 
@@ -620,7 +620,7 @@ void command_put_kv_put(struct buf *b, struct cursor ns, struct cursor key, stru
                         enum kv_condition condition, uint64_t version)
 {
     put_kv(b, COMMAND_KV_PUT, &ns, &key);
-    buf_put_u8(b, (uint8_t)condition);
+    buf_put_u8(b, condition);
     buf_put_u64(b, version);
     put_cursor(b, &value);
 }
@@ -629,7 +629,7 @@ void command_put_kv_delete(struct buf *b, struct cursor ns, struct cursor key, e
                            uint64_t version)
 {
     put_kv(b, COMMAND_KV_DELETE, &ns, &key);
-    buf_put_u8(b, (uint8_t)condition);
+    buf_put_u8(b, condition);
     buf_put_u64(b, version);
 }
 
@@ -783,7 +783,7 @@ void command_add_key(struct buf *b, const char *scope, const char *key, size_t n
 void command_put_load(struct buf *b, const struct load_command *load)
 {
     put_header(b, COMMAND_LOAD, 0);
-    buf_put_u8(b, (uint8_t)load->step);
+    buf_put_u8(b, load->step);
     buf_put_u64(b, load->load);
     if (has_number(load->step)) {
         buf_put_u64(b, load->number);

@@ -70,7 +70,7 @@
 #include "storage/command/member_change.h"
 #include "storage/command/rights.h"
 
-enum command_op {
+enum command_op : uint8_t {
     COMMAND_SQL_EXECUTE = 1, /* statements that write; one that reads runs, but its rows are dropped, except
                                 for RETURNING (rqlite's /db/execute) */
     COMMAND_SQL_QUERY = 2,   /* statements that read; a statement that writes is refused */
@@ -139,7 +139,7 @@ constexpr uint32_t COMMAND_SHARED_TEXT = 0x80000000;
 /* The Content-Type of a request for SQL whose body is the command itself. */
 #define COMMAND_MEDIA_TYPE "application/x-quorate-command"
 
-enum value_type { VALUE_NULL, VALUE_INTEGER, VALUE_REAL, VALUE_TEXT, VALUE_BLOB };
+enum value_type : uint8_t { VALUE_NULL, VALUE_INTEGER, VALUE_REAL, VALUE_TEXT, VALUE_BLOB };
 
 struct value {
     enum value_type type;
@@ -148,7 +148,7 @@ struct value {
     struct cursor bytes; /* text and blob; borrowed from what was decoded */
 };
 
-enum kv_condition {
+enum kv_condition : uint8_t {
     KV_ALWAYS,
     KV_IF_ABSENT,  /* If-None-Match: * */
     KV_IF_VERSION, /* If-Match: the version given */
@@ -167,7 +167,7 @@ struct kv_command {
 
 enum { LOAD_PIECE_MAX = 64 * 1024, LOAD_PART_BYTES = 1024 * 1024, LOAD_PARTS_MAX = (1 << 20) - 1 };
 
-enum load_step {
+enum load_step : uint8_t {
     LOAD_BEGIN = 1,
     LOAD_PIECE = 2,
     LOAD_FINISH = 3,

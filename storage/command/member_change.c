@@ -32,8 +32,8 @@ static int get(struct cursor *c, struct member_change *ret_change, struct error 
         return error_set(e, Q_INVALID, "an address has 1 to %d printable ASCII characters and no space in it",
                          MEMBER_ADDRESS_MAX);
     }
-    change.kind = (enum member_change_kind)kind;
-    change.state = (enum member_state)state;
+    change.kind = kind;
+    change.state = state;
     *ret_change = change;
     return 0;
 }
@@ -62,10 +62,10 @@ void member_changes_put(struct buf *b, const struct member_change *changes, unsi
     for (unsigned i = 0; i < count; i++) {
         const struct member_change *change = &changes[i];
 
-        buf_put_u8(b, (uint8_t)change->kind);
+        buf_put_u8(b, change->kind);
         buf_put_u64(b, change->id);
         buf_put_u64(b, change->incarnation);
-        buf_put_u8(b, (uint8_t)change->state);
+        buf_put_u8(b, change->state);
         buf_put_blob(b, change->address.p, cursor_left(&change->address));
     }
 }

@@ -22,7 +22,7 @@ enum {
 constexpr uint32_t MEMBER_ID_MAX = UINT32_MAX;
 
 /* The desired state of a member. */
-enum member_state {
+enum member_state : uint8_t {
     MEMBER_AUTO = 1,    /* a standby that becomes a voter when there is room for one */
     MEMBER_VOTER = 2,   /* a voter, whatever the target */
     MEMBER_STANDBY = 3, /* keeps a copy and does not vote */
@@ -37,7 +37,7 @@ struct member {
     uint64_t changed; /* index of the entry that last changed it; 0 for the initial list */
 };
 
-enum member_change_kind {
+enum member_change_kind : uint8_t {
     MEMBER_ADMIT = 1, /* a new member */
     MEMBER_STATE = 2, /* sets the STATE of a member; an initial member may have no row yet */
     MEMBER_MOVE = 3,  /* sets its ADDRESS in the same way */

@@ -6,7 +6,7 @@
 
 void outcome_put(struct buf *b, const struct outcome *outcome)
 {
-    buf_put_u8(b, (uint8_t)outcome->end);
+    buf_put_u8(b, outcome->end);
     buf_put_u8(b, outcome->autocommit);
     if (outcome->end == OUTCOME_DONE) {
         buf_put_u8(b, outcome->writes);
@@ -41,7 +41,7 @@ bool outcome_next(struct cursor *c, struct outcome *ret_outcome)
     if (c->bad) {
         return false;
     }
-    outcome.end = (enum outcome_end)end;
+    outcome.end = end;
     *ret_outcome = outcome;
     return true;
 }

@@ -12,7 +12,7 @@
 
 #include "storage/command/result.h"
 
-enum outcome_end { OUTCOME_SKIPPED, OUTCOME_DONE, OUTCOME_FAILED };
+enum outcome_end : uint8_t { OUTCOME_SKIPPED, OUTCOME_DONE, OUTCOME_FAILED };
 
 /* All cursors are borrowed. */
 struct outcome {

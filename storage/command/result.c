@@ -10,7 +10,7 @@
 void result_put_header(struct buf *b, enum result_kind kind)
 {
     buf_put_u8(b, RESULT_VERSION);
-    buf_put_u8(b, (uint8_t)kind);
+    buf_put_u8(b, kind);
 }
 
 void result_put_error(struct buf *b, const struct error *why)
@@ -47,13 +47,13 @@ int result_finish(struct buf *b, struct error *e)
 void result_put_replay(struct buf *b, enum replay replay, uint64_t index)
 {
     result_put_header(b, RESULT_REPLAY);
-    buf_put_u8(b, (uint8_t)replay);
+    buf_put_u8(b, replay);
     buf_put_u64(b, index);
 }
 
 static void put_item(struct buf *b, enum result_item item, uint64_t elapsed_ns)
 {
-    buf_put_u8(b, (uint8_t)item);
+    buf_put_u8(b, item);
     buf_put_u64(b, elapsed_ns);
 }
 
@@ -185,7 +185,7 @@ int result_decode(struct cursor *c, enum result_kind *ret_kind, struct error *re
                       (const char *)text.p);
         }
     }
-    *ret_kind = (enum result_kind)kind;
+    *ret_kind = kind;
     return 0;
 }
 
@@ -211,7 +211,7 @@ int result_get_replay(struct cursor *c, enum replay *ret_replay, uint64_t *ret_i
         (replay == REPLAY_ANSWER) != (cursor_left(c) > 0)) {
         return corrupt(e);
     }
-    *ret_replay = (enum replay)replay;
+    *ret_replay = replay;
     *ret_index = index;
     return 0;
 }
@@ -293,7 +293,7 @@ bool result_next_item(struct cursor *c, struct result_sql *ret_item)
     if (c->bad) {
         return false;
     }
-    item.item = (enum result_item)kind;
+    item.item = kind;
     *ret_item = item;
     return true;
 }

@@ -45,7 +45,7 @@
 
 enum { RESULT_VERSION = 1, RESULT_SPILLED = 2 };
 
-enum result_kind {
+enum result_kind : uint8_t {
     RESULT_ERROR = 1,
     RESULT_SQL = 2,
     RESULT_KV_PUT = 10,
@@ -58,14 +58,14 @@ enum result_kind {
     RESULT_REPLAY = 30,
 };
 
-enum replay {
+enum replay : uint8_t {
     REPLAY_NONE,      /* not in a result: it is the first request with its key */
     REPLAY_ANSWER,    /* the same request, and its answer */
     REPLAY_NO_ANSWER, /* the same request, whose answer was too long to be kept */
     REPLAY_OTHER,     /* another request had this key */
 };
 
-enum result_item {
+enum result_item : uint8_t {
     RESULT_WRITE = 1,
     RESULT_ROWS = 2,
     RESULT_STATEMENT_ERROR = 3,

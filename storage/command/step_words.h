@@ -6,7 +6,7 @@
 #include "storage/command/stream.h"
 
 /* The kind of a step's SQL, as far as its keywords show. */
-enum step_kind {
+enum step_kind : uint8_t {
     STEP_READ,  /* it cannot write */
     STEP_WRITE, /* it cannot be a read */
     STEP_OTHER, /* only SQLite can decide */

@@ -9,7 +9,7 @@ static const uint8_t in_transaction[] = {CONDITION_AUTOCOMMIT, CONDITION_NOT};
 
 void condition_put(struct buf *condition, enum condition_op op, uint32_t step)
 {
-    buf_put_u8(condition, (uint8_t)op);
+    buf_put_u8(condition, op);
     if (op == CONDITION_DONE || op == CONDITION_FAILED) {
         buf_put_u32(condition, step);
     }
@@ -18,7 +18,7 @@ void condition_put(struct buf *condition, enum condition_op op, uint32_t step)
 void steps_add(struct steps *steps, unsigned options, struct cursor condition, struct cursor sql,
                uint32_t parameters)
 {
-    buf_put_u8(&steps->bytes, (uint8_t)step_kind_of(sql));
+    buf_put_u8(&steps->bytes, step_kind_of(sql));
     buf_put_u8(&steps->bytes, (uint8_t)options);
     buf_put_blob(&steps->bytes, condition.p, cursor_left(&condition));
     command_put_statement(&steps->bytes, sql.p, cursor_left(&sql), parameters);
@@ -48,7 +48,7 @@ bool steps_next(struct cursor *steps, struct step *ret_step)
     if (cursor_left(steps) == 0) {
         return false;
     }
-    ret_step->kind = (enum step_kind)cursor_u8(steps);
+    ret_step->kind = cursor_u8(steps);
     ret_step->options = cursor_u8(steps);
     ret_step->condition = cursor_blob(steps);
     ret_step->bytes = *steps;

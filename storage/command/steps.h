@@ -22,7 +22,7 @@ enum step_options {
     STEP_DESCRIBES = 2,  /* it is only compiled: its outcome has its columns and parameters */
 };
 
-enum condition_op {
+enum condition_op : uint8_t {
     CONDITION_TRUE,
     CONDITION_DONE,       /* that step ran and succeeded */
     CONDITION_FAILED,     /* that step ran and failed */

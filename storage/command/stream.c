@@ -16,8 +16,8 @@ void stream_put(struct buf *b, const struct stream *stream)
     buf_put_u8(b, more == 0 ? VERSION_PLAIN : VERSION_WITH_MORE);
     buf_put_bytes(b, stream->id, sizeof stream->id);
     buf_put_u64(b, stream->request);
-    buf_put_u8(b, (uint8_t)stream->phase);
-    buf_put_u8(b, (uint8_t)stream->failure);
+    buf_put_u8(b, stream->phase);
+    buf_put_u8(b, stream->failure);
     buf_put_u64(b, stream->term);
     buf_put_u64(b, stream->transaction);
     command_put_stream(b, &stream->settings);
@@ -43,8 +43,8 @@ bool stream_get(struct cursor *c, struct stream *ret_stream)
         return false;
     }
     memcpy(stream.id, id, sizeof stream.id);
-    stream.phase = (enum stream_phase)phase;
-    stream.failure = (enum stream_failure)failure;
+    stream.phase = phase;
+    stream.failure = failure;
     stream.begins = (enum stream_begins)begins;
     stream.asks_keys = (more & ASKS_KEYS) != 0;
     stream.withdraws_keys = (more & WITHDRAWS_KEYS) != 0;

@@ -23,10 +23,10 @@ enum { STREAM_ID_BYTES = 16 };
 #define STREAM_NEEDS_RELEASE                                                                                 \
     "streams and open transactions need all members of the cluster to run this release: nothing was done"
 
-enum stream_phase { STREAM_AUTOCOMMIT, STREAM_OPEN, STREAM_FAILED, STREAM_PHASES };
+enum stream_phase : uint8_t { STREAM_AUTOCOMMIT, STREAM_OPEN, STREAM_FAILED, STREAM_PHASES };
 
 /* Why the server ended a transaction. */
-enum stream_failure {
+enum stream_failure : uint8_t {
     STREAM_LOST,         /* its state is gone, or a request of it had no answer */
     STREAM_OTHER_LEADER, /* the node that had it is no longer the leader */
     STREAM_LOCK_OVERDUE,

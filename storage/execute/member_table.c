@@ -18,15 +18,16 @@ static const char write_sql[] = "REPLACE INTO quorate_members (id, incarnation, 
 
 static int read_row(sqlite3_stmt *row, struct member *ret_member, struct error *e)
 {
+    int64_t state = sqlite3_column_int64(row, 3);
     struct member m = {
         .id = (uint64_t)sqlite3_column_int64(row, 0),
         .incarnation = (uint64_t)sqlite3_column_int64(row, 1),
-        .state = (enum member_state)sqlite3_column_int64(row, 3),
+        .state = (enum member_state)state,
         .changed = (uint64_t)sqlite3_column_int64(row, 4),
     };
     struct cursor address = cursor_of(sqlite3_column_text(row, 2), (size_t)sqlite3_column_bytes(row, 2));
 
-    if (!member_address_ok(&address) || m.state < MEMBER_AUTO || m.state > MEMBER_REMOVED) {
+    if (!member_address_ok(&address) || state < MEMBER_AUTO || state > MEMBER_REMOVED) {
         return error_set(e, Q_CORRUPT, "the row of member %llu in quorate_members is none",
                          (unsigned long long)m.id);
     }

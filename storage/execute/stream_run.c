@@ -182,7 +182,7 @@ void stream_run_put(struct stream_run *run, const struct outcome *outcome)
     if (steps_next(&run->left, &step)) {
         run->number++;
         run->next_commits = false;
-        buf_put_u8(&run->ends, (uint8_t)outcome->end);
+        buf_put_u8(&run->ends, outcome->end);
         outcome_put(&run->outcomes, outcome);
     }
 }

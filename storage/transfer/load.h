@@ -46,7 +46,7 @@
 
 enum { LOAD_STREAM_VERSION = 1, LOAD_RECORD_MAX = DETERMINISM_LENGTH_MAX + 1024 * 1024 };
 
-enum load_record {
+enum load_record : uint8_t {
     LOAD_HEADER = 1,
     LOAD_SCHEMA = 2,
     LOAD_TABLE = 3,

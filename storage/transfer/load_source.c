@@ -177,7 +177,7 @@ int load_source_compare(struct load_source *s, enum which_sqlite writer, struct 
 
 static size_t begin_record(struct buf *out, enum load_record kind)
 {
-    buf_put_u8(out, (uint8_t)kind);
+    buf_put_u8(out, kind);
     buf_put_u32(out, 0);
     return out->len;
 }
