@@ -46,9 +46,8 @@ uint32_t crc32c(uint32_t crc, const void *p, size_t n)
 {
     return __builtin_cpu_supports("sse4.2") ? by_instruction(crc, p, n) : crc32c_by_table(crc, p, n);
 }
-#elif defined(__AARCH64EL__) && (!defined(__clang__) || __clang_major__ >= 16)
-/* The instructions are optional in ARMv8.0. An older clang declares them only if the whole file may use them.
- */
+#elif defined(__AARCH64EL__)
+/* The instructions are optional in ARMv8.0. */
 #include <arm_acle.h>
 #include <sys/auxv.h>
 
