@@ -1,6 +1,7 @@
 #include "base/json_scan.h"
 
 #include <ctype.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 
 #include "base/utf8.h"
@@ -359,8 +360,7 @@ bool json_scan_integer(struct cursor view, int64_t *ret_integer)
         return false;
     }
     for (const uint8_t *p = digits.p + negative; p < digits.end; p++) {
-        if (!isdigit(*p) || __builtin_mul_overflow(v, 10, &v) ||
-            __builtin_add_overflow(v, negative ? '0' - *p : *p - '0', &v)) {
+        if (!isdigit(*p) || ckd_mul(&v, v, 10) || ckd_add(&v, v, negative ? '0' - *p : *p - '0')) {
             return false;
         }
     }

@@ -1,6 +1,7 @@
 #include "base/word.h"
 
 #include <fnmatch.h>
+#include <stdckdint.h>
 #include <string.h>
 
 bool word_number(const char *text, uint64_t low, uint64_t high, uint64_t *ret_number)
@@ -11,8 +12,8 @@ bool word_number(const char *text, uint64_t low, uint64_t high, uint64_t *ret_nu
         return false;
     }
     for (; *text != '\0'; text++) {
-        if (*text < '0' || *text > '9' || __builtin_mul_overflow(number, 10, &number) ||
-            __builtin_add_overflow(number, *text - '0', &number)) {
+        if (*text < '0' || *text > '9' || ckd_mul(&number, number, 10) ||
+            ckd_add(&number, number, *text - '0')) {
             return false;
         }
     }

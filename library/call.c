@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/saturating.h"
 #include "base/stack.h"
 #include "base/text.h"
 #include "cluster/membership/changes.h"
@@ -41,14 +42,9 @@ enum {
     APART_SKIPPED_MAX = 63,
 };
 
-static uint64_t later(uint64_t at_ms, uint64_t by_ms)
-{
-    return by_ms < UINT64_MAX - at_ms ? at_ms + by_ms : UINT64_MAX;
-}
-
 void call_prolong(struct call *call, uint64_t timeout_ms)
 {
-    atomic_store(&call->leave_ms, later(clock_ms(), later(timeout_ms, LEAVE_MS)));
+    atomic_store(&call->leave_ms, saturating_add(clock_ms(), saturating_add(timeout_ms, LEAVE_MS)));
 }
 
 bool call_is_left(const struct call *call)
@@ -512,14 +508,14 @@ static void progress_enter(struct loop_queue_item *visit)
 int call_change(struct quorate *node, const struct replica_change *change, uint64_t wait_ms, struct error *e)
 {
     struct progress_call *c =
-        call_new(sizeof *c, node, progress_enter, later(wait_ms, call_timeout_ms(node)), e);
+        call_new(sizeof *c, node, progress_enter, saturating_add(wait_ms, call_timeout_ms(node)), e);
 
     if (c == NULL) {
         return Q_NOMEM;
     }
     c->change = *change;
     c->wait_ms = wait_ms;
-    c->deadline_ms = later(clock_ms(), wait_ms);
+    c->deadline_ms = saturating_add(clock_ms(), wait_ms);
     c->change.timeout_ms = call_timeout_ms(node);
     c->change.done = on_decided;
     c->change.abandoned = change_is_left;
@@ -534,7 +530,7 @@ int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e)
     if (c == NULL) {
         return Q_NOMEM;
     }
-    c->deadline_ms = later(clock_ms(), timeout_ms);
+    c->deadline_ms = saturating_add(clock_ms(), timeout_ms);
     return call_finish(&c->call, e);
 }
 

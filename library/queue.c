@@ -10,6 +10,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "base/saturating.h"
 #include "cluster/replica/replica.h"
 #include "env/descriptors.h"
 #include "env/env_thread.h"
@@ -267,7 +268,7 @@ static int run_on_caller(struct quorate_queue *q, uint64_t timeout_ms, struct er
     if ((q->flags & QUORATE_QUEUE_THREAD) != 0) {
         return error_set(e, Q_INVALID, "this queue runs its callbacks on a thread of its own");
     }
-    if (!run_callbacks(q, timeout_ms < UINT64_MAX - now ? now + timeout_ms : UINT64_MAX)) {
+    if (!run_callbacks(q, saturating_add(now, timeout_ms))) {
         return error_set(e, Q_TIMEOUT, "no call of the queue has ended");
     }
     return 0;

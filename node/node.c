@@ -15,6 +15,7 @@
 #include "backup/s3/credentials.h"
 #include "base/log_line.h"
 #include "base/object.h"
+#include "base/saturating.h"
 #include "base/whole_file.h"
 #include "cluster/directory/recovery.h"
 #include "cluster/directory/restoring.h"
@@ -1425,7 +1426,7 @@ void node_release(struct quorate *node)
 
 int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_why, struct error *e)
 {
-    uint64_t now = clock_ms(), until = timeout_ms < UINT64_MAX - now ? now + timeout_ms : UINT64_MAX;
+    uint64_t until = saturating_add(clock_ms(), timeout_ms);
     int rv = Q_TIMEOUT, before;
 
     if (!is_own_process(node)) {

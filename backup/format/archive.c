@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/saturating.h"
+
 enum {
     VERIFY_AHEAD = 8, /* objects to prefetch */
     /* archive_list_part() goes back in steps that begin with so many entries, and grow by this factor. */
@@ -168,7 +170,7 @@ static int find_part(struct env *env, const char *dir, uint64_t from, uint64_t u
         TRY(find_names(env, dir, &found, e));
         found.from = found.is_whole ? 0 : found.from;
         found.before = found.from;
-        step = step < UINT64_MAX / BACK_FACTOR ? step * BACK_FACTOR : UINT64_MAX;
+        step = saturating_mul(step, BACK_FACTOR);
     } while (found.from != 0 && !reaches_back(list, from));
     list->from = found.from != 0 ? from : 0;
     return 0;

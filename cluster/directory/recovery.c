@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/saturating.h"
 #include "base/whole_file.h"
 #include "base/word.h"
 #include "cluster/directory/members.h"
@@ -221,7 +222,7 @@ static int measure_free_space(struct recovery *r, struct error *e)
 
         snprintf(name, sizeof name, RECOVERY_NEW "/%s", database_files[i]);
         TRY(size_of(r, name, &bytes, e));
-        r->free += r->free < UINT64_MAX - bytes ? bytes : 0;
+        r->free = saturating_add(r->free, bytes);
     }
     return 0;
 }

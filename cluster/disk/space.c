@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/saturating.h"
 #include "base/whole_file.h"
 #include "cluster/disk/compactor.h"
 #include "raft_glue/applier.h"
@@ -187,7 +188,7 @@ static uint64_t room_for_writes(const struct space *s)
 {
     uint64_t inside = s->unused + (s->wal > s->wal_before ? s->wal - s->wal_before : 0);
 
-    return s->free + inside < s->free ? UINT64_MAX : s->free + inside; /* FREE may be unlimited */
+    return saturating_add(s->free, inside); /* FREE may be unlimited */
 }
 
 /* True if the unused pages are nearly used up. The free space must still be enough for deletes. */

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -82,8 +83,8 @@ static int parse_number(const struct option_row *row, const char *value, int64_t
     while (unit->name != NULL && strcasecmp(unit->name, end) != 0) {
         unit++;
     }
-    if (end == digits || errno != 0 || unit->name == NULL ||
-        __builtin_mul_overflow(number, unit->factor, &number) || number < row->min || number > row->max) {
+    if (end == digits || errno != 0 || unit->name == NULL || ckd_mul(&number, number, unit->factor) ||
+        number < row->min || number > row->max) {
         const char *noun = "a number", *suffix = "";
 
         if (row->kind == OPTION_SIZE) {

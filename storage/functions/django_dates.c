@@ -4,6 +4,7 @@
 #include "storage/functions/functions.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -440,9 +441,8 @@ static void django_dates_add(sqlite3_context *context, struct moment a, struct m
         function_fail(context, "cannot %s these kinds of values", subtracts ? "subtract" : "add");
         return;
     }
-    bool overflows =
-        subtracts ? __builtin_sub_overflow(a.us, b.us, &sum.us) : __builtin_add_overflow(a.us, b.us, &sum.us);
-    if (overflows || (sum.parts == DATE && subtracts && __builtin_add_overflow(sum.us, DAY - 1, &sum.us))) {
+    bool overflows = subtracts ? ckd_sub(&sum.us, a.us, b.us) : ckd_add(&sum.us, a.us, b.us);
+    if (overflows || (sum.parts == DATE && subtracts && ckd_add(&sum.us, sum.us, DAY - 1))) {
         function_fail(context, "integer overflow");
     } else if (sum.parts == DURATION || check_range(context, sum.us)) {
         django_dates_answer(context, sum);
@@ -462,7 +462,7 @@ static void scale(sqlite3_context *context, sqlite3_value *a, sqlite3_value *b, 
         function_fail(context, "division by zero");
     } else if (divides || !integers) {
         sqlite3_result_double(context, divides ? x / y : x * y);
-    } else if (__builtin_mul_overflow(i, j, &product)) {
+    } else if (ckd_mul(&product, i, j)) {
         function_fail(context, "integer overflow");
     } else {
         sqlite3_result_int64(context, product);
