@@ -42,7 +42,8 @@ struct archiver_config {
 };
 
 /* Errors: Q_NOMEM. */
-int archiver_new(const struct archiver_config *config, struct archiver **ret_archiver, struct error *e);
+[[nodiscard]] int archiver_new(const struct archiver_config *config, struct archiver **ret_archiver,
+                               struct error *e);
 /* Copies the remaining entries for a last object. Call it before archiver_free(), while the replica runs. */
 void archiver_finish(struct archiver *a);
 /* May be called in any state. The thread still writes the last object, if the env waits long enough. Accepts
@@ -54,7 +55,7 @@ bool archiver_is_failing(const struct archiver *a);
 /* True if another node should take the turn: this one fails, or its log lacks the next entry. */
 bool archiver_declines(const struct archiver *a);
 /* Errors: Q_MISMATCH the last attempt found that the log and the archive belong to different histories. */
-int archiver_check_history(const struct archiver *a, struct error *e);
+[[nodiscard]] int archiver_check_history(const struct archiver *a, struct error *e);
 /* Returns the lowest index at which the archive needs a backup, or 0 if it needs none. The archive needs one
  * if there is no backup, if a hole follows the newest backup, or if the command version or SQLite has changed
  * since that backup. */

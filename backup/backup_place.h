@@ -60,20 +60,20 @@ void backup_place_folder_of(const char *dir, char ret_folder[BACKUP_PLACE_FOLDER
 bool backup_place_is_folder(const char *dir);
 /* Changes nothing. Errors: Q_INVALID DIR is a malformed name of an object store, or DIR does not exist and
  * has the syntax that other tools use for a remote location. */
-int backup_place_check_name(const char *dir, struct error *e);
+[[nodiscard]] int backup_place_check_name(const char *dir, struct error *e);
 
 /* Errors: Q_INVALID, Q_DENIED a bad name or bad credentials; Q_CONFLICT new backups would be in a folder that
  * a node uses; Q_MISMATCH the owner's folder has another history, or DIR belongs to an unrelated cluster;
  * Q_TOO_BIG, Q_IO, Q_NOMEM; those of sealed_backups_open(). */
-int backup_place_open(const struct backup_place_config *config, enum backup_use use,
-                      struct backup_place **ret_place, struct error *e);
+[[nodiscard]] int backup_place_open(const struct backup_place_config *config, enum backup_use use,
+                                    struct backup_place **ret_place, struct error *e);
 /* Returns the index at which the backups or the archive end, if it is not known yet whether that index is in
  * the history of OWNER (HISTORY_AHEAD). Otherwise returns 0. */
 uint64_t backup_place_ahead(const struct backup_place *place, const struct history_mark *owner);
 /* Checks that the snapshot M may be written to PLACE. COMMIT is the cluster's commit index, read after the
  * place was opened. Errors: Q_MISMATCH the place has another history. */
-int backup_place_check(const struct backup_place *place, const struct manifest *m, uint64_t commit,
-                       struct error *e);
+[[nodiscard]] int backup_place_check(const struct backup_place *place, const struct manifest *m,
+                                     uint64_t commit, struct error *e);
 /* " --history FOLDER", or "" if the directory has only one history. Histories reuse log indexes, so this
  * follows each index that is printed for a restore. */
 struct history_option {
@@ -87,9 +87,10 @@ void backup_place_close(struct backup_place *place);
 
 /* Calls EACH for every history's folder below the directory. NEWEST is the folder's newest backup, or NULL if
  * that cannot be read. CONFIG->owner must be NULL. Errors: as backup_place_open(). */
-int backup_place_list_folders(const struct backup_place_config *config,
-                              void (*each)(void *ctx, const char *dir, const struct manifest *newest),
-                              void *ctx, struct error *e);
+[[nodiscard]] int backup_place_list_folders(const struct backup_place_config *config,
+                                            void (*each)(void *ctx, const char *dir,
+                                                         const struct manifest *newest),
+                                            void *ctx, struct error *e);
 
 struct place_history {
     char folder[BACKUP_PLACE_FOLDER_MAX];
@@ -104,7 +105,8 @@ struct place_history {
  * itself comes first. INDEX and TERM name a backup; INDEX 0: none; TERM 0: any. The caller frees *RET_ALL.
  * CONFIG->owner must be NULL. Errors: as backup_place_open().
  */
-int backup_place_list_histories(const struct backup_place_config *config, uint64_t index, uint64_t term,
-                                struct place_history **ret_all, size_t *ret_count, struct error *e);
+[[nodiscard]] int backup_place_list_histories(const struct backup_place_config *config, uint64_t index,
+                                              uint64_t term, struct place_history **ret_all,
+                                              size_t *ret_count, struct error *e);
 
 #endif

@@ -20,7 +20,7 @@ enum backup_role {
 
 /* As replica_attach(). Call it also on a node that makes no backups. ROLE is this node's role. Errors:
  * Q_NOMEM. */
-int backup_roles_attach(struct replica *r, enum backup_role role, struct error *e);
+[[nodiscard]] int backup_roles_attach(struct replica *r, enum backup_role role, struct error *e);
 /* While DECLINES is true, the other members treat this node as a node that makes no backups. Each
  * call with true announces that again. */
 void backup_roles_decline(struct replica *r, bool declines);

@@ -16,13 +16,13 @@ struct backup_target {
 
 /* CONFIG->owner is not used. MOUNT_TABLE is kept for mount_watch_init(); NULL: no mounts are watched. Errors:
  * Q_TOO_BIG, Q_NOMEM. */
-int backup_target_init(struct backup_target *t, const struct backup_place_config *config,
-                       const char *mount_table, struct error *e);
+[[nodiscard]] int backup_target_init(struct backup_target *t, const struct backup_place_config *config,
+                                     const char *mount_table, struct error *e);
 /* As backup_place_open(). Errors: also those of mount_watch_check(). */
-int backup_target_open(const struct backup_target *t, const struct history_mark *owner, enum backup_use use,
-                       struct backup_place **ret_place, struct error *e);
+[[nodiscard]] int backup_target_open(const struct backup_target *t, const struct history_mark *owner,
+                                     enum backup_use use, struct backup_place **ret_place, struct error *e);
 /* Moves the history of OWNER away from the place CONTINUED. Errors: as backup_place_open(). */
-int backup_target_leave(const struct backup_target *t, const struct history_mark *owner,
-                        const char *continued, struct error *e);
+[[nodiscard]] int backup_target_leave(const struct backup_target *t, const struct history_mark *owner,
+                                      const char *continued, struct error *e);
 
 #endif

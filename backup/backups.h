@@ -52,7 +52,8 @@ struct backups_config {
 };
 
 /* Errors: Q_TOO_BIG, Q_NOMEM. */
-int backups_new(const struct backups_config *config, struct backups **ret_backups, struct error *e);
+[[nodiscard]] int backups_new(const struct backups_config *config, struct backups **ret_backups,
+                              struct error *e);
 /* May be called in any state, while the replica runs. A step in progress in DIR ends by itself. Accepts
  * NULL. */
 void backups_free(struct backups *b);

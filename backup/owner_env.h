@@ -15,12 +15,12 @@
 
 /* Sets *RET_ENV to a layer on BELOW, which is kept. Sets it to NULL if no layer is needed: the process is not
  * root, or DIR has no backups of another user. Errors: Q_NOMEM. */
-int owner_env_new(struct env *below, const char *dir, struct env **ret_env, struct error *e);
+[[nodiscard]] int owner_env_new(struct env *below, const char *dir, struct env **ret_env, struct error *e);
 void owner_env_free(struct env *env); /* accepts NULL */
 
 /* Checks a new backup in DIR before it begins. The caller only warns, because root may mean to keep the
  * backups private. Errors: Q_DENIED, with the cure, if root would begin backups of its own in another user's
  * directory. */
-int owner_env_check_first_backup(const char *dir, struct error *e);
+[[nodiscard]] int owner_env_check_first_backup(const char *dir, struct error *e);
 
 #endif

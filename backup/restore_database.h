@@ -54,7 +54,8 @@ struct restore_database {
 
 /* PLACE is kept. Errors: those of restore_source_open(), restore_point_find() and replay_left_out_check(). To
  * be closed also then. */
-int restore_database_open(struct restore_database *d, const struct backup_place *place, struct error *e);
+[[nodiscard]] int restore_database_open(struct restore_database *d, const struct backup_place *place,
+                                        struct error *e);
 /* Writes DIR/db.sqlite, which needs no file beside it, through ENV and the SQLite VFS, which may be NULL. If
  * the backup is damaged, an older one and more of the log stand in for it. What is in DIR after an error is
  * the caller's to remove. Errors, where possible with the last moment that can be restored: Q_CORRUPT damage;
@@ -62,8 +63,8 @@ int restore_database_open(struct restore_database *d, const struct backup_place 
  * entry is of a newer release; Q_NOT_FOUND something was pruned
  * meanwhile; Q_CONFLICT the time is ambiguous, as a leader's clock went back; Q_NO_SPACE, Q_IO, Q_NOMEM;
  * those of progress.step(). */
-int restore_database_make(struct restore_database *d, struct env *env, const char *vfs, const char *dir,
-                          struct error *e);
+[[nodiscard]] int restore_database_make(struct restore_database *d, struct env *env, const char *vfs,
+                                        const char *dir, struct error *e);
 void restore_database_close(struct restore_database *d);
 
 #endif

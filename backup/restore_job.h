@@ -37,7 +37,8 @@ struct restore_job_progress {
 };
 
 /* Errors, without DONE: Q_TOO_BIG, Q_NOMEM. */
-int restore_job_start(const struct restore_job_config *config, struct restore_job **ret_job, struct error *e);
+[[nodiscard]] int restore_job_start(const struct restore_job_config *config, struct restore_job **ret_job,
+                                    struct error *e);
 struct restore_job_progress restore_job_progress(const struct restore_job *job);
 /* Makes the job end soon. */
 void restore_job_cancel(struct restore_job *job);
@@ -46,6 +47,6 @@ void restore_job_detach(struct restore_job *job);
 
 /* Deletes the folder of an interrupted job from the node's directory DIR. Blocks. Errors: Q_CONFLICT the
  * folder is the directory of another node, and stays; Q_TOO_BIG, Q_IO. */
-int restore_job_clear(struct env *env, const char *dir, struct error *e);
+[[nodiscard]] int restore_job_clear(struct env *env, const char *dir, struct error *e);
 
 #endif

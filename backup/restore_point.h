@@ -20,14 +20,14 @@ struct restore_source {
 struct restore_target;
 
 /* PLACE is kept. Errors: those of backup_open() and archive_list_read(). */
-int restore_source_open(const struct backup_place *place, enum backup_use use,
-                        struct restore_source *ret_source, struct error *e);
+[[nodiscard]] int restore_source_open(const struct backup_place *place, enum backup_use use,
+                                      struct restore_source *ret_source, struct error *e);
 /* The same, but may list only the log near TARGET (archive_list_part()), unless that is NULL. */
-int restore_source_open_near(const struct backup_place *place, enum backup_use use,
-                             const struct restore_target *target, struct restore_source *ret_source,
-                             struct error *e);
+[[nodiscard]] int restore_source_open_near(const struct backup_place *place, enum backup_use use,
+                                           const struct restore_target *target,
+                                           struct restore_source *ret_source, struct error *e);
 /* Lists the whole log, if a part was left out. Errors: those of archive_list_read(). */
-int restore_source_list_all(struct restore_source *s, struct error *e);
+[[nodiscard]] int restore_source_list_all(struct restore_source *s, struct error *e);
 void restore_source_close(struct restore_source *s); /* a zeroed one is fine */
 
 /* Whether a time in it is well after this machine's, and so of a clock that was ahead. */
@@ -67,14 +67,15 @@ struct restore_point {
  * oldest backup, in a hole or behind the end; Q_INVALID a time in the future; Q_CONFLICT it is ambiguous;
  * Q_MISMATCH the backups are of two histories; those of
  * archive_reader_next(). */
-int restore_point_find(const struct restore_source *s, const struct restore_target *target,
-                       struct restore_point *ret_point, struct error *e);
+[[nodiscard]] int restore_point_find(const struct restore_source *s, const struct restore_target *target,
+                                     struct restore_point *ret_point, struct error *e);
 /* Moves on to the next older backup that leads to the same index. False: there is none. */
 bool restore_point_older(const struct restore_source *s, struct restore_point *point);
 /* Adds to E that the entry INDEX of this time is the last that can be restored. Returns the code of E. */
 int restore_point_advise(const struct restore_source *s, uint64_t index, uint64_t time_ms, struct error *e);
 /* Sets E to Q_CONFLICT: the entry INDEX has TIME_MS, after AT_MS, and the later entry LAST has not. */
-int restore_point_refuse_ambiguous(const struct restore_source *s, uint64_t at_ms, uint64_t index,
-                                   uint64_t time_ms, uint64_t last, struct error *e);
+[[nodiscard]] int restore_point_refuse_ambiguous(const struct restore_source *s, uint64_t at_ms,
+                                                 uint64_t index, uint64_t time_ms, uint64_t last,
+                                                 struct error *e);
 
 #endif

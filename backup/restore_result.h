@@ -21,13 +21,15 @@ struct restore_result {
 };
 
 /* Initializes RET_BYTES, which the caller closes also after an error. Errors: Q_NOMEM. */
-int restore_result_encode(const struct restore_result *r, struct buf *ret_bytes, struct error *e);
+[[nodiscard]] int restore_result_encode(const struct restore_result *r, struct buf *ret_bytes,
+                                        struct error *e);
 /* Returns false for damaged bytes, or an unknown version. */
 bool restore_result_decode(const void *p, size_t n, struct restore_result *ret_result);
 
 /* Returns false if the node's directory DIR has no result that can be read. */
 bool restore_result_load(struct env *env, const char *dir, struct restore_result *ret_result);
 /* Errors: Q_NO_SPACE, Q_IO, Q_NOMEM. */
-int restore_result_save(struct env *env, const char *dir, const struct restore_result *r, struct error *e);
+[[nodiscard]] int restore_result_save(struct env *env, const char *dir, const struct restore_result *r,
+                                      struct error *e);
 
 #endif

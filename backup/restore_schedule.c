@@ -65,7 +65,7 @@ static void save_on_thread(struct env_work *work)
     struct restore_schedule *t = CONTAINER_OF(work, struct restore_schedule, save);
     struct error ignored;
 
-    restore_result_save(t->node->env, t->node->dir, &t->saved, &ignored);
+    (void)restore_result_save(t->node->env, t->node->dir, &t->saved, &ignored);
 }
 
 static void save_if_changed(struct env_work *work)
@@ -319,7 +319,7 @@ void restore_schedule_start(struct replica *r, struct backups *backups, uint64_t
     struct restore_schedule *t = schedule_of(replica_part(r, &part_type));
     struct error ignored; /* a test reports it */
 
-    restore_job_clear(t->node->env, t->node->dir, &ignored);
+    (void)restore_job_clear(t->node->env, t->node->dir, &ignored);
     if (every_ms == 0) {
         return;
     }

@@ -17,7 +17,7 @@
 #include "backup/backups.h"
 
 /* As replica_attach(). Call it also on a node that tests nothing. Errors: Q_NOMEM. */
-int restore_schedule_attach(struct replica *r, struct error *e);
+[[nodiscard]] int restore_schedule_attach(struct replica *r, struct error *e);
 /* Deletes what an interrupted test has left, and begins the schedule unless EVERY_MS is 0. Blocks. BACKUPS is
  * kept until replica_stop() or replica_abandon(), and may be NULL if EVERY_MS is 0. */
 void restore_schedule_start(struct replica *r, struct backups *backups, uint64_t every_ms,

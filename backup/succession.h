@@ -20,13 +20,14 @@
  * backup's name means the directory itself. For a time, the histories that began later do not count.
  * CONFIG->owner must be NULL. Errors: Q_CONFLICT histories compete, or another one contains the index, with
  * the values for --history; those of backup_place_list_histories(). */
-int succession_choose(const struct backup_place_config *config, const struct restore_target *target,
-                      char ret_folder[BACKUP_PLACE_FOLDER_MAX], struct error *e);
+[[nodiscard]] int succession_choose(const struct backup_place_config *config,
+                                    const struct restore_target *target,
+                                    char ret_folder[BACKUP_PLACE_FOLDER_MAX], struct error *e);
 /* Checks that BACKUP_PLACE_TOP may stand for CONFIG->dir itself. If that is a history's folder, the name
  * belongs to the history in the directory above, so an index that was printed for that one may be meant.
  * Errors: Q_CONFLICT the history above contains the index of TARGET; those of backup_place_list_histories().
  */
-int succession_check_top(const struct backup_place_config *config, const struct restore_target *target,
-                         struct error *e);
+[[nodiscard]] int succession_check_top(const struct backup_place_config *config,
+                                       const struct restore_target *target, struct error *e);
 
 #endif

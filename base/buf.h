@@ -104,7 +104,7 @@ void buf_printf(struct buf *b, const char *format, ...) __attribute__((format(pr
 /* Overwrites bytes that are already there; AT + 4 must be within len. For lengths known only at the end. */
 void buf_set_u32(struct buf *b, size_t at, uint32_t v);
 /* Returns 0, or the buffer's failure: "WHAT is larger than N bytes", or out of memory. */
-int buf_check(const struct buf *b, const char *what, struct error *e);
+[[nodiscard]] int buf_check(const struct buf *b, const char *what, struct error *e);
 
 /* Makes space for one more item of SIZE bytes in an array. ARRAY is the address of the pointer to the items,
  * COUNT is their number, and CAP the capacity. Returns false, and changes nothing, if out of memory. */

@@ -247,8 +247,8 @@ static inline void env_run(struct env *env, struct env_work *work)
     env->ops->run(env, work);
 }
 
-static inline int env_open(struct env *env, const char *path, unsigned flags, struct env_file **ret_file,
-                           struct error *e)
+[[nodiscard]] static inline int env_open(struct env *env, const char *path, unsigned flags,
+                                         struct env_file **ret_file, struct error *e)
 {
     return env->ops->open(env, path, flags, ret_file, e);
 }
@@ -258,60 +258,64 @@ static inline void env_close(struct env *env, struct env_file *f)
     env->ops->close(f);
 }
 
-static inline int env_size(struct env *env, struct env_file *f, uint64_t *ret_size, struct error *e)
+[[nodiscard]] static inline int env_size(struct env *env, struct env_file *f, uint64_t *ret_size,
+                                         struct error *e)
 {
     return env->ops->size(f, ret_size, e);
 }
 
-static inline int env_read(struct env *env, struct env_file *f, uint64_t offset, void *p, size_t n,
-                           size_t *ret_n, struct error *e)
+[[nodiscard]] static inline int env_read(struct env *env, struct env_file *f, uint64_t offset, void *p,
+                                         size_t n, size_t *ret_n, struct error *e)
 {
     return env->ops->read(f, offset, p, n, ret_n, e);
 }
 
-static inline int env_write(struct env *env, struct env_file *f, uint64_t offset, const void *p, size_t n,
-                            struct error *e)
+[[nodiscard]] static inline int env_write(struct env *env, struct env_file *f, uint64_t offset, const void *p,
+                                          size_t n, struct error *e)
 {
     return env->ops->write(f, offset, p, n, e);
 }
 
-static inline int env_sync(struct env *env, struct env_file *f, struct error *e)
+[[nodiscard]] static inline int env_sync(struct env *env, struct env_file *f, struct error *e)
 {
     return env->ops->sync(f, e);
 }
 
-static inline int env_rename(struct env *env, const char *from, const char *to, struct error *e)
+[[nodiscard]] static inline int env_rename(struct env *env, const char *from, const char *to, struct error *e)
 {
     return env->ops->rename(env, from, to, e);
 }
 
-static inline int env_unlink(struct env *env, const char *path, struct error *e)
+[[nodiscard]] static inline int env_unlink(struct env *env, const char *path, struct error *e)
 {
     return env->ops->unlink(env, path, e);
 }
 
-static inline int env_make_dir(struct env *env, const char *path, struct error *e)
+[[nodiscard]] static inline int env_make_dir(struct env *env, const char *path, struct error *e)
 {
     return env->ops->make_dir(env, path, e);
 }
 
-static inline int env_sync_dir(struct env *env, const char *path, struct error *e)
+[[nodiscard]] static inline int env_sync_dir(struct env *env, const char *path, struct error *e)
 {
     return env->ops->sync_dir(env, path, e);
 }
 
-static inline int env_list_dir(struct env *env, const char *path, void (*each)(void *ctx, const char *name),
-                               void *ctx, struct error *e)
+[[nodiscard]] static inline int env_list_dir(struct env *env, const char *path,
+                                             void (*each)(void *ctx, const char *name), void *ctx,
+                                             struct error *e)
 {
     return env->ops->list_dir(env, path, each, ctx, e);
 }
 
-static inline int env_lock(struct env *env, const char *path, struct env_file **ret_file, struct error *e)
+[[nodiscard]] static inline int env_lock(struct env *env, const char *path, struct env_file **ret_file,
+                                         struct error *e)
 {
     return env->ops->lock(env, path, ret_file, e);
 }
 
-static inline int env_space(struct env *env, const char *path, uint64_t *ret_free, struct error *e)
+[[nodiscard]] static inline int env_space(struct env *env, const char *path, uint64_t *ret_free,
+                                          struct error *e)
 {
     return env->ops->space(env, path, ret_free, e);
 }
@@ -328,9 +332,9 @@ static inline void env_submit_write(struct env *env, struct env_write *w)
     env->ops->submit_write(env, w);
 }
 
-static inline int env_listen(struct env *env, const char *address,
-                             void (*accepted)(void *owner, struct env_conn *), void *owner,
-                             struct env_listener **ret_listener, struct error *e)
+[[nodiscard]] static inline int env_listen(struct env *env, const char *address,
+                                           void (*accepted)(void *owner, struct env_conn *), void *owner,
+                                           struct env_listener **ret_listener, struct error *e)
 {
     return env->ops->listen(env, address, accepted, owner, ret_listener, e);
 }

@@ -102,7 +102,7 @@ void whole_file_drop(struct env *env, const char *dir, const char *name, struct 
     char temporary[WHOLE_FILE_PATH_MAX];
     env_close(env, file);
     if (temporary_path(dir, name, temporary, NULL) == 0) {
-        env_unlink(env, temporary, NULL); /* after a failure, the next start finds the file */
+        (void)env_unlink(env, temporary, NULL); /* after a failure, the next start finds the file */
     }
 }
 

@@ -25,7 +25,7 @@ struct address {
 
 /* Parses TEXT as host:port. Errors: Q_INVALID with a text that says what is wrong; Q_TOO_BIG for a host above
  * ADDRESS_HOST_MAX. */
-int address_parse(const char *text, struct address *ret_address, struct error *e);
+[[nodiscard]] int address_parse(const char *text, struct address *ret_address, struct error *e);
 /* Parses the host of a URL. Its port may be missing, and is then 1. */
 bool address_parse_host(const char *text, struct address *ret_address);
 /* Fills RET_SOCKET and returns true if the host is an IP address, and not a name. */
@@ -36,9 +36,9 @@ bool address_is_wildcard(const struct address *address);
 /* True if only programs on this machine can reach ADDRESS: 127.0.0.0/8, ::1, and localhost. */
 bool address_is_loopback(const struct address *address);
 /* Checks that TEXT is an address whose port is not 0. */
-int address_with_port(const char *text, struct error *e);
+[[nodiscard]] int address_with_port(const char *text, struct error *e);
 /* Checks that others can connect to the address TEXT: its port is not 0, and its host is not a wildcard. */
-int address_dialable(const char *text, struct error *e);
+[[nodiscard]] int address_dialable(const char *text, struct error *e);
 /* Writes SOCKET to P as "host:port", always terminated; "?" for families other than IP. */
 void address_print(const struct sockaddr *socket, char *p, size_t n);
 

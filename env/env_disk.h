@@ -77,7 +77,7 @@ void env_disk_init(struct env_disk *d, unsigned kept);
 /* Registers the node's VFS, under a name that is unique in the process. The VFS waits for a free descriptor
  * as env_disk_open() does, and passes everything else to SQLite's default VFS. Once env_disk_cut() has
  * stopped all disk writes, even closing an SQLite connection changes no file. Errors: Q_NOMEM. */
-int env_disk_open_vfs(struct env_disk *d, struct error *e);
+[[nodiscard]] int env_disk_open_vfs(struct env_disk *d, struct error *e);
 /* Frees the resources of D. No SQLite connection may use the VFS any more. */
 void env_disk_end(struct env_disk *d);
 /* Stops all further changes to the disk, permanently. Any thread. */
@@ -94,21 +94,24 @@ bool env_disk_renew_lock(struct env_disk *d);
  * reopened to use the new one. Loop only. */
 bool env_disk_renew_wal_index(struct env_disk *d);
 
-int env_disk_open(struct env *env, const char *path, unsigned flags, struct env_file **ret_file,
-                  struct error *e);
+[[nodiscard]] int env_disk_open(struct env *env, const char *path, unsigned flags, struct env_file **ret_file,
+                                struct error *e);
 void env_disk_close(struct env_file *f);
-int env_disk_size(struct env_file *f, uint64_t *ret_size, struct error *e);
-int env_disk_read(struct env_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e);
-int env_disk_write(struct env_file *f, uint64_t offset, const void *p, size_t n, struct error *e);
-int env_disk_sync(struct env_file *f, struct error *e);
-int env_disk_rename(struct env *env, const char *from, const char *to, struct error *e);
-int env_disk_unlink(struct env *env, const char *path, struct error *e);
-int env_disk_make_dir(struct env *env, const char *path, struct error *e);
-int env_disk_sync_dir(struct env *env, const char *path, struct error *e);
-int env_disk_list_dir(struct env *env, const char *path, void (*each)(void *ctx, const char *name), void *ctx,
-                      struct error *e);
-int env_disk_lock(struct env *env, const char *path, struct env_file **ret_file, struct error *e);
-int env_disk_space(struct env *env, const char *path, uint64_t *ret_free, struct error *e);
+[[nodiscard]] int env_disk_size(struct env_file *f, uint64_t *ret_size, struct error *e);
+[[nodiscard]] int env_disk_read(struct env_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n,
+                                struct error *e);
+[[nodiscard]] int env_disk_write(struct env_file *f, uint64_t offset, const void *p, size_t n,
+                                 struct error *e);
+[[nodiscard]] int env_disk_sync(struct env_file *f, struct error *e);
+[[nodiscard]] int env_disk_rename(struct env *env, const char *from, const char *to, struct error *e);
+[[nodiscard]] int env_disk_unlink(struct env *env, const char *path, struct error *e);
+[[nodiscard]] int env_disk_make_dir(struct env *env, const char *path, struct error *e);
+[[nodiscard]] int env_disk_sync_dir(struct env *env, const char *path, struct error *e);
+[[nodiscard]] int env_disk_list_dir(struct env *env, const char *path,
+                                    void (*each)(void *ctx, const char *name), void *ctx, struct error *e);
+[[nodiscard]] int env_disk_lock(struct env *env, const char *path, struct env_file **ret_file,
+                                struct error *e);
+[[nodiscard]] int env_disk_space(struct env *env, const char *path, uint64_t *ret_free, struct error *e);
 
 /* Returns the descriptor for an asynchronous write: the one with O_DIRECT if F has one and DATA, LEN and
  * OFFSET are aligned, otherwise the plain one. */

@@ -29,12 +29,12 @@ struct env_listener {
 
 /* As env_ops.listen; blocks for the resolver if ADDRESS is a name. Errors: those of address_parse(),
  * Q_NOT_FOUND for a name without address, Q_CONFLICT when the address is in use, Q_IO, Q_NOMEM. */
-int env_listener_new(struct env_net *net, const char *address,
-                     void (*accepted)(void *owner, struct env_conn *), void *owner,
-                     struct env_listener **ret_listener, struct error *e);
+[[nodiscard]] int env_listener_new(struct env_net *net, const char *address,
+                                   void (*accepted)(void *owner, struct env_conn *), void *owner,
+                                   struct env_listener **ret_listener, struct error *e);
 /* Checks that it is possible to listen on all COUNT addresses at once, and closes the sockets again. Skips
  * empty addresses. Errors: as env_listener_new(). */
-int env_listener_check(const char *const *addresses, unsigned count, struct error *e);
+[[nodiscard]] int env_listener_check(const char *const *addresses, unsigned count, struct error *e);
 /* Closes the socket at once, so that nothing is accepted any more. May be called twice. */
 void env_listener_stop(struct env_listener *l);
 /* Stops the listener, removes it from its owner's list, and frees it. L may be NULL. */

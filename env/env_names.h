@@ -32,11 +32,12 @@ struct names_wait {
 };
 
 /* Creates a resolver. Errors: Q_NOMEM, Q_IO. */
-int env_names_new(uv_loop_t *loop, struct env_names **ret_names, struct error *e);
+[[nodiscard]] int env_names_new(uv_loop_t *loop, struct env_names **ret_names, struct error *e);
 /* Frees the resolver N, which may be NULL. No caller may still wait for a lookup. */
 void env_names_free(struct env_names *n);
 /* Starts a lookup of HOST, or adds WAIT to the lookup in progress. Errors: Q_NOMEM. */
-int env_names_find(struct env_names *n, const char *host, struct names_wait *wait, struct error *e);
+[[nodiscard]] int env_names_find(struct env_names *n, const char *host, struct names_wait *wait,
+                                 struct error *e);
 /* Returns the last addresses that were found for HOST; false if none were ever found. */
 bool env_names_last(const struct env_names *n, const char *host, struct names_found *ret_found);
 

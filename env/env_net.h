@@ -63,7 +63,7 @@ struct env_net {
 };
 
 /* Opens NET. Call env_net_close() even after a failure. Errors: Q_NOMEM, Q_IO. */
-int env_net_open(struct env_net *net, struct error *e);
+[[nodiscard]] int env_net_open(struct env_net *net, struct error *e);
 /* Closes every connection as env_conn_close() does. Later connections fail with Q_CLOSED. */
 void env_net_shut(struct env_net *net);
 /* Frees the resources of NET. Call it when no connection is left. */

@@ -112,7 +112,7 @@ void thread_cond_wait_ms(pthread_cond_t *cond, pthread_mutex_t *lock, unsigned m
 
 /* Initializes the work queue L, and starts its worker threads. A failure needs no cleanup. Errors: Q_IO or
  * Q_NOMEM if a thread or the wake-up handle cannot be created. */
-int thread_init(struct thread *l, const struct thread_config *config, struct error *e);
+[[nodiscard]] int thread_init(struct thread *l, const struct thread_config *config, struct error *e);
 /* Queues ITEM for a worker thread. ITEM must stay valid until done() is called for it. Loop only. */
 void thread_submit(struct thread *l, struct list *item);
 /* Wakes a pool's threads for the items submitted since the last wake-up. The loop calls it before it

@@ -59,7 +59,7 @@ struct env_uv_config {
  * process. After a failure, run the loop once more before closing it, as some handles may still be closing.
  * Errors: Q_INVALID for a count of readers out of range; Q_NOMEM; Q_IO if a thread or random numbers are not
  * available. */
-int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct error *e);
+[[nodiscard]] int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct error *e);
 /* Like uv_run() with UV_RUN_DEFAULT, but this thread may also run urgent work items (loop_runner.h). If one
  * is slow, a second thread runs the loop and its callbacks meanwhile. Calls STARTED first, once that second
  * thread exists. */

@@ -25,12 +25,13 @@ struct ini_pair {
 /* Calls PAIR for each line in order, until it returns an error. Error messages include the file name and line
  * number. Errors: Q_NOT_FOUND, Q_IO, Q_NOMEM, Q_TOO_BIG (the file), Q_INVALID (a malformed line, or text in
  * UTF-16), and those of PAIR. */
-int ini_read(const char *path, int (*pair)(void *ctx, const struct ini_pair *pair, struct error *e),
-             void *ctx, struct error *e);
+[[nodiscard]] int ini_read(const char *path,
+                           int (*pair)(void *ctx, const struct ini_pair *pair, struct error *e), void *ctx,
+                           struct error *e);
 /* Like ini_read(), for TEXT that was read from PATH. It modifies TEXT, which needs room for one more byte. */
-int ini_parse(struct buf *text, const char *path,
-              int (*pair)(void *ctx, const struct ini_pair *pair, struct error *e), void *ctx,
-              struct error *e);
+[[nodiscard]] int ini_parse(struct buf *text, const char *path,
+                            int (*pair)(void *ctx, const struct ini_pair *pair, struct error *e), void *ctx,
+                            struct error *e);
 /* Removes quotes and comment from VALUE, in place, and returns the new start of the value. */
 char *ini_value(char *value, const char **ret_comment);
 

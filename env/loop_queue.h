@@ -23,7 +23,7 @@ struct loop_queue {
     bool closed;
 };
 
-int loop_queue_open(struct loop_queue *d, uv_loop_t *loop, struct error *e);
+[[nodiscard]] int loop_queue_open(struct loop_queue *d, uv_loop_t *loop, struct error *e);
 /* Closes the queue: refuses further callbacks, and runs those that are queued. CLOSED, which may be NULL, is
  * called when the queue's libuv async handle has closed. */
 void loop_queue_close(struct loop_queue *d, uv_close_cb closed);

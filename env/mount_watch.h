@@ -33,9 +33,9 @@ struct mount_watch {
 /* Records the pins in the file TABLE, which has the format of MOUNT_WATCH_TABLE. The string is kept; with
  * NULL, every path passes. Accesses no mounted file system, so storage that hangs does not block it. Errors:
  * Q_TOO_BIG, Q_NOMEM. */
-int mount_watch_init(struct mount_watch *w, const char *table, struct error *e);
+[[nodiscard]] int mount_watch_init(struct mount_watch *w, const char *table, struct error *e);
 /* Resolves PATH, and so may block. A path that does not exist passes. Errors: Q_IO the machine has unmounted
  * or replaced the storage that PATH still leads to. */
-int mount_watch_check(const struct mount_watch *w, const char *path, struct error *e);
+[[nodiscard]] int mount_watch_check(const struct mount_watch *w, const char *path, struct error *e);
 
 #endif

@@ -31,7 +31,7 @@ struct net_tls {
 };
 
 /* Initializes T with a new self-signed certificate. Errors: Q_NOMEM. */
-int net_tls_open(struct net_tls *t, struct env *env, struct error *e);
+[[nodiscard]] int net_tls_open(struct net_tls *t, struct env *env, struct error *e);
 /* Makes later handshakes present the certificate of CONTEXT, and takes a reference to CONTEXT. CONTEXT must
  * use TLS_VERIFY_NOTED, and its certificate must have an alternative name "URI:quorate://...". */
 void net_tls_certify(struct net_tls *t, struct tls_context *context);
@@ -72,7 +72,7 @@ void net_tls_shake(struct net_tls_conn *c, const void *p, size_t n);
 /* Decrypts up to N bytes from IN after the handshake; none if no record is complete. Call it again if
  * *RET_MORE is true. OUT gets bytes that must be sent. Errors: Q_CORRUPT (the bytes were changed in transit),
  * Q_CLOSED (the other side ended the connection, perhaps because it received such bytes). */
-int net_tls_decrypt(struct net_tls_conn *c, struct cursor *in, void *to, size_t n, size_t *ret_n,
-                    bool *ret_more, struct buf *out, struct error *e);
+[[nodiscard]] int net_tls_decrypt(struct net_tls_conn *c, struct cursor *in, void *to, size_t n,
+                                  size_t *ret_n, bool *ret_more, struct buf *out, struct error *e);
 
 #endif

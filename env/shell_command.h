@@ -14,7 +14,7 @@
  * shorter than the buffer's size limit. Messages call the command NAME, such as "key-command", and show
  * neither COMMAND nor its output. Errors: Q_INVALID if the command cannot be started, fails or exceeds a
  * limit; Q_IO, Q_NOMEM. */
-int shell_command_run(const char *name, const char *command, unsigned seconds, struct buf *ret_output,
-                      struct error *e);
+[[nodiscard]] int shell_command_run(const char *name, const char *command, unsigned seconds,
+                                    struct buf *ret_output, struct error *e);
 
 #endif

@@ -690,7 +690,7 @@ static enum tls_result tls_finish(struct tls_session *s, int returned, struct er
     default: break;
     }
     if (out->failed != Q_OK) {
-        buf_check(out, "TLS output", e);
+        (void)buf_check(out, "TLS output", e);
     } else if (s->refusal[0] != '\0' && ERR_GET_REASON(ERR_peek_error()) == SSL_R_CERTIFICATE_VERIFY_FAILED) {
         error_set(e, Q_DENIED, "%s", s->refusal);
     } else {

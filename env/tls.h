@@ -66,7 +66,8 @@ struct tls_context;
 /* Creates a TLS context. The strings of CONFIG are borrowed during the call. Errors: Q_INVALID if a
  * certificate or key is malformed, or they do not match; Q_NOMEM. Expiry is not checked: see
  * tls_context_expires(). */
-int tls_context_new(const struct tls_config *config, struct tls_context **ret_context, struct error *e);
+[[nodiscard]] int tls_context_new(const struct tls_config *config, struct tls_context **ret_context,
+                                  struct error *e);
 /* Adds a reference to the TLS context C, and returns C. */
 struct tls_context *tls_context_keep(struct tls_context *c);
 /* Drops a reference to the TLS context C, which may be NULL. */
@@ -77,7 +78,7 @@ int64_t tls_context_expires(const struct tls_context *c);
 int64_t tls_context_begins(const struct tls_context *c);
 /* Checks that a peer with the same CA accepts C's certificate, for a client and for a server, at NOW in
  * seconds since 1970. Errors: Q_DENIED, with the text that the peer would report; Q_NOMEM. */
-int tls_context_check(const struct tls_context *c, int64_t now, struct error *e);
+[[nodiscard]] int tls_context_check(const struct tls_context *c, int64_t now, struct error *e);
 
 struct tls_chain_end {
     int64_t expires;  /* seconds since 1970 */
@@ -106,8 +107,8 @@ enum tls_result {
 /* Creates a TLS session, which holds a reference to the context C. NAME, which is copied, is the DNS name or
  * IP address that the peer's certificate must have; NULL accepts any. A client also sends a DNS name to the
  * server (SNI). Errors: Q_NOMEM; Q_INVALID if NAME is malformed. */
-int tls_session_new(struct tls_context *c, enum tls_role role, const char *name,
-                    struct tls_session **ret_session, struct error *e);
+[[nodiscard]] int tls_session_new(struct tls_context *c, enum tls_role role, const char *name,
+                                  struct tls_session **ret_session, struct error *e);
 /* Makes S keep its record buffers between calls. That is faster, and needs TLS_BUFFER_BYTES more memory. */
 void tls_keep_buffers(struct tls_session *s);
 /* Frees the session S, which may be NULL. */
@@ -130,7 +131,7 @@ bool tls_pending(const struct tls_session *s);
 bool tls_writable(const struct tls_session *s);
 /* Encrypts all N bytes at P into OUT, in records of at most TLS_RECORD_MAX. Errors: Q_CLOSED unless
  * tls_writable(); Q_NOMEM or Q_TOO_BIG if OUT cannot grow. */
-int tls_write(struct tls_session *s, const void *p, size_t n, struct buf *out, struct error *e);
+[[nodiscard]] int tls_write(struct tls_session *s, const void *p, size_t n, struct buf *out, struct error *e);
 /* Tells the other side that no more data follows (close_notify). This side can still receive data. */
 void tls_end(struct tls_session *s, struct buf *out);
 
@@ -154,7 +155,8 @@ const char *tls_peer_refusal(const struct tls_session *s);
  * that the CA has signed. */
 int64_t tls_peer_expires(const struct tls_session *s);
 /* Derives N bytes that only the two sides of this session know (RFC 8446, section 7.5). */
-int tls_export(struct tls_session *s, const char *label, uint8_t *to, size_t n, struct error *e);
+[[nodiscard]] int tls_export(struct tls_session *s, const char *label, uint8_t *to, size_t n,
+                             struct error *e);
 /* Returns the session's protocol version as a static string, such as "TLSv1.3". */
 const char *tls_version(const struct tls_session *s);
 

@@ -22,7 +22,7 @@ struct tls_subject {
 /* Makes a P-256 key and a certificate for it, as PEM without a final NUL. The buffers are emptied first;
  * overwrite the key's memory when you do not need it any more. Errors: Q_INVALID for a name or a CA that
  * cannot be used, Q_NOMEM. */
-int tls_make_certificate(const struct tls_subject *subject, struct buf *ret_certificate, struct buf *ret_key,
-                         struct error *e);
+[[nodiscard]] int tls_make_certificate(const struct tls_subject *subject, struct buf *ret_certificate,
+                                       struct buf *ret_key, struct error *e);
 
 #endif

@@ -11,7 +11,7 @@
 
 /* Creates the API. The replica must be open. Blocks while it prepares the spool directory. Errors: Q_NOMEM;
  * Q_INVALID for a bad allow_origin; errors of the disk. */
-int service_new(const struct api_config *config, struct api **ret_api, struct error *e);
+[[nodiscard]] int service_new(const struct api_config *config, struct api **ret_api, struct error *e);
 /* Replaces the API's user accounts, and takes ownership of ACCOUNTS. API must have been created with
  * accounts. */
 void service_set_accounts(struct api *api, struct accounts *accounts);

@@ -21,7 +21,7 @@ struct bindings {
 
 /* Creates COUNT parameters with the value NULL. NAMES is encoded like the columns of a result; if it is
  * empty, the parameters have no names. Close B even after an error. Errors: Q_NOMEM. */
-int bindings_open(struct bindings *b, uint32_t count, struct cursor names, struct error *e);
+[[nodiscard]] int bindings_open(struct bindings *b, uint32_t count, struct cursor names, struct error *e);
 void bindings_close(struct bindings *b);
 /* Binds VALUE to parameter AT, which counts from 0, and releases the old value. */
 void bindings_set(struct bindings *b, uint32_t at, const struct value *value, void (*release)(void *));

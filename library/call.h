@@ -42,9 +42,9 @@ struct call {
 
 /* Checks that this thread may make a blocking call. Errors: Q_INVALID if its call options are invalid, or it
  * is in a callback. */
-int call_check(struct error *e);
+[[nodiscard]] int call_check(struct error *e);
 /* Returns Q_INVALID if NODE is NULL, as it is after a failed quorate_start(). */
-int call_check_node(const struct quorate *node, struct error *e);
+[[nodiscard]] int call_check_node(const struct quorate *node, struct error *e);
 /* Returns this thread's timeout if it has set one, otherwise the node's request timeout. */
 uint64_t call_timeout_ms(const struct quorate *node);
 /* True if calls have the default timeout, because neither this thread nor the operator has set one. That
@@ -57,7 +57,7 @@ void *call_new(size_t size, struct quorate *node, void (*enter)(struct loop_queu
                uint64_t timeout_ms, struct error *e);
 /* Submits CALL and waits for call_end(). Errors: CALL's error; those of call_check(); Q_CLOSED. If the caller
  * stops waiting: Q_TIMEOUT, or Q_UNKNOWN if CALL may change data. Always call call_release() afterwards. */
-int call_wait(struct call *call, struct error *e);
+[[nodiscard]] int call_wait(struct call *call, struct error *e);
 void call_release(struct call *call);
 /* Ends CALL and wakes the caller. The loop must not use CALL afterwards. */
 void call_end(struct call *call);
@@ -71,34 +71,36 @@ bool call_is_left(const struct call *call);
 /* Runs COMMAND, takes ownership of its buffer, and waits for its result. Any thread but the loop. Errors:
  * those of replica_answer; Q_CLOSED. If the caller stops waiting: Q_TIMEOUT, or Q_UNKNOWN if the command may
  * change data. */
-int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
-             struct error *e);
+[[nodiscard]] int call_run(struct quorate *node, struct buf *command, enum read_level level,
+                           struct call_result *ret_result, struct error *e);
 /* Waits until this node has applied enough of the Raft log to answer the read COMMAND linearizably. A read
  * with call_run() does not ensure that, because the leader answers for a node that is behind. The caller
  * frees COMMAND's buffer. */
-int call_catch_up(struct quorate *node, struct buf *command, struct error *e);
+[[nodiscard]] int call_catch_up(struct quorate *node, struct buf *command, struct error *e);
 /* Runs MAIN with the thread state of a node's thread (thread_state.h), and waits for it. Uses the calling
  * thread if that has STACK_BYTES of stack left, otherwise a new thread. Errors: Q_IO or Q_NOMEM if the thread
  * cannot be started. */
-int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct error *e);
+[[nodiscard]] int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct error *e);
 /* Requests a membership change, and returns when the leader has accepted it. If WAIT_MS is not 0, waits up to
  * that long until the change has taken effect. Errors: those of replica_change_member(); Q_TIMEOUT also if
  * the change is accepted but has not taken effect. */
-int call_change(struct quorate *node, const struct replica_change *change, uint64_t wait_ms, struct error *e);
+[[nodiscard]] int call_change(struct quorate *node, const struct replica_change *change, uint64_t wait_ms,
+                              struct error *e);
 /* Asks the leader to transfer leadership; see replica_transfer(). */
-int call_transfer(struct quorate *node, uint64_t to, struct error *e);
+[[nodiscard]] int call_transfer(struct quorate *node, uint64_t to, struct error *e);
 /* Asks the leader to end a long write; see replica_end_write(). */
-int call_end_write(struct quorate *node, uint64_t id, struct error *e);
+[[nodiscard]] int call_end_write(struct quorate *node, uint64_t id, struct error *e);
 /* Makes the members rewrite their database files (cluster/vacuum/vacuum.h). RET_VIEW gets a copy of the
  * vacuum's status for each member. Errors: those of replica_vacuum(); Q_TIMEOUT after WAIT_MS, but the vacuum
  * continues. */
 struct vacuum_view;
-int call_vacuum(struct quorate *node, uint64_t wait_ms, struct vacuum_view *ret_view, struct error *e);
+[[nodiscard]] int call_vacuum(struct quorate *node, uint64_t wait_ms, struct vacuum_view *ret_view,
+                              struct error *e);
 /* Rotates the data key of this node (node/encryption.h). Errors: those of the rotation; Q_CONFLICT if the
  * node has no key; Q_TIMEOUT after WAIT_MS, but the rotation continues. */
-int call_rotate_key(struct quorate *node, uint64_t wait_ms, struct error *e);
+[[nodiscard]] int call_rotate_key(struct quorate *node, uint64_t wait_ms, struct error *e);
 /* Waits until the node is ready. Errors: Q_TIMEOUT, Q_CLOSED. */
-int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e);
+[[nodiscard]] int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e);
 
 struct node_status {
     struct replica_status replica;
@@ -109,7 +111,7 @@ struct node_status {
 
 /* Copies the node's status to RET_STATUS. RET_CONDITIONS, unless NULL, gets node_conditions(), which the
  * caller releases. Errors: Q_CLOSED. */
-int call_status(struct quorate *node, struct node_status *ret_status, struct json_t **ret_conditions,
-                struct error *e);
+[[nodiscard]] int call_status(struct quorate *node, struct node_status *ret_status,
+                              struct json_t **ret_conditions, struct error *e);
 
 #endif

@@ -15,10 +15,11 @@ constexpr uint64_t EXPORT_NO_TIMEOUT = UINT64_MAX;
 /* Waits until NODE has applied all acknowledged writes, then runs the callback WRITE on a new thread. The
  * cancel flag in OPTIONS also applies to that thread. The callback gets FILES, the I/O interface for
  * unencrypted local files. Errors: those of the callback, and of a linearizable read. */
-int export_run(struct quorate *node, const struct quorate_call_options *options,
-               int (*write)(void *ctx, struct env *files, struct error *e), void *ctx, struct error *e);
+[[nodiscard]] int export_run(struct quorate *node, const struct quorate_call_options *options,
+                             int (*write)(void *ctx, struct env *files, struct error *e), void *ctx,
+                             struct error *e);
 /* Returns Q_TIMEOUT if the export was cancelled. The callback of export_run() calls this between the pieces
  * that it copies. */
-int export_check_cancel(struct error *e);
+[[nodiscard]] int export_check_cancel(struct error *e);
 
 #endif

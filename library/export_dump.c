@@ -147,7 +147,7 @@ static int write_dump(void *ctx, struct env *files, struct error *e)
         rv = env_rename(files, partial, job->path, e);
     }
     if (rv != 0) {
-        env_unlink(files, partial, NULL);
+        (void)env_unlink(files, partial, NULL);
         return rv;
     }
     return env_sync_dir(files, dirname(partial), e);

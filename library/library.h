@@ -20,11 +20,12 @@ int library_report(struct quorate_error *to, int rv, const struct error *e);
 
 /* Validates the SQL text and the PARAMETERS that a program has passed to the library. Errors: Q_INVALID, for
  * example if there are more parameters than SQL takes; Q_TOO_BIG. */
-int library_check_sql(const char *sql, const struct quorate_value *parameters, size_t count, struct error *e);
+[[nodiscard]] int library_check_sql(const char *sql, const struct quorate_value *parameters, size_t count,
+                                    struct error *e);
 void library_put_parameter(struct buf *b, const struct quorate_value *v);
 /* Gives E, the Q_SQL error of a statement with COUNT parameters, a more specific code if possible, and
  * returns E's code. If the SQL function assert() failed, its arguments decide the code. A missing parameter
  * gives Q_INVALID. */
-int library_explain_sql(const char *sql, size_t count, struct error *e);
+[[nodiscard]] int library_explain_sql(const char *sql, size_t count, struct error *e);
 
 #endif

@@ -21,7 +21,7 @@ struct quorate_result {
 };
 
 /* Allocates an empty result. Errors: Q_NOMEM. */
-int library_result_new(struct quorate_result **ret_result, struct error *e);
+[[nodiscard]] int library_result_new(struct quorate_result **ret_result, struct error *e);
 /* Frees the contents of R, but not R itself. */
 void library_result_close(struct quorate_result *r);
 /* Stores R in RET_RESULT if RV is 0; otherwise frees R and stores NULL. If RET_RESULT is NULL, R is always
@@ -29,20 +29,20 @@ void library_result_close(struct quorate_result *r);
 int library_result_give(struct quorate_result *r, int rv, struct quorate_result **ret_result);
 /* Builds the result of a statement that has succeeded. OUTCOME points into the answer RAW. Takes ownership of
  * RAW's bytes, even after an error. Errors: Q_NOMEM, Q_CORRUPT. */
-int library_result_of(struct call_result *raw, const struct outcome *outcome,
-                      struct quorate_result **ret_result, struct error *e);
+[[nodiscard]] int library_result_of(struct call_result *raw, const struct outcome *outcome,
+                                    struct quorate_result **ret_result, struct error *e);
 
 /* Fills R from the SQL result items at C, which points into R's raw bytes. With several statements, R gets
  * the rows of the last query, and last_insert_id and rows_affected of the last write. Errors: Q_SQL or
  * Q_TIMEOUT if a statement has failed; Q_NOMEM, Q_CORRUPT. */
-int library_result_parse(struct quorate_result *r, struct cursor c, struct error *e);
+[[nodiscard]] int library_result_parse(struct quorate_result *r, struct cursor c, struct error *e);
 /* Allocates room in the result R for up to ROWS rows, which the caller fills. R points to the column names in
  * NAMES, and does not copy the strings. Errors: Q_NOMEM. */
-int library_result_make_table(struct quorate_result *r, const char *const *names, size_t columns, size_t rows,
-                              struct error *e);
+[[nodiscard]] int library_result_make_table(struct quorate_result *r, const char *const *names,
+                                            size_t columns, size_t rows, struct error *e);
 /* Writes a NUL after each text and blob of the result R. Call it after the cursor C has read R's raw bytes.
  * Errors: Q_CORRUPT. */
-int library_result_finish(struct quorate_result *r, const struct cursor *c, struct error *e);
+[[nodiscard]] int library_result_finish(struct quorate_result *r, const struct cursor *c, struct error *e);
 
 struct quorate_value library_result_integer(int64_t n);
 /* Returns a value that points to TEXT, which is not copied. */

@@ -25,8 +25,8 @@ void repeat_end(const struct repeat *r);
 
 /* Runs call_run() with retries, and closes COMMAND. Returns Q_UNKNOWN if no attempt succeeded and the outcome
  * of at least one is unknown. */
-int repeat_command(struct quorate *node, const struct call_limits *limits, struct buf *command,
-                   enum read_level level, struct call_result *ret_result, struct error *e);
+[[nodiscard]] int repeat_command(struct quorate *node, const struct call_limits *limits, struct buf *command,
+                                 enum read_level level, struct call_result *ret_result, struct error *e);
 /* Returns the time TIMEOUT_MS from now, as a value of clock_ms(). */
 uint64_t repeat_deadline_ms(uint64_t timeout_ms);
 

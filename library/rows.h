@@ -40,13 +40,13 @@ void rows_close(struct rows *r);
 
 /* Copies the column descriptions from ITEM, a result of the kind RESULT_ROWS. If the columns are the same as
  * before, pointers to their names stay valid. Errors: Q_NOMEM. */
-int rows_set_columns(struct rows *r, const struct result_sql *item, struct error *e);
+[[nodiscard]] int rows_set_columns(struct rows *r, const struct result_sql *item, struct error *e);
 /* Copies the columns and rows of the last result set (RESULT_ROWS) in the encoded answer ITEMS. FILE has the
  * rows that were spilled to disk, and may be NULL. Errors: Q_NOMEM, Q_CORRUPT. */
-int rows_open(struct rows *r, struct cursor items, struct caller_file *file, struct error *e);
+[[nodiscard]] int rows_open(struct rows *r, struct cursor items, struct caller_file *file, struct error *e);
 /* Goes to the next row; HAS_ROW is false after the last row and after an error. Errors: those of
  * caller_file_read(); Q_NOMEM, Q_CORRUPT. */
-int rows_next(struct rows *r, struct error *e);
+[[nodiscard]] int rows_next(struct rows *r, struct error *e);
 /* Frees the buffered rows of R, but keeps the names and types of its columns. */
 void rows_drop(struct rows *r);
 /* Returns a hash of the columns, and of the rows that were not spilled to a file. Call it before the first

@@ -180,7 +180,7 @@ void stream_call_roll_back(struct quorate *node, struct stream *stream)
 
     steps_add_close(&steps);
     *call_limits() = (struct call_limits){.timeout_ms = ROLLBACK_MS};
-    stream_call_run(node, stream, &(struct stream_call_order){.steps = &steps}, &reply, &ignored);
+    (void)stream_call_run(node, stream, &(struct stream_call_order){.steps = &steps}, &reply, &ignored);
     *call_limits() = before;
     stream_reply_close(&reply);
     buf_close(&steps.bytes);

@@ -31,8 +31,9 @@ struct stream_reply {
 /* Sends the request that ORDER describes in the SQL session STREAM, and waits for the reply. On success the
  * session is ready for the next request, and the caller closes RET_REPLY. Errors: those of struct
  * stream_answer and of call_wait(). */
-int stream_call_run(struct quorate *node, struct stream *stream, const struct stream_call_order *order,
-                    struct stream_reply *ret_reply, struct error *e);
+[[nodiscard]] int stream_call_run(struct quorate *node, struct stream *stream,
+                                  const struct stream_call_order *order, struct stream_reply *ret_reply,
+                                  struct error *e);
 /* Rolls the transaction of STREAM back on the leader, so that the next writer need not wait. The answer is
  * ignored. The thread's timeout and cancel flag do not apply: the flag may still be set from a cancelled
  * call. Blocking is allowed here even inside a callback, so that a callback can close a connection. */

@@ -28,7 +28,7 @@ struct submission {
 };
 
 /* Adds the idempotency key of LIMITS to COMMAND. Errors: Q_INVALID for bad LIMITS; Q_TOO_BIG, Q_NOMEM. */
-int submission_prepare(struct buf *command, const struct call_limits *limits, struct error *e);
+[[nodiscard]] int submission_prepare(struct buf *command, const struct call_limits *limits, struct error *e);
 /* Initializes S, which takes the bytes of COMMAND. If TIMEOUT_MS is 0, the option request-timeout applies. If
  * IS_PATIENT is true, the time in which the command's own write runs does not count towards the timeout. */
 void submission_init(struct submission *s, struct quorate *node, struct buf *command, enum read_level level,

@@ -23,7 +23,7 @@ struct table_wait {
 /* Waits, and sets RET_AGAIN to true if the caller should read again: a table may have changed, or this node
  * has had no leader for a while and cannot know. RET_AGAIN is false if UNTIL_MS is reached. Errors: Q_TIMEOUT
  * if cancelled through LIMITS; those of call_wait(). */
-int table_wait(struct quorate *node, const struct call_limits *limits, const struct table_wait *wait,
-               bool *ret_again, struct error *e);
+[[nodiscard]] int table_wait(struct quorate *node, const struct call_limits *limits,
+                             const struct table_wait *wait, bool *ret_again, struct error *e);
 
 #endif

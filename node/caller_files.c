@@ -35,7 +35,7 @@ void caller_files_begin(struct caller_files *all, struct env *env, const char *d
 
     /* Remove leftover spool files. Ignore errors, so that the node starts even on a full disk; a later write
      * reports the problem. */
-    spill_dir_clear(env, dir, &ignored);
+    (void)spill_dir_clear(env, dir, &ignored);
     all->dir = (struct spill_dir){.env = env, .dir = dir, .prefix = "caller", .numbers = &all->numbers};
 }
 

@@ -56,9 +56,10 @@ void caller_file_name(struct caller_file *f, char ret_path[WHOLE_FILE_PATH_MAX])
 /* Appends N bytes to the temporary file F, which buffers the rows of a query. Sets *RET_RENEWS to true if the
  * query's timeout should restart because of this progress (spill_file_renews()). Errors: those of
  * spill_file_append(); Q_CLOSED. */
-int caller_file_append(struct caller_file *f, const void *p, size_t n, uint64_t *ret_at, bool *ret_renews,
-                       struct error *e);
+[[nodiscard]] int caller_file_append(struct caller_file *f, const void *p, size_t n, uint64_t *ret_at,
+                                     bool *ret_renews, struct error *e);
 /* Reads N bytes at offset AT of the temporary file F. Errors: those of spill_file_read(); Q_CLOSED. */
-int caller_file_read(struct caller_file *f, uint64_t at, size_t n, struct buf *to, struct error *e);
+[[nodiscard]] int caller_file_read(struct caller_file *f, uint64_t at, size_t n, struct buf *to,
+                                   struct error *e);
 
 #endif

@@ -48,11 +48,11 @@ struct certificates {
 
 /* Loads the certificate, key and CA that CONFIG names. Errors: Q_INVALID, Q_DENIED (other users can read the
  * key), Q_IO, Q_NOMEM; the error text names the file. */
-int certificates_new(const struct certificates_config *config, struct certificates **ret_certificates,
-                     struct error *e);
+[[nodiscard]] int certificates_new(const struct certificates_config *config,
+                                   struct certificates **ret_certificates, struct error *e);
 /* Checks that the files of CONFIG can be read and used. Only the paths and IS_NODE need to be set. Errors: as
  * certificates_new(). */
-int certificates_check(const struct certificates_config *config, struct error *e);
+[[nodiscard]] int certificates_check(const struct certificates_config *config, struct error *e);
 /* Frees the certificates. Call it only after the env has closed: until then a thread of the env may read C. C
  * may be NULL. */
 void certificates_free(struct certificates *c);

@@ -31,8 +31,8 @@ struct encryption_config {
 /* Reads the master keys and opens the directory. Blocks. Call it before any other file of the directory is
  * opened. Errors: those of master_key_read(), crypt_dir_open() and key_rotation_new(); but Q_IO if a key file
  * is missing or key-command gives no key. */
-int encryption_open(const struct encryption_config *config, struct encryption **ret_encryption,
-                    struct error *e);
+[[nodiscard]] int encryption_open(const struct encryption_config *config, struct encryption **ret_encryption,
+                                  struct error *e);
 /* These return the I/O interface and the SQLite VFS name through which the node accesses all its files. Both
  * encrypt, unless the data directory has no keyring. */
 struct env *encryption_env(const struct encryption *c);
@@ -55,9 +55,9 @@ struct rotation_wait {
 
 /* Begins a key rotation, unless one is running. WAIT may be NULL; otherwise it must stay valid until
  * wait->done is called. Errors (without that callback): Q_CONFLICT if the node has no key; Q_CLOSED. */
-int encryption_rotate(struct encryption *c, struct rotation_wait *wait, struct error *e);
+[[nodiscard]] int encryption_rotate(struct encryption *c, struct rotation_wait *wait, struct error *e);
 /* Writes the files of the keyring again, if there is one. Blocks. Errors: those of keyring_rewrite(). */
-int encryption_rewrite_keyring(struct encryption *c, struct error *e);
+[[nodiscard]] int encryption_rewrite_keyring(struct encryption *c, struct error *e);
 /* Whether the node has a key for its files or for backups. */
 bool encryption_is_used(const struct encryption *c);
 /* Logs a warning if the node's files are encrypted but its backups are not. Call it if the node makes

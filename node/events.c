@@ -245,7 +245,7 @@ bool events_show_crash(struct env *env, const char *dir)
 /* Writes the file DIR/events. Ignores errors, because other modules log a full or failing disk. */
 static void write_file(struct events *v)
 {
-    whole_file_write(v->env, v->dir, "events", v->saving.data, v->saving.len, NULL);
+    (void)whole_file_write(v->env, v->dir, "events", v->saving.data, v->saving.len, NULL);
 }
 
 static void on_thread(struct env_work *work)

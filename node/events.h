@@ -24,7 +24,7 @@ enum {
     EVENTS_SAVE_MS = 5000,  /* The file DIR/events is rewritten at most once in this time. */
 };
 
-int events_new(struct events **ret_events, struct error *e);
+[[nodiscard]] int events_new(struct events **ret_events, struct error *e);
 /* Frees the history. Call it after the env has ended, so that no save is running. V may be NULL. */
 void events_free(struct events *v);
 

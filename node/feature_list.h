@@ -6,6 +6,6 @@
 
 /* Attaches all features to the replica R. Call it between replica_open() and replica_start(). Errors:
  * Q_NOMEM. */
-int feature_list_attach(struct replica *r, enum backup_role backup_role, struct error *e);
+[[nodiscard]] int feature_list_attach(struct replica *r, enum backup_role backup_role, struct error *e);
 
 #endif

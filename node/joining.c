@@ -370,7 +370,7 @@ static int joining_refuse(const struct inquiry *k, const struct joining_config *
     char ours[HEX_BYTES], theirs[HEX_BYTES];
     struct error ignored;
 
-    cluster_info_load(config->env, r->dir, &own, &ignored);
+    (void)cluster_info_load(config->env, r->dir, &own, &ignored);
     sodium_bin2hex(ours, sizeof ours, k->own.cluster_id, CLUSTER_ID_BYTES);
     sodium_bin2hex(theirs, sizeof theirs, k->answer.cluster_id, CLUSTER_ID_BYTES);
     return error_set(

@@ -40,8 +40,8 @@ struct joining_config {
 /* Sends join requests until a member answers. Errors: the leader's refusal, with its text (Q_CONFLICT,
  * Q_MISMATCH, Q_INVALID, Q_DENIED, Q_TOO_BIG); Q_TIMEOUT, with the last error in its text; Q_CLOSED if
  * cancelled; those of incarnation_take(). */
-int joining_run(const struct joining_config *config, struct join_answer *ret_answer,
-                uint64_t *ret_incarnation, struct error *e);
+[[nodiscard]] int joining_run(const struct joining_config *config, struct join_answer *ret_answer,
+                              uint64_t *ret_incarnation, struct error *e);
 
 /* Checks that an initialized directory belongs to the cluster that the option join names. Such a directory
  * does not join again, so that a node can restart with the same command line. Without this check, a node of
@@ -49,14 +49,15 @@ int joining_run(const struct joining_config *config, struct join_answer *ret_ans
  * JOINING_CHECK_MS; the first answer decides. Succeeds if no member answers, as when the whole cluster
  * restarts. Errors: Q_MISMATCH if the directory belongs to another cluster; Q_INVALID if the option replace
  * names the directory's own node; Q_NOMEM. */
-int joining_check(const struct joining_config *config, struct error *e);
+[[nodiscard]] int joining_check(const struct joining_config *config, struct error *e);
 
 /* Reads the incarnation, a nonzero number that identifies the joining node, from DIR/joining, or chooses and
  * stores a new one. Creates DIR if necessary. Errors: Q_CORRUPT if the file is malformed; Q_IO, Q_NO_SPACE,
  * Q_CONFLICT (DIR is a file). */
-int incarnation_take(struct env *env, const char *dir, uint64_t *ret_incarnation, struct error *e);
+[[nodiscard]] int incarnation_take(struct env *env, const char *dir, uint64_t *ret_incarnation,
+                                   struct error *e);
 /* Removes DIR/joining, which holds the number that identifies the joining node. Call it once the data
  * directory is initialized, and so stores that number itself. */
-int incarnation_forget(struct env *env, const char *dir, struct error *e);
+[[nodiscard]] int incarnation_forget(struct env *env, const char *dir, struct error *e);
 
 #endif

@@ -38,7 +38,8 @@ struct log_lines_config {
 };
 
 /* Creates the log, and starts its thread with all signals blocked. Errors: Q_NOMEM, Q_IO. */
-int log_lines_new(const struct log_lines_config *config, struct log_lines **ret_lines, struct error *e);
+[[nodiscard]] int log_lines_new(const struct log_lines_config *config, struct log_lines **ret_lines,
+                                struct error *e);
 /* Queues LINE for the log thread, and never blocks. NODE is this node's id, or 0 if that is not known yet. */
 void log_lines_put(struct log_lines *l, uint64_t node, const char *line, uint64_t now_ms);
 /* Writes each repeated log line that the rate limit has delayed for a minute; call it regularly. If ALL is

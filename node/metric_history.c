@@ -180,7 +180,7 @@ void metric_history_save(const struct metric_history *c, struct env *env, const 
     }
     buf_put_u32(&file, crc32c(0, file.data, file.len));
     if (any && file.failed == Q_OK) {
-        whole_file_write(env, dir, file_name, file.data, file.len, NULL);
+        (void)whole_file_write(env, dir, file_name, file.data, file.len, NULL);
     }
     buf_close(&file);
 }

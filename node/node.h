@@ -26,8 +26,8 @@ struct node_hooks {
  * blocked. The options are copied. A new node joins its cluster first, which can take unlimited time. The
  * join fails with Q_CLOSED when CANCEL_FD becomes readable, or with Q_TIMEOUT when the thread's call_limits()
  * end it. */
-int node_start(const struct options *options, const struct node_hooks *hooks, struct quorate **ret_node,
-               struct error *e);
+[[nodiscard]] int node_start(const struct options *options, const struct node_hooks *hooks,
+                             struct quorate **ret_node, struct error *e);
 /* Stops the node, also after it has failed. Does nothing in a forked process or in a callback of a struct
  * quorate_queue. */
 void node_stop(struct quorate *node);
@@ -37,7 +37,8 @@ void node_hold(struct quorate *node);
 void node_release(struct quorate *node);
 /* Waits until the node fails, and returns 0 with the reason in RET_WHY. Errors: Q_TIMEOUT; Q_CLOSED if
  * node_stop() was called. The caller must have a reference to NODE. */
-int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_why, struct error *e);
+[[nodiscard]] int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_why,
+                                struct error *e);
 
 /* Any thread. Schedules a reload of accounts, certificates and similar files. False if the node has no such
  * files. */

@@ -12,7 +12,7 @@ struct node_metrics;
 /* Adds the node's general metrics to the registry METRICS. *RET_METRICS holds their state: free it with
  * free(), and do not render the registry afterwards. DIR and REPLICA must stay valid until then. Errors:
  * Q_NOMEM. */
-int node_metrics_new(const char *dir, struct replica *replica, struct metrics *metrics,
-                     struct node_metrics **ret_metrics, struct error *e);
+[[nodiscard]] int node_metrics_new(const char *dir, struct replica *replica, struct metrics *metrics,
+                                   struct node_metrics **ret_metrics, struct error *e);
 
 #endif

@@ -19,11 +19,12 @@ struct output_path {
 
 /* Checks that PATH, which need not exist, may be written. Errors: Q_INVALID the place belongs to a node, or
  * PATH is a symbolic link to a missing file; those of errno. */
-int output_path_find(const char *path, struct output_path *ret_output, struct error *e);
+[[nodiscard]] int output_path_find(const char *path, struct output_path *ret_output, struct error *e);
 
 /* Returns Q_CONFLICT if OUTPUT has a WAL or a journal, which SQLite would apply to a new database there.
  * With TESTS_LOCKS, an empty WAL that no program uses is accepted: a read-only connection leaves one behind.
  * Pass false if this process may have the database open, because the test would release its locks. */
-int output_path_check_journals(const struct output_path *output, bool tests_locks, struct error *e);
+[[nodiscard]] int output_path_check_journals(const struct output_path *output, bool tests_locks,
+                                             struct error *e);
 
 #endif

@@ -32,7 +32,8 @@ struct process_watch {
 
 /* Fails if the file size limit is too low for the files that a node with the options O creates at once.
  * Otherwise only logs any limit on file size or address space. */
-int process_watch_check_limits(const struct process_watch *w, const struct options *o, struct error *e);
+[[nodiscard]] int process_watch_check_limits(const struct process_watch *w, const struct options *o,
+                                             struct error *e);
 /* Returns the number of clients for which the process has file descriptors. */
 unsigned process_watch_clients_max(const struct process_watch *w, const struct options *o);
 /* Call every PROCESS_WATCH_TICK_MS. Refills the reserve D. DIR is the data directory. */

@@ -48,7 +48,8 @@ struct applier_config {
     void *ctx;
 };
 
-int applier_new(const struct applier_config *config, struct applier **ret_applier, struct error *e);
+[[nodiscard]] int applier_new(const struct applier_config *config, struct applier **ret_applier,
+                              struct error *e);
 /* No run may be in progress (applier_idle()), unless the env has ended. Accepts NULL. */
 void applier_free(struct applier *a);
 

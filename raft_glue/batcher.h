@@ -114,7 +114,8 @@ struct batcher_conditions {
     bool may_refuse;       /* true if a disk may not keep a write, so that refuses() is called */
 };
 
-int batcher_new(const struct batcher_config *config, struct batcher **ret_batcher, struct error *e);
+[[nodiscard]] int batcher_new(const struct batcher_config *config, struct batcher **ret_batcher,
+                              struct error *e);
 /* Pending commands get no callback. Accepts NULL. */
 void batcher_free(struct batcher *b);
 
@@ -128,13 +129,13 @@ void batcher_halt(struct batcher *b);
 
 /* Queues COMMAND. Errors (nothing was queued): Q_NOT_LEADER; Q_BUSY the queue is full; Q_TOO_BIG the command
  * fits into no entry; those of refuses(), with which queued commands can fail too. */
-int batcher_push(struct batcher *b, struct batcher_command *command, struct error *e);
+[[nodiscard]] int batcher_push(struct batcher *b, struct batcher_command *command, struct error *e);
 /* Returns the error that batcher_push() would return now, except that it ignores the length of the queue. */
-int batcher_check(struct batcher *b, const struct batcher_command *command, struct error *e);
+[[nodiscard]] int batcher_check(struct batcher *b, const struct batcher_command *command, struct error *e);
 /* Cancels the wait for a pending command: its DONE is not called, and its memory belongs to the owner again.
  * Returns the error for the client. Q_TIMEOUT: the command was still queued, and is never executed.
  * Q_UNKNOWN: it runs, or is in the log; the text states whether it is committed. */
-int batcher_cancel(struct batcher *b, struct batcher_command *command, struct error *e);
+[[nodiscard]] int batcher_cancel(struct batcher *b, struct batcher_command *command, struct error *e);
 
 /* The index of the last entry with a command that is not chained, also if it still runs; 0 if there was none.
  */

@@ -58,13 +58,16 @@ struct catalog_entry catalog_entry_of(const struct manifest *m);
  * meanwhile is not listed. With READS the catalog is read-only, and another process may write: nothing is
  * created or removed. Errors: Q_NOT_FOUND if READS and DIR/manifests does not exist; Q_IO, Q_NOMEM,
  * Q_NO_SPACE. */
-int catalog_open(struct env *env, const char *dir, bool reads, struct catalog **ret_catalog, struct error *e);
+[[nodiscard]] int catalog_open(struct env *env, const char *dir, bool reads, struct catalog **ret_catalog,
+                               struct error *e);
 void catalog_close(struct catalog *c); /* NULL is fine */
 /* Calls EACH for every manifest in DIR, until it fails; M is borrowed. Errors: Q_CORRUPT if a manifest is
  * damaged; those of catalog_open() and of EACH. */
-int catalog_each(struct env *env, const char *dir, catalog_visitor *each, void *ctx, struct error *e);
+[[nodiscard]] int catalog_each(struct env *env, const char *dir, catalog_visitor *each, void *ctx,
+                               struct error *e);
 /* Adds the chunks of every manifest in DIR to NAMES. Errors: those of catalog_each(). */
-int catalog_add_names(struct env *env, const char *dir, struct name_set *names, struct error *e);
+[[nodiscard]] int catalog_add_names(struct env *env, const char *dir, struct name_set *names,
+                                    struct error *e);
 
 /* NULL if there is none. Borrowed until the next save or remove. */
 const struct catalog_entry *catalog_find(const struct catalog *c, uint64_t index, uint64_t term);
@@ -73,7 +76,7 @@ const struct catalog_entry *catalog_up_to(const struct catalog *c, uint64_t inde
 
 /* Returns Q_MISMATCH if the manifests belong to more than one history. Older releases or copied files can
  * cause that. */
-int catalog_check_one_history(const struct catalog *c, struct error *e);
+[[nodiscard]] int catalog_check_one_history(const struct catalog *c, struct error *e);
 
 /* False if its file is known to be gone: another process may have removed it since it was listed. */
 bool catalog_has_file(const struct catalog *c, uint64_t index, uint64_t term);
@@ -81,19 +84,21 @@ bool catalog_has_file(const struct catalog *c, uint64_t index, uint64_t term);
 /* The caller closes RET_M with manifest_close(). Errors: Q_NOT_FOUND; Q_CORRUPT, Q_MISMATCH and Q_TOO_BIG as
  * in manifest_decode(), with the file's path; Q_CORRUPT if the manifest has another index or term; Q_IO,
  * Q_NOMEM. */
-int catalog_load(struct catalog *c, uint64_t index, uint64_t term, struct manifest *ret_m, struct error *e);
+[[nodiscard]] int catalog_load(struct catalog *c, uint64_t index, uint64_t term, struct manifest *ret_m,
+                               struct error *e);
 /* Like catalog_load(), but without a catalog object, so another thread may use one meanwhile. */
-int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term, struct manifest *ret_m,
-                 struct error *e);
+[[nodiscard]] int catalog_read(struct env *env, const char *dir, uint64_t index, uint64_t term,
+                               struct manifest *ret_m, struct error *e);
 /* Reads the newest undamaged manifest of DIR, and no older one. Errors: Q_NOT_FOUND if there is none; Q_IO,
  * Q_NOMEM. */
-int catalog_read_newest(struct env *env, const char *dir, struct manifest *ret_m, struct error *e);
+[[nodiscard]] int catalog_read_newest(struct env *env, const char *dir, struct manifest *ret_m,
+                                      struct error *e);
 /* Saves M durably, and fills in its hash. Replaces a manifest of the same index and term. The chunks of M
  * must be durable already. With HAS_DIFFERENCES the file has version 2. Errors: those of manifest_encode();
  * Q_NO_SPACE, Q_IO. */
-int catalog_save(struct catalog *c, struct manifest *m, bool has_differences, struct error *e);
+[[nodiscard]] int catalog_save(struct catalog *c, struct manifest *m, bool has_differences, struct error *e);
 /* Removes a manifest durably; afterwards its chunks may be removed. A missing file is no error. Errors:
  * Q_IO. */
-int catalog_remove(struct catalog *c, uint64_t index, uint64_t term, struct error *e);
+[[nodiscard]] int catalog_remove(struct catalog *c, uint64_t index, uint64_t term, struct error *e);
 
 #endif

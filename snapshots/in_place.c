@@ -112,7 +112,7 @@ static void delete_saved(struct in_place *set, struct snapshot *s)
 {
     if (s->saved != NULL) {
         env_close(set->env, s->saved);
-        env_unlink(set->env, s->saved_path, NULL);
+        (void)env_unlink(set->env, s->saved_path, NULL);
         s->saved = NULL;
         set->saved_bytes -= (uint64_t)s->saved_count * PAGE_BYTES;
     }
@@ -379,7 +379,7 @@ static int create_saved(struct in_place *set, struct snapshot *s, struct error *
 
     TRY(whole_file_path(set->dir, "spool", spool, e));
     TRY(env_make_dir(set->env, spool, e));
-    env_unlink(set->env, s->saved_path, NULL); /* a crash may have left it */
+    (void)env_unlink(set->env, s->saved_path, NULL); /* a crash may have left it */
     return env_open(set->env, s->saved_path, ENV_CREATE | ENV_WRITE, &s->saved, e);
 }
 

@@ -21,6 +21,6 @@ struct naming {
 
 /* Hashes up to CHUNK_BATCH_MAX more chunks, with BATCH as its buffer. Errors: those of in_place_read_pages();
  * no step may follow. */
-int naming_step(struct naming *n, struct chunk_batch *batch, struct error *e);
+[[nodiscard]] int naming_step(struct naming *n, struct chunk_batch *batch, struct error *e);
 
 #endif

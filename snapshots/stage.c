@@ -229,7 +229,7 @@ static int read_stored(struct stage *s, uint32_t chunk, size_t *ret_n, struct er
         return error_copy(e, &why);
     }
     if (rv == Q_CORRUPT || rv == Q_NOT_FOUND || rv == Q_IO) {
-        chunk_store_remove(s->store, name, &why);
+        (void)chunk_store_remove(s->store, name, &why);
     }
     return rv == 0 ? 0 : Q_NOT_FOUND;
 }

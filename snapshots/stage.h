@@ -72,48 +72,50 @@ struct stage {
 
 /* Creates DIR/stage if necessary. A snapshot that was ready is no longer ready. M is copied. A missing or
  * unreadable database at OWN_PATH is no error. Errors: Q_IO, Q_NO_SPACE, Q_NOMEM. */
-int stage_open(const struct stage_config *config, const struct manifest *m, struct stage **ret_stage,
-               struct error *e);
+[[nodiscard]] int stage_open(const struct stage_config *config, const struct manifest *m,
+                             struct stage **ret_stage, struct error *e);
 void stage_close(struct stage *s); /* accepts NULL; the staging file is kept */
 
 /* Looks for local copies of up to CHUNKS_MAX more chunks, and verifies each against its name. *RET_SCANNED is
  * true when the scan is complete. Errors: Q_NO_SPACE, Q_IO and Q_NOMEM may be retried; Q_MISMATCH if the
  * snapshot has a bad page or a chunk of the wrong length, so that the manifest is unusable. In this and the
  * following functions, chunks that a failed sync may have lost become missing again. */
-int stage_step(struct stage *s, unsigned chunks_max, bool *ret_scanned, struct error *e);
+[[nodiscard]] int stage_step(struct stage *s, unsigned chunks_max, bool *ret_scanned, struct error *e);
 /* Finds the first missing chunk at or after FROM. Returns false if there is none. Call after the scan. */
 bool stage_missing(const struct stage *s, uint32_t from, uint32_t *ret_chunk);
 /* Computes the block sums of the local data at the offset of CHUNK, as the base for a delta. If *RET_HAS_BASE
  * is false there is no such data: request the whole chunk. Errors: Q_INVALID if there is no such chunk;
  * Q_IO. */
-int stage_base_sums(struct stage *s, uint32_t chunk, uint8_t ret_sums[DELTA_SUMS_BYTES], bool *ret_has_base,
-                    struct error *e);
+[[nodiscard]] int stage_base_sums(struct stage *s, uint32_t chunk, uint8_t ret_sums[DELTA_SUMS_BYTES],
+                                  bool *ret_has_base, struct error *e);
 /* Stages a received chunk, encoded or as a delta. Ignores a chunk that is staged already. Errors, after which
  * the chunk is not staged: Q_CORRUPT if it does not match the manifest; Q_MISMATCH as in stage_step();
  * Q_INVALID if there is no such chunk; Q_NO_SPACE, Q_IO; Q_CONFLICT if the delta does not produce the chunk
  * from the local base: request the whole chunk. */
-int stage_put(struct stage *s, uint32_t chunk, bool is_delta, const void *p, size_t n, struct error *e);
+[[nodiscard]] int stage_put(struct stage *s, uint32_t chunk, bool is_delta, const void *p, size_t n,
+                            struct error *e);
 /* Reads back up to CHUNKS_MAX more chunks. *RET_VERIFIED is true when all are verified. Errors: Q_CONFLICT if
  * a chunk is missing; Q_CORRUPT if a chunk reads back differently: it is missing again, and the verification
  * restarts; Q_IO. After the first two, stage_step() may find the missing chunks. */
-int stage_verify(struct stage *s, unsigned chunks_max, bool *ret_verified, struct error *e);
+[[nodiscard]] int stage_verify(struct stage *s, unsigned chunks_max, bool *ret_verified, struct error *e);
 /* Verifies the remaining chunks, and makes the snapshot durable and ready. Errors: those of stage_verify();
  * Q_NOT_FOUND if the staging file was deleted; Q_NO_SPACE; Q_IO, which is final if a sync failed. */
-int stage_finish(struct stage *s, struct error *e);
+[[nodiscard]] int stage_finish(struct stage *s, struct error *e);
 
 /* Replaces the database with the staged snapshot. The database must stay closed until this returns 0. It may
  * be repeated after a crash at any point, and does nothing if the swap is complete. Errors: Q_NOT_FOUND if
  * the snapshot (INDEX, TERM) is neither ready nor the last one installed; nothing has changed then; Q_IO. */
-int stage_swap(struct env *env, const char *dir, uint64_t index, uint64_t term, struct error *e);
+[[nodiscard]] int stage_swap(struct env *env, const char *dir, uint64_t index, uint64_t term,
+                             struct error *e);
 /* Removes all files in DIR/stage, if it exists. Do not call it between the commit point of an install and its
  * end. Errors: Q_IO. */
-int stage_clear(struct env *env, const char *dir, struct error *e);
+[[nodiscard]] int stage_clear(struct env *env, const char *dir, struct error *e);
 /* Durably replaces DIR/db.sqlite with the database FROM, which must be closed. FROM is NULL if the rename was
  * done already. A power failure may leave the old database without its WAL, so the caller must not need the
  * content of that WAL. Errors: Q_IO. */
-int stage_replace_database(struct env *env, const char *dir, const char *from, struct error *e);
+[[nodiscard]] int stage_replace_database(struct env *env, const char *dir, const char *from, struct error *e);
 /* Unlinks the -wal, -shm and -journal files of the database PATH, and with ITSELF the database too. A missing
  * file is no error. Errors: Q_IO. */
-int stage_unlink_database(struct env *env, const char *path, bool itself, struct error *e);
+[[nodiscard]] int stage_unlink_database(struct env *env, const char *path, bool itself, struct error *e);
 
 #endif

@@ -33,19 +33,19 @@ void blob_calls_put_read(struct buf *command, uint64_t content, uint64_t at);
 
 /* Leaves RET_ROWS at the first row of the N bytes of RESULT. Errors: those of result_open() and
  * call_sql_explain(); Q_CONFLICT also if the upload has ended; Q_NOT_FOUND also if there was never a blob. */
-int blob_calls_open(const uint8_t *result, size_t n, struct cursor *ret_rows, struct error *e);
+[[nodiscard]] int blob_calls_open(const uint8_t *result, size_t n, struct cursor *ret_rows, struct error *e);
 /* Reads the row of blob.get. Returns false if there is none. */
 bool blob_calls_next_content(struct cursor *rows, struct blob_content *ret_content,
                              char ret_type[BLOB_TYPE_MAX + 1]);
 /* Reads the result of blob.read. RET_DATA is the rest of the piece from byte AT of the blob. It is borrowed
  * from RESULT, and not empty. Errors: those of blob_calls_open(); Q_NOT_FOUND; Q_CORRUPT the piece does not
  * match its SHA-256. */
-int blob_calls_read_piece(const uint8_t *result, size_t n, uint64_t at, struct cursor *ret_data,
-                          struct error *e);
+[[nodiscard]] int blob_calls_read_piece(const uint8_t *result, size_t n, uint64_t at, struct cursor *ret_data,
+                                        struct error *e);
 /* Copies V to TO if it is a text that fits and has no control characters. Otherwise sets TO to "". */
 void blob_calls_copy_text(char *to, size_t size, const struct value *v);
 
 /* Finishes HASH, the SHA-256 of all bytes of CONTENT, and stores it in CONTENT. Errors: Q_NOMEM. */
-int blob_calls_end_hash(EVP_MD_CTX *hash, struct blob_content *content, struct error *e);
+[[nodiscard]] int blob_calls_end_hash(EVP_MD_CTX *hash, struct blob_content *content, struct error *e);
 
 #endif

@@ -33,8 +33,8 @@ struct value call_sql_number(uint64_t number);
 /* Opens the result of one statement, and leaves RET_ROWS at its first row. If the statement failed, RET_ITEM
  * is a RESULT_STATEMENT_ERROR, and the error is Q_SQL with SQLite's message. Other errors: those of
  * result_open(). */
-int call_sql_open(const uint8_t *result, size_t n, struct result_sql *ret_item, struct cursor *ret_rows,
-                  struct error *e);
+[[nodiscard]] int call_sql_open(const uint8_t *result, size_t n, struct result_sql *ret_item,
+                                struct cursor *ret_rows, struct error *e);
 
 /* Returns the next value of ROW, and the name of its column. COLUMN starts as that of struct result_sql. */
 static inline struct value call_sql_next_value(struct cursor *column, struct cursor *row,
@@ -59,14 +59,15 @@ const struct call_refusal *call_sql_refusal(const struct error *e);
  * Q_SQL. */
 int call_sql_explain(struct error *e, const char *what);
 /* Returns Q_BUSY, with the error that a member does not support WHAT yet. */
-int call_sql_old_member(const char *what, struct error *e);
+[[nodiscard]] int call_sql_old_member(const char *what, struct error *e);
 
 /* Appends to COMMAND the call, or calls, of procedure NAME with the parameters in the N bytes at BODY; there
  * are no parameters if N is 0. *RET_SEVERAL is true if the body is an array. Errors: Q_INVALID, Q_TOO_BIG,
  * Q_NOMEM. */
-int call_sql_put_json(const char *name, const void *body, size_t n, struct buf *command, bool *ret_several,
-                      struct error *e);
+[[nodiscard]] int call_sql_put_json(const char *name, const void *body, size_t n, struct buf *command,
+                                    bool *ret_several, struct error *e);
 /* Appends the call of rule.add for the rule NAME, with the other parameters in BODY. Errors: as above. */
-int call_sql_put_rule(const char *name, const void *body, size_t n, struct buf *command, struct error *e);
+[[nodiscard]] int call_sql_put_rule(const char *name, const void *body, size_t n, struct buf *command,
+                                    struct error *e);
 
 #endif

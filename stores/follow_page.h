@@ -53,8 +53,9 @@ void follow_page_tables(const struct follow_source *source, struct touched_table
 /* Fills PAGE from the N bytes of that command's result. NOW_MS is the Unix time. Errors: Q_NOT_FOUND the
  * table or namespace is not followed, or the table was dropped; Q_INVALID its name is wrong. Other errors may
  * be temporary. */
-int follow_page_read(struct follow_page *page, const struct follow_source *source, uint64_t from,
-                     uint64_t now_ms, const uint8_t *result, size_t n, struct error *e);
+[[nodiscard]] int follow_page_read(struct follow_page *page, const struct follow_source *source,
+                                   uint64_t from, uint64_t now_ms, const uint8_t *result, size_t n,
+                                   struct error *e);
 /* Leaves PAGE zeroed. */
 void follow_page_close(struct follow_page *page);
 

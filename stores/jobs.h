@@ -52,7 +52,7 @@ enum {
 };
 
 /* As replica_attach(). Errors: Q_NOMEM. */
-int jobs_attach(struct replica *r, struct error *e);
+[[nodiscard]] int jobs_attach(struct replica *r, struct error *e);
 /* Adds the object "jobs": at the leader, the "sweeps" that have work left or have failed, and the "rules"
  * whose state is not ok. */
 void jobs_put_status(const struct replica *r, struct json *to);

@@ -9,10 +9,10 @@
 enum { JSON_INPUT_VALUES_MAX = 2 * 1000 * 1000 };
 
 /* Errors: Q_TOO_BIG if VALUES is above that limit. */
-int json_input_check_count(size_t values, struct error *e);
+[[nodiscard]] int json_input_check_count(size_t values, struct error *e);
 /* Finds the text of a JSON body, after any byte order mark. Errors: Q_INVALID the body is compressed, or in
  * UTF-16. */
-int json_input_text(const void *body, size_t n, struct cursor *ret_text, struct error *e);
+[[nodiscard]] int json_input_text(const void *body, size_t n, struct cursor *ret_text, struct error *e);
 
 struct json_t;
 /* Converts a number, text, null or boolean to a value, which borrows from V. Returns false if V is an array

@@ -69,7 +69,8 @@ struct archive_object {
 void archive_object_begin(struct archive_object *o, uint64_t index, uint64_t term);
 void archive_object_close(struct archive_object *o);
 /* ENTRY has the index last + 1; it is copied. Errors, and nothing is added: Q_TOO_BIG, Q_NOMEM. */
-int archive_object_add(struct archive_object *o, const struct archive_entry *entry, struct error *e);
+[[nodiscard]] int archive_object_add(struct archive_object *o, const struct archive_entry *entry,
+                                     struct error *e);
 /* Drops the entries up to INDEX, if it has any. */
 void archive_object_cut(struct archive_object *o, uint64_t index);
 bool archive_object_is_empty(const struct archive_object *o);
@@ -81,10 +82,10 @@ void archive_sum(const void *p, size_t n, uint8_t ret_sum[ARCHIVE_SUM_BYTES]);
 /* Never 0. */
 uint32_t archive_digest_sum(const uint8_t digest[MANIFEST_DIGEST_BYTES]);
 /* Appends the file's bytes to OUT. O is not empty. Errors: Q_TOO_BIG, Q_NOMEM. */
-int archive_object_encode(const struct archive_object *o, struct buf *out, struct error *e);
+[[nodiscard]] int archive_object_encode(const struct archive_object *o, struct buf *out, struct error *e);
 /* Replaces the content of O; after an error O is empty. Errors: Q_CORRUPT; Q_MISMATCH an unknown version;
  * Q_NOMEM. */
-int archive_object_decode(const void *p, size_t n, struct archive_object *o, struct error *e);
+[[nodiscard]] int archive_object_decode(const void *p, size_t n, struct archive_object *o, struct error *e);
 
 /* A position among the entries of an object, valid until the object changes. */
 struct archive_cursor {

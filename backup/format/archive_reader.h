@@ -22,8 +22,8 @@ struct archive_reader_config {
 };
 
 /* Lists the archive, which may be empty or missing. Errors: Q_IO, Q_NOMEM. */
-int archive_reader_open(const struct archive_reader_config *config, struct archive_reader **ret_reader,
-                        struct error *e);
+[[nodiscard]] int archive_reader_open(const struct archive_reader_config *config,
+                                      struct archive_reader **ret_reader, struct error *e);
 void archive_reader_close(struct archive_reader *r); /* NULL is fine */
 
 /* The next entry, whose data is borrowed until the next call. RET_ENTRY->index is 0 at the end: the archive
@@ -32,7 +32,8 @@ void archive_reader_close(struct archive_reader *r); /* NULL is fine */
  *     Q_CORRUPT     each object with the next entry is damaged. The text has the file
  *     Q_MISMATCH    that object is of another cluster, or has an unknown version
  *     Q_IO, Q_NOMEM, and other file errors of the env */
-int archive_reader_next(struct archive_reader *r, struct archive_entry *ret_entry, struct error *e);
+[[nodiscard]] int archive_reader_next(struct archive_reader *r, struct archive_entry *ret_entry,
+                                      struct error *e);
 /* Continues after one of the first three errors, to inspect entries: moves to the next object that begins
  * after the unreadable entry. Returns false if there is none. */
 bool archive_reader_skip(struct archive_reader *r);

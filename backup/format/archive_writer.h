@@ -39,17 +39,17 @@ struct archive_mark archive_mark_of(const struct archive_entry *entry);
 /* Creates DIR and DIR/log if they are missing, and reads what they hold. Errors: Q_MISMATCH backups or
  * entries of another history or of a newer release; Q_CONFLICT DIR is the directory of a node; Q_NOT_FOUND,
  * Q_NO_SPACE, Q_IO, Q_NOMEM. */
-int archive_writer_begin(struct archive_writer *w, struct error *e);
+[[nodiscard]] int archive_writer_begin(struct archive_writer *w, struct error *e);
 /* Drops the entries up to the oldest backup from O, and writes the remaining entries, if any. O must have the
  * id of its history. *RET_BYTES: the size of the file, or 0. After the last object, call it once more with an
  * empty object. Errors, after which you call archive_writer_begin() again: Q_IO also if the previous object
  * is lost; Q_MISMATCH the directory now has the backups of another history; those of archive_write(). */
-int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint64_t *ret_bytes,
-                       struct error *e);
+[[nodiscard]] int archive_writer_put(struct archive_writer *w, struct archive_object *o, uint64_t *ret_bytes,
+                                     struct error *e);
 
 /* Checks by the names of the files that DIR still has the entries of RANGE that follow its oldest backup, or
  * in an object store its newest. Errors: Q_NOT_FOUND it lacks some; Q_IO, Q_NOMEM. */
-int archive_writer_check(struct env *env, const char *dir, const struct archive_range *range,
-                         struct error *e);
+[[nodiscard]] int archive_writer_check(struct env *env, const char *dir, const struct archive_range *range,
+                                       struct error *e);
 
 #endif

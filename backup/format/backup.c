@@ -129,7 +129,7 @@ void backup_close(struct backup *b)
     catalog_close(b->catalog);
     if (b->totals.chunks_new > 0) {
         /* If this backup was interrupted, the next one need not fetch these chunks again. */
-        chunk_store_sync(b->chunks, NULL);
+        (void)chunk_store_sync(b->chunks, NULL);
     }
     drop_claims(b);
     chunk_store_close(b->chunks);
@@ -1002,7 +1002,7 @@ static void keep_shared(struct backup *b, unsigned i, struct manifest *shared)
 {
     struct manifest m = {.chunks = 0}; /* a manifest that cannot be read shares nothing */
 
-    catalog_load(b->catalog, b->catalog->entry[i].index, b->catalog->entry[i].term, &m, NULL);
+    (void)catalog_load(b->catalog, b->catalog->entry[i].index, b->catalog->entry[i].term, &m, NULL);
     for (uint32_t k = 0; k < shared->chunks; k++) {
         if (k >= m.chunks || !chunk_name_equal(&m.chunk[k], &shared->chunk[k])) {
             shared->chunk[k] = (struct chunk_name){.sha256 = {0}};
@@ -1037,7 +1037,7 @@ static int read_back(struct backup *b, unsigned old, const struct chunk_progress
     struct backup_verify verify = {.damage = note_first_damage, .ctx = &damage};
     struct backup_scan r = {.backup = b, .verify = &verify, .progress = *progress};
 
-    catalog_load(b->catalog, oldest->index, oldest->term, &r.last.manifest, NULL);
+    (void)catalog_load(b->catalog, oldest->index, oldest->term, &r.last.manifest, NULL);
     for (unsigned i = 1; i < old; i++) {
         keep_shared(b, i, &r.last.manifest);
     }

@@ -63,8 +63,8 @@ enum backup_use {
 };
 /* Errors: Q_CONFLICT another process has DIR open to write, or DIR is the directory of a node; Q_NOT_FOUND,
  * Q_IO, Q_NOMEM, Q_NO_SPACE. */
-int backup_open(struct env *env, const char *dir, enum backup_use use, struct backup **ret_backup,
-                struct error *e);
+[[nodiscard]] int backup_open(struct env *env, const char *dir, enum backup_use use,
+                              struct backup **ret_backup, struct error *e);
 void backup_close(struct backup *b); /* NULL is fine */
 
 /* Begins a backup of the snapshot with the manifest M, which is copied. Chunks that any earlier attempt left
@@ -72,14 +72,15 @@ void backup_close(struct backup *b); /* NULL is fine */
  * Errors: Q_MISMATCH the existing backups belong to another history; Q_CONFLICT this backup
  * exists with all its chunks (if it lacks some, it is completed); Q_CORRUPT, Q_IO the existing files cannot
  * be read; Q_BUSY as claims_keep(); Q_NOMEM. */
-int backup_begin(struct backup *b, const struct manifest *m, struct error *e);
+[[nodiscard]] int backup_begin(struct backup *b, const struct manifest *m, struct error *e);
 /* Finds the first missing chunk at or after FROM. Returns false if there is none. */
 bool backup_find_missing(const struct backup *b, uint32_t from, uint32_t *ret_chunk);
 /* Stores a chunk, which is encoded or a delta. Ignores a chunk that is already stored. Errors, after which
  * the chunk is not stored: Q_CORRUPT it does not match the manifest; Q_CONFLICT the delta does not produce
  * the chunk, so fetch the whole chunk; Q_NO_SPACE, Q_IO, after which earlier chunks may be missing too;
  * Q_NOMEM. */
-int backup_put(struct backup *b, uint32_t chunk, bool is_delta, const void *p, size_t n, struct error *e);
+[[nodiscard]] int backup_put(struct backup *b, uint32_t chunk, bool is_delta, const void *p, size_t n,
+                             struct error *e);
 
 struct backup_piece {
     uint32_t chunk;
@@ -96,7 +97,7 @@ bool backup_base_sums(struct backup *b, uint32_t chunk, uint8_t ret_sums[DELTA_S
 /* Completes the backup, makes it durable, and reads its manifest back. Errors: Q_CONFLICT a chunk is missing;
  * Q_BUSY a chunk or the manifest has been removed or was not stored, so begin again; Q_NO_SPACE, Q_IO,
  * Q_NOMEM. */
-int backup_commit(struct backup *b, struct error *e);
+[[nodiscard]] int backup_commit(struct backup *b, struct error *e);
 /* Call it after Q_NO_SPACE. Removes the chunks that interrupted attempts have left, which belong neither to a
  * backup nor to the backup in progress. Returns true if it removed some: then continue with
  * backup_find_missing() from chunk 0. */
@@ -104,10 +105,11 @@ bool backup_make_room(struct backup *b);
 
 /* The next two functions look for chunks by their names, and read none. */
 /* *RET_HAS is false if the backup ENTRY lacks a chunk, or is gone. Errors: Q_IO, Q_NOMEM, Q_TOO_BIG. */
-int backup_has_chunks(struct backup *b, const struct catalog_entry *entry, bool *ret_has, struct error *e);
+[[nodiscard]] int backup_has_chunks(struct backup *b, const struct catalog_entry *entry, bool *ret_has,
+                                    struct error *e);
 /* Checks the newest backup in DIR whose manifest can be read, and no other manifest. Errors: Q_NOT_FOUND
  * there is none, or it lacks a chunk; Q_IO, Q_NOMEM, Q_TOO_BIG. */
-int backup_check_newest(struct env *env, const char *dir, uint64_t *ret_index, struct error *e);
+[[nodiscard]] int backup_check_newest(struct env *env, const char *dir, uint64_t *ret_index, struct error *e);
 
 /* A prune removes all but the newest KEEP backups, and the backups made before BEFORE_MS (Unix time), but
  * never the newest backup. A damaged manifest does not count as a backup, and is removed with the older
@@ -135,7 +137,7 @@ struct backup_prune {
  * to continue. Errors: Q_MISMATCH the backups belong to two histories, and none is removed; Q_CORRUPT, also
  * if the oldest backup that would stay is damaged, and none is removed; Q_BUSY for a purge, as
  * rebase_check(); Q_NO_SPACE, Q_IO, Q_NOMEM. */
-int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e);
+[[nodiscard]] int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e);
 
 /* backup_verify() reads all backups of a directory, and reports damage. It changes nothing, unless
  * REMOVE_DAMAGED is set; the directory must then be open to write.
@@ -163,12 +165,12 @@ struct backup_verify {
 
 /* Returns 0 also if it finds damage. A file that can be opened but not read counts as damaged. Errors: Q_IO a
  * file cannot be opened or removed; Q_NOMEM. */
-int backup_verify(struct backup *b, struct backup_verify *verify, struct error *e);
+[[nodiscard]] int backup_verify(struct backup *b, struct backup_verify *verify, struct error *e);
 /* Reads the newest backup. If RET_REMOVED is not NULL, removes the chunks whose bytes are wrong, and counts
  * them: the caller has that snapshot, and completes the backup again. A file that cannot be read stays,
  * because it may be intact. Errors: Q_CORRUPT it is damaged, also if a removal fails; those of
  * backup_verify(). */
-int backup_verify_newest(struct backup *b, const struct chunk_progress *progress, uint64_t *ret_removed,
-                         struct error *e);
+[[nodiscard]] int backup_verify_newest(struct backup *b, const struct chunk_progress *progress,
+                                       uint64_t *ret_removed, struct error *e);
 
 #endif

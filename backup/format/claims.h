@@ -44,17 +44,17 @@ struct claims {
 /* Claims COUNT files for the backup of INDEX, so that no prune removes them, and makes the store list its
  * chunks. Replaces an earlier claim. Errors: Q_BUSY a prune is removing one of the chunks; Q_CORRUPT a claim
  * is damaged; Q_IO, Q_NOMEM. */
-int claims_keep(struct claims *c, uint64_t index, const struct chunk_name *names, size_t count,
-                struct error *e);
+[[nodiscard]] int claims_keep(struct claims *c, uint64_t index, const struct chunk_name *names, size_t count,
+                              struct error *e);
 /* Checks that the claim still exists. Errors: Q_BUSY a prune has dropped it; Q_IO. */
-int claims_check(const struct claims *c, struct error *e);
+[[nodiscard]] int claims_check(const struct claims *c, struct error *e);
 /* Does nothing if there is no claim. If the removal fails, the claim stays, like that of a killed process. */
 void claims_drop(struct claims *c);
 
 /* Removes the files that neither a manifest nor a claim needs, and adds their number to *CHUNKS. The store
  * must be listed. First drops the claims that are too old, and those of backups before the index DROP_BEFORE.
  * Errors: Q_CORRUPT a manifest or a claim is damaged; Q_IO, Q_NOMEM. */
-int claims_sweep(struct claims *c, uint64_t drop_before, const struct chunk_progress *progress,
-                 uint64_t *chunks, struct error *e);
+[[nodiscard]] int claims_sweep(struct claims *c, uint64_t drop_before, const struct chunk_progress *progress,
+                               uint64_t *chunks, struct error *e);
 
 #endif

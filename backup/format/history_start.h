@@ -16,12 +16,14 @@ struct history_start {
 };
 
 /* Errors: Q_NOT_FOUND there is no record; Q_IO, Q_NOMEM. */
-int history_start_read(struct env *env, const char *dir, struct history_start *ret_start, struct error *e);
+[[nodiscard]] int history_start_read(struct env *env, const char *dir, struct history_start *ret_start,
+                                     struct error *e);
 /* Creates DIR if it is missing. Errors: Q_NO_SPACE, Q_IO. */
-int history_start_write(struct env *env, const char *dir, const struct history_start *start, struct error *e);
+[[nodiscard]] int history_start_write(struct env *env, const char *dir, const struct history_start *start,
+                                      struct error *e);
 /* Returns what the oldest backup in DIR shows of the start. Errors: Q_NOT_FOUND there is none; Q_IO,
  * Q_NOMEM. */
-int history_start_of_backups(struct env *env, const char *dir, struct history_start *ret_start,
-                             struct error *e);
+[[nodiscard]] int history_start_of_backups(struct env *env, const char *dir, struct history_start *ret_start,
+                                           struct error *e);
 
 #endif

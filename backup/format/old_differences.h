@@ -24,12 +24,12 @@ struct old_differences {
 };
 
 /* Marks the chunks of M as kept. Errors: Q_IO, Q_NOMEM. */
-int old_differences_keep(struct old_differences *r, const struct manifest *m, struct error *e);
+[[nodiscard]] int old_differences_keep(struct old_differences *r, const struct manifest *m, struct error *e);
 /* If RV is 0, rewrites the chunks, and removes those that are damaged; call chunk_store_sync() before
  * removing a base. Otherwise returns RV and writes nothing. Errors, after which some chunks may be rewritten:
  * Q_NO_SPACE, Q_IO, Q_NOMEM. */
-int old_differences_end(struct old_differences *r, int rv, struct error *e);
+[[nodiscard]] int old_differences_end(struct old_differences *r, int rv, struct error *e);
 /* Stores every difference of STORE whole, durably. Reads each chunk. Errors: as old_differences_end(). */
-int old_differences_make_whole(struct chunk_store *store, struct error *e);
+[[nodiscard]] int old_differences_make_whole(struct chunk_store *store, struct error *e);
 
 #endif

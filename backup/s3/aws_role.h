@@ -24,11 +24,11 @@ struct aws_role_endpoint {
 
 /* Opens no connection. ROLE has passed credentials_check_role(), and REGION bucket_parse(). Errors: Q_INVALID
  * a variable is missing or malformed. */
-int aws_role_locate(const char *role, const char *region, struct aws_role_endpoint *ret_endpoint,
-                    struct error *e);
+[[nodiscard]] int aws_role_locate(const char *role, const char *region,
+                                  struct aws_role_endpoint *ret_endpoint, struct error *e);
 /* RET_ANSWER is empty, and gets the document with the keys: XML from STS, else JSON. CA_FILE may be "".
  * Errors: Q_INVALID a token is missing or malformed; Q_IO, Q_TOO_BIG, Q_NOMEM. */
-int aws_role_fetch(const struct aws_role_endpoint *endpoint, const char *ca_file, struct buf *ret_answer,
-                   struct error *e);
+[[nodiscard]] int aws_role_fetch(const struct aws_role_endpoint *endpoint, const char *ca_file,
+                                 struct buf *ret_answer, struct error *e);
 
 #endif

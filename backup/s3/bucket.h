@@ -25,8 +25,8 @@ struct bucket {
 /* True if TEXT is meant as the name of a bucket, not as a path. */
 bool bucket_is_named(const char *text);
 /* Errors: Q_INVALID. The message does not repeat TEXT. */
-int bucket_parse(const char *text, const struct credentials *credentials, struct bucket *ret_bucket,
-                 struct error *e);
+[[nodiscard]] int bucket_parse(const char *text, const struct credentials *credentials,
+                               struct bucket *ret_bucket, struct error *e);
 /* True if the host is this machine, so that no proxy can reach it. */
 bool bucket_is_local(const struct bucket *b);
 

@@ -39,13 +39,13 @@ struct credentials {
 /* True if FILE, the value of backup-credentials, is meant as a role, such as role:ec2, and not as a path. */
 bool credentials_is_role(const char *file);
 /* Errors: Q_INVALID the role is unknown. */
-int credentials_check_role(const char *role, struct error *e);
+[[nodiscard]] int credentials_check_role(const char *role, struct error *e);
 /* Returns the environment variable NAME, or NULL if it is not set or is empty. */
 const char *credentials_variable(const char *name);
 
 /* FILE may be NULL, "" or a role. Opens no connection and runs no command. Errors: Q_INVALID a key is
  * missing, a value is malformed, or the file cannot be opened; Q_DENIED other users can read it; Q_IO,
  * Q_NOMEM. The caller wipes RET_CREDENTIALS, also after a failure. */
-int credentials_read(const char *file, struct credentials *ret_credentials, struct error *e);
+[[nodiscard]] int credentials_read(const char *file, struct credentials *ret_credentials, struct error *e);
 
 #endif

@@ -110,7 +110,7 @@ static bool collect_changes(struct object_store *s, const char *key, size_t n)
 static void wait_for_changes(struct object_store *s)
 {
     LIST_EACH (&s->changes, item) {
-        s3_wait(s->client, listed_request(item), NULL);
+        (void)s3_wait(s->client, listed_request(item), NULL);
     }
     collect_changes(s, "", 0);
 }

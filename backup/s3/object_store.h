@@ -22,8 +22,8 @@
 #include "base/env.h"
 
 /* Sends nothing yet. NAME is copied. Errors: as s3_client_new(). */
-int object_store_open(struct env *below, const char *name, const char *credentials_file, struct env **ret_env,
-                      struct error *e);
+[[nodiscard]] int object_store_open(struct env *below, const char *name, const char *credentials_file,
+                                    struct env **ret_env, struct error *e);
 /* From now on, each listing checks its end, which costs one more request (s3_listing.h). */
 void object_store_check_listings(struct env *env);
 /* As s3_client_keeps_versions(). */

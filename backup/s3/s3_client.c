@@ -321,7 +321,7 @@ static void handle_attempt_result(struct s3_client *c, struct s3_request *r, CUR
         return;
     }
     if (accepted && r->answer.failed != Q_OK) {
-        buf_check(&r->answer, "its answer", &why);
+        (void)buf_check(&r->answer, "its answer", &why);
     } else if (code == CURLE_OK || r->answer.failed != Q_OK) {
         answer.date = answer_header(r, "Date");
         answer.region = answer_header(r, "x-amz-bucket-region");

@@ -45,8 +45,8 @@ struct s3_request {
 /* NAME: bucket.h. CREDENTIALS_FILE is copied, may be NULL, and is read again every few seconds. Sends
  * nothing, and asks for no temporary keys before the first request. Errors: those of credentials_read(),
  * bucket_parse() and libcurl_load(). */
-int s3_client_new(const char *name, const char *credentials_file, struct s3_client **ret_client,
-                  struct error *e);
+[[nodiscard]] int s3_client_new(const char *name, const char *credentials_file, struct s3_client **ret_client,
+                                struct error *e);
 /* Free its requests first. Accepts NULL. */
 void s3_client_free(struct s3_client *c);
 const struct bucket *s3_client_bucket(const struct s3_client *c);
@@ -62,6 +62,6 @@ void s3_start(struct s3_client *c, struct s3_request *r);
 /* Advances all requests. If none ends, waits a short time for the network. */
 void s3_poll(struct s3_client *c);
 /* Waits until R is done. Errors: Q_NOT_FOUND the object does not exist; Q_TOO_BIG, Q_NOMEM; Q_IO. */
-int s3_wait(struct s3_client *c, struct s3_request *r, struct error *e);
+[[nodiscard]] int s3_wait(struct s3_client *c, struct s3_request *r, struct error *e);
 
 #endif

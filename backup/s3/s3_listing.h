@@ -36,6 +36,6 @@ struct s3_listing {
 
 /* Errors: Q_IO, also if a store that has passed the test lists a range out of order, or if the check of the
  * end fails; Q_NOMEM. */
-int s3_listing_run(struct s3_listing *l, enum s3_order *order, struct error *e);
+[[nodiscard]] int s3_listing_run(struct s3_listing *l, enum s3_order *order, struct error *e);
 
 #endif

@@ -12,8 +12,9 @@ enum { S3_KEY_MAX = 1025, S3_TOKEN_MAX = 4096 }; /* with the NUL */
 /* Calls EACH for the objects and folders of a page of ListObjectsV2, with their names without PREFIX. Skips a
  * name that no file could have. RET_TOKEN is the token of the next page, or "" on the last page. Errors: Q_IO
  * the input is not a complete listing of PREFIX; EACH may have been called. */
-int s3_xml_listing(const void *p, size_t n, const char *prefix, void (*each)(void *ctx, const char *name),
-                   void *ctx, char ret_token[S3_TOKEN_MAX], struct error *e);
+[[nodiscard]] int s3_xml_listing(const void *p, size_t n, const char *prefix,
+                                 void (*each)(void *ctx, const char *name), void *ctx,
+                                 char ret_token[S3_TOKEN_MAX], struct error *e);
 
 /* Printable ASCII without double quotes, cut to fit; "" if the answer lacks it. */
 struct s3_refusal {

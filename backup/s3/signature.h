@@ -24,7 +24,8 @@ void signature_escape(const char *text, bool in_path, struct buf *out);
 /* Appends the lines "name:value" of all signed headers, and of the signature; a NUL ends each. A PUT also
  * gets a checksum, which Object Lock requires, and the server-side encryption of CREDENTIALS. Errors:
  * Q_NOMEM, or an error of OUT. */
-int signature_put_headers(const struct signature_request *request, const struct credentials *credentials,
-                          struct buf *out, struct error *e);
+[[nodiscard]] int signature_put_headers(const struct signature_request *request,
+                                        const struct credentials *credentials, struct buf *out,
+                                        struct error *e);
 
 #endif

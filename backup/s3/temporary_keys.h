@@ -21,9 +21,9 @@ struct temporary_keys {
 
 /* Parses TEXT, the answer of a role or a process. STS answers in XML, the others in JSON. The caller wipes
  * RET_KEYS, also after a failure. Errors: Q_IO. */
-int temporary_keys_parse(const struct buf *text, bool is_role, bool is_xml, struct temporary_keys *ret_keys,
-                         struct error *e);
+[[nodiscard]] int temporary_keys_parse(const struct buf *text, bool is_role, bool is_xml,
+                                       struct temporary_keys *ret_keys, struct error *e);
 /* Sets the keys of C if it has a role or a process. REGION is that of the bucket. Errors: Q_IO. */
-int temporary_keys_fill(struct credentials *c, const char *region, time_t now, struct error *e);
+[[nodiscard]] int temporary_keys_fill(struct credentials *c, const char *region, time_t now, struct error *e);
 
 #endif

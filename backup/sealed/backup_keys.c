@@ -101,7 +101,8 @@ static int open_keyring(struct backup_keys *k, unsigned i, const struct master_k
     int rv = keyring_open(&path, masters, &entry->ring, e);
 
     if (rv == Q_DENIED && keyring_inspect(&path, &summary, NULL) == 0) {
-        keyring_check_masters(&summary, masters, k->dir, e); /* names the directory that the user knows */
+        (void)keyring_check_masters(&summary, masters, k->dir,
+                                    e); /* names the directory that the user knows */
     }
     if (rv == 0 && entry->number >> RANDOM_BITS == 0) {
         rv = hidden_names_new(entry->ring, &entry->names, e);
@@ -182,7 +183,7 @@ static void repair_keyring(struct backup_keys *k, uint32_t number, const struct 
     struct error ignored;
 
     if (lock_keys(k, &lock, &ignored) == 0 && keyring_open(&path, masters, &ring, &ignored) == 0) {
-        keyring_repair(ring, &ignored);
+        (void)keyring_repair(ring, &ignored);
     }
     keyring_close(ring);
     env_close(k->env, lock);

@@ -31,16 +31,16 @@ struct backup_keys {
 };
 
 /* Reads nothing. ENV must not encrypt, and is kept. Close K also after an error. Errors: Q_TOO_BIG. */
-int backup_keys_init(struct backup_keys *k, struct env *env, const char *dir, struct error *e);
+[[nodiscard]] int backup_keys_init(struct backup_keys *k, struct env *env, const char *dir, struct error *e);
 void backup_keys_close(struct backup_keys *k);
 
 /* Adds the keyrings that DIR has now. Finding none is not an error. Errors: Q_TOO_BIG, Q_IO. */
-int backup_keys_list(struct backup_keys *k, struct error *e);
+[[nodiscard]] int backup_keys_list(struct backup_keys *k, struct error *e);
 /* As keyring_inspect(), of the keyring NUMBER. */
-int backup_keys_inspect(const struct backup_keys *k, uint32_t number, struct keyring_summary *ret_summary,
-                        struct error *e);
+[[nodiscard]] int backup_keys_inspect(const struct backup_keys *k, uint32_t number,
+                                      struct keyring_summary *ret_summary, struct error *e);
 /* Opens all listed keyrings. Errors: as keyring_open(). */
-int backup_keys_open(struct backup_keys *k, const struct master_keys *masters, struct error *e);
+[[nodiscard]] int backup_keys_open(struct backup_keys *k, const struct master_keys *masters, struct error *e);
 /* Returns NULL if the keyring NUMBER is not open. The result is borrowed until the next
  * backup_keys_list(). */
 const struct backup_keyring *backup_keys_find(const struct backup_keys *k, uint32_t number);
@@ -50,13 +50,14 @@ uint32_t backup_keys_parse_number(const char *text);
 /* The functions below write to DIR, which must exist. Errors: those above, and Q_NO_SPACE. */
 
 /* Writes the first keyring, and opens it and any that another process has written meanwhile. */
-int backup_keys_begin(struct backup_keys *k, const struct master_keys *masters, struct error *e);
+[[nodiscard]] int backup_keys_begin(struct backup_keys *k, const struct master_keys *masters,
+                                    struct error *e);
 /* Restores missing and damaged copies of open keyrings, if it can. */
 void backup_keys_repair(struct backup_keys *k, const struct master_keys *masters);
 /* Changes the master key. Afterwards FRESH opens DIR, and OLD does only if KEEPS_OLD. At any moment one of
  * the two keys opens all keyrings; repeat an interrupted change. More errors: Q_NOT_FOUND DIR has no keyring;
  * Q_CONFLICT another process is changing the key. */
-int backup_keys_change(struct backup_keys *k, const struct master_key *old, const struct master_key *fresh,
-                       bool keeps_old, struct error *e);
+[[nodiscard]] int backup_keys_change(struct backup_keys *k, const struct master_key *old,
+                                     const struct master_key *fresh, bool keeps_old, struct error *e);
 
 #endif

@@ -19,7 +19,7 @@ static bool read_beginning(struct env *env, const char *dir, const char *name, v
     if (whole_file_path(dir, name, path, NULL) != 0 || env_open(env, path, 0, &file, NULL) != 0) {
         return false;
     }
-    env_read(env, file, 0, p, n, ret_n, NULL);
+    (void)env_read(env, file, 0, p, n, ret_n, NULL);
     env_close(env, file);
     return true;
 }

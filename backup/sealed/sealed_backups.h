@@ -24,7 +24,8 @@ struct sealed_backups_config {
  * the key is missing or wrong, or DIR has plain backups and a key is given; Q_NOT_FOUND a key is given, DIR
  * holds no backups, and CREATES is false; Q_CONFLICT a key is given, and DIR is a node's; Q_CORRUPT its keys
  * are damaged or lost; those of master_key_read(). Also Q_IO, Q_NO_SPACE. */
-int sealed_backups_open(const struct sealed_backups_config *config, struct env **ret_env, struct error *e);
+[[nodiscard]] int sealed_backups_open(const struct sealed_backups_config *config, struct env **ret_env,
+                                      struct error *e);
 
 enum directory_kind {
     DIRECTORY_EMPTY,
@@ -34,10 +35,11 @@ enum directory_kind {
     DIRECTORY_ENCRYPTED_NODE,
 };
 /* Finds out what DIR holds from one of its files, not from its keyrings. Errors: Q_IO, Q_TOO_BIG. */
-int directory_kind(struct env *env, const char *dir, enum directory_kind *ret_kind, struct error *e);
+[[nodiscard]] int directory_kind(struct env *env, const char *dir, enum directory_kind *ret_kind,
+                                 struct error *e);
 
 /* Call it before using DIR as a node's data directory: a node would treat backups as its snapshots, and
  * delete them. Errors: Q_MISMATCH DIR holds backups, and no files of a node. */
-int directory_refuse_backups(struct env *env, const char *dir, struct error *e);
+[[nodiscard]] int directory_refuse_backups(struct env *env, const char *dir, struct error *e);
 
 #endif

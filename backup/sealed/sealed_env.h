@@ -17,7 +17,8 @@
 /* KEYS must be open and not empty. On success they are given, and later freed with free(). KEY_FILE is
  * copied, and read again for keyrings that appear later. Errors: Q_CORRUPT no keyring names chunks;
  * Q_NOMEM. */
-int sealed_env_new(struct backup_keys *keys, const char *key_file, struct env **ret_env, struct error *e);
+[[nodiscard]] int sealed_env_new(struct backup_keys *keys, const char *key_file, struct env **ret_env,
+                                 struct error *e);
 void sealed_env_free(struct env *env); /* close its files first; accepts NULL */
 
 #endif

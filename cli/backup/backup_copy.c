@@ -369,7 +369,7 @@ static json_t *ask_for_status(const struct copy *c)
     json_t *root = NULL, *own;
     struct error ignored;
 
-    answer_probe(c->config->client, c->url, "GET", "/status", CLUSTER_VIEW_PROBE_MS, &root, &ignored);
+    (void)answer_probe(c->config->client, c->url, "GET", "/status", CLUSTER_VIEW_PROBE_MS, &root, &ignored);
     own = json_incref(json_object_get(root, "quorate"));
     json_decref(root);
     return own;
@@ -444,7 +444,8 @@ static bool find_listed(const struct copy *c, uint64_t *ret_index, uint64_t *ret
     bool found = false;
     size_t i;
 
-    answer_probe(c->config->client, c->url, "GET", "/v1/snapshots", CLUSTER_VIEW_PROBE_MS, &root, &ignored);
+    (void)answer_probe(c->config->client, c->url, "GET", "/v1/snapshots", CLUSTER_VIEW_PROBE_MS, &root,
+                       &ignored);
     json_array_foreach(json_object_get(root, "snapshots"), i, one)
     {
         if (c->index != 0 && answer_number(one, "index") >= (found ? *ret_index : c->index)) {

@@ -41,12 +41,13 @@ struct backup_made {
 };
 
 /* Checks that FROM is a valid value for the field `from`. Errors: Q_INVALID. */
-int backup_copy_check_from(const char *from, struct error *e);
+[[nodiscard]] int backup_copy_check_from(const char *from, struct error *e);
 /* Makes the backup. Errors: those of place_open(), place_check_plain(), backup_open(), backup_begin() and
  * backup_prune(); Q_NO_LEADER, Q_UNKNOWN or Q_NOT_FOUND if no node provides a backup; Q_TIMEOUT. For a purge
  * also: Q_CORRUPT if damaged manifests remain; Q_MISMATCH if DIR has a backup that is ahead of the cluster. A
  * purge removes nothing before the new backup is durable. */
-int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_made, struct error *e);
+[[nodiscard]] int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_made,
+                                  struct error *e);
 
 /* These functions report what a finished backup has copied and removed: as text, or as a JSON object that the
  * caller releases. */

@@ -12,7 +12,7 @@
      .help = "skip this log entry, which makes the nodes hang or crash; repeatable"}
 
 /* Errors: Q_INVALID. RET_LEFT must be closed with replay_left_out_close(), also then. */
-int left_out_take(const struct args *a, struct replay_left_out *ret_left, struct error *e);
+[[nodiscard]] int left_out_take(const struct args *a, struct replay_left_out *ret_left, struct error *e);
 /* Prints the writes of the entries, and what became of later ones. Prints nothing if none was left out. */
 void left_out_print(const struct replay_left_out *left);
 /* Adds the same to OBJECT. */

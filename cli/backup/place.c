@@ -121,7 +121,7 @@ void place_note_databases(const struct args *a, struct env *env, const char *dir
 
     config.as_stored = true;
     if (backup_place_open(&config, BACKUP_READ, &place, &ignored) == 0) {
-        env_list_dir(place->env, place->dir, note_database, place, &ignored);
+        (void)env_list_dir(place->env, place->dir, note_database, place, &ignored);
     }
     backup_place_close(place);
 }

@@ -28,28 +28,28 @@
 bool place_lacks_key(const struct args *a);
 /* Checks that an unencrypted backup of the cluster in VIEW may go to DIR. Warns on standard error if a node
  * encrypts its data files. Errors: Q_DENIED if a node has an encryption key for backups. */
-int place_check_plain(const struct cluster_view *view, const char *dir, struct error *e);
+[[nodiscard]] int place_check_plain(const struct cluster_view *view, const char *dir, struct error *e);
 
 /* Returns the configuration that opens DIR with the credentials of the command line A, and without a key. */
 struct backup_place_config place_config(const struct args *a, struct env *env, const char *dir);
 
 /* Opens the backups in DIR. Restored or new clusters keep their backups in subfolders of DIR; this function
  * lists those on standard error. Errors: as backup_place_open(). */
-int place_open(const struct args *a, struct env *env, const char *dir, enum backup_use use,
-               struct backup_place **ret_place, struct error *e);
+[[nodiscard]] int place_open(const struct args *a, struct env *env, const char *dir, enum backup_use use,
+                             struct backup_place **ret_place, struct error *e);
 /* Checks the value of --history, if it is given. Errors: Q_INVALID. */
-int place_check_history(const struct args *a, struct error *e);
+[[nodiscard]] int place_check_history(const struct args *a, struct error *e);
 /* Opens the history of DIR that --history names, or else that succession_choose() finds for TARGET.
  * RET_FOLDER, if not NULL, gets its name for --history. Errors: Q_CONFLICT two histories have that name;
  * those of these two and of place_open(). */
-int place_open_history(const struct args *a, struct env *env, const char *dir,
-                       const struct restore_target *target, enum backup_use use,
-                       struct backup_place **ret_place, char ret_folder[BACKUP_PLACE_FOLDER_MAX],
-                       struct error *e);
+[[nodiscard]] int place_open_history(const struct args *a, struct env *env, const char *dir,
+                                     const struct restore_target *target, enum backup_use use,
+                                     struct backup_place **ret_place,
+                                     char ret_folder[BACKUP_PLACE_FOLDER_MAX], struct error *e);
 /* Adds "history_folder" to OBJECT: the value of --history that goes with the log indexes of PLACE. */
 void place_put_history(const struct backup_place *place, json_t *object);
 /* Lists on standard error the subfolders in which restored or new clusters have their backups. */
-int place_note_folders(const struct backup_place_config *config, struct error *e);
+[[nodiscard]] int place_note_folders(const struct backup_place_config *config, struct error *e);
 
 /* Lists on standard error the subfolders of DIR with the backups of named databases. Ignores read errors. */
 void place_note_databases(const struct args *a, struct env *env, const char *dir);
@@ -60,7 +60,8 @@ struct history_mark place_owner(const json_t *own);
 /* Like place_open(), but opens the folder of DIR to which a running cluster writes its backups, and lists no
  * other folders. OWNER, from place_owner(), identifies that cluster. If OWNER is NULL, this is the same as
  * place_open(). */
-int place_open_for(const struct args *a, struct env *env, const char *dir, const struct history_mark *owner,
-                   enum backup_use use, struct backup_place **ret_place, struct error *e);
+[[nodiscard]] int place_open_for(const struct args *a, struct env *env, const char *dir,
+                                 const struct history_mark *owner, enum backup_use use,
+                                 struct backup_place **ret_place, struct error *e);
 
 #endif

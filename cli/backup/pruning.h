@@ -6,6 +6,6 @@
 
 /* Removes old backups with backup_prune(), and returns its errors. Prints a note if damaged manifests prevent
  * the removal of chunks. */
-int pruning_run(struct backup *backup, struct backup_prune *prune, struct error *e);
+[[nodiscard]] int pruning_run(struct backup *backup, struct backup_prune *prune, struct error *e);
 
 #endif

@@ -92,7 +92,7 @@ static void remove_made(const struct restore *r)
     struct error ignored;
 
     if (r->made && files_empty_folder(r->dir, kept)) {
-        restoring_end(r->env, r->dir, &ignored);
+        (void)restoring_end(r->env, r->dir, &ignored);
     }
 }
 

@@ -52,7 +52,7 @@ struct restore {
  * Q_NOT_FOUND if FROM does not exist; Q_CONFLICT if DIR is not empty, or FROM is in use or has data in its
  * WAL; Q_INVALID if FROM is empty; those of the callback OPEN_DIR, restore_database_make(), store_adopt() and
  * seed_make(). */
-int restore_run(struct restore *r, struct error *e);
+[[nodiscard]] int restore_run(struct restore *r, struct error *e);
 
 /* True if PATH is a file of an encrypted node. Only a restore into a directory can read it. */
 bool restore_is_encrypted(const char *path);

@@ -38,7 +38,7 @@ struct restore_part {
 
 /* Restores the moment that the options A name into a temporary file, copies PART from there, and reports the
  * outcome and the moment. Returns as a command's handler does (command.h). */
-int restore_into_cluster(const struct args *a, struct env *env, const struct restore_part *part,
-                         struct error *e);
+[[nodiscard]] int restore_into_cluster(const struct args *a, struct env *env, const struct restore_part *part,
+                                       struct error *e);
 
 #endif

@@ -32,13 +32,13 @@ void restore_table_close(struct restore_table *r);
 /* Checks that the tables can be restored into the cluster. Call it before the slow step of making the SQLite
  * file with the tables, which it does not need. Errors: Q_CONFLICT if a table's name is taken; Q_INVALID if
  * it is reserved; Q_MISMATCH if members run an older release; those of client_call(). */
-int restore_table_check(const struct restore_table *r, struct error *e);
+[[nodiscard]] int restore_table_check(const struct restore_table *r, struct error *e);
 /* Restores the tables from the file PATH, to which no process may write meanwhile. Call restore_table_check()
  * first. Progress and notes go to standard error. Errors: as restore_table_check(); Q_NOT_FOUND if the file
  * has no such table; Q_INVALID if the file cannot be read, or the table cannot be copied; Q_SQL if the
  * cluster refuses the table. After Q_UNKNOWN the cluster's tables may have changed; after other errors they
  * have not. */
-int restore_table_run(struct restore_table *r, const char *path, struct error *e);
+[[nodiscard]] int restore_table_run(struct restore_table *r, const char *path, struct error *e);
 
 /* After restore_table_run(), adds "tables" and "rebuilt" to OBJECT. Each table has "table", "rows",
  * "indexes", "triggers" and "replaced". If there is only one table, these members are also added to OBJECT

@@ -37,11 +37,12 @@ struct table_source {
  * Errors: Q_NOT_FOUND if the file or the table is missing (the message lists the existing tables); Q_INVALID
  * if NAME is a view, a shadow table or a contentless FTS5 table; those of input_check_alone() and of
  * SQLite. */
-int table_source_open(struct table_source *s, const char *path, const char *name, struct error *e);
+[[nodiscard]] int table_source_open(struct table_source *s, const char *path, const char *name,
+                                    struct error *e);
 void table_source_close(struct table_source *s);
 
 /* Reads the next rows, about 1 MiB, into S->batch, which is empty at the end. A row is a list of values
  * (command.h): the rowid if S->rows.rowid is set, then the columns. Errors: SQLite's; Q_NOMEM. */
-int table_source_next(struct table_source *s, struct error *e);
+[[nodiscard]] int table_source_next(struct table_source *s, struct error *e);
 
 #endif

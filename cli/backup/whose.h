@@ -26,8 +26,8 @@ struct whose {
 void whose_of(const struct manifest *m, struct whose *ret_whose);
 /* Finds the database of the backup ENTRY in PLACE, or of the newest backup if ENTRY is NULL or gone. Errors:
  * Q_IO, Q_NOMEM. */
-int whose_read(const struct backup_place *place, const struct catalog_entry *entry, struct whose *ret_whose,
-               struct error *e);
+[[nodiscard]] int whose_read(const struct backup_place *place, const struct catalog_entry *entry,
+                             struct whose *ret_whose, struct error *e);
 /* Adds "database" and "backup_cluster_name" to OBJECT, if they are known. */
 void whose_put_json(const struct whose *w, json_t *object);
 
@@ -35,12 +35,12 @@ void whose_put_json(const struct whose *w, json_t *object);
  * database is the first of these that is given: --backups-of; --database; the named database at
  * QUORATE_ENDPOINT (only if USE writes to DIR). A database that was created from W's backups may read them,
  * too. Errors: Q_MISMATCH. */
-int whose_check(const struct whose *w, const struct args *a, const char *dir, enum backup_use use,
-                struct error *e);
+[[nodiscard]] int whose_check(const struct whose *w, const struct args *a, const char *dir,
+                              enum backup_use use, struct error *e);
 /* Checks that backups of the database W may be restored into the running cluster of CLIENT. Works like
  * whose_check() and, if the account may read /status, checks that the cluster serves W. Errors: Q_MISMATCH,
  * and those of client_ask(). */
-int whose_check_cluster(const struct whose *w, const struct args *a, const char *dir, struct client *client,
-                        struct error *e);
+[[nodiscard]] int whose_check_cluster(const struct whose *w, const struct args *a, const char *dir,
+                                      struct client *client, struct error *e);
 
 #endif

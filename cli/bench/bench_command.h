@@ -50,6 +50,6 @@ struct bench_result {
 /* Warms up, then measures. For gets or updates it first writes all keys or rows, unless FILLED is set.
  * Errors: as wire_new() and client_call(); Q_SQL if the table cannot be created; Q_NO_LEADER if the keys
  * could not be written. RET_RESULT is too large for a small stack. */
-int bench_run(const struct bench_plan *plan, struct bench_result *ret_result, struct error *e);
+[[nodiscard]] int bench_run(const struct bench_plan *plan, struct bench_result *ret_result, struct error *e);
 
 #endif

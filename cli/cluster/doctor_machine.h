@@ -7,7 +7,7 @@
 #include "cli/net/endpoints.h"
 
 /* Adds the options in the configuration file at PATH to MACHINE. */
-int doctor_machine_read(const char *path, json_t *machine, struct error *e);
+[[nodiscard]] int doctor_machine_read(const char *path, json_t *machine, struct error *e);
 /* Sets RET_URL to the URL at which a program on a node's own machine reaches the node, or to "" if it has no
  * HTTP port. */
 void doctor_machine_url(const json_t *machine, char ret_url[ENDPOINT_MAX]);

@@ -55,7 +55,7 @@ struct doctor_report {
 };
 
 /* Makes R leave out the check with this NAME. Errors: Q_INVALID. */
-int doctor_report_ignore(struct doctor_report *r, const char *name, struct error *e);
+[[nodiscard]] int doctor_report_ignore(struct doctor_report *r, const char *name, struct error *e);
 /* Adds a finding, unless CHECK is ignored or R is full. A NULL FIX means the default advice. */
 __attribute__((format(printf, 5, 6))) void doctor_report_add(struct doctor_report *r, enum doctor_check check,
                                                              uint64_t node, const char *fix, const char *what,

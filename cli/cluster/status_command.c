@@ -219,7 +219,7 @@ static json_t *fetch_files(struct client *client, const struct cluster_view *vie
         node = &view->nodes[i];
     }
     if (node != NULL && node->answered) {
-        answer_probe(client, node->url, "GET", "/v1/files", probe_ms, &root, &ignored);
+        (void)answer_probe(client, node->url, "GET", "/v1/files", probe_ms, &root, &ignored);
     }
     return root;
 }

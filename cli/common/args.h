@@ -65,8 +65,8 @@ struct args {
 /* Parses ARGC arguments, starting with ARGV[0]. TABLE describes the COUNT options of the command. TABLE and
  * ARGV must outlive A. Errors: Q_INVALID for an unknown option, or a missing, invalid or conflicting value.
  * Call args_close() even after an error. */
-int args_parse(struct args *a, const struct args_option *table, unsigned count, int argc, char **argv,
-               struct error *e);
+[[nodiscard]] int args_parse(struct args *a, const struct args_option *table, unsigned count, int argc,
+                             char **argv, struct error *e);
 void args_close(struct args *a);
 
 /* True if the command accepts the option NAME, whether or not the user gave it. */
@@ -80,7 +80,7 @@ int64_t args_number(const struct args *a, const char *name);
 /* Returns value number I, from 0, of a repeatable option, or NULL if it has fewer values. */
 const char *args_value(const struct args *a, const char *name, unsigned i);
 /* Returns Q_INVALID if the repeatable option NAME was given with two different values. */
-int args_check_one(const struct args *a, const char *name, struct error *e);
+[[nodiscard]] int args_check_one(const struct args *a, const char *name, struct error *e);
 
 /* Returns the environment variable NAME, or NULL if it is unset or empty. */
 const char *args_variable(const char *name);

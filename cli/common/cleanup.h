@@ -10,7 +10,7 @@
 void cleanup_hold_signals(void);
 void cleanup_release_signals(void);
 /* Starts the child that will call CLEAN with PATH, and ignore its result. Errors: those of errno. */
-int cleanup_begin(bool (*clean)(const char *path), const char *path, struct error *e);
+[[nodiscard]] int cleanup_begin(bool (*clean)(const char *path), const char *path, struct error *e);
 /* Has the child call the function now, if there is a child, and waits for it. */
 void cleanup_end(void);
 

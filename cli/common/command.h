@@ -57,7 +57,7 @@ struct command {
 };
 
 /* Calls COMMAND->local(), and treats Q_INVALID as wrong usage. Defined in local_command.c. */
-int local_run(const struct command *command, const struct args *a, struct error *e);
+[[nodiscard]] int local_run(const struct command *command, const struct args *a, struct error *e);
 
 /* Returns command number I, from 0, in the order of the help, or NULL after the last. */
 const struct command *command_at(unsigned i);
@@ -75,25 +75,25 @@ enum { COMMAND_DEFAULT_PORT = 4001 };
 
 /* Creates a client with the timeout of the arguments. The endpoints come from the first of these that exists:
  * --endpoint, QUORATE_ENDPOINT, local_access_find(), the default. The caller frees the client. */
-int command_client(const struct args *a, struct client **ret_client, struct error *e);
+[[nodiscard]] int command_client(const struct args *a, struct client **ret_client, struct error *e);
 /* Returns the endpoints that command_client() would use. Errors: as endpoints_add(). */
-int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, struct error *e);
+[[nodiscard]] int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, struct error *e);
 
 /* Checks the values of --level and --idempotency-key, in commands that have them, and warns of options
  * that have no effect beside others. Errors: Q_INVALID. */
-int command_check_options(const struct args *a, struct error *e);
+[[nodiscard]] int command_check_options(const struct args *a, struct error *e);
 /* If OPTION is given, warns that it has no effect. FORMAT ends the sentence, as in "with SQL". */
 void command_warn_unused(const struct args *a, const char *option, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Checks that LEVEL names a read consistency level. Errors: Q_INVALID, with a list of the valid levels. */
-int command_check_level(const char *level, struct error *e);
+[[nodiscard]] int command_check_level(const char *level, struct error *e);
 
 enum { COMMAND_CONDITION_MAX = 100 };
 /* Writes the If-Match or If-None-Match header of a conditional write to LINE, or "" if there is no condition.
  * The condition comes from --if-absent, --if-exists, or the numeric or text option named OPTION, such as
  * "if-version". Errors: Q_INVALID if more than one is given. */
-int command_condition(const struct args *a, const char *option, char line[COMMAND_CONDITION_MAX],
-                      struct error *e);
+[[nodiscard]] int command_condition(const struct args *a, const char *option,
+                                    char line[COMMAND_CONDITION_MAX], struct error *e);
 
 /* Prints the size of the copied file PATH, as text or, with --json, as JSON. */
 void command_print_bytes(const struct args *a, const char *path, uint64_t bytes);

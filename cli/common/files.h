@@ -43,34 +43,36 @@ struct files_draft {
 
 /* Begins the file PATH. After success, the caller must call files_end(). A process has only one draft or
  * scratch folder at a time. */
-int files_begin(struct files_draft *d, const char *path, enum files_place place, mode_t mode,
-                struct error *e);
+[[nodiscard]] int files_begin(struct files_draft *d, const char *path, enum files_place place, mode_t mode,
+                              struct error *e);
 /* Begins the new SQLite file PATH, with mode 0600. The caller makes the database as NAME in d->folder, closes
  * it, and calls files_end(). That switches it to a rollback journal: SQLite cannot read a file in WAL mode
  * where it cannot create the -shm file, as on a read-only disk. */
-int files_begin_database(struct files_draft *d, const char *path, const char *name, struct error *e);
+[[nodiscard]] int files_begin_database(struct files_draft *d, const char *path, const char *name,
+                                       struct error *e);
 /* Returns false, with errno set, if the draft cannot get this owner and group. -1 keeps one. */
 bool files_set_owner(struct files_draft *d, uid_t owner, gid_t group);
 /* If RV is 0, gives the file its name, durably. Otherwise drops the draft, and returns RV. */
-int files_end(struct files_draft *d, int rv, struct error *e);
+[[nodiscard]] int files_end(struct files_draft *d, int rv, struct error *e);
 /* Writes a whole file. */
-int files_put(const char *path, enum files_place place, mode_t mode, const void *p, size_t n,
-              struct error *e);
+[[nodiscard]] int files_put(const char *path, enum files_place place, mode_t mode, const void *p, size_t n,
+                            struct error *e);
 /* Writes a file of one line, with mode 0600. */
-int files_put_line(const char *path, enum files_place place, const char *line, struct error *e);
+[[nodiscard]] int files_put_line(const char *path, enum files_place place, const char *line, struct error *e);
 /* Makes PATH a symbolic link to TARGET, in place of a file or a link of that name. */
-int files_put_link(const char *path, const char *target, struct error *e);
+[[nodiscard]] int files_put_link(const char *path, const char *target, struct error *e);
 
 /* Opens the output PATH for a text that others read while it grows. Empties the file, unless APPENDS.
  * MODE is for a new file. The caller closes RET_FILE. Errors: also those of output_path_find(). */
-int files_open_growing(const char *path, bool appends, mode_t mode, FILE **ret_file, struct error *e);
+[[nodiscard]] int files_open_growing(const char *path, bool appends, mode_t mode, FILE **ret_file,
+                                     struct error *e);
 /* Lets only its owner use FILE, if it is a regular file. */
 void files_make_private(FILE *file);
 /* Sets the size of the regular file FILE. Returns false with errno set. */
 bool files_resize(FILE *file, uint64_t bytes);
 /* Copies a database to the new file TO in the directory of a node. Each env may encrypt. */
-int files_copy_database(struct env *from_env, const char *from, struct env *to_env, const char *to,
-                        struct error *e);
+[[nodiscard]] int files_copy_database(struct env *from_env, const char *from, struct env *to_env,
+                                      const char *to, struct error *e);
 
 /* ---- temporary files ---- */
 
@@ -81,7 +83,7 @@ FILE *files_temporary(void);
 FILE *files_temporary_in(const char *dir);
 /* Makes a private folder in TMPDIR, /var/tmp or /tmp. It is deleted when the process ends, even by SIGKILL.
  */
-int files_scratch_make(char ret_dir[PATH_MAX], struct error *e);
+[[nodiscard]] int files_scratch_make(char ret_dir[PATH_MAX], struct error *e);
 /* Deletes that folder now, if there is one. */
 void files_scratch_delete(void);
 
@@ -89,11 +91,11 @@ void files_scratch_delete(void);
 
 /* Makes the private folder PATH durably, unless it exists or a link leads to it. Errors: also Q_CONFLICT if
  * PATH is a file. */
-int files_make_folder(const char *path, struct error *e);
+[[nodiscard]] int files_make_folder(const char *path, struct error *e);
 /* Renames the folder FROM. Errors: also if TO exists, and is no empty folder. */
-int files_move_folder(const char *from, const char *to, struct error *e);
+[[nodiscard]] int files_move_folder(const char *from, const char *to, struct error *e);
 /* Deletes the file, link or empty folder PATH. A folder with content stays. PATH need not exist. */
-int files_delete(const char *path, struct error *e);
+[[nodiscard]] int files_delete(const char *path, struct error *e);
 /* Deletes PATH if it is an empty folder. */
 void files_delete_empty_folder(const char *path);
 /* Deletes PATH with all that is in it. Returns false if something is left. */

@@ -26,7 +26,7 @@ struct json_elements {
 void json_elements_init(struct json_elements *a, FILE *from, const json_t *array);
 /* Reads the next element of a JSON array from the file. RET_ELEMENT is borrowed until the next call, and NULL
  * after the last element. Errors: Q_CORRUPT, Q_NOMEM. */
-int json_elements_next(struct json_elements *a, const json_t **ret_element, struct error *e);
+[[nodiscard]] int json_elements_next(struct json_elements *a, const json_t **ret_element, struct error *e);
 void json_elements_close(struct json_elements *a);
 
 #endif

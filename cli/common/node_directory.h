@@ -15,7 +15,7 @@
 /* Opens DIR. Use the env and the VFS of RET_DIR for all its files, then call crypt_dir_close(). Of several
  * --key-file options, the first with a matching key is used. Errors: as master_key_read(),
  * crypt_dir_open(). */
-int node_directory_open(const struct args *a, struct env *env, const char *dir, enum crypt_dir_use use,
-                        struct crypt_dir *ret_dir, struct error *e);
+[[nodiscard]] int node_directory_open(const struct args *a, struct env *env, const char *dir,
+                                      enum crypt_dir_use use, struct crypt_dir *ret_dir, struct error *e);
 
 #endif

@@ -37,8 +37,8 @@ void table_add_bytes(struct table *t, const void *p, size_t n);
 void table_addf(struct table *t, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Prints all complete rows. Errors, also from adding cells: Q_NOMEM, Q_TOO_BIG, those of the temporary
  * file. */
-int table_print(const struct table *t, FILE *to, struct error *e);
+[[nodiscard]] int table_print(const struct table *t, FILE *to, struct error *e);
 /* Prints T to standard output, and closes T. Errors: as table_print(). */
-int table_end(struct table *t, struct error *e);
+[[nodiscard]] int table_end(struct table *t, struct error *e);
 
 #endif

@@ -9,7 +9,7 @@
 /* Wipes the Raft log entries up to INDEX on the nodes of VIEW, which must all have reported their status.
  * Errors: those of the requests, with the node's id; Q_TIMEOUT if a node does not finish within
  * PATIENCE_MS. */
-int log_filler_run(struct client *client, const struct cluster_view *view, uint64_t index,
-                   uint64_t patience_ms, struct error *e);
+[[nodiscard]] int log_filler_run(struct client *client, const struct cluster_view *view, uint64_t index,
+                                 uint64_t patience_ms, struct error *e);
 
 #endif

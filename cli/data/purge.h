@@ -8,10 +8,10 @@
 
 /* Checks that each directory of --backups and --purge-backups can be read. Errors: as backup_open() and
  * cluster_view_fetch(). */
-int purge_check(const struct args *a, struct client *client, struct error *e);
+[[nodiscard]] int purge_check(const struct args *a, struct client *client, struct error *e);
 /* Purges deleted data from members' files and from backups. Adds "purged", "audit" and "backups" to
  * FORGOTTEN, the answer of POST /v1/forget, and prints them unless --json is given. An error names the node
  * that failed; copies of the deleted data may then remain anywhere. */
-int purge_run(const struct args *a, struct client *client, json_t *forgotten, struct error *e);
+[[nodiscard]] int purge_run(const struct args *a, struct client *client, json_t *forgotten, struct error *e);
 
 #endif

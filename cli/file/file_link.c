@@ -131,7 +131,7 @@ int file_link_make(struct client *client, const char *name, const char *path, bo
     /* PATH may be a symlink to the link file. If a program replaced that symlink, PATH would open as a local
      * database; a hidden marker file beside PATH prevents that (clients/file/link.h). Ignore a failure: if
      * the folder is not writable, no program can replace PATH either. */
-    link_add_mark(path, &(struct error){.code = Q_OK});
+    (void)link_add_mark(path, &(struct error){.code = Q_OK});
     return 0;
 }
 

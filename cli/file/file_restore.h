@@ -12,6 +12,6 @@ struct env;
 
 /* The handler of `quorate file restore`. After Q_UNKNOWN the file may have been restored; after other errors
  * its data is unchanged. */
-int file_restore_run(const struct args *a, struct env *env, struct error *e);
+[[nodiscard]] int file_restore_run(const struct args *a, struct env *env, struct error *e);
 
 #endif

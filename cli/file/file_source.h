@@ -14,9 +14,11 @@ struct file_source {
 
 /* Opens the file NAME in DUMP, or in the cluster if DUMP is NULL. Close S also after an error. Errors:
  * Q_NOT_FOUND if there is no such file; Q_INVALID if DUMP is no database; those of pages_begin(). */
-int file_source_open(struct file_source *s, const char *name, const char *dump, struct error *e);
+[[nodiscard]] int file_source_open(struct file_source *s, const char *name, const char *dump,
+                                   struct error *e);
 /* Reads the page at the offset AT. Errors: Q_CORRUPT if it is missing; those of pages_read(). */
-int file_source_read(const struct file_source *s, int64_t at, uint8_t ret_page[PAGES_BYTES], struct error *e);
+[[nodiscard]] int file_source_read(const struct file_source *s, int64_t at, uint8_t ret_page[PAGES_BYTES],
+                                   struct error *e);
 /* May be repeated. */
 void file_source_close(struct file_source *s);
 

@@ -7,23 +7,25 @@
 #include "cli/net/client.h"
 
 /* Checks that the file NAME exists. Needs only the permission to read that file. Errors: Q_NOT_FOUND. */
-int file_store_find(struct client *client, const char *name, struct error *e);
+[[nodiscard]] int file_store_find(struct client *client, const char *name, struct error *e);
 /* As file_store_find(), and returns the size of the file. */
-int file_store_size(struct client *client, const char *name, int64_t *ret_bytes, struct error *e);
+[[nodiscard]] int file_store_size(struct client *client, const char *name, int64_t *ret_bytes,
+                                  struct error *e);
 /* Creates the empty file NAME, unless it exists. */
-int file_store_create(struct client *client, const char *name, bool *ret_is_new, struct error *e);
+[[nodiscard]] int file_store_create(struct client *client, const char *name, bool *ret_is_new,
+                                    struct error *e);
 /* As file_store_create(), and gives a file that exists the procedures of this release. */
-int file_store_renew(struct client *client, const char *name, struct error *e);
+[[nodiscard]] int file_store_renew(struct client *client, const char *name, struct error *e);
 /* Takes the write lease of NAME from its owner, and keeps it for a new connection. */
-int file_store_fence(struct client *client, const char *name, struct error *e);
+[[nodiscard]] int file_store_fence(struct client *client, const char *name, struct error *e);
 /* Sets RET_FILES to an array with an object for each file. The caller releases it. */
-int file_store_list(struct client *client, json_t **ret_files, struct error *e);
+[[nodiscard]] int file_store_list(struct client *client, json_t **ret_files, struct error *e);
 /* Deletes NAME in many small writes. An interrupted call leaves the file unusable; a second call deletes the
  * rest. */
-int file_store_delete(struct client *client, const char *name, struct error *e);
+[[nodiscard]] int file_store_delete(struct client *client, const char *name, struct error *e);
 /* In all stored SQLite files, deletes the old versions of pages that were overwritten before this call.
  * Transactions that began earlier may fail. */
-int file_store_sweep(struct client *client, struct error *e);
+[[nodiscard]] int file_store_sweep(struct client *client, struct error *e);
 /* If the cluster has stored files, warns that the operation WHAT does not apply to the rows in them. */
 void file_store_warn(struct client *client, const char *what);
 

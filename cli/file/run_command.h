@@ -10,9 +10,9 @@
 
 /* Exports this command's endpoints, login, certificates and timeout as environment variables, for the client
  * library in clients/file. */
-int run_pass_settings(const struct args *a, const struct endpoints *endpoints, struct error *e);
-int run_find_library(char ret_path[PATH_MAX], struct error *e);
+[[nodiscard]] int run_pass_settings(const struct args *a, const struct endpoints *endpoints, struct error *e);
+[[nodiscard]] int run_find_library(char ret_path[PATH_MAX], struct error *e);
 /* Replaces this process with the command WORDS, a NULL-terminated list. Returns only on error. */
-int run_execute(const char *const *words, struct error *e);
+[[nodiscard]] int run_execute(const char *const *words, struct error *e);
 
 #endif

@@ -17,6 +17,6 @@ bool bson_file_may_be(FILE *stream);
  * values stay Extended JSON, such as {"$date":...}. Otherwise they become plain values (mongo.h), except
  * fields that become BLOBs. Errors: Q_INVALID for a malformed document or the output of mongodump --archive;
  * Q_TOO_BIG, Q_IO, Q_NO_SPACE. */
-int bson_file_to_json(FILE *from, bool keeps_wrappers, FILE *to, struct error *e);
+[[nodiscard]] int bson_file_to_json(FILE *from, bool keeps_wrappers, FILE *to, struct error *e);
 
 #endif

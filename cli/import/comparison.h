@@ -26,6 +26,6 @@ struct comparison {
 /* Runs the comparison, reading FROM twice from its current position. Errors: those of records.h and
  * import_select(); Q_INVALID if a record has no key or a duplicate key, or if the timestamps that tell which
  * row is newer cannot be compared. */
-int comparison_run(const struct comparison *c, struct records *from, struct error *e);
+[[nodiscard]] int comparison_run(const struct comparison *c, struct records *from, struct error *e);
 
 #endif

@@ -24,16 +24,16 @@ void destination_close(struct destination *t);
 /* Replaces T's column list with the table's columns in the cluster. If the table does not exist, the list
  * gets the first column to create: the key, or else _line, which numbers the rows. Omits _line if the input
  * FROM already has the maximum number of columns. */
-int destination_read(struct destination *t, const struct records *from, struct error *e);
+[[nodiscard]] int destination_read(struct destination *t, const struct records *from, struct error *e);
 /* Reads the records of FROM (at most --limit), collects their columns, and seeks back, so that an unreadable
  * record fails before anything is written. CHECK, unless NULL, may refuse a record. Errors: those of
  * records.h and of CHECK. */
-int destination_survey(struct destination *t, struct records *from,
-                       int (*check)(void *ctx, const struct record *record, struct error *e), void *ctx,
-                       uint64_t *ret_records, struct error *e);
+[[nodiscard]] int destination_survey(struct destination *t, struct records *from,
+                                     int (*check)(void *ctx, const struct record *record, struct error *e),
+                                     void *ctx, uint64_t *ret_records, struct error *e);
 /* Creates the destination table, or adds its missing columns. After a CREATE, reads the columns back, because
  * a concurrent import may have created the table first. */
-int destination_create(struct destination *t, const struct records *from, struct error *e);
+[[nodiscard]] int destination_create(struct destination *t, const struct records *from, struct error *e);
 
 struct destination_facts {
     bool has_rows;
@@ -46,9 +46,10 @@ struct destination_facts {
 
 /* Asks the cluster whether the destination table has rows, and how it assigns rowids. The table must
  * exist. */
-int destination_look(const struct destination *t, struct destination_facts *ret_facts, struct error *e);
+[[nodiscard]] int destination_look(const struct destination *t, struct destination_facts *ret_facts,
+                                   struct error *e);
 /* Returns Q_CONFLICT if a foreign key refers to this table: a delete would cascade or leave orphans. */
-int destination_check_unreferenced(const struct destination *t, struct error *e);
+[[nodiscard]] int destination_check_unreferenced(const struct destination *t, struct error *e);
 /* Returns the name of a TEXT column for which the input FROM has numbers, or NULL. The input's fields must
  * already be mapped to columns by fields_match(). */
 const char *destination_text_for_numbers(struct destination *t, const struct records *from);
@@ -56,6 +57,6 @@ const char *destination_text_for_numbers(struct destination *t, const struct rec
  * indexes and triggers. TEXT columns that receive numbers lose their type. In an empty table, all columns
  * take their type from FROM, and columns that neither FROM nor the schema uses are dropped. Then calls
  * destination_read(). */
-int destination_refit(struct destination *t, const struct records *from, struct error *e);
+[[nodiscard]] int destination_refit(struct destination *t, const struct records *from, struct error *e);
 
 #endif

@@ -39,11 +39,12 @@ void differences_close(struct differences *d);
 /* Adds a differing KEY of the table or namespace IN to the merge report; STATE must not be EQUAL. KEY and
  * COLUMNS are JSON arrays. WINNER names the version that prevails: "file", "cluster", or "neither" for equal
  * timestamps. COLUMNS and WINNER may be NULL. Errors: Q_IO, Q_NO_SPACE. */
-int differences_add(struct differences *d, const struct difference_counts *in, enum difference_state state,
-                    json_t *key, json_t *columns, const char *winner, struct error *e);
+[[nodiscard]] int differences_add(struct differences *d, const struct difference_counts *in,
+                                  enum difference_state state, json_t *key, json_t *columns,
+                                  const char *winner, struct error *e);
 /* Prints the merge report: the list of differing keys, and the counts for each table or namespace. IS_WRITTEN
  * is true if the merge has written its changes to the cluster. */
-int differences_print(struct differences *d, const struct difference_counts *counts, unsigned count,
-                      bool is_written, struct error *e);
+[[nodiscard]] int differences_print(struct differences *d, const struct difference_counts *counts,
+                                    unsigned count, bool is_written, struct error *e);
 
 #endif

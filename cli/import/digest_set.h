@@ -13,11 +13,12 @@ struct digest_set {
 };
 
 /* Creates a set for up to MOST texts. The caller closes it even after an error. */
-int digest_set_init(struct digest_set *s, uint64_t most, struct error *e);
+[[nodiscard]] int digest_set_init(struct digest_set *s, uint64_t most, struct error *e);
 /* Closes the set, which may also be a zeroed struct. */
 void digest_set_close(struct digest_set *s);
 /* Sets RET_HAS if TEXT was already in the set, and inserts it if ADDS is true. Errors also: Q_TOO_BIG if the
  * set is full. */
-int digest_set_find(struct digest_set *s, const char *text, bool adds, bool *ret_has, struct error *e);
+[[nodiscard]] int digest_set_find(struct digest_set *s, const char *text, bool adds, bool *ret_has,
+                                  struct error *e);
 
 #endif

@@ -36,20 +36,20 @@ struct earlier_list {
 
 /* Creates the history tables and removes stale data: all history of an empty table, so that its files can be
  * imported again, and rowids above the table's highest, which SQLite may give to other rows. */
-int earlier_prepare(const struct history *h, struct error *e);
+[[nodiscard]] int earlier_prepare(const struct history *h, struct error *e);
 /* Reads the table's earlier imports into ALL, which must be zeroed. The caller closes ALL even on error. */
-int earlier_read(const struct history *h, struct earlier_list *all, struct error *e);
+[[nodiscard]] int earlier_read(const struct history *h, struct earlier_list *all, struct error *e);
 void earlier_close(struct earlier_list *all);
 /* Sets RET_KEEPS if the last row that an earlier import added is unchanged, or was not recorded. Without
  * AUTOINCREMENT, SQLite reuses rowids after the highest rows are deleted; an unchanged last row shows that
  * none of the import's rowids was reused. */
-int earlier_keeps_rowids(const struct history *h, const struct earlier *one, bool *ret_keeps,
-                         struct error *e);
+[[nodiscard]] int earlier_keeps_rowids(const struct history *h, const struct earlier *one, bool *ret_keeps,
+                                       struct error *e);
 /* Reads the file from position *AT, and compares it with each earlier import in ALL. If the file starts with
  * the records of some imports, sets RET_LONGEST to the longest of them and moves *AT past its records.
  * Otherwise changes neither. */
-int earlier_compare(const struct history *h, struct earlier_list *all, struct history_position *at,
-                    struct earlier **ret_longest, struct error *e);
+[[nodiscard]] int earlier_compare(const struct history *h, struct earlier_list *all,
+                                  struct history_position *at, struct earlier **ret_longest, struct error *e);
 bool earlier_has_path(const struct history *h, const struct earlier *one);
 /* True if the earlier import ONE parsed its file with other options than the current import. Older releases
  * recorded no options. */

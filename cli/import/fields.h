@@ -34,7 +34,7 @@ void fields_init(struct fields *f);
 void fields_close(struct fields *f);
 
 /* Adds a column with its declared TYPE. Errors: Q_TOO_BIG beyond FIELDS_COLUMNS_MAX columns. */
-int fields_add_column(struct fields *f, const char *name, const char *type, struct error *e);
+[[nodiscard]] int fields_add_column(struct fields *f, const char *name, const char *type, struct error *e);
 /* Sets the DEFAULT expression of the column added last. SQL is "" if the column has none. */
 void fields_set_default(struct fields *f, const char *sql);
 /* Converts VALUE for COLUMN: 1.50 keeps its spelling in a TEXT column; x'00' is a blob in a BLOB column. */
@@ -43,12 +43,12 @@ struct insert_value fields_value(const struct fields *f, unsigned column, const 
 int fields_find_column(const struct fields *f, const char *name);
 /* Reserves the table column COLUMN, so that only the input's key field NAME can fill it. If NAME is NULL, no
  * field can. Errors: as fields_match(). */
-int fields_reserve(struct fields *f, int column, const char *name, struct error *e);
+[[nodiscard]] int fields_reserve(struct fields *f, int column, const char *name, struct error *e);
 
 /* Maps each of an object's COUNT fields to a column. Adds missing columns with the TYPES of their fields
  * (untyped if TYPES is NULL). Errors: Q_TOO_BIG for too many fields or columns. */
-int fields_match(struct fields *f, const char *const *names, const char *const *types, unsigned count,
-                 struct error *e);
+[[nodiscard]] int fields_match(struct fields *f, const char *const *names, const char *const *types,
+                               unsigned count, struct error *e);
 
 /* True if the last object passed to fields_match() has a field for COLUMN. */
 static inline bool fields_are_giving(const struct fields *f, unsigned column)
@@ -73,7 +73,7 @@ enum { FIELDS_NUMBER_MAX = 64 };
  * NUMBER. */
 const char *fields_text(const struct insert_value *value, char number[FIELDS_NUMBER_MAX], size_t *ret_len);
 /* Gets the key from the field NAME. Errors: Q_INVALID if the field is missing, null or an array. */
-int fields_key(const struct record *record, const char *name, const struct insert_value **ret_value,
-               struct error *e);
+[[nodiscard]] int fields_key(const struct record *record, const char *name,
+                             const struct insert_value **ret_value, struct error *e);
 
 #endif

@@ -44,6 +44,6 @@ struct fingerprint_sample fingerprint_sample_read(const char *text);
 void fingerprint_text(const char *text, char ret_text[FINGERPRINT_TEXT]);
 /* Hashes the whole file FROM, skipping non-ASCII bytes. Most encodings agree on ASCII, so the digest does not
  * depend on --encoding. Leaves FROM at its end. Errors: Q_IO. */
-int fingerprint_content(FILE *from, char ret_text[FINGERPRINT_TEXT], struct error *e);
+[[nodiscard]] int fingerprint_content(FILE *from, char ret_text[FINGERPRINT_TEXT], struct error *e);
 
 #endif

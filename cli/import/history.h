@@ -63,24 +63,25 @@ struct history {
 void history_note_rowid(struct history_rowids *ids, const struct insert_value *value);
 /* These two functions append to BODY the updates of the import history that go before and after a batch's
  * INSERT. The batch has ROWS rows. TO is the fingerprint of the file up to the end of the batch. */
-int history_put_before(const struct history *h, const struct fingerprint *to, struct buf *body,
-                       struct error *e);
-int history_put_behind(const struct history *h, const struct fingerprint *to, unsigned rows,
-                       const struct history_rowids *ids, struct buf *body, struct error *e);
+[[nodiscard]] int history_put_before(const struct history *h, const struct fingerprint *to, struct buf *body,
+                                     struct error *e);
+[[nodiscard]] int history_put_behind(const struct history *h, const struct fingerprint *to, unsigned rows,
+                                     const struct history_rowids *ids, struct buf *body, struct error *e);
 /* True if the error E, from import_ask(), means that a batch was refused because the file's import is not at
  * the expected position: the digest in the table _imports differs. */
 bool history_has_moved(const struct history *h, const struct error *e);
 /* Sets *RET_IS to whether the table _imports shows the file as imported exactly up to TO, the fingerprint of
  * its first records. */
-int history_is_at(const struct history *h, const struct fingerprint *to, bool *ret_is, struct error *e);
+[[nodiscard]] int history_is_at(const struct history *h, const struct fingerprint *to, bool *ret_is,
+                                struct error *e);
 /* Updates the history H after a batch of rows was committed. TO is the fingerprint of the file up to the end
  * of that batch. */
 void history_advance(struct history *h, const struct fingerprint *to, unsigned rows,
                      const struct history_rowids *ids);
 /* Hashes the last row, by rowid, that an import added. NUMBER identifies the import in the table _imports. */
-int history_hash_last_row(const struct history *h, int64_t number, char ret_text[FINGERPRINT_TEXT],
-                          struct error *e);
+[[nodiscard]] int history_hash_last_row(const struct history *h, int64_t number,
+                                        char ret_text[FINGERPRINT_TEXT], struct error *e);
 /* Updates _import_files after the last batch. STOPPED means that the table refused the next row. */
-int history_finish(const struct history *h, bool stopped, struct error *e);
+[[nodiscard]] int history_finish(const struct history *h, bool stopped, struct error *e);
 
 #endif

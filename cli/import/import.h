@@ -74,10 +74,10 @@ static inline bool import_compares(const struct import *im)
 /* These functions queue a row or a key-value entry for sending. The argument `like` gives the row's table and
  * columns (see row_batch_add()). Errors of all functions below: those of loader_run(), Q_NOMEM, Q_TOO_BIG;
  * Q_SQL, with the input line, if the table refuses a row. */
-int import_row(struct import *im, const struct insert *like, const struct insert_value *values, uint64_t line,
-               size_t input_bytes, struct error *e);
-int import_entry(struct import *im, const void *key, size_t key_len, const void *value, size_t len,
-                 size_t input_bytes, struct error *e);
+[[nodiscard]] int import_row(struct import *im, const struct insert *like, const struct insert_value *values,
+                             uint64_t line, size_t input_bytes, struct error *e);
+[[nodiscard]] int import_entry(struct import *im, const void *key, size_t key_len, const void *value,
+                               size_t len, size_t input_bytes, struct error *e);
 
 struct import_put {
     /* The HTTP precondition header for this key-value put, or "" for an unconditional put. */
@@ -89,26 +89,28 @@ struct import_put {
 
 /* Queues a key-value entry for sending, like import_entry(), with the precondition and time to live in
  * PUT. */
-int import_put(struct import *im, const void *key, size_t key_len, const void *value, size_t len,
-               const struct import_put *put, struct error *e);
+[[nodiscard]] int import_put(struct import *im, const void *key, size_t key_len, const void *value,
+                             size_t len, const struct import_put *put, struct error *e);
 /* Submits the pending rows, im->batch, to the loader. */
-int import_flush(struct import *im, struct error *e);
+[[nodiscard]] int import_flush(struct import *im, struct error *e);
 /* Waits until the cluster has acknowledged all queued rows and key-value entries. */
-int import_drain(struct import *im, struct error *e);
+[[nodiscard]] int import_drain(struct import *im, struct error *e);
 /* Runs BODY synchronously as one transaction, which may be retried. Any thread may call this, but only one at
  * a time. RET_RESULTS gets the list of results, which the caller releases; RET_ATTEMPTS, how often BODY was
  * sent. Both may be NULL. Errors: those of import_row(); Q_SQL with SQLite's message; e->number is the failed
  * statement, counted from 1. */
-int import_ask(struct import *im, const struct buf *body, json_t **ret_results, unsigned *ret_attempts,
-               struct error *e);
+[[nodiscard]] int import_ask(struct import *im, const struct buf *body, json_t **ret_results,
+                             unsigned *ret_attempts, struct error *e);
 /* Calls import_ask() with one statement. FORMAT is as for insert_statement(). */
-int import_statement(struct import *im, json_t **ret_results, struct error *e, const char *format, ...);
+[[nodiscard]] int import_statement(struct import *im, json_t **ret_results, struct error *e,
+                                   const char *format, ...);
 /* Runs a SELECT whose result may have any size, and calls EACH for every row, which is borrowed. Errors: as
  * import_ask(), and those of EACH. */
-int import_select(struct import *im, const struct buf *body,
-                  int (*each)(void *ctx, const json_t *row, struct error *e), void *ctx, struct error *e);
+[[nodiscard]] int import_select(struct import *im, const struct buf *body,
+                                int (*each)(void *ctx, const json_t *row, struct error *e), void *ctx,
+                                struct error *e);
 /* Counts ROWS that were written with import_ask(), shows the progress, and waits as --rate requires. */
-int import_wrote(struct import *im, unsigned rows, size_t input_bytes, struct error *e);
+[[nodiscard]] int import_wrote(struct import *im, unsigned rows, size_t input_bytes, struct error *e);
 /* Returns row number ROW, borrowed, from the first result of import_ask(), or NULL if there is none. */
 static inline const json_t *import_result_row(const json_t *results, size_t row)
 {
@@ -129,14 +131,14 @@ static inline const char *import_text_at(const json_t *row, size_t i)
 /* Imports the records of FROM as table rows or key-value entries, and waits until all are acknowledged. KEY
  * names the key field, unless the input format defines one. Without a key, import_once() skips the rows that
  * were imported before. Errors: those of import_row(); Q_INVALID, with the input line; Q_IO. */
-int import_records(struct import *im, struct records *from, const char *key, struct error *e);
+[[nodiscard]] int import_records(struct import *im, struct records *from, const char *key, struct error *e);
 /* Adds the rows of FROM to a table, except those that an earlier import of the same file added. Errors: those
  * of import_row(); Q_SQL, with the input line, if the table refuses a row; Q_CONFLICT if rows would be
  * duplicated or cannot be replaced, or if another import is adding this file. */
-int import_once(struct import *im, struct records *from, struct error *e);
+[[nodiscard]] int import_once(struct import *im, struct records *from, struct error *e);
 /* Imports JSON objects with their line numbers as keys, as release 0.1 did when no key was given. */
-int import_by_line(struct import *im, struct records *from, struct error *e);
+[[nodiscard]] int import_by_line(struct import *im, struct records *from, struct error *e);
 /* Ends the import of a file that has neither rows nor columns. Errors: Q_INVALID with --replace. */
-int import_nothing(const struct import *im, struct error *e);
+[[nodiscard]] int import_nothing(const struct import *im, struct error *e);
 
 #endif

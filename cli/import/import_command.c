@@ -226,7 +226,7 @@ static int find_nodes(struct client *client, struct endpoints *ret_nodes, struct
     cluster_view_close(&view);
     for (unsigned i = 0; i < nodes.count && client->endpoints.count < ENDPOINTS_MAX; i++) {
         /* Give the client the other nodes' URLs, in case the user's endpoint fails. */
-        endpoints_add(&client->endpoints, nodes.url[i], NULL);
+        (void)endpoints_add(&client->endpoints, nodes.url[i], NULL);
     }
     /* If the account may not read the cluster's status, use the endpoints that the user gave. Any node
      * forwards writes to the leader. */

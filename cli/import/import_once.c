@@ -265,7 +265,7 @@ static int look_for_bad_row(struct once *x, const struct sending *s, struct erro
     if (!x->im->skip_bad) {
         /* Ignore a failure to update the import history, and report the row that the table refused
          * instead. */
-        history_finish(&x->history, true, e);
+        (void)history_finish(&x->history, true, e);
         return error_set(e, Q_SQL,
                          "line %" PRIu64
                          ": %s; the rows before it are in table %s: correct the line and repeat "

@@ -17,12 +17,14 @@ struct former_keys {
 
 /* Converts *VALUE, the key of RECORD, to the date format of release 0.2 if the existing keys in COLUMN of
  * TABLE use that format. Queries the cluster for their format only once. Errors: those of import_ask(). */
-int former_keys_of_table(struct former_keys *k, struct import *im, const char *table, const char *column,
-                         const struct record *record, const struct insert_value **value, struct error *e);
+[[nodiscard]] int former_keys_of_table(struct former_keys *k, struct import *im, const char *table,
+                                       const char *column, const struct record *record,
+                                       const struct insert_value **value, struct error *e);
 /* Converts the key *VALUE to the date format of release 0.2 if the existing keys in the import's namespace
  * use it; see former_keys_of_table(). Unless PREFIX is NULL, each key begins with PREFIX and a slash. */
-int former_keys_of_namespace(struct former_keys *k, struct import *im, const char *prefix,
-                             const struct record *record, const struct insert_value **value, struct error *e);
+[[nodiscard]] int former_keys_of_namespace(struct former_keys *k, struct import *im, const char *prefix,
+                                           const struct record *record, const struct insert_value **value,
+                                           struct error *e);
 
 /* The keys seen so far in a file. A zeroed struct is empty. */
 struct key_forms {
@@ -36,7 +38,7 @@ void key_forms_close(struct key_forms *k);
  * remembers at most a million keys; beyond half a million, only those whose type differs from the first
  * key's. A collision with an earlier key that K lacks is missed, but a second pass over the file may find
  * it. */
-int key_forms_check(struct key_forms *k, const struct record *record, const char *name, bool as_text,
-                    struct error *e);
+[[nodiscard]] int key_forms_check(struct key_forms *k, const struct record *record, const char *name,
+                                  bool as_text, struct error *e);
 
 #endif

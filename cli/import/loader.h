@@ -75,7 +75,7 @@ struct loader_totals {
 };
 
 /* Creates a loader. Errors: as wire_new(). */
-int loader_new(const struct loader_config *config, struct loader **ret_loader, struct error *e);
+[[nodiscard]] int loader_new(const struct loader_config *config, struct loader **ret_loader, struct error *e);
 /* Frees L, which may be NULL. */
 void loader_free(struct loader *l);
 
@@ -85,7 +85,7 @@ struct loader_job *loader_take(struct loader *l);
 void loader_submit(struct loader *l, struct loader_job *job);
 /* Sends the waiting jobs, and waits up to TIMEOUT_MS for answers. Errors: Q_UNKNOWN or Q_NO_LEADER if a write
  * timed out, or the node's refusal. The load cannot continue after an error. */
-int loader_run(struct loader *l, uint64_t timeout_ms, struct error *e);
+[[nodiscard]] int loader_run(struct loader *l, uint64_t timeout_ms, struct error *e);
 /* Returns a write request in which an SQL statement failed, or NULL. It stays valid until the next
  * loader_take(). */
 const struct loader_job *loader_refused(struct loader *l);

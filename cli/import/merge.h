@@ -18,12 +18,12 @@ struct merge_options {
 };
 
 /* Parses TEXT, the value of --on-conflict. RET_OPTIONS may point into TEXT. Errors: Q_INVALID. */
-int merge_read_rule(const char *text, struct merge_options *ret_options, struct error *e);
+[[nodiscard]] int merge_read_rule(const char *text, struct merge_options *ret_options, struct error *e);
 /* Runs the merge and prints its report. Each table or collection of SOURCE goes to the table of the same
  * name, or to IM's namespace if there is one. A is the parsed command line. Sets RET_DIFFERS if source and
  * cluster differed. Errors: those of comparison_run() and of the writes; Q_CONFLICT if --on-conflict forbids
  * a difference, or if rows changed after the comparison. */
-int merge_run(struct import *im, struct source *source, const struct args *a,
-              const struct merge_options *options, bool *ret_differs, struct error *e);
+[[nodiscard]] int merge_run(struct import *im, struct source *source, const struct args *a,
+                            const struct merge_options *options, bool *ret_differs, struct error *e);
 
 #endif

@@ -8,6 +8,7 @@
  * and adapts the column types. ALL lists the earlier imports, and LONGEST is the longest one whose records
  * begin the current file (see earlier_compare()). Errors: those of import_ask(); Q_CONFLICT, with nothing
  * changed, if these rows cannot be told from the table's other rows. */
-int replace_rows(struct history *h, const struct earlier_list *all, struct earlier *longest, struct error *e);
+[[nodiscard]] int replace_rows(struct history *h, const struct earlier_list *all, struct earlier *longest,
+                               struct error *e);
 
 #endif

@@ -10,6 +10,7 @@
  * deletes their rows and adapts the column types instead. Sets RET_BY_LINE if release 0.1 filled the table:
  * that release used line numbers as keys, and recorded no imports. Errors: those of import_ask() and
  * records.h; Q_CONFLICT if rows would be duplicated or cannot be replaced. */
-int resume_find(struct history *h, struct history_position *at, bool *ret_by_line, struct error *e);
+[[nodiscard]] int resume_find(struct history *h, struct history_position *at, bool *ret_by_line,
+                              struct error *e);
 
 #endif

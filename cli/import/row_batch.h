@@ -36,7 +36,7 @@ struct row_range {
 /* Appends the statements for a range of rows to the request body TO. PARTS, a mask of enum insert_part, says
  * which: a SELECT that compares these rows with the stored ones, an INSERT, or both. Errors: as
  * insert_finish(). */
-int row_batch_put(const struct row_batch *b, struct row_range range, unsigned parts, struct buf *to,
-                  struct error *e);
+[[nodiscard]] int row_batch_put(const struct row_batch *b, struct row_range range, unsigned parts,
+                                struct buf *to, struct error *e);
 
 #endif

@@ -44,7 +44,7 @@ bool source_is_tinydb(const char *path, const char *encoding);
 /* Finds the tables or collections to import from the source S. CHOSEN is a comma-separated list of their
  * names, or NULL for all; for a dump's key-value entries (SOURCE_KEYS) it is the namespace. The caller closes
  * S even after an error. Errors: Q_INVALID, Q_NOT_FOUND, Q_IO. */
-int source_open(struct source *s, const char *chosen, struct error *e);
+[[nodiscard]] int source_open(struct source *s, const char *chosen, struct error *e);
 void source_close(struct source *s);
 
 /* Returns the name of the input's table or collection number PART, or NULL if it has no name. */
@@ -52,6 +52,7 @@ const char *source_name(const struct source *s, unsigned part);
 /* Returns a reader at the first record of the table, collection or file number PART. The reader is borrowed
  * until the next call. To read a pipe more than once, set AGAIN in the first call. Errors: those of
  * records.h. */
-int source_read(struct source *s, unsigned part, bool again, struct records **ret_records, struct error *e);
+[[nodiscard]] int source_read(struct source *s, unsigned part, bool again, struct records **ret_records,
+                              struct error *e);
 
 #endif

@@ -8,15 +8,15 @@
 
 /* These functions append the NUL-terminated names of the file's tables or views to NAMES. Internal tables are
  * omitted. Each table comes after the tables that its foreign keys refer to. */
-int sqlite_records_list_tables(const char *path, struct buf *names, struct error *e);
-int sqlite_records_list_views(const char *path, struct buf *names, struct error *e);
+[[nodiscard]] int sqlite_records_list_tables(const char *path, struct buf *names, struct error *e);
+[[nodiscard]] int sqlite_records_list_views(const char *path, struct buf *names, struct error *e);
 /* The same for application_id and user_version, each as "NAME = VALUE", unless it is 0. */
-int sqlite_records_list_settings(const char *path, struct buf *settings, struct error *e);
+[[nodiscard]] int sqlite_records_list_settings(const char *path, struct buf *settings, struct error *e);
 
 /* Opens a reader for the rows of TABLE, without generated columns. It leaves `text` in each struct record
  * unset. */
-int sqlite_records_of_table(const char *path, const char *table, struct records **ret_records,
-                            struct error *e);
+[[nodiscard]] int sqlite_records_of_table(const char *path, const char *table, struct records **ret_records,
+                                          struct error *e);
 
 /* A record for a key-value entry has two fields: the key, then the milliseconds until it expires (NULL:
  * never). The entry's value is in the record's `text`. */
@@ -25,7 +25,7 @@ enum { SQLITE_RECORDS_TTL_AT = 1 };
 
 /* Opens a reader for the unexpired entries of the namespace NS in a dump of a cluster. The text of each
  * record is the entry's value. */
-int sqlite_records_of_namespace(const char *path, const char *ns, struct records **ret_records,
-                                struct error *e);
+[[nodiscard]] int sqlite_records_of_namespace(const char *path, const char *ns, struct records **ret_records,
+                                              struct error *e);
 
 #endif

@@ -67,10 +67,10 @@ struct target {
 /* Opens TABLE as the target of a merge. KEY is a comma-separated list of columns, or NULL for the primary
  * key. IM and the strings must outlive the target. Errors: those of import_ask(); Q_INVALID if there is no
  * key, or it is not unique in the table. */
-int target_open_table(struct import *im, const char *table, const char *key, const char *time,
-                      struct target **ret_target, struct error *e);
+[[nodiscard]] int target_open_table(struct import *im, const char *table, const char *key, const char *time,
+                                    struct target **ret_target, struct error *e);
 /* Sets RET_HAS if the cluster has TABLE. Errors: those of import_ask(). */
-int target_has_table(struct import *im, const char *table, bool *ret_has, struct error *e);
+[[nodiscard]] int target_has_table(struct import *im, const char *table, bool *ret_has, struct error *e);
 
 /* Opens the key-value namespace im->ns as the target of a merge. KEY names the records' key field. TTL_AT is
  * the index of the field with the milliseconds until the entry expires, or -1. */

@@ -26,7 +26,7 @@ void value_rows_put_text(struct value_rows *r, const char *p, size_t n);
 bool value_rows_is_full(const struct value_rows *r);
 /* Appends the statement "BEFORE VALUES (...), (...) BEHIND" to the request BODY, and drops the rows. Errors:
  * Q_INVALID if the SQL is not UTF-8, Q_TOO_BIG. */
-int value_rows_finish(struct value_rows *r, const struct buf *before, const struct buf *behind,
-                      struct buf *body, struct error *e);
+[[nodiscard]] int value_rows_finish(struct value_rows *r, const struct buf *before, const struct buf *behind,
+                                    struct buf *body, struct error *e);
 
 #endif

@@ -279,15 +279,15 @@ void local_cluster_undo_create(const struct local_cluster *c)
         }
     }
     for (unsigned i = 0; i < c->count; i++) {
-        files_delete(c->nodes[i].pid_file, NULL);
-        files_delete(c->nodes[i].program_file, NULL);
+        (void)files_delete(c->nodes[i].pid_file, NULL);
+        (void)files_delete(c->nodes[i].program_file, NULL);
     }
     for (size_t i = 0; i < (c->tls ? sizeof names / sizeof names[0] : 3); i++) {
-        setup_files_delete(&files, names[i], NULL);
+        (void)setup_files_delete(&files, names[i], NULL);
     }
     if (strrchr(c->dir, '/') != NULL && strrchr(c->dir, '/')[1] == '@') {
-        setup_files_delete(&files, DATABASE_CLUSTER, NULL);
-        setup_files_delete(&files, DATABASE_SOURCE, NULL);
+        (void)setup_files_delete(&files, DATABASE_CLUSTER, NULL);
+        (void)setup_files_delete(&files, DATABASE_SOURCE, NULL);
     }
 }
 
@@ -297,7 +297,7 @@ int local_cluster_delete(const struct local_cluster *c, struct error *e)
         if (!files_delete_tree(n->dir)) {
             return error_set(e, Q_IO, "cannot delete %.400s", n->dir);
         }
-        files_delete(n->log, NULL);
+        (void)files_delete(n->log, NULL);
     }
     local_cluster_undo_create(c);
     files_delete_empty_folder(c->dir);
@@ -508,7 +508,7 @@ static const char *read_program(const struct local_cluster *c, const struct loca
 static int write_program(const struct local_cluster *c, const struct local_node *node, struct error *e)
 {
     if (strcmp(c->program, c->quorated) == 0) {
-        files_delete(node->program_file, NULL);
+        (void)files_delete(node->program_file, NULL);
         return 0;
     }
     return files_put_line(node->program_file, FILES_OWN, c->program, e);
@@ -781,9 +781,9 @@ void local_access_remember(const struct local_cluster *c)
     }
     if (c->tls) {
         /* Ignore a write error: later commands can still reach the cluster through explicit options. */
-        files_put_line(path, FILES_OWN, c->dir, NULL);
+        (void)files_put_line(path, FILES_OWN, c->dir, NULL);
     } else if (c->nodes[0].http_port == COMMAND_DEFAULT_PORT) {
-        files_delete(path, NULL);
+        (void)files_delete(path, NULL);
     }
 }
 
@@ -792,7 +792,7 @@ void local_access_remember_databases(const char *dir)
     char path[PATH_MAX], real[PATH_MAX];
 
     if (home_file(DATABASES_LAST, path) && realpath(dir, real) != NULL) {
-        files_put_line(path, FILES_OWN, real, NULL);
+        (void)files_put_line(path, FILES_OWN, real, NULL);
     }
 }
 
@@ -801,6 +801,6 @@ void local_access_forget(const struct local_cluster *c)
     char path[PATH_MAX], dir[PATH_MAX];
 
     if (read_last(dir) && strcmp(dir, c->dir) == 0 && home_file(LAST_CLUSTER, path)) {
-        files_delete(path, NULL);
+        (void)files_delete(path, NULL);
     }
 }

@@ -73,35 +73,36 @@ struct local_plan {
 
 /* Makes the directory, the secret and cluster.json. Errors: Q_CONFLICT (there is a cluster already),
  * Q_INVALID, Q_IO. Close RET_CLUSTER also after an error, as for local_cluster_load(). */
-int local_cluster_create(const char *dir, const struct local_plan *plan, struct local_cluster *ret_cluster,
-                         struct error *e);
+[[nodiscard]] int local_cluster_create(const char *dir, const struct local_plan *plan,
+                                       struct local_cluster *ret_cluster, struct error *e);
 /* Removes the files of local_cluster_create() after a failed start, so that the call may be repeated. Does
  * nothing if a node has made its data directory. */
 void local_cluster_undo_create(const struct local_cluster *c);
 /* Deletes the files of a cluster that is stopped. Other files, such as backups, stay. Errors: Q_IO. */
-int local_cluster_delete(const struct local_cluster *c, struct error *e);
+[[nodiscard]] int local_cluster_delete(const struct local_cluster *c, struct error *e);
 /* Reads the local cluster in DIR. Errors: Q_NOT_FOUND if DIR has no cluster; Q_CORRUPT if its cluster.json is
  * invalid. */
-int local_cluster_load(const char *dir, struct local_cluster *ret_cluster, struct error *e);
+[[nodiscard]] int local_cluster_load(const char *dir, struct local_cluster *ret_cluster, struct error *e);
 void local_cluster_close(struct local_cluster *c);
 
 /* Writes the files `cluster.json` and `endpoints` in C's directory. Errors: Q_IO, Q_INVALID. */
-int local_cluster_save(const struct local_cluster *c, struct error *e);
+[[nodiscard]] int local_cluster_save(const struct local_cluster *c, struct error *e);
 
 /* True if FLAGS has --temporary. Such a node has no directory nodeN/, and is the cluster's only node. */
 bool local_flags_are_temporary(const json_t *flags);
 
 /* Adds a node that will join as ID, which must be higher than all earlier ids, and saves cluster.json.
  * Errors: Q_TOO_BIG, Q_IO. */
-int local_cluster_add(struct local_cluster *c, unsigned id, struct local_node **ret_node, struct error *e);
+[[nodiscard]] int local_cluster_add(struct local_cluster *c, unsigned id, struct local_node **ret_node,
+                                    struct error *e);
 /* Undoes local_cluster_add() for a node that failed to join. */
-int local_cluster_undo_add(struct local_cluster *c, struct error *e);
+[[nodiscard]] int local_cluster_undo_add(struct local_cluster *c, struct error *e);
 /* Records in cluster.json that node ID is no longer a member. */
-int local_cluster_mark_removed(struct local_cluster *c, unsigned id, struct error *e);
+[[nodiscard]] int local_cluster_mark_removed(struct local_cluster *c, unsigned id, struct error *e);
 
 /* Finds node ID. Errors: Q_NOT_FOUND if there is none, or it was removed. */
-int local_cluster_node(const struct local_cluster *c, int64_t id, const struct local_node **ret_node,
-                       struct error *e);
+[[nodiscard]] int local_cluster_node(const struct local_cluster *c, int64_t id,
+                                     const struct local_node **ret_node, struct error *e);
 /* Writes the URL of NODE's HTTP port into URL, and returns URL. */
 const char *local_node_url(const struct local_cluster *c, const struct local_node *node,
                            char url[ENDPOINT_MAX]);
@@ -113,22 +114,22 @@ const char *local_cluster_urls(const struct local_cluster *c, char urls[LOCAL_UR
 
 /* Finds NODE's process by its pid file, and checks that the pid was not reused by another process. RET_FD, if
  * not NULL, gets a pidfd that the caller closes. Errors: Q_NOT_FOUND if the node does not run. */
-int local_node_find(const struct local_cluster *c, const struct local_node *node, pid_t *ret_pid, int *ret_fd,
-                    struct error *e);
+[[nodiscard]] int local_node_find(const struct local_cluster *c, const struct local_node *node,
+                                  pid_t *ret_pid, int *ret_fd, struct error *e);
 /* Fails with Q_CONFLICT if one of NODE's ports is in use. */
-int local_node_check_ports(const struct local_node *node, struct error *e);
+[[nodiscard]] int local_node_check_ports(const struct local_node *node, struct error *e);
 /* Starts NODE's process, and does not wait until it is ready. Errors: Q_CONFLICT (NODE is already running, or
  * a port is in use), Q_NOT_FOUND, Q_IO. */
-int local_node_start(const struct local_cluster *c, struct local_node *node, struct error *e);
+[[nodiscard]] int local_node_start(const struct local_cluster *c, struct local_node *node, struct error *e);
 /* Asks NODE's /readyz once. If NODE is not ready, RET_WHY gets its reason, or "". Errors: Q_CLOSED the
  * process has ended, and the text has the last line of its log; Q_CONFLICT the node was removed from the
  * cluster; Q_DENIED the node has accounts, and this process has no login that may ask. */
-int local_node_ready(const struct local_cluster *c, const struct local_node *node, bool *ret_ready,
-                     char ret_why[LOCAL_WHY_MAX], struct error *e);
+[[nodiscard]] int local_node_ready(const struct local_cluster *c, const struct local_node *node,
+                                   bool *ret_ready, char ret_why[LOCAL_WHY_MAX], struct error *e);
 
 /* If C has HTTPS, makes this process trust C's CA and, unless it has a login already, log in as C's
  * administrator. Errors: those of reading the files. */
-int local_access_take(const struct local_cluster *c, struct error *e);
+[[nodiscard]] int local_access_take(const struct local_cluster *c, struct error *e);
 /* Finds the local HTTPS cluster that was started last, returns its endpoints, and uses its CA and login
  * (local_access_take()). Does nothing if there is no such cluster, or if --dir is given. It sets no
  * environment variables, because child processes find the cluster themselves. */
@@ -145,6 +146,6 @@ enum { LOCAL_BLOCK_PORTS = 2 * LOCAL_NODES_MAX };
 
 /* Finds a block of that many free TCP ports of the loopback address. No other call, in any process, gets that
  * block while this process runs, or while a node listens on one of its ports. Errors: Q_IO. */
-int local_ports_claim(unsigned *ret_first, struct error *e);
+[[nodiscard]] int local_ports_claim(unsigned *ret_first, struct error *e);
 
 #endif

@@ -223,7 +223,7 @@ static int stop_node(const struct local_cluster *c, const struct local_node *nod
         ++*stopped;
     }
     rv = process_signal(fd, SIGTERM, e);
-    process_signal(fd, SIGCONT, NULL); /* A paused node must be resumed to handle SIGTERM. */
+    (void)process_signal(fd, SIGCONT, NULL); /* A paused node must be resumed to handle SIGTERM. */
     if (rv == 0 && !process_wait_end(fd, STOP_MS)) {
         fprintf(stderr, "node %u did not stop within %d s: killed\n", node->id, STOP_MS / 1000);
         rv = kill_node(node, fd, e);
@@ -251,7 +251,7 @@ static int poll_ready(struct local_cluster *c, struct work_limit limit, struct w
 
         if (rv == Q_CONFLICT) {
             stop_node(c, n, NULL, NULL);
-            local_cluster_mark_removed(c, n->id, NULL);
+            (void)local_cluster_mark_removed(c, n->id, NULL);
         }
         if (rv != 0) {
             return rv;
@@ -331,11 +331,11 @@ static void plan_named(const struct args *a, struct local_plan *plan, char clust
 {
     struct local_cluster first;
 
-    files_make_folder(args_text(a, "dir"), NULL);
+    (void)files_make_folder(args_text(a, "dir"), NULL);
     if (local_cluster_load(args_text(a, "dir"), &first, NULL) == 0) {
         plan->tls |= first.tls;
         /* Save the default database again, because older releases did not write its file "endpoints". */
-        local_cluster_save(&first, NULL);
+        (void)local_cluster_save(&first, NULL);
     }
     local_cluster_close(&first);
     plan->http_port = args_given(a, "http-port") ? plan->http_port : 0;
@@ -878,7 +878,7 @@ static void clean_up(struct local_cluster *c, const struct local_node *node, str
     }
     /* Check again, because the new node may have joined just before it was stopped. */
     if (!has_joined(node)) {
-        local_cluster_undo_add(c, NULL);
+        (void)local_cluster_undo_add(c, NULL);
         if (why.code == Q_TIMEOUT) {
             error_set(e, why.code, "%.460s; it was stopped and is no member", why.text);
         }

@@ -13,16 +13,16 @@
 
 /* Starts the program ARGV[0] in a new session, and appends its output to the file LOG. Returns once the
  * program runs. Errors: Q_IO; Q_NOT_FOUND if there is no such program. */
-int process_spawn(char *const argv[], const char *log, pid_t *ret_pid, struct error *e);
+[[nodiscard]] int process_spawn(char *const argv[], const char *log, pid_t *ret_pid, struct error *e);
 
 /* Runs ARGV[0] to its end, with output on standard error. Errors: as process_spawn(); Q_IO if the program
  * failed. */
-int process_run(char *const argv[], struct error *e);
+[[nodiscard]] int process_run(char *const argv[], struct error *e);
 
 /* Opens a pidfd for PID, which the caller closes with close(). Errors: Q_NOT_FOUND if there is no such
  * process, or it does not match EXE and MARK; Q_IO. */
-int process_open(pid_t pid, const char *exe, const char *mark, int *ret_fd, struct error *e);
-int process_signal(int fd, int signal_number, struct error *e);
+[[nodiscard]] int process_open(pid_t pid, const char *exe, const char *mark, int *ret_fd, struct error *e);
+[[nodiscard]] int process_signal(int fd, int signal_number, struct error *e);
 /* Waits up to TIMEOUT_MS for the process of the pidfd FD to end. Returns true if it has ended. */
 bool process_wait_end(int fd, uint64_t timeout_ms);
 bool process_is_stopped(pid_t pid);

@@ -14,18 +14,18 @@ struct table;
 json_t *answer_read(const struct client_response *response);
 /* Calls client_ask() and parses the answer. The caller releases RET_ROOT, or passes NULL to discard it.
  * Errors: those of client_ask(); Q_CORRUPT if the answer is not JSON. */
-int answer_fetch(struct client *client, const struct client_request *request, json_t **ret_root,
-                 struct error *e);
+[[nodiscard]] int answer_fetch(struct client *client, const struct client_request *request, json_t **ret_root,
+                               struct error *e);
 
 /* Like answer_fetch(), but sends METHOD TARGET once, and only to the node at URL. If TIMEOUT_MS is 0, the
  * client's timeout applies. */
-int answer_probe(struct client *client, const char *url, const char *method, const char *target,
-                 uint64_t timeout_ms, json_t **ret_root, struct error *e);
+[[nodiscard]] int answer_probe(struct client *client, const char *url, const char *method, const char *target,
+                               uint64_t timeout_ms, json_t **ret_root, struct error *e);
 
 /* Like answer_fetch(), for METHOD on PATH followed by NAME. NAME and BODY may be NULL. Releases BODY. The
  * request must be safe to repeat. */
-int answer_manage(struct client *client, const char *method, const char *path, const char *name, json_t *body,
-                  json_t **ret_root, struct error *e);
+[[nodiscard]] int answer_manage(struct client *client, const char *method, const char *path, const char *name,
+                                json_t *body, json_t **ret_root, struct error *e);
 
 /* The members of an answer are read as those of any JSON. */
 #define answer_text   json_tree_text
@@ -42,13 +42,14 @@ int answer_print(json_t *root);
 int answer_tell(const struct args *a, json_t *root, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Prints ROOT if --json is given, and otherwise T. Releases ROOT, and closes T. Errors: as table_end(). */
-int answer_tell_table(const struct args *a, json_t *root, struct table *t, struct error *e);
+[[nodiscard]] int answer_tell_table(const struct args *a, json_t *root, struct table *t, struct error *e);
 /* Prints ROWS, an array of objects with the same keys, as a table. TIME, unless NULL, names a column of Unix
  * milliseconds to print as dates. A null is printed as NULL_TEXT. Errors: as table_end(). */
-int answer_print_rows(const json_t *rows, const char *time, const char *null_text, struct error *e);
+[[nodiscard]] int answer_print_rows(const json_t *rows, const char *time, const char *null_text,
+                                    struct error *e);
 /* Prints the JSON response ROOT if --json is given, and otherwise prints the array under its key MEMBER as a
  * table. Releases ROOT. */
-int answer_print_member(const struct args *a, json_t *root, const char *member, const char *time,
-                        const char *null_text, struct error *e);
+[[nodiscard]] int answer_print_member(const struct args *a, json_t *root, const char *member,
+                                      const char *time, const char *null_text, struct error *e);
 
 #endif

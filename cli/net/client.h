@@ -148,26 +148,26 @@ struct client_response {
 };
 
 /* Creates a client. ENDPOINTS is copied. Errors: Q_INVALID no endpoint, Q_NOMEM. */
-int client_new(const struct endpoints *endpoints, uint64_t timeout_ms, struct client **ret_client,
-               struct error *e);
+[[nodiscard]] int client_new(const struct endpoints *endpoints, uint64_t timeout_ms,
+                             struct client **ret_client, struct error *e);
 /* Frees C, which may be NULL. */
 void client_free(struct client *c);
 
 /* Sends REQUEST, with the retries that its policy allows. On success the caller closes the response. Errors:
  * Q_NO_LEADER (no node accepted the request in time, so nothing was done), Q_UNKNOWN, Q_TOO_BIG (the answer
  * is too large), Q_NO_SPACE and Q_IO (from the temporary file for the answer), Q_NOMEM. */
-int client_call(struct client *c, const struct client_request *request, struct client_response *ret_response,
-                struct error *e);
+[[nodiscard]] int client_call(struct client *c, const struct client_request *request,
+                              struct client_response *ret_response, struct error *e);
 void client_response_close(struct client_response *response);
 /* Returns the whole body, of any size, as a file at offset 0. The response owns the file. */
 FILE *client_response_file(struct client_response *response);
 /* Calls client_call(), then client_refusal(). The caller closes the response only on success. */
-int client_ask(struct client *c, const struct client_request *request, struct client_response *ret_response,
-               struct error *e);
+[[nodiscard]] int client_ask(struct client *c, const struct client_request *request,
+                             struct client_response *ret_response, struct error *e);
 /* Repeats the read REQUEST until the ETag of the answer differs from TAG; "" accepts any answer. After
  * WAIT_MS the answer has status 304. REQUEST needs a free slot in HEADERS, and a query in TARGET. */
-int client_wait(struct client *c, const struct client_request *request, const char *tag, uint64_t wait_ms,
-                struct client_response *ret_response, struct error *e);
+[[nodiscard]] int client_wait(struct client *c, const struct client_request *request, const char *tag,
+                              uint64_t wait_ms, struct client_response *ret_response, struct error *e);
 
 /* Generates a random idempotency key. */
 void client_draw_key(char key[CLIENT_KEY_MAX]);
@@ -185,6 +185,6 @@ void client_words(const struct buf *body, char *to, size_t max);
  * lacks the route. */
 int client_bare_refusal(const char *endpoint, long status, enum error_code code, struct error *e);
 /* Turns a status of 400 or above into an error with the node's message. Returns 0 for any other status. */
-int client_refusal(const struct client_response *response, struct error *e);
+[[nodiscard]] int client_refusal(const struct client_response *response, struct error *e);
 
 #endif

@@ -39,16 +39,18 @@ struct cluster_view {
 
 /* Asks the client's endpoints and every node that they name, each once and for at most PROBE_MS. Errors:
  * Q_NO_LEADER or Q_DENIED, with the last reason, if no node answered. Close the view even after an error. */
-int cluster_view_fetch(struct client *c, uint64_t probe_ms, struct cluster_view *ret_view, struct error *e);
+[[nodiscard]] int cluster_view_fetch(struct client *c, uint64_t probe_ms, struct cluster_view *ret_view,
+                                     struct error *e);
 /* Calls cluster_view_fetch() with CLUSTER_VIEW_PROBE_MS. If no node answers, calls it again with the client's
  * timeout, because the nodes may only be slow. */
-int cluster_view_await(struct client *c, struct cluster_view *ret_view, struct error *e);
+[[nodiscard]] int cluster_view_await(struct client *c, struct cluster_view *ret_view, struct error *e);
 /* Calls cluster_view_fetch() with CLUSTER_VIEW_PROBE_MS, and a client of its own for ENDPOINTS. */
-int cluster_view_of(const struct endpoints *endpoints, struct cluster_view *ret_view, struct error *e);
+[[nodiscard]] int cluster_view_of(const struct endpoints *endpoints, struct cluster_view *ret_view,
+                                  struct error *e);
 /* Asks only the node at URL, for its own state and the addresses of the others. Errors: as client_call() for
  * a probe, Q_CORRUPT. */
-int cluster_view_ask(struct client *c, const char *url, uint64_t probe_ms, struct cluster_view *ret_view,
-                     struct error *e);
+[[nodiscard]] int cluster_view_ask(struct client *c, const char *url, uint64_t probe_ms,
+                                   struct cluster_view *ret_view, struct error *e);
 /* Asks each node that VIEW names, and that was not asked yet. */
 void cluster_view_ask_others(struct client *c, uint64_t probe_ms, struct cluster_view *view);
 void cluster_view_close(struct cluster_view *view);
@@ -66,7 +68,7 @@ const char *cluster_view_leader_url(const struct cluster_view *view);
 /* Fetches /v1/cluster/members within TIMEOUT_MS. Prefers the leader's answer, reached through any node, then
  * that of any member, then that of a removed node. With REMOVED_TOO the list includes removed members. The
  * caller releases RET_ROSTER. Errors: as client_call(); Q_CORRUPT if the server is not a node. */
-int roster_fetch(struct client *c, bool removed_too, uint64_t timeout_ms, json_t **ret_roster,
-                 struct error *e);
+[[nodiscard]] int roster_fetch(struct client *c, bool removed_too, uint64_t timeout_ms, json_t **ret_roster,
+                               struct error *e);
 
 #endif

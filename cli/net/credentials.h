@@ -15,19 +15,20 @@ enum { CREDENTIALS_TEXT_MAX = 512 };
 
 /* Reads the credentials that the command line A or the environment names. Call it before the first request.
  * Errors: Q_INVALID, Q_DENIED if other users can read the file, and system errors. */
-int credentials_take(const struct args *a, struct error *e);
+[[nodiscard]] int credentials_take(const struct args *a, struct error *e);
 /* Uses the percent-encoded "NAME:PASSWORD" of an endpoint, N bytes at TEXT, unless credentials are already
  * set. Errors: Q_INVALID. */
-int credentials_take_url(const char *text, size_t n, struct error *e);
+[[nodiscard]] int credentials_take_url(const char *text, size_t n, struct error *e);
 /* Returns the header "Authorization: ...", borrowed, or NULL if there are no credentials. */
 const char *credentials_header(void);
 
 /* Asks for a password at the terminal, without echo. With TWICE it asks twice, or reads one line from
  * standard input if that is not a terminal. Errors: Q_INVALID, and system errors. */
-int credentials_ask(const char *prompt, bool twice, char ret_text[CREDENTIALS_TEXT_MAX], struct error *e);
+[[nodiscard]] int credentials_ask(const char *prompt, bool twice, char ret_text[CREDENTIALS_TEXT_MAX],
+                                  struct error *e);
 
 /* Uses NAME and PASSWORD for all later requests. Errors: as credentials_take(). */
-int credentials_use(const char *name, const char *password, struct error *e);
+[[nodiscard]] int credentials_use(const char *name, const char *password, struct error *e);
 /* Replaces the process's Authorization header with NEXT, which may be NULL, and takes ownership of NEXT.
  * Returns the old header, which the caller frees. */
 char *credentials_replace(char *next);

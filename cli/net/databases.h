@@ -40,7 +40,7 @@ enum {
 /* Returns the value of --database, or NULL if the option is missing or is DATABASE_DEFAULT. */
 const char *databases_chosen(const struct args *a);
 /* Returns Q_INVALID unless NAME is a valid database name or NULL. */
-int databases_check_name(const char *name, struct error *e);
+[[nodiscard]] int databases_check_name(const char *name, struct error *e);
 
 /* Makes the cluster name for the new database NAME: NAME, a dot, and 8 random hex digits. */
 void databases_name_cluster(const char *name, char *ret_cluster, size_t max);
@@ -67,14 +67,15 @@ bool databases_of_shell(const struct args *a, char ret_name[DATABASE_NAME_MAX + 
 /* If --database is given, points this process's environment variables at that database, as sourcing its
  * script admin/env would, but keeps a login other than admin. Call it before the variables are read. Errors:
  * Q_INVALID, Q_NOT_FOUND. */
-int databases_take(const struct args *a, struct error *e);
+[[nodiscard]] int databases_take(const struct args *a, struct error *e);
 
 /* Calls VISIT for each non-default database that was set up beside CLIENT's database, with a client that is
  * logged in to it, and shows the progress. Does nothing if the command line A names a database, endpoint or
  * login, or if CLIENT is not for the default database. Errors: those of VISIT, and those from reading a
  * database's folder. */
-int databases_visit(const struct args *a, const struct client *client,
-                    int (*visit)(void *ctx, const char *name, struct client *client, struct error *e),
-                    void *ctx, struct error *e);
+[[nodiscard]] int databases_visit(const struct args *a, const struct client *client,
+                                  int (*visit)(void *ctx, const char *name, struct client *client,
+                                               struct error *e),
+                                  void *ctx, struct error *e);
 
 #endif

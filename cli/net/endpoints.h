@@ -15,7 +15,7 @@ struct endpoints {
 /* Adds the URLS, separated by commas or blanks, and skips duplicates. Passes a NAME:PASSWORD@ before a host
  * to credentials_take_url(). A bare "host:port" means http. Errors: Q_INVALID (another scheme, no host, a
  * path, too long), Q_TOO_BIG (too many). */
-int endpoints_add(struct endpoints *list, const char *urls, struct error *e);
+[[nodiscard]] int endpoints_add(struct endpoints *list, const char *urls, struct error *e);
 bool endpoints_has(const struct endpoints *list, const char *url);
 /* Splits URL into its host, without the brackets of an IPv6 address, and its port. The default port is "80",
  * or "443" for https. */

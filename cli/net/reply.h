@@ -22,6 +22,7 @@ struct reply {
 
 /* Sets RET_WHOLE if the N bytes at P hold a complete answer, and only then sets RET_REPLY. Errors: Q_CORRUPT
  * (not HTTP, chunked, no length), Q_TOO_BIG (a head or body over the limit). */
-int reply_parse(const char *p, size_t n, bool *ret_whole, struct reply *ret_reply, struct error *e);
+[[nodiscard]] int reply_parse(const char *p, size_t n, bool *ret_whole, struct reply *ret_reply,
+                              struct error *e);
 
 #endif

@@ -70,7 +70,7 @@ static void remember(const char *url)
     struct error ignored;
 
     snprintf(endpoint, sizeof endpoint, "%.*s", endpoint_length(url), url);
-    endpoints_add(&were_silent, endpoint, &ignored);
+    (void)endpoints_add(&were_silent, endpoint, &ignored);
 }
 
 static size_t on_finding(char *p, size_t size, size_t n, void *ret_finding)

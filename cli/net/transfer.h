@@ -33,17 +33,17 @@ struct transfer_config {
  * node continues, provided that its body begins with the same bytes. Errors: Q_NO_LEADER if no node is
  * reachable; Q_IO if a node refuses; Q_CORRUPT if the body ends early; Q_NO_SPACE or Q_IO if writing fails.
  */
-int transfer_get(const struct transfer_config *config, uint64_t *ret_bytes, struct error *e);
+[[nodiscard]] int transfer_get(const struct transfer_config *config, uint64_t *ret_bytes, struct error *e);
 /* Like transfer_get(), but replaces the file PATH atomically. A pipe or a device is written directly.
  * Errors: also those of output_path_find(). */
-int transfer_get_file(const struct transfer_config *config, const char *path, uint64_t *ret_bytes,
-                      struct error *e);
+[[nodiscard]] int transfer_get_file(const struct transfer_config *config, const char *path,
+                                    uint64_t *ret_bytes, struct error *e);
 /* True if PATH is "-" or another name of standard output. The file behind it must not be replaced. */
 bool transfer_names_stdout(const char *path);
 /* Uploads the first BYTES bytes of FROM, which may be a pipe; UINT64_MAX means all that is still unread.
  * After status 200, RET_ANSWER gets the body. Errors: as transfer_get(); Q_UNKNOWN if the connection broke
  * after the last byte. */
-int transfer_send(const struct transfer_config *config, FILE *from, uint64_t bytes, struct buf *ret_answer,
-                  struct error *e);
+[[nodiscard]] int transfer_send(const struct transfer_config *config, FILE *from, uint64_t bytes,
+                                struct buf *ret_answer, struct error *e);
 
 #endif

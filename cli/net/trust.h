@@ -13,17 +13,17 @@
 struct tls_context;
 
 /* Reads the certificate files. Call it before the first request. Errors: Q_INVALID, and system errors. */
-int trust_take(const struct args *a, struct error *e);
+[[nodiscard]] int trust_take(const struct args *a, struct error *e);
 bool trust_shows_certificate(void);
 /* Trusts only the CA certificates in the file CA from now on. Errors: as trust_take(). */
-int trust_use(const char *ca, struct error *e);
+[[nodiscard]] int trust_use(const char *ca, struct error *e);
 /* Returns a borrowed path, or NULL. I is 0 for the CA file, 1 for the client certificate, 2 for its key. */
 const char *trust_file(unsigned i);
 /* Sets the URL of a libcurl handle, and the TLS, proxy and redirect settings for it. */
 void trust_set(void *curl, const char *url);
 /* Returns the process's TLS context, for connections without libcurl. It is borrowed until the next
  * trust_use(). Errors: Q_NOMEM. */
-int trust_context(struct tls_context **ret_context, struct error *e);
+[[nodiscard]] int trust_context(struct tls_context **ret_context, struct error *e);
 
 /* Returns the header NAME of the last answer on CURL, or NULL. It is borrowed until the next request. */
 const char *curl_answer_header(void *curl, const char *name);

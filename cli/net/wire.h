@@ -34,7 +34,7 @@ struct wire_config {
 };
 
 /* Creates the set of connections. Errors: Q_IO. */
-int wire_new(const struct wire_config *config, struct wire **ret_wire, struct error *e);
+[[nodiscard]] int wire_new(const struct wire_config *config, struct wire **ret_wire, struct error *e);
 /* Frees W, which may be NULL. Requests that are under way get no callback. */
 void wire_free(struct wire *w);
 
@@ -42,10 +42,11 @@ bool wire_has_room(const struct wire *w, unsigned connection);
 /* Queues a copy of a request; wire_has_room() must be true. TARGET is path and query. HEADER is an extra
  * "Name: value", or NULL. TYPE is the body's Content-Type, or NULL for no body. Errors: Q_NOMEM; then there
  * is no callback. */
-int wire_send(struct wire *w, unsigned connection, const char *method, const char *target, const char *header,
-              const char *type, const void *body, size_t len, void *tag, struct error *e);
+[[nodiscard]] int wire_send(struct wire *w, unsigned connection, const char *method, const char *target,
+                            const char *header, const char *type, const void *body, size_t len, void *tag,
+                            struct error *e);
 /* Sends the queued requests, waits up to TIMEOUT_MS for events, and handles the answers. Errors: Q_IO. */
-int wire_poll(struct wire *w, uint64_t timeout_ms, struct error *e);
+[[nodiscard]] int wire_poll(struct wire *w, uint64_t timeout_ms, struct error *e);
 /* Returns the URL of the node that CONNECTION uses, or will use when it opens. The string is borrowed. */
 const char *wire_endpoint(const struct wire *w, unsigned connection);
 /* Moves all connections to URL, if it is one of the endpoints. Each accepts no new requests until those in

@@ -80,7 +80,7 @@ bool work_cluster_catches_up(void *endpoints)
     struct cluster_view view;
     struct error ignored;
 
-    cluster_view_of(endpoints, &view, &ignored);
+    (void)cluster_view_of(endpoints, &view, &ignored);
     for (const struct node_view *n = view.nodes; n < view.nodes + view.count; n++) {
         if (!n->removed && can_write(n->own)) {
             catches_up = catches_up || work_node_catches_up(n->own);
@@ -117,7 +117,7 @@ void work_show_transfer(struct work_transfer *t, const struct endpoints *endpoin
         return;
     }
     if (t->look_ms != 0) {
-        cluster_view_of(endpoints, &view, &ignored);
+        (void)cluster_view_of(endpoints, &view, &ignored);
         for (unsigned i = 0; i < view.count && !show_receiver(&t->progress, &view.nodes[i]); i++) {
         }
         cluster_view_close(&view);

@@ -53,12 +53,12 @@ void csv_close(struct csv *c);
 /* Reads the next row, or sets RET_END if there is none. Drops empty fields beyond CSV_FIELDS_MAX. Errors:
  * Q_INVALID, with the line, for wrong quoting, and Q_TOO_BIG; after these two, reading may continue with the
  * next line. Also Q_IO, Q_NOMEM. */
-int csv_next(struct csv *c, bool *ret_end, struct error *e);
+[[nodiscard]] int csv_next(struct csv *c, bool *ret_end, struct error *e);
 /* Skips the rest of the line, ignoring quotes. Returns false if the file ends before the line does. */
 bool csv_skip_line(struct csv *c);
 /* Returns the position of the next row, for csv_return(). The file must be seekable. */
 struct csv_place csv_place(const struct csv *c);
-int csv_return(struct csv *c, struct csv_place place, struct error *e);
+[[nodiscard]] int csv_return(struct csv *c, struct csv_place place, struct error *e);
 /* True if a spreadsheet would evaluate TEXT as a formula, ignoring any leading apostrophes. */
 bool csv_is_formula(const char *text, size_t n);
 /* True if the file has an escape character and no quoting, like the output of PostgreSQL's COPY. */

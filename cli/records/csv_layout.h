@@ -22,7 +22,7 @@ struct csv_layout {
 /* Sets the separator of C, and positions C before the column names, or before the first row if there are
  * none. C must be at the start of a seekable file. Errors: Q_INVALID if the line of --header is empty or
  * missing; Q_IO. */
-int csv_layout_find(struct csv *c, const struct records_csv_options *options, struct csv_layout *ret_layout,
-                    struct error *e);
+[[nodiscard]] int csv_layout_find(struct csv *c, const struct records_csv_options *options,
+                                  struct csv_layout *ret_layout, struct error *e);
 
 #endif

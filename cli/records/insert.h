@@ -85,11 +85,11 @@ bool insert_is_full(const struct insert *in, unsigned rows, size_t bytes);
 /* Appends statements for the collected rows to the request body TO, and discards the rows. PARTS, a mask of
  * enum insert_part, selects the SELECT that compares them with the table, the INSERT, or both. Errors:
  * Q_NOMEM and Q_TOO_BIG, also from earlier insert_add() calls; Q_INVALID if a name is not UTF-8. */
-int insert_finish(struct insert *in, unsigned parts, struct buf *to, struct error *e);
+[[nodiscard]] int insert_finish(struct insert *in, unsigned parts, struct buf *to, struct error *e);
 /* Appends the statement "BEFORE VALUES (...), (...) BEHIND" with the rows of IN to the request body TO. IN
  * needs only its values, columns and count. Errors: as insert_finish(). */
-int insert_put_between(const struct insert *in, const struct buf *before, const struct buf *behind,
-                       struct buf *to, struct error *e);
+[[nodiscard]] int insert_put_between(const struct insert *in, const struct buf *before,
+                                     const struct buf *behind, struct buf *to, struct error *e);
 
 /* Starts a packed (binary, not JSON) request for /db/request in the empty BODY. Such a request cannot hold
  * the SELECT that compares rows with the table (INSERT_COMPARISON). */
@@ -103,7 +103,7 @@ unsigned insert_count(const struct buf *body);
 void insert_format(struct buf *sql, const char *format, ...);
 /* Appends a statement without parameters to the body TO. FORMAT is as for insert_format(). Errors: as
  * insert_finish(). */
-int insert_statement(struct buf *to, struct error *e, const char *format, ...);
-int insert_statement_of(struct buf *to, struct error *e, const char *format, va_list args);
+[[nodiscard]] int insert_statement(struct buf *to, struct error *e, const char *format, ...);
+[[nodiscard]] int insert_statement_of(struct buf *to, struct error *e, const char *format, va_list args);
 
 #endif

@@ -18,7 +18,7 @@ void json_fields_free(struct json_fields *f);
  * in a TinyDB database, as a JSON string; it becomes the first field, doc_id. RET_RECORD borrows from F and
  * TEXT, and its field BYTES is 0. Errors: Q_INVALID if TEXT is no JSON object or repeats a field; Q_TOO_BIG;
  * Q_NOMEM. */
-int json_fields_read(struct json_fields *f, const char *text, size_t n, const struct buf *id, uint64_t line,
-                     struct record *ret_record, struct error *e);
+[[nodiscard]] int json_fields_read(struct json_fields *f, const char *text, size_t n, const struct buf *id,
+                                   uint64_t line, struct record *ret_record, struct error *e);
 
 #endif

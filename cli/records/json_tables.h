@@ -16,7 +16,7 @@
  * opening bracket, and sets RET_CLOSER to the matching ] or }. Otherwise R stays in place and RET_CLOSER is
  * 0. Errors: Q_INVALID if the user must choose, --rows names no table, or the file is damaged; Q_TOO_BIG if
  * the object is too long for one row; Q_IO. */
-int json_tables_choose(struct records *r, const struct records_json_options *options, int *ret_closer,
-                       struct error *e);
+[[nodiscard]] int json_tables_choose(struct records *r, const struct records_json_options *options,
+                                     int *ret_closer, struct error *e);
 
 #endif

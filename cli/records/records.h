@@ -95,8 +95,8 @@ struct records_json_options {
 
 /* Opens a reader for JSON objects: one per line, spread over lines, in an array, or in a table within a
  * single top-level object. FROM must outlive the reader. */
-int records_json_open(FILE *from, const struct records_json_options *options, struct records **ret_records,
-                      struct error *e);
+[[nodiscard]] int records_json_open(FILE *from, const struct records_json_options *options,
+                                    struct records **ret_records, struct error *e);
 
 /* The type that the user gives a column. */
 struct records_type {
@@ -137,27 +137,28 @@ struct records_csv_options {
 /* Creates a CSV reader. It scans the whole file first, so a malformed row fails before any record is
  * returned, and each column has one type. Notes on standard error say what it decided and left out. FROM must
  * outlive the reader. */
-int records_csv_new(FILE *from, const struct records_csv_options *options, struct records **ret_records,
-                    struct error *e);
+[[nodiscard]] int records_csv_new(FILE *from, const struct records_csv_options *options,
+                                  struct records **ret_records, struct error *e);
 
 /* Frees R, which may be NULL. */
 void records_free(struct records *r);
 /* Reads the next record. At the end of the input, sets RET_END and leaves RET_RECORD unset. */
-int records_next(struct records *r, struct record *ret_record, bool *ret_end, struct error *e);
+[[nodiscard]] int records_next(struct records *r, struct record *ret_record, bool *ret_end, struct error *e);
 /* Copies input that is not seekable into a temporary file, so that records_return() can seek back in it. Call
  * it before reading the first record. */
-int records_keep(struct records *r, struct error *e);
+[[nodiscard]] int records_keep(struct records *r, struct error *e);
 /* Seeks back to PLACE, an earlier value of r->before, so that records_next() returns that record again. */
-int records_return(struct records *r, const struct records_place *place, struct error *e);
+[[nodiscard]] int records_return(struct records *r, const struct records_place *place, struct error *e);
 
 /* ---- helpers for the readers of each format ---- */
 
 /* Returns Q_INVALID if TEXT, which begins in line LINE, is not UTF-8. The message names the bad byte, and
  * encodings that fit the file. */
-int records_check_text(struct records *r, const char *text, size_t n, uint64_t line, struct error *e);
+[[nodiscard]] int records_check_text(struct records *r, const char *text, size_t n, uint64_t line,
+                                     struct error *e);
 /* Updates PROGRESS. A reader that scans the file before it returns any record calls this for each row. */
 void records_show_progress(const struct records *r, struct progress *progress, uint64_t rows);
 /* Sets E from errno for a read that failed in line LINE, and returns its code. */
-int records_read_error(uint64_t line, struct error *e);
+[[nodiscard]] int records_read_error(uint64_t line, struct error *e);
 
 #endif

@@ -40,12 +40,15 @@ struct records_options {
 
 /* Reads the RECORDS_OPTIONS from the command line A, which must outlive RET_OPTIONS. The command must also
  * define --table and --namespace. Errors: Q_INVALID, with the name of the bad option. */
-int records_options_read(const struct args *a, struct records_options *ret_options, struct error *e);
+[[nodiscard]] int records_options_read(const struct args *a, struct records_options *ret_options,
+                                       struct error *e);
 /* Returns Q_INVALID if A has an option that does not apply to FORMAT, the format of the file PATH. */
-int records_options_check(const struct args *a, enum import_format format, const char *path, struct error *e);
+[[nodiscard]] int records_options_check(const struct args *a, enum import_format format, const char *path,
+                                        struct error *e);
 /* Opens a reader for INPUT. FORMAT must not be SQL or SQLite; FORMAT_UNKNOWN selects the detected format.
  * INPUT and OPTIONS must outlive the reader. Errors: those of records.h; Q_INVALID also for HTML and XML. */
-int records_open(const struct text_input *input, enum import_format format,
-                 const struct records_options *options, struct records **ret_records, struct error *e);
+[[nodiscard]] int records_open(const struct text_input *input, enum import_format format,
+                               const struct records_options *options, struct records **ret_records,
+                               struct error *e);
 
 #endif

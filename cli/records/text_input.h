@@ -30,7 +30,8 @@ struct text_input {
 /* Opens PATH; "-" is standard input. ENCODING is a name for iconv. If it is NULL, a byte-order mark or the
  * zero bytes of UTF-16 decide, and the default is UTF-8. Errors: Q_NOT_FOUND, Q_IO; Q_INVALID for an unknown
  * encoding, or a file that is compressed or has a known binary format. */
-int text_input_open(const char *path, const char *encoding, struct text_input *ret_input, struct error *e);
+[[nodiscard]] int text_input_open(const char *path, const char *encoding, struct text_input *ret_input,
+                                  struct error *e);
 /* Closes INPUT, which may also be a zeroed struct. */
 void text_input_close(struct text_input *input);
 

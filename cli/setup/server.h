@@ -13,6 +13,6 @@
  * the archive or systemd is missing; Q_DENIED if the user is not root, or the unit could not run the programs
  * safely; Q_CONFLICT if another installation is in the way. Later errors are Q_IO and other codes derived
  * from errno, after which the call may be repeated. */
-int server_install(const struct args *a, struct error *e);
+[[nodiscard]] int server_install(const struct args *a, struct error *e);
 
 #endif

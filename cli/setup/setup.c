@@ -692,7 +692,7 @@ bool setup_encrypts(const struct setup *s)
 
     if (s->model != NULL) {
         encrypts |= setup_files_has(&s->model->files, setup_key_files[SETUP_NODE_KEY]);
-        setup_options(s->model, s->model->node, &o, NULL);
+        (void)setup_options(s->model, s->model->node, &o, NULL);
         encrypts |= has_option(&o, OPTION_key_file) || has_option(&o, OPTION_key) ||
                     has_option(&o, OPTION_backup_key_file);
         options_close(&o);

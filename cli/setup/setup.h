@@ -92,31 +92,31 @@ struct setup {
 
 /* Reads the database in FOLDER ("@shop") of the directory that A names, or the default database if FOLDER is
  * NULL. The database need not exist. Errors: Q_CORRUPT, and those of reading files. */
-int setup_read(struct setup *s, const struct args *a, const char *folder, struct error *e);
+[[nodiscard]] int setup_read(struct setup *s, const struct args *a, const char *folder, struct error *e);
 /* Returns the node called NAME, or NULL. With BY_ID, NAME may also be the node's id. */
 struct setup_node *setup_find(struct setup *s, const char *name, bool by_id);
 /* Parses WORD, which is NAME or NAME=HOST. Errors: Q_INVALID. */
-int setup_read_word(const char *word, struct setup_node *ret_node, struct error *e);
+[[nodiscard]] int setup_read_word(const char *word, struct setup_node *ret_node, struct error *e);
 /* Adds, replaces or removes the machine NODE in the database S, or marks it for a new certificate, as the
  * command line says. Unless HAS_HOST is true, a known machine keeps its host. Writes no file. Errors:
  * Q_INVALID, Q_CONFLICT, Q_TOO_BIG. */
-int setup_take(struct setup *s, struct setup_node node, bool has_host, struct error *e);
+[[nodiscard]] int setup_take(struct setup *s, struct setup_node node, bool has_host, struct error *e);
 /* Checks that the keys and accounts that setup_write() needs exist. Errors: Q_NOT_FOUND. */
-int setup_check_keys(const struct setup *s, struct error *e);
+[[nodiscard]] int setup_check_keys(const struct setup *s, struct error *e);
 /* Writes the shared configuration files of the database S, and those for each of its machines. Errors: those
  * of setup_files.h. */
-int setup_write(struct setup *s, struct error *e);
+[[nodiscard]] int setup_write(struct setup *s, struct error *e);
 /* Turns on backups for the named database S, with the backup options of the database MODEL and a folder in
  * MODEL's backup-dir. Does nothing if S already makes backups, or was restored from another database's
  * backups. Call it after setup_write(). Errors: as setup_write() and setup_options(). */
-int setup_add_backups(struct setup *s, const struct setup *model, struct error *e);
+[[nodiscard]] int setup_add_backups(struct setup *s, const struct setup *model, struct error *e);
 /* Writes only the files with which the `quorate` client connects to the database S: admin/ca.pem, admin/env
  * and endpoints. */
-int setup_write_admin(struct setup *s, struct error *e);
+[[nodiscard]] int setup_write_admin(struct setup *s, struct error *e);
 
 /* Reads NODE's configuration file. Close RET_OPTIONS also after an error. Errors: as options_file(). */
-int setup_options(const struct setup *s, const struct setup_node *node, struct options *ret_options,
-                  struct error *e);
+[[nodiscard]] int setup_options(const struct setup *s, const struct setup_node *node,
+                                struct options *ret_options, struct error *e);
 /* Sets RET_LINE to the line of a configuration, without blanks, that tells NODE's machine from the others:
  * its address for the other nodes, or else its id. If NODE replaces a member, it is the line of that member.
  */

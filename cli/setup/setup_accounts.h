@@ -12,6 +12,6 @@
 
 /* Applies --renew, --revoke or --remove to the account NAME of --account. Without these options, adds it with
  * setup_add_account(). Errors: also Q_CONFLICT if the account does not allow the change. */
-int setup_accounts_change(struct setup_files *f, const struct args *a, struct error *e);
+[[nodiscard]] int setup_accounts_change(struct setup_files *f, const struct args *a, struct error *e);
 
 #endif

@@ -27,20 +27,21 @@ struct setup_files {
 /* Writes TEXT to the file NAME, and wipes TEXT, also after an error. If NAME is like "admin/env", creates
  * that one folder with mode 0700. An existing file stays unless REPLACES is true. Errors: Q_IO and other
  * system errors, which name the path. */
-int setup_files_put(struct setup_files *f, const char *name, mode_t mode, bool replaces, struct buf *text,
-                    struct error *e);
+[[nodiscard]] int setup_files_put(struct setup_files *f, const char *name, mode_t mode, bool replaces,
+                                  struct buf *text, struct error *e);
 /* Reads the file NAME into RET_TEXT, with a NUL after its len bytes. The caller closes RET_TEXT; after an
  * error, it is empty. Errors: Q_NOT_FOUND if there is no such file. */
-int setup_files_get(const struct setup_files *f, const char *name, struct buf *ret_text, struct error *e);
+[[nodiscard]] int setup_files_get(const struct setup_files *f, const char *name, struct buf *ret_text,
+                                  struct error *e);
 /* Replaces the file NAME with a copy of the file FROM_NAME in FROM. Errors: those of both functions above. */
-int setup_files_copy(struct setup_files *f, const char *name, mode_t mode, const struct setup_files *from,
-                     const char *from_name, struct error *e);
+[[nodiscard]] int setup_files_copy(struct setup_files *f, const char *name, mode_t mode,
+                                   const struct setup_files *from, const char *from_name, struct error *e);
 /* A link to a missing file counts, too: its key or secret may be on a disk that is not mounted, and must not
  * be made anew. */
 bool setup_files_has(const struct setup_files *f, const char *name);
 /* Deletes the file or folder NAME; a folder stays unless it is empty. Errors: system errors, which name the
  * path. */
-int setup_files_delete(const struct setup_files *f, const char *name, struct error *e);
+[[nodiscard]] int setup_files_delete(const struct setup_files *f, const char *name, struct error *e);
 
 enum {
     SETUP_OWNER = 0600,
@@ -48,36 +49,38 @@ enum {
 };
 
 /* Writes N random bytes, 32 at most, as a line in base64. Errors: as setup_files_put(). */
-int setup_put_random(struct setup_files *f, const char *name, size_t n, struct error *e);
+[[nodiscard]] int setup_put_random(struct setup_files *f, const char *name, size_t n, struct error *e);
 /* Writes LINE and a newline to the file NAME, replacing it. */
-int setup_put_line(struct setup_files *f, const char *name, const char *line, struct error *e);
+[[nodiscard]] int setup_put_line(struct setup_files *f, const char *name, const char *line, struct error *e);
 /* Creates ca.pem and ca.key. A named database shares the CA in F->top, and only gets a copy of ca.pem. */
-int setup_put_ca(struct setup_files *f, struct error *e);
+[[nodiscard]] int setup_put_ca(struct setup_files *f, struct error *e);
 /* Writes a CA-signed certificate to the file NAME, and its key to the file KEY_NAME with mode KEY_MODE,
  * replacing both. The caller sets only the names in SUBJECT. Errors: as setup_files_put(); Q_INVALID for a
  * bad name. */
-int setup_put_certificate(struct setup_files *f, const char *name, const char *key_name, mode_t key_mode,
-                          struct tls_subject *subject, unsigned days, struct error *e);
+[[nodiscard]] int setup_put_certificate(struct setup_files *f, const char *name, const char *key_name,
+                                        mode_t key_mode, struct tls_subject *subject, unsigned days,
+                                        struct error *e);
 /* Writes accounts.json with the account admin. Nodes get only the hash of the password in admin/password. */
-int setup_put_accounts(struct setup_files *f, struct error *e);
+[[nodiscard]] int setup_put_accounts(struct setup_files *f, struct error *e);
 /* Prints a warning if a node would refuse accounts.json, which operators edit by hand. */
 void setup_warn_of_accounts(struct setup_files *f);
 /* Adds the account NAME to accounts.json, with the comma-separated PERMS. Writes a new password to
  * admin/NAME.password. With HAS_TOKEN, writes a new token to admin/NAME.token
  * instead. Errors: as setup_files_put(); Q_INVALID for a bad name or permission; Q_CONFLICT if the account
  * exists. */
-int setup_add_account(struct setup_files *f, const char *name, const char *perms, bool has_token,
-                      struct error *e);
+[[nodiscard]] int setup_add_account(struct setup_files *f, const char *name, const char *perms,
+                                    bool has_token, struct error *e);
 /* Overwrites the file NAME with a shell script. The script exports the variables for connecting to ENDPOINTS
  * as the administrator. CA is the name of the file with the CA's certificate. */
-int setup_put_env(struct setup_files *f, const char *name, const char *endpoints, const char *ca,
-                  struct error *e);
+[[nodiscard]] int setup_put_env(struct setup_files *f, const char *name, const char *endpoints,
+                                const char *ca, struct error *e);
 
 enum { ACCOUNT_HASH_MAX = 128, ACCOUNT_TOKEN_MAX = 64 };
 
 /* Computes the Argon2id hash of PASSWORD as a C string. Takes about 50 ms. Errors: Q_NOMEM. */
-int account_hash(const char *password, char ret_hash[ACCOUNT_HASH_MAX], struct error *e);
+[[nodiscard]] int account_hash(const char *password, char ret_hash[ACCOUNT_HASH_MAX], struct error *e);
 /* Makes a URL-safe token and its SHA-256 in hexadecimal, both as C strings. Errors: Q_IO. */
-int account_token(char ret_token[ACCOUNT_TOKEN_MAX], char ret_hash[ACCOUNT_HASH_MAX], struct error *e);
+[[nodiscard]] int account_token(char ret_token[ACCOUNT_TOKEN_MAX], char ret_hash[ACCOUNT_HASH_MAX],
+                                struct error *e);
 
 #endif

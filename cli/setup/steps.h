@@ -17,18 +17,18 @@ struct steps {
 
 /* Prints the installation steps for each machine that this run of setup added, changed, or gave a new
  * certificate. Errors: as setup_options(). */
-int steps_install(struct steps *t, const struct setup *s, struct error *e);
+[[nodiscard]] int steps_install(struct steps *t, const struct setup *s, struct error *e);
 /* Prints how to connect to the database S. Also prints `quorate member remove` for each node removed from the
  * COUNT databases of ALL. */
 void steps_use(const struct setup *s, struct setup *const *all, unsigned count);
 /* Prints the shell script that restores the existing database S. Errors: Q_CONFLICT if the first node's
  * configuration contains the master key itself (option `key`), which the script would expose; those of
  * setup_options(). */
-int steps_restore(struct steps *t, const struct setup *s, struct error *e);
+[[nodiscard]] int steps_restore(struct steps *t, const struct setup *s, struct error *e);
 /* Prints the commands that delete the database S on each machine that has not yet confirmed its deletion. */
 void steps_drop(struct steps *t, const struct setup *s);
 /* Runs the shell commands that were printed for the operator. Stops at the first failure unless GOES_ON is
  * true. Errors: Q_IO if a command failed. */
-int steps_run(const struct steps *t, bool goes_on, struct error *e);
+[[nodiscard]] int steps_run(const struct steps *t, bool goes_on, struct error *e);
 
 #endif

@@ -22,7 +22,7 @@ static json_t *query(struct client *client, const char *url, json_t *statements)
     struct error ignored;
     json_t *root = NULL;
 
-    answer_fetch(client, &request, &root, &ignored);
+    (void)answer_fetch(client, &request, &root, &ignored);
     return root;
 }
 

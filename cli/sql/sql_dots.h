@@ -8,7 +8,7 @@
 /* True if TEXT starts a dot command rather than SQL. */
 bool sql_dots_begin(const char *text);
 /* Runs the dot command in LINE. Errors: Q_INVALID for a bad name or arguments; those of the command. */
-int sql_dots_run(struct sql_session *s, const char *line, size_t n, struct error *e);
+[[nodiscard]] int sql_dots_run(struct sql_session *s, const char *line, size_t n, struct error *e);
 
 /* Statements and dot commands that arrive line by line. The statements from BEGIN to COMMIT are buffered and
  * sent as one request. They are sent one by one instead if sql_session_begins_at_once() is true, or if a
@@ -26,15 +26,16 @@ struct sql_script {
  * call, even with an empty line, continues after the failed statement. Errors: the buffer script->text cannot
  * grow; those of sql_session_run() and sql_dots_run(), which get a line number unless the input comes from
  * the interactive prompt. */
-int sql_script_take(struct sql_session *s, struct sql_script *script, const char *row, size_t n,
-                    struct error *e);
+[[nodiscard]] int sql_script_take(struct sql_session *s, struct sql_script *script, const char *row, size_t n,
+                                  struct error *e);
 /* Runs the statements and dot commands in FROM one by one, until one fails. With s->transaction, sends all
  * statements in one request. Errors name the line. */
-int sql_dots_run_file(struct sql_session *s, FILE *from, struct error *e);
+[[nodiscard]] int sql_dots_run_file(struct sql_session *s, FILE *from, struct error *e);
 /* Like sql_dots_run_file(), for the file PATH. "-" is standard input. */
-int sql_dots_run_path(struct sql_session *s, const char *path, struct error *e);
+[[nodiscard]] int sql_dots_run_path(struct sql_session *s, const char *path, struct error *e);
 /* Copies TEXT, the value of the setting NAME, to TO. The text \t becomes a tab. Errors: Q_TOO_BIG. */
-int sql_dots_set_text(char to[SQL_FORMAT_TEXT_MAX], const char *name, const char *text, struct error *e);
+[[nodiscard]] int sql_dots_set_text(char to[SQL_FORMAT_TEXT_MAX], const char *name, const char *text,
+                                    struct error *e);
 /* Returns the name of dot command I, for completion, or NULL after the last. */
 const char *sql_dots_name(unsigned i);
 

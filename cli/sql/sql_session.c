@@ -360,7 +360,7 @@ static void name_left_out(struct sql_session *s, const char *url)
     json_t *state = NULL, *node;
     size_t i;
 
-    answer_probe(s->client, url, "GET", "/v1/vacuum", 0, &state, &ignored);
+    (void)answer_probe(s->client, url, "GET", "/v1/vacuum", 0, &state, &ignored);
     json_array_foreach(json_object_get(state, "nodes"), i, node)
     {
         if (strcmp(answer_text(node, "state"), "done") != 0) {
@@ -652,7 +652,7 @@ char *sql_session_ask(const struct sql_session *s, const char *sql)
                               .format = {.mode = SQL_MODE_LIST},
                               .out = memory_or_end(open_memstream(&rows, &n))};
 
-    sql_session_run(&own, sql, strlen(sql), &e);
+    (void)sql_session_run(&own, sql, strlen(sql), &e);
     fclose(own.out);
     return rows;
 }
@@ -668,7 +668,7 @@ int sql_session_end_output(struct sql_session *s, int rv, struct error *e)
         clearerr(s->out);
     }
     if (s->once) {
-        sql_session_output(s, stdout, &failed);
+        (void)sql_session_output(s, stdout, &failed);
     }
     if (rv == 0 && failed.code != Q_OK) {
         *e = failed;

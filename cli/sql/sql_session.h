@@ -25,10 +25,10 @@ struct parameters {
 void parameters_close(struct parameters *p);
 /* Sets the SQL parameter NAME, given with or without its prefix (such as ':'). Takes ownership of VALUE, even
  * on failure. Errors: Q_INVALID (no name, or not UTF-8). */
-int parameters_set(struct parameters *p, const char *name, json_t *value, struct error *e);
+[[nodiscard]] int parameters_set(struct parameters *p, const char *name, json_t *value, struct error *e);
 void parameters_unset(struct parameters *p, const char *name);
 /* Sets a parameter from --param: "name=text" is literal text, "name:=5" is JSON. Errors: Q_INVALID. */
-int parameters_set_option(struct parameters *p, const char *option, struct error *e);
+[[nodiscard]] int parameters_set_option(struct parameters *p, const char *option, struct error *e);
 /* Converts TEXT to a value: 5 and 1.5 are numbers, NULL is null, and anything else is text as it stands. */
 json_t *parameters_literal(const char *text);
 
@@ -74,11 +74,11 @@ struct sql_session {
 };
 
 /* Sends later results to TO, and closes the previous .output file. Errors: writing that file failed. */
-int sql_session_output(struct sql_session *s, FILE *to, struct error *e);
+[[nodiscard]] int sql_session_output(struct sql_session *s, FILE *to, struct error *e);
 
 /* Flushes the output after statements or a command whose result is RV, and ends a .once. Returns RV, or, if
  * RV is 0, any error from writing the .output file. */
-int sql_session_end_output(struct sql_session *s, int rv, struct error *e);
+[[nodiscard]] int sql_session_end_output(struct sql_session *s, int rv, struct error *e);
 
 /* True if BEGIN opens a transaction on the cluster at once; false if the statements up to COMMIT are buffered
  * and sent as one request. Scripts buffer where they can, to avoid the time and size limits of an open
@@ -93,7 +93,7 @@ char *sql_session_ask(const struct sql_session *s, const char *sql);
  * requests get an idempotency key, so that a retry does not apply them twice. If they contain EXPLAIN and the
  * user gave no key, they are sent only once instead. Errors: those of client_call(), client_refusal() and
  * sql_result_print(); Q_INVALID as for parameters_bind(). */
-int sql_session_run(struct sql_session *s, const char *text, size_t n, struct error *e);
+[[nodiscard]] int sql_session_run(struct sql_session *s, const char *text, size_t n, struct error *e);
 /* Runs the interactive shell on standard input, until the user leaves it. Defined in shell.c. */
 void sql_session_shell(struct sql_session *s);
 /* Appends a hint, if there is one, to E, the error of a statement: for example the table that was meant. May

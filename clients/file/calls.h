@@ -28,7 +28,7 @@ struct calls {
 };
 
 /* Returns Q_INVALID unless NAME is a valid name for a file stored in the cluster. */
-int calls_check_name(const char *name, struct error *e);
+[[nodiscard]] int calls_check_name(const char *name, struct error *e);
 void calls_init(struct calls *c, const char *name);
 void calls_close(struct calls *c);
 /* Records the HTTP socket, so that the next request can check that it is still open. Call this when the
@@ -42,7 +42,7 @@ void calls_add(struct calls *c, const char *procedure, const char *names, const 
 void calls_add_data(struct calls *c, const uint8_t *p, size_t n);
 /* Sends the request as one transaction. Errors: Q_UNKNOWN if a write may have been applied; Q_NO_LEADER,
  * Q_DENIED, Q_NOT_FOUND, Q_NO_SPACE; Q_IO for all other refusals. */
-int calls_send(struct calls *c, bool writes, uint64_t timeout_ms, struct error *e);
+[[nodiscard]] int calls_send(struct calls *c, bool writes, uint64_t timeout_ms, struct error *e);
 
 /* Makes the functions below read the result with this INDEX, from 0, among the results that have rows. */
 void calls_choose_result(struct calls *c, size_t index);

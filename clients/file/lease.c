@@ -15,7 +15,7 @@ static void renew(struct calls *c, int64_t owner, int64_t tag, bool ends)
     struct error ignored;
 
     calls_add(c, "renew", "owner tag ends", (int64_t[]){owner, tag, ends});
-    calls_send(c, true, RENEW_TIMEOUT_MS, &ignored);
+    (void)calls_send(c, true, RENEW_TIMEOUT_MS, &ignored);
 }
 
 static void wait_until(struct lease *l, uint64_t wake_ms, uint64_t now_ms)

@@ -45,10 +45,10 @@ struct lease {
 /* Acquires the write lease for a transaction that has read the file as of the commit TAG. If the connection
  * still holds the lease, confirms it, and releases it if that fails. Errors: Q_BUSY if another writer has the
  * lease; Q_CONFLICT if there is a newer commit; those of calls_send(). */
-int lease_take(struct lease *l, int64_t tag, struct error *e);
+[[nodiscard]] int lease_take(struct lease *l, int64_t tag, struct error *e);
 /* Call this before sending pages to the cluster. Acquires the write lease again if lease_stop() has released
  * it at exit, because a later exit handler of the program may still commit. Errors: those of lease_take(). */
-int lease_use(struct lease *l, int64_t tag, struct error *e);
+[[nodiscard]] int lease_use(struct lease *l, int64_t tag, struct error *e);
 /* True if the connection can rely on its write lease without asking the cluster: either the last commit
  * reserved the lease for the next transaction, or the cluster has confirmed the lease recently. */
 bool lease_is_sure(struct lease *l);

@@ -28,15 +28,15 @@ struct link {
  * into it. */
 bool link_parse(char *text, struct link *ret_link);
 /* Returns Q_MISMATCH if L, the link at PATH, was made for another path. */
-int link_check_path(const struct link *l, const char *path, struct error *e);
+[[nodiscard]] int link_check_path(const struct link *l, const char *path, struct error *e);
 /* Returns Q_CONFLICT if an old WAL or journal lies beside the link at PATH. An SQLite without this library
  * would treat it as the database's content. */
-int link_check_alone(const char *path, struct error *e);
+[[nodiscard]] int link_check_alone(const char *path, struct error *e);
 
 bool link_has_mark(const char *path);
 /* Creates the file that marks PATH as a link (.shop.db.quorate for shop.db), unless it exists. Errors: those
  * of error_errno(). */
-int link_add_mark(const char *path, struct error *e);
-int link_remove_mark(const char *path, struct error *e);
+[[nodiscard]] int link_add_mark(const char *path, struct error *e);
+[[nodiscard]] int link_remove_mark(const char *path, struct error *e);
 
 #endif

@@ -527,7 +527,7 @@ void pages_roll_back(struct pages *p, bool holds)
         lease_end(&p->lease);
     }
     if (p->holds && p->parts > 0 && p->writer == process_generation()) {
-        lease_take(&p->lease, p->state.tag, &ignored);
+        (void)lease_take(&p->lease, p->state.tag, &ignored);
     }
     buf_clear(&p->written);
     p->size = p->state.size;

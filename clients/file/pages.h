@@ -54,7 +54,8 @@ struct pages {
 bool pages_is_plain(const uint8_t *header);
 
 /* Allocates the cache, without sending a request. Errors: Q_INVALID if NAME is invalid; Q_NOMEM. */
-int pages_new(const char *name, uint64_t cache_bytes, struct pages **ret_pages, struct error *e);
+[[nodiscard]] int pages_new(const char *name, uint64_t cache_bytes, struct pages **ret_pages,
+                            struct error *e);
 /* Frees P, which may be NULL. */
 void pages_free(struct pages *p);
 /* Detaches the page cache P from an SQLite connection that is closing. Another connection may reuse P, even
@@ -64,25 +65,25 @@ void pages_disown(struct pages *p);
 /* Begins a transaction whose view of the file is at most MAX_AGE_MS out of date. Errors: Q_MISMATCH if the
  * file was restored or replaced since the connection's last transaction; Q_INVALID if it is deleted or has
  * another format; Q_CORRUPT if its size or version is impossible; those of calls.h. */
-int pages_begin(struct pages *p, uint64_t max_age_ms, struct error *e);
+[[nodiscard]] int pages_begin(struct pages *p, uint64_t max_age_ms, struct error *e);
 /* Reads N bytes at offset AT. Bytes after the end of the file are zeros. */
-int pages_read(struct pages *p, void *to, size_t n, int64_t at, struct error *e);
+[[nodiscard]] int pages_read(struct pages *p, void *to, size_t n, int64_t at, struct error *e);
 
 /* Makes the transaction a write transaction, as pages_write() and pages_truncate() also do. Errors: those of
  * lease_take(). */
-int pages_reserve(struct pages *p, struct error *e);
-int pages_write(struct pages *p, const void *bytes, size_t n, int64_t at, struct error *e);
-int pages_truncate(struct pages *p, int64_t size, struct error *e);
+[[nodiscard]] int pages_reserve(struct pages *p, struct error *e);
+[[nodiscard]] int pages_write(struct pages *p, const void *bytes, size_t n, int64_t at, struct error *e);
+[[nodiscard]] int pages_truncate(struct pages *p, int64_t size, struct error *e);
 /* Marks the transaction as a restore: after its commit, pages_begin() fails with Q_MISMATCH in all other
  * connections that have read the file. Call it before the first write. */
-int pages_mark_restore(struct pages *p, struct error *e);
+[[nodiscard]] int pages_mark_restore(struct pages *p, struct error *e);
 /* Commits the writes. If HOLDS is true, the connection does not release its write lease, and the next write
  * transaction begins at once. Errors: Q_UNKNOWN if the commit may have been applied. */
-int pages_commit(struct pages *p, bool holds, struct error *e);
+[[nodiscard]] int pages_commit(struct pages *p, bool holds, struct error *e);
 /* Makes all reads and writes fail with CAUSE, which is copied, until pages_begin(). */
 void pages_fail(struct pages *p, const struct error *cause);
 /* Returns the error that has ended the transaction, or 0 if it can go on. */
-int pages_check(struct pages *p, struct error *e);
+[[nodiscard]] int pages_check(struct pages *p, struct error *e);
 /* Drops the uncommitted writes; the committed content can still be read. Also ends the write lease, unless
  * HOLDS is true and the transaction has not failed. */
 void pages_roll_back(struct pages *p, bool holds);

@@ -684,9 +684,9 @@ static int open_link(struct host *h, const char *path, const struct link *l, sql
         if (link_check_path(l, path, &e) != 0 || link_check_alone(path, &e) != 0) {
             return refuse(h, path, &e, f);
         }
-        link_add_mark(path, &e);
+        (void)link_add_mark(path, &e);
         if (symbolic[0] != '\0') {
-            link_add_mark(symbolic, &e);
+            (void)link_add_mark(symbolic, &e);
         }
     }
     is_among(linked, path, true);

@@ -47,7 +47,7 @@ constexpr uint32_t ATTEMPT_OPEN_BEFORE = UINT32_MAX;
 
 /* Completes the SQL command in A's buffer: adds the rights and, if it WRITES, the key of STEP and the sender.
  * Errors: Q_NOMEM. */
-int attempt_seal(struct attempt *a, bool writes, uint32_t step, struct error *e);
+[[nodiscard]] int attempt_seal(struct attempt *a, bool writes, uint32_t step, struct error *e);
 
 /* Calls ENCODE, which writes a command of about BYTES into A's buffer and seals it, and then ENCODED, with
  * its error or NULL. For a small command, both are called inside this function. For a large one, ENCODE runs
@@ -81,7 +81,7 @@ void attempt_confirm(struct attempt *a, void (*recalled)(struct attempt *a, cons
 /* True if attempt_skip() may be called: all members support skip records, and the account may write. */
 bool attempt_may_skip(const struct attempt *a);
 /* RECORD is the skip record of another attempt, whose outcomes become those of A. Errors: Q_CONFLICT. */
-int attempt_take_skip(struct attempt *a, struct cursor record, struct error *e);
+[[nodiscard]] int attempt_take_skip(struct attempt *a, struct cursor record, struct error *e);
 
 /* Sets A's REPLAY and E for a key that was used before, as REPLAY describes. Returns Q_CONFLICT. */
 int attempt_conflict(struct attempt *a, enum replay replay, struct error *e);

@@ -52,7 +52,8 @@ struct stream_answer {
 
 void stream_request_body_put(struct buf *b, const struct stream_request_body *body);
 /* RET_ORDER is borrowed from BYTES. Its steps are not checked. Errors: Q_CORRUPT. */
-int stream_request_body_get(struct cursor bytes, struct stream_request_body *ret_order, struct error *e);
+[[nodiscard]] int stream_request_body_get(struct cursor bytes, struct stream_request_body *ret_order,
+                                          struct error *e);
 
 /* RET_REPLY is borrowed from B. With an error, its index is 1 for REPLAY_NO_ANSWER, and otherwise 0. */
 void stream_answer_put(const struct stream_answer *answer, struct buf *b, struct rpc_reply *ret_reply);

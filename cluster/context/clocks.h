@@ -55,6 +55,7 @@ bool clocks_is_wrong(const struct clocks *k);
 /* Sends this node's clock to member ID. Call it when the connection has come up. */
 void clocks_report(const struct clocks *k, uint64_t id);
 /* Handles a FRAME_CLOCK. Errors: Q_CORRUPT. */
-int clocks_received(struct clocks *k, uint64_t from, const uint8_t *body, size_t n, struct error *e);
+[[nodiscard]] int clocks_received(struct clocks *k, uint64_t from, const uint8_t *body, size_t n,
+                                  struct error *e);
 
 #endif

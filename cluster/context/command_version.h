@@ -21,8 +21,8 @@ struct member_versions {
 };
 
 /* Handles a FRAME_COMMAND_VERSION from member ID. Errors: Q_CORRUPT. */
-int command_version_received(struct member_versions *versions, uint64_t id, const uint8_t *body, size_t n,
-                             struct error *e);
+[[nodiscard]] int command_version_received(struct member_versions *versions, uint64_t id, const uint8_t *body,
+                                           size_t n, struct error *e);
 /* True if member ID has announced a version. A node of the first release never does. */
 bool command_version_has_announced(const struct member_versions *versions, uint64_t id);
 /* True if member ID, which may be this node, has announced a version without ABILITY. */

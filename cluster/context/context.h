@@ -101,7 +101,7 @@ bool context_send(const struct context *c, uint64_t to, enum peers_queue queue, 
  * 1. A connection creates the WAL, only reads, and closes.
  * 2. Another connection writes, and a checkpoint copies some of the pages into the database file.
  * 3. The power fails, and the WAL disappears. The database file is left with some pages of a later state. */
-int context_keep_wal_name(const struct context *c, struct error *e);
+[[nodiscard]] int context_keep_wal_name(const struct context *c, struct error *e);
 /* Returns the time since the last frame from the leader: 0 on the leader, UINT64_MAX if there was none. It is
  * inline, so that the test of a single module needs neither the real peers nor the real consensus. */
 static inline uint64_t context_leader_contact_us(const struct context *c)
@@ -115,6 +115,6 @@ static inline uint64_t context_leader_contact_us(const struct context *c)
     return heard != 0 ? env_now_us(c->env) - heard * 1000 : UINT64_MAX;
 }
 /* Returns Q_CLOSED if this node accepts no new work. */
-int context_check(const struct context *c, struct error *e);
+[[nodiscard]] int context_check(const struct context *c, struct error *e);
 
 #endif

@@ -99,6 +99,7 @@ bool fitness_is_left_behind(const struct fitness *f);
 /* Sends this node's state to member ID, whose connection has come up. */
 void fitness_up(struct fitness *f, uint64_t id);
 /* Handles a FRAME_FITNESS. Errors: Q_CORRUPT. */
-int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size_t n, struct error *e);
+[[nodiscard]] int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size_t n,
+                                   struct error *e);
 
 #endif

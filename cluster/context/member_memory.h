@@ -30,9 +30,9 @@ struct member_memory {
 };
 
 /* Reads the file. Errors: Q_IO, Q_NOMEM. */
-int member_memory_open(struct member_memory *m, struct context *context, struct error *e);
+[[nodiscard]] int member_memory_open(struct member_memory *m, struct context *context, struct error *e);
 /* Writes the file again, if a member is small. Errors: those of the disk. */
-int member_memory_rewrite(const struct member_memory *m, struct error *e);
+[[nodiscard]] int member_memory_rewrite(const struct member_memory *m, struct error *e);
 /* Takes the report of member FROM: its own BYTES, or 0 if it does not know them, and its TABLE. Returns true
  * if this node's table has changed. A failure of the disk is fatal, unless the disk is only full. */
 bool member_memory_merge(struct member_memory *m, uint64_t from, uint64_t bytes, struct cursor table);

@@ -60,7 +60,7 @@ enum rpc_kind : uint8_t {
 
 struct rpc;
 
-int rpc_new(struct context *context, struct rpc **ret_rpc, struct error *e);
+[[nodiscard]] int rpc_new(struct context *context, struct rpc **ret_rpc, struct error *e);
 /* Pending calls get no callback, and pending requests no reply. RPC may be NULL. */
 void rpc_free(struct rpc *rpc);
 
@@ -165,8 +165,8 @@ void rpc_reply(struct rpc_request *request, const struct rpc_reply *reply);
 /* ---- Both ---- */
 
 /* Handles a FRAME_QUESTION or FRAME_ANSWER. Errors: Q_CORRUPT (the body is malformed, and is dropped). */
-int rpc_received(struct rpc *rpc, uint64_t from, uint8_t frame, const uint8_t *body, size_t n,
-                 struct error *e);
+[[nodiscard]] int rpc_received(struct rpc *rpc, uint64_t from, uint8_t frame, const uint8_t *body, size_t n,
+                               struct error *e);
 /* From now on requests are refused with Q_NOT_LEADER, and calls with a timeout end with Q_CLOSED. */
 void rpc_stop(struct rpc *rpc);
 /* Calls DONE of the calls given to rpc_end() now, without waiting for the timer. Do not call it inside

@@ -75,9 +75,9 @@ struct sqlite_versions {
 
 /* Blocking: reads the file. Call when the members are known, before the database is opened. Errors: Q_NOMEM,
  * Q_IO. */
-int sqlite_versions_open(struct sqlite_versions *v, struct error *e);
+[[nodiscard]] int sqlite_versions_open(struct sqlite_versions *v, struct error *e);
 /* Writes the file again, if there has been one. Errors: those of the disk. */
-int sqlite_versions_rewrite(struct sqlite_versions *v, struct error *e);
+[[nodiscard]] int sqlite_versions_rewrite(struct sqlite_versions *v, struct error *e);
 /* Takes this node's version from its store, and tells the members of a change. Call it when the store is
  * open, and before the conditions of writes are computed. ROOM: the bytes that writes may take on the disk.
  */
@@ -90,8 +90,8 @@ void sqlite_versions_up(struct sqlite_versions *v, uint64_t id);
 /* Reports that a connection with member ID has ended. The member may come back with another SQLite. */
 void sqlite_versions_down(struct sqlite_versions *v, uint64_t id);
 /* Handles a FRAME_SQLITE from member FROM. Errors: Q_CORRUPT, Q_MISMATCH (the table has another format). */
-int sqlite_versions_received(struct sqlite_versions *v, uint64_t from, const uint8_t *body, size_t n,
-                             struct error *e);
+[[nodiscard]] int sqlite_versions_received(struct sqlite_versions *v, uint64_t from, const uint8_t *body,
+                                           size_t n, struct error *e);
 
 /* Returns the pinned SQLite that the next entry names, as in struct batch. */
 uint8_t sqlite_versions_pinned(const struct sqlite_versions *v);
@@ -102,7 +102,7 @@ bool sqlite_versions_has_old_log(struct sqlite_versions *v);
  * have reported their version. */
 bool sqlite_versions_may_differ(const struct sqlite_versions *v);
 /* Returns 0 if member ID may lead, else Q_CONFLICT. E may be NULL. */
-int sqlite_versions_check_leader(const struct sqlite_versions *v, uint64_t id, struct error *e);
+[[nodiscard]] int sqlite_versions_check_leader(const struct sqlite_versions *v, uint64_t id, struct error *e);
 /* True if the cluster is new, and does not begin because versions differ. RET_WHY then gets "leader not
  * found: ...". */
 bool sqlite_versions_block_bootstrap(const struct sqlite_versions *v, struct error *ret_why);

@@ -36,9 +36,9 @@ enum { CLUSTER_ORIGIN_BYTES = 32 };
 
 /* SEMANTICS: such as "foreign-keys=on,sql-instructions=5000000". COUNT at most PEERS_MAX. Errors: Q_NOMEM;
  * Q_TOO_BIG the names together are longer than 1 MiB. */
-int cluster_id_make(const char *name, const struct peers_member *members, unsigned count,
-                    const char *semantics, const uint8_t origin[CLUSTER_ORIGIN_BYTES],
-                    uint8_t ret_id[CLUSTER_ID_BYTES], struct error *e);
+[[nodiscard]] int cluster_id_make(const char *name, const struct peers_member *members, unsigned count,
+                                  const char *semantics, const uint8_t origin[CLUSTER_ORIGIN_BYTES],
+                                  uint8_t ret_id[CLUSTER_ID_BYTES], struct error *e);
 
 enum { CLUSTER_INFO_NAME_MAX = 255 };
 
@@ -48,10 +48,10 @@ struct cluster_info {
 };
 
 /* Blocking. Errors: Q_NOT_FOUND; Q_CORRUPT; Q_IO, Q_NOMEM. */
-int cluster_info_load(struct env *env, const char *dir, struct cluster_info *ret_cluster_info,
-                      struct error *e);
+[[nodiscard]] int cluster_info_load(struct env *env, const char *dir, struct cluster_info *ret_cluster_info,
+                                    struct error *e);
 /* Blocking; durable when it returns. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM. */
-int cluster_info_save(struct env *env, const char *dir, const struct cluster_info *cluster_info,
-                      struct error *e);
+[[nodiscard]] int cluster_info_save(struct env *env, const char *dir, const struct cluster_info *cluster_info,
+                                    struct error *e);
 
 #endif

@@ -30,22 +30,22 @@ enum { MEMBERS_KNOWN_MAX = 1024 }; /* removed ones included; at most PEERS_MAX a
  * writes nothing: the owner calls members_save() when it knows that DIR is its own. Errors: Q_NOT_FOUND
  * (neither file nor FIRST), Q_CORRUPT (the file is damaged, and there is no FIRST), Q_INVALID (FIRST has an
  * id of 0, an invalid address, or one of them twice), Q_IO, Q_NOMEM. */
-int members_open(struct env *env, const char *dir, const struct peers_member *first, unsigned count,
-                 struct members **ret_members, struct error *e);
+[[nodiscard]] int members_open(struct env *env, const char *dir, const struct peers_member *first,
+                               unsigned count, struct members **ret_members, struct error *e);
 void members_free(struct members *m); /* NULL is fine */
 /* Describes damage of the file, for the operator; "" if there was none. */
 const char *members_damage(const struct members *m);
 
 /* Makes the list durable if it is not. Blocks for small writes. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM; the list
  * in memory stays valid, and the next call tries again. */
-int members_save(struct members *m, struct error *e);
+[[nodiscard]] int members_save(struct members *m, struct error *e);
 /* As members_save(), also if the list was saved before. */
-int members_rewrite(struct members *m, struct error *e);
+[[nodiscard]] int members_rewrite(struct members *m, struct error *e);
 
 /* Merges the COUNT members at ALL into the list, and saves it if that changed it. A member whose CHANGED is
  * lower than that of the list is ignored. Errors: those of members_save(), with the list changed; and, with
  * nothing changed, Q_INVALID (an id, a state or an address) and Q_TOO_BIG. */
-int members_set(struct members *m, const struct member *all, unsigned count, struct error *e);
+[[nodiscard]] int members_set(struct members *m, const struct member *all, unsigned count, struct error *e);
 
 /* Members that are not removed, by id. Borrowed until the next members_set(), as are all below. */
 unsigned members_count(const struct members *m);
@@ -64,11 +64,12 @@ int members_refuse_removed(uint64_t id, struct error *e);
 /* Reads "1=db1:7001, 2=db2:7001"; blanks around an item are ignored. CHECK says whether an address is valid.
  * Errors: Q_INVALID, also for more than PEERS_MAX; those of CHECK. After an error the content of MEMBERS is
  * undefined. */
-int members_parse(const char *text, int (*check)(const char *address, struct error *e),
-                  struct peers_member members[PEERS_MAX], unsigned *ret_count, struct error *e);
+[[nodiscard]] int members_parse(const char *text, int (*check)(const char *address, struct error *e),
+                                struct peers_member members[PEERS_MAX], unsigned *ret_count, struct error *e);
 /* The same for addresses alone, at most MAX: "db1:7001, db2:7001". */
-int members_parse_addresses(const char *text, int (*check)(const char *address, struct error *e),
-                            char (*addresses)[PEERS_ADDRESS_MAX + 1], unsigned max, unsigned *ret_count,
-                            struct error *e);
+[[nodiscard]] int members_parse_addresses(const char *text,
+                                          int (*check)(const char *address, struct error *e),
+                                          char (*addresses)[PEERS_ADDRESS_MAX + 1], unsigned max,
+                                          unsigned *ret_count, struct error *e);
 
 #endif

@@ -138,7 +138,7 @@ static void take_members(struct recovery *r)
     struct members *members = NULL;
     struct error ignored;
 
-    members_open(r->env, r->dir, NULL, 0, &members, &ignored);
+    (void)members_open(r->env, r->dir, NULL, 0, &members, &ignored);
     r->voter_count = r->log->voters;
     r->self.id = r->id;
     for (unsigned i = 0; i < r->log->voters; i++) {
@@ -547,7 +547,7 @@ static void discard_new_state(const struct recovery *r)
     char dir[PATH_BYTES];
 
     path_of(r->dir, RECOVERY_NEW, dir);
-    dir_list(r->env, dir, false, NULL, NULL, NULL);
+    (void)dir_list(r->env, dir, false, NULL, NULL, NULL);
 }
 
 int recovery_run(struct recovery *r, const struct recovery_options *options, struct error *e)

@@ -54,13 +54,13 @@ struct recovery {
 
 /* Reads DIR, and changes nothing. DIR and VFS are kept. PROBLEM describes any defect of the data. Errors:
  * Q_NOT_FOUND DIR is not the directory of a node; Q_CONFLICT a process uses it; Q_IO, Q_NOMEM. */
-int recovery_open(struct env *env, const char *dir, const char *vfs, struct recovery *ret_recovery,
-                  struct error *e);
+[[nodiscard]] int recovery_open(struct env *env, const char *dir, const char *vfs,
+                                struct recovery *ret_recovery, struct error *e);
 void recovery_close(struct recovery *r); /* R may be zeroed */
 
 /* For a program that starts a node in DIR, which need not exist. Q_CONFLICT: a recovery was interrupted; the
  * text names the command that completes it. */
-int recovery_check(struct env *env, const char *dir, struct error *e);
+[[nodiscard]] int recovery_check(struct env *env, const char *dir, struct error *e);
 
 /* True if R remembers another incarnation of node ID than INCARNATION. That node has lost its disk, and its
  * new directory lacks the earlier data. */
@@ -83,6 +83,6 @@ struct recovery_options {
 /* Makes the new cluster, or completes an interrupted recovery. After an error the old state is unchanged,
  * unless UNDER_WAY is set: then the call must be repeated. Errors: Q_CORRUPT the database is damaged;
  * Q_INVALID an entry cannot be left out; Q_NO_SPACE; those of store_open() and store_apply(). */
-int recovery_run(struct recovery *r, const struct recovery_options *options, struct error *e);
+[[nodiscard]] int recovery_run(struct recovery *r, const struct recovery_options *options, struct error *e);
 
 #endif

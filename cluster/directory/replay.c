@@ -149,7 +149,7 @@ static bool is_failure(struct cursor result)
     enum result_kind kind = RESULT_ERROR;
     struct result_sql item;
 
-    result_decode(&result, &kind, &why, &ignored);
+    (void)result_decode(&result, &kind, &why, &ignored);
     while (kind == RESULT_SQL && result_next_item(&result, &item)) {
         if (item.item == RESULT_STATEMENT_ERROR) {
             return true;

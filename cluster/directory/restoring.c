@@ -33,7 +33,7 @@ int restoring_check(struct env *env, const char *dir, struct error *e)
     struct error ignored; /* the caller gets this error when it opens or creates the directory */
     bool found = false;
 
-    env_list_dir(env, dir, match_mark, &found, &ignored);
+    (void)env_list_dir(env, dir, match_mark, &found, &ignored);
     if (!found) {
         return 0;
     }

@@ -39,11 +39,11 @@ struct seed_config {
 };
 
 /* Opens the database as a node would. DOUBTED: as in struct store_config. */
-int seed_open_store(const struct seed_config *config, bool doubted, struct store **ret_store,
-                    struct error *e);
+[[nodiscard]] int seed_open_store(const struct seed_config *config, bool doubted, struct store **ret_store,
+                                  struct error *e);
 /* Prepares the database, and writes the node's other files. The file meta, which makes DIR the directory of a
  * node, is written when all others are durable. RET_AT, if not NULL, gets the position at which the new
  * cluster begins. Errors: as store_open(); Q_INVALID the list; as consensus_seed(). */
-int seed_make(const struct seed_config *config, struct store_position *ret_at, struct error *e);
+[[nodiscard]] int seed_make(const struct seed_config *config, struct store_position *ret_at, struct error *e);
 
 #endif

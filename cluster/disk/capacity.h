@@ -38,13 +38,14 @@ void capacity_tick(struct capacity *c); /* call about every 50 ms */
 void capacity_changed(void *ctx);
 void capacity_on_connected(struct capacity *c, uint64_t id); /* member ID has connected */
 /* Handles a FRAME_SPACE. Errors: Q_CORRUPT. */
-int capacity_received(struct capacity *c, uint64_t from, const uint8_t *body, size_t n, struct error *e);
+[[nodiscard]] int capacity_received(struct capacity *c, uint64_t from, const uint8_t *body, size_t n,
+                                    struct error *e);
 
 /* True if this node's disk is full or nearly so, and a voter that has room takes over. */
 bool capacity_hands_over(const struct capacity *c);
 bool capacity_member_is_full(const struct capacity *c, uint64_t id);
 /* The refuses() of struct batcher_config. Returns 0 or Q_NO_SPACE. A NULL COMMAND stands for any write. */
-int capacity_refuses(void *ctx, const struct batcher_command *command, struct error *e);
+[[nodiscard]] int capacity_refuses(void *ctx, const struct batcher_command *command, struct error *e);
 /* True if COMMAND, which may be NULL, is a membership change. */
 bool capacity_changes_members(const struct batcher_command *command);
 /* Returns the bytes that one write may use; with BY_OPTION at most write-disk-max. RET_FULL is true if only

@@ -26,8 +26,8 @@ struct drain {
     uint64_t not_before_us, not_forced_before_us;
 };
 
-int drain_open(struct drain *d, struct error *e); /* Q_NOMEM */
-void drain_close(struct drain *d);                /* also safe if D was never opened */
+[[nodiscard]] int drain_open(struct drain *d, struct error *e); /* Q_NOMEM */
+void drain_close(struct drain *d);                              /* also safe if D was never opened */
 
 /* Like env_run(), for WORK that runs a checkpoint. Its DONE must call drain_done(). IS_FORCED is true if it
  * takes snapshots away. */

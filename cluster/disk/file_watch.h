@@ -33,6 +33,6 @@ bool file_watch_before_entry(struct file_watch *w);
  * database file. */
 bool file_watch_restart_cures(const char *path);
 /* Returns Q_NO_SPACE if no majority could keep a write. */
-int file_watch_refuses(const struct file_watch *w, struct error *e);
+[[nodiscard]] int file_watch_refuses(const struct file_watch *w, struct error *e);
 
 #endif

@@ -133,7 +133,8 @@ struct snapshots {
 
 /* Blocks while it lists the snapshots that an earlier release has stored as files. Errors: Q_IO, Q_NOMEM,
  * Q_NO_SPACE. */
-int snapshots_open(const struct snapshots_config *config, struct snapshots **ret_snapshots, struct error *e);
+[[nodiscard]] int snapshots_open(const struct snapshots_config *config, struct snapshots **ret_snapshots,
+                                 struct error *e);
 /* S must be idle, unless the simulator has crashed the node. Accepts NULL. */
 void snapshots_free(struct snapshots *s);
 
@@ -146,7 +147,7 @@ bool snapshots_taking(const struct snapshots *s);    /* also true during a loan 
 bool snapshots_will_lend(const struct snapshots *s); /* true from snapshots_lend() until READY */
 /* Lends the database file. LOAN is kept until the loan ends. Errors (READY is not called): Q_BUSY a snapshot
  * is being taken or the file is already lent; Q_CLOSED. */
-int snapshots_lend(struct snapshots *s, struct file_loan *loan, struct error *e);
+[[nodiscard]] int snapshots_lend(struct snapshots *s, struct file_loan *loan, struct error *e);
 /* Ends the loan, even before READY was called. Does nothing if the loan has already ended. */
 void snapshots_return(struct snapshots *s, struct file_loan *loan);
 /* The newest kept snapshot that is not older than INDEX and from which this node's log continues, or NULL.

@@ -102,7 +102,7 @@ static void measure_database(struct space *s)
         env_close(s->context->env, file);
     }
     snprintf(wal, sizeof wal, "%.*s-wal", (int)sizeof wal - 8, s->context->database);
-    whole_file_size(s->context->env, wal, 0, &s->seen_wal, NULL);
+    (void)whole_file_size(s->context->env, wal, 0, &s->seen_wal, NULL);
 }
 
 static int space_measure(struct space *s, struct error *e)

@@ -67,7 +67,7 @@ uint64_t space_floor(uint64_t space_min_bytes, uint64_t segment_bytes);
 
 /* Blocks while it measures the disk. If the disk is nearly full, deletes the ballast at once, so that the
  * parts that are opened next find room. Errors: Q_IO, Q_NOMEM. */
-int space_open(struct space *s, struct error *e);
+[[nodiscard]] int space_open(struct space *s, struct error *e);
 
 /* Call about every 50 ms. Measures every second, more often while the ballast is written, and at once when a
  * write lacks room. CHANGED is called from here, or later on the loop. */

@@ -92,7 +92,7 @@ static uint64_t database_bytes(const struct spill_dir *d)
     uint64_t bytes = 0;
 
     if (whole_file_path(d->dir, "db.sqlite", path, NULL) == 0) {
-        whole_file_size(d->env, path, ENV_DATABASE, &bytes, NULL);
+        (void)whole_file_size(d->env, path, ENV_DATABASE, &bytes, NULL);
     }
     return bytes;
 }
@@ -110,7 +110,7 @@ void spill_file_remove(const struct spill_dir *d, struct spill_file *f)
     if (f->number != 0) {
         spill_file_name(d, f, path);
         env_close(d->env, f->file);
-        env_unlink(d->env, path, NULL);
+        (void)env_unlink(d->env, path, NULL);
     }
     *f = (struct spill_file){.file = NULL};
 }

@@ -29,18 +29,19 @@ struct spill_file {
 };
 
 /* Creates DIR/spool, and empties it. Errors: those of the disk. */
-int spill_dir_clear(struct env *env, const char *dir, struct error *e);
+[[nodiscard]] int spill_dir_clear(struct env *env, const char *dir, struct error *e);
 /* Creates the file PATH in spool/, and that folder too if another program has deleted it. */
-int spill_dir_create_file(struct env *env, const char *path, struct env_file **ret_file, struct error *e);
+[[nodiscard]] int spill_dir_create_file(struct env *env, const char *path, struct env_file **ret_file,
+                                        struct error *e);
 
 /* Gives F a name if it has none. Another module may then write the file. */
 void spill_file_name(const struct spill_dir *d, struct spill_file *f, char ret_path[WHOLE_FILE_PATH_MAX]);
 /* Errors: Q_NO_SPACE, also if writes need the room; Q_IO. */
-int spill_file_append(const struct spill_dir *d, struct spill_file *f, const void *p, size_t n,
-                      struct error *e);
+[[nodiscard]] int spill_file_append(const struct spill_dir *d, struct spill_file *f, const void *p, size_t n,
+                                    struct error *e);
 /* Replaces the content of TO with N bytes from offset AT. Errors: Q_IO, Q_NOMEM. */
-int spill_file_read(const struct spill_dir *d, struct spill_file *f, uint64_t at, size_t n, struct buf *to,
-                    struct error *e);
+[[nodiscard]] int spill_file_read(const struct spill_dir *d, struct spill_file *f, uint64_t at, size_t n,
+                                  struct buf *to, struct error *e);
 /* True if the time limit of the statement that fills F starts again, which it does while the rows are not
  * much larger than the database. So a whole table can be read, but an endless query is stopped. */
 bool spill_file_renews(const struct spill_dir *d, struct spill_file *f);

@@ -23,7 +23,7 @@ static void sync_on_thread(struct env_work *work)
     struct wal_flush *f = CONTAINER_OF(work, struct wal_flush, work);
 
     f->error.code = Q_OK;
-    store_sync_wal(f->context->store, &f->error);
+    (void)store_sync_wal(f->context->store, &f->error);
 }
 
 static void trim_on_thread(struct env_work *work)
@@ -31,7 +31,7 @@ static void trim_on_thread(struct env_work *work)
     struct wal_flush *f = CONTAINER_OF(work, struct wal_flush, work);
 
     f->error.code = Q_OK;
-    store_trim_wal(f->context->store, f->kept_bytes, &f->error);
+    (void)store_trim_wal(f->context->store, f->kept_bytes, &f->error);
 }
 
 static void on_done(struct env_work *work)

@@ -90,7 +90,7 @@ struct content_check {
 };
 
 /* Implements replica_check(). */
-int content_check_begin(struct content_check *c, struct replica_check *check, struct error *e);
+[[nodiscard]] int content_check_begin(struct content_check *c, struct replica_check *check, struct error *e);
 void content_check_tick(struct content_check *c);
 /* Ends a check that waits for its verdict, because the node stops. */
 void content_check_abandon(struct content_check *c);

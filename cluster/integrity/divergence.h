@@ -150,7 +150,8 @@ void divergence_ask(struct divergence *d, uint64_t to, uint64_t index);
 /* True if an inquiry is open that ends soon, unlike the repeated inquiries of a dispute. */
 bool divergence_is_comparing(const struct divergence *d);
 /* Handles a frame from member FROM. Errors: Q_CORRUPT, Q_MISMATCH (a newer version). */
-int divergence_received(struct divergence *d, uint64_t from, const uint8_t *body, size_t n, struct error *e);
+[[nodiscard]] int divergence_received(struct divergence *d, uint64_t from, const uint8_t *body, size_t n,
+                                      struct error *e);
 /* Call about every 50 ms. */
 void divergence_tick(struct divergence *d);
 /* FENCED true: this node's content is known to be wrong; it stops asking, but still answers. False: its

@@ -70,14 +70,14 @@ bool fence_may_answer(void *ctx, struct error *why);
 /* Return 0 if the whole database may be copied. fence_may_copy_at() is for a copy to another member, and
  * requires that INDEX is applied. Errors: Q_CLOSED, Q_CONFLICT, Q_BUSY, Q_NOT_FOUND; Q_NO_LEADER this node
  * was removed. */
-int fence_may_copy(struct context *c, struct error *e);
-int fence_may_copy_at(void *ctx, uint64_t index, struct error *e);
+[[nodiscard]] int fence_may_copy(struct context *c, struct error *e);
+[[nodiscard]] int fence_may_copy_at(void *ctx, uint64_t index, struct error *e);
 /* Returns 0 if member TO may receive a copy of the database, else Q_CONFLICT. */
-int fence_may_send_snapshot(void *ctx, uint64_t to, struct error *e);
+[[nodiscard]] int fence_may_send_snapshot(void *ctx, uint64_t to, struct error *e);
 /* True if reads must go to the leader, because this node's content differs from the leader's. */
 bool fence_leader_reads(void *ctx);
 /* Implements replica_resolve_dispute(). HAS_SOURCE: a connected member could send its database. */
-int fence_resolve_dispute(struct fence *f, bool right, bool has_source, struct error *e);
+[[nodiscard]] int fence_resolve_dispute(struct fence *f, bool right, bool has_source, struct error *e);
 
 /* Call it when the leader's log differs, from INDEX on, from entries that were committed here. The content is
  * then disputed, and is kept until it equals that of the other members or an operator discards it. */

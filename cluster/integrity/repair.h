@@ -95,7 +95,7 @@ void repair_poll(struct repair *r);
 void repair_up(struct repair *r);
 /* Handles a question or an answer. A body that does not decode, or that contradicts the question, is dropped.
  * Errors: Q_CORRUPT, and those of log_repair_add(). */
-int repair_received(struct repair *r, uint64_t from, uint8_t type, const uint8_t *body, size_t n,
-                    struct error *e);
+[[nodiscard]] int repair_received(struct repair *r, uint64_t from, uint8_t type, const uint8_t *body,
+                                  size_t n, struct error *e);
 
 #endif

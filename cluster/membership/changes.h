@@ -94,7 +94,7 @@ struct changes {
 };
 
 /* Answers RPC_MEMBER from now on. Errors: Q_NOMEM. */
-int changes_serve(struct changes *cs, struct error *e);
+[[nodiscard]] int changes_serve(struct changes *cs, struct error *e);
 /* Drops all pending changes and proposals without calling their callbacks. */
 void changes_drop(struct changes *cs);
 

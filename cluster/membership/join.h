@@ -47,7 +47,7 @@ struct join_config {
 
 /* Errors: Q_INVALID (no addresses, too many, or an invalid address; an invalid secret; an ASK to join whose
  * own address is missing or invalid), Q_NOMEM. */
-int join_new(const struct join_config *config, struct join **ret_join, struct error *e);
+[[nodiscard]] int join_new(const struct join_config *config, struct join **ret_join, struct error *e);
 /* Returns why the join has not succeeded yet, or "" if no attempt has failed. A member's refusal takes
  * precedence over another address that cannot be reached. Borrowed until the next callback. */
 const char *join_last_error(const struct join *j);

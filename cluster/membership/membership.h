@@ -62,7 +62,7 @@ struct membership {
 };
 
 /* Blocking: reads the table of the open database. Errors: Q_NOMEM, those of store_members(). */
-int membership_open(struct membership *m, struct error *e);
+[[nodiscard]] int membership_open(struct membership *m, struct error *e);
 void membership_close(struct membership *m); /* M may never have been opened */
 /* Call it after entries were applied: the table may have changed. */
 void membership_applied(struct membership *m);
@@ -84,11 +84,11 @@ uint64_t membership_fitter_voter(void *ctx);
 const char *membership_obstacle(void *ctx, uint64_t id);
 /* Transfers leadership to member TO; 0: to the next leader, or, if there is none, to the voter with the
  * longest log. Q_CONFLICT: TO does not answer; others as consensus_transfer(). */
-int membership_transfer(struct membership *m, uint64_t to, struct error *e);
+[[nodiscard]] int membership_transfer(struct membership *m, uint64_t to, struct error *e);
 /* The same, but after the grace period of open transactions (handover.h). A failure of that later transfer is
  * only logged. Q_CONFLICT also if the next leader is less fit, so that it would hand leadership back.
  * A preferred leader resigns (preference.h). */
-int membership_hand_over(struct membership *m, uint64_t to, struct error *e);
+[[nodiscard]] int membership_hand_over(struct membership *m, uint64_t to, struct error *e);
 static inline bool membership_will_transfer(const struct membership *m)
 {
     return m->planned.term != 0;

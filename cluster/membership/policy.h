@@ -79,8 +79,8 @@ struct member_plan {
 
 /* The plan borrows addresses from REQUEST and VIEW. Errors: Q_INVALID; Q_NOT_FOUND no such member; Q_CONFLICT
  * not allowed now; Q_BUSY not allowed now, for a joining node, which should retry. */
-int policy_check(const struct policy_view *view, const struct member_request *request,
-                 struct member_plan *ret_plan, struct error *e);
+[[nodiscard]] int policy_check(const struct policy_view *view, const struct member_request *request,
+                               struct member_plan *ret_plan, struct error *e);
 
 enum policy_step_kind {
     POLICY_NO_STEP,  /* nothing to do, or nothing can be done now: WAITS */

@@ -40,7 +40,7 @@ struct confirmations {
     uint8_t leader_digest[DIGEST_BYTES];
 };
 
-int confirmations_open(struct confirmations *c, struct error *e);
+[[nodiscard]] int confirmations_open(struct confirmations *c, struct error *e);
 void confirmations_close(struct confirmations *c); /* C may never have been opened */
 /* True if the applier must give its results to confirmations_applied(). */
 bool confirmations_needed(const struct confirmations *c);

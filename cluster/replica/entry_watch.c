@@ -15,7 +15,7 @@ static void write_mark(struct entry_watch *w, uint64_t index)
 
     put_le64(mark, index);
     put_le64(mark + 8, index == w->died_index ? w->deaths + 1 : 1);
-    env_write(w->context->env, w->lock, 0, mark, sizeof mark, NULL);
+    (void)env_write(w->context->env, w->lock, 0, mark, sizeof mark, NULL);
     w->has_mark = index != 0;
 }
 

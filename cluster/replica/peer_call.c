@@ -103,7 +103,7 @@ static void serve_transfer(void *ctx, struct rpc_request *request)
     if (request->len != 8) {
         error_set(&reply.error, Q_CORRUPT, "malformed request of %zu bytes for a transfer", request->len);
     } else {
-        membership_hand_over(&replica_of(ctx)->membership, get_le64(request->body), &reply.error);
+        (void)membership_hand_over(&replica_of(ctx)->membership, get_le64(request->body), &reply.error);
     }
     rpc_reply(request, &reply);
 }

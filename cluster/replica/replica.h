@@ -36,13 +36,14 @@ enum { REPLICA_LEADERLESS_MS = 3000 };
 /* Locks the directory, then opens and verifies meta, log and database. It blocks, and replays nothing.
  * Errors: Q_INVALID, Q_CONFLICT (the directory is in use), Q_MISMATCH (another cluster, id or version),
  * Q_CORRUPT, Q_IO, Q_NO_SPACE, Q_NOMEM. */
-int replica_open(const struct replica_config *config, struct replica **ret_replica, struct error *e);
+[[nodiscard]] int replica_open(const struct replica_config *config, struct replica **ret_replica,
+                               struct error *e);
 /* Sets the URL of the HTTP port, if it was unknown at replica_open(). Call it before replica_start(). */
 void replica_set_api_address(struct replica *r, const char *api_address);
 /* As entry_watch_start(). Optional; call it before replica_start(). */
 void replica_read_mark(struct replica *r, bool after_crash);
 /* Listens, connects to the members, and starts consensus. replica_stop() must follow, also after an error. */
-int replica_start(struct replica *r, struct error *e);
+[[nodiscard]] int replica_start(struct replica *r, struct error *e);
 /* As peers_set_secrets(). Call it after replica_start(). */
 void replica_set_secrets(struct replica *r, const struct peers_secrets *secrets);
 /* As peers_retry_certificates(). */
@@ -176,12 +177,12 @@ void replica_change_member(struct replica *r, struct replica_change *change);
 /* Applies the operator's decision about this node's disputed content. If it is RIGHT, the node may lead and
  * answer; else it fetches the content of the others. Errors: Q_CONFLICT (the content is not disputed, no
  * member can provide another, or another member leads). */
-int replica_resolve_dispute(struct replica *r, bool right, struct error *e);
+[[nodiscard]] int replica_resolve_dispute(struct replica *r, bool right, struct error *e);
 
 /* Reads this node's whole database and compares it with its digest (store_check()). If they differ, all
  * members compute the digests of the affected tables again, and apply nothing meanwhile. CHECK is kept until
  * DONE. Errors, without DONE: Q_BUSY (another check is running), Q_CLOSED. */
-int replica_check(struct replica *r, struct replica_check *check, struct error *e);
+[[nodiscard]] int replica_check(struct replica *r, struct replica_check *check, struct error *e);
 
 /* Copies the WAL into the database, and removes the log entries that all members have. Returns false if it
  * cannot begin now, because a snapshot is being taken. */
@@ -189,7 +190,7 @@ bool replica_compact(struct replica *r);
 bool replica_is_compacting(const struct replica *r);
 /* Writes the files with the members, their memory, their versions of SQLite and the cluster info again.
  * Blocks for small writes. Errors: Q_CLOSED; those of the disk. */
-int replica_rewrite_files(struct replica *r, struct error *e);
+[[nodiscard]] int replica_rewrite_files(struct replica *r, struct error *e);
 /* As log_wipe() of raft_glue/log/log.h. */
 enum log_wipe replica_wipe_log(struct replica *r, uint64_t index);
 

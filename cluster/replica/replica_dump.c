@@ -70,7 +70,7 @@ static void write_on_thread(struct env_work *work)
     int rv = dump->vacuum ? write_file(dump, &dump->error) : write_sql(dump, &dump->error);
     env_close(env, dump->file);
     if (rv != 0) {
-        env_unlink(env, dump->path, NULL);
+        (void)env_unlink(env, dump->path, NULL);
     }
 }
 
@@ -84,7 +84,7 @@ static void on_done(struct env_work *work)
     r->context.dumps--;
     if (dump->error.code == Q_TIMEOUT) {
         /* If a stop has interrupted the dump, report the stop, because callers retry after a timeout. */
-        context_check(&r->context, &dump->error);
+        (void)context_check(&r->context, &dump->error);
     }
     replica_log(r, "dumped index=%" PRIu64 " bytes=%" PRIu64 "%s%s%s", dump->index, dump->bytes,
                 failed ? " error=\"" : "", failed ? dump->error.text : "", failed ? "\"" : "");

@@ -25,6 +25,6 @@ struct replica_dump {
 };
 /* DUMP is kept until DONE. Errors, without DONE: Q_CLOSED (this node is stopping), Q_CONFLICT (its database
  * is known to be wrong, or differs from the leader's), Q_NO_LEADER (it was removed from the cluster). */
-int replica_dump(struct replica *r, struct replica_dump *dump, struct error *e);
+[[nodiscard]] int replica_dump(struct replica *r, struct replica_dump *dump, struct error *e);
 
 #endif

@@ -133,13 +133,13 @@ void replica_on_consensus_send(void *ctx, uint64_t to, const uint8_t *bytes, siz
  * it. Call it when a member, or its vote, connection, command version, SQLite or disk space may have
  * changed. */
 void replica_update_writes(void *ctx);
-int replica_refuses(void *ctx, const struct batcher_command *command, struct error *e);
+[[nodiscard]] int replica_refuses(void *ctx, const struct batcher_command *command, struct error *e);
 bool replica_before_entry(void *ctx);
 void replica_on_space_changed(void *ctx);
 void replica_on_compacted(void *ctx, uint64_t index, const struct error *failed);
 void replica_on_write_hung(void *ctx);
 /* Starts consensus, or the recovery of a damaged log. The peer connections must be open. */
-int replica_run(void *ctx, struct error *e);
+[[nodiscard]] int replica_run(void *ctx, struct error *e);
 void replica_on_advanced(void *ctx);
 void replica_on_tick(void *owner);
 /* Returns the disk space that copies of the database must leave free. */

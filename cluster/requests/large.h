@@ -18,10 +18,10 @@ enum {
  * each part, so the write continues as long as it makes progress. DONE is called once with the answer for
  * WHOLE, never inside this function. The write is in LARGES until it has ended. Errors: Q_NOMEM; nothing was
  * sent, and DONE is not called. */
-int large_send(struct list *larges, const struct request_sender *by, struct replica_request *whole,
-               size_t part_bytes,
-               void (*done)(struct replica_request *whole, const struct replica_answer *answer),
-               struct error *e);
+[[nodiscard]] int large_send(struct list *larges, const struct request_sender *by,
+                             struct replica_request *whole, size_t part_bytes,
+                             void (*done)(struct replica_request *whole, const struct replica_answer *answer),
+                             struct error *e);
 
 /* Frees all writes in LARGES without calling their DONE. */
 void large_forget(struct list *larges);

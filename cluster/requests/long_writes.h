@@ -80,8 +80,8 @@ void long_writes_init(struct long_writes *l);
 void long_writes_metrics(struct long_writes *l, struct metrics *metrics);
 void long_writes_tick(struct long_writes *l); /* call about every 50 ms */
 /* Handles a FRAME_LONG_WRITES. Errors: Q_CORRUPT. */
-int long_writes_received(struct long_writes *l, uint64_t from, const uint8_t *body, size_t n,
-                         struct error *e);
+[[nodiscard]] int long_writes_received(struct long_writes *l, uint64_t from, const uint8_t *body, size_t n,
+                                       struct error *e);
 
 /* Adds W to the list, unless it is there. ACCOUNT is copied. */
 void long_writes_add(struct long_writes *l, struct long_write *w, struct cursor account);

@@ -31,9 +31,9 @@ struct origin {
 /* Checks COMMAND, adds ORIGIN to it, and stores it in REQUEST, which the caller submits next. COMMAND_VERSION
  * is the result of replica_next_command_version(). Errors: those of command_decode() and origin_check_key();
  * Q_TOO_BIG, Q_NOMEM. */
-int origin_apply(const struct origin *origin, uint8_t command_version, struct buf *command,
-                 struct replica_request *request, enum command_op *ret_op, struct error *e);
+[[nodiscard]] int origin_apply(const struct origin *origin, uint8_t command_version, struct buf *command,
+                               struct replica_request *request, enum command_op *ret_op, struct error *e);
 /* Q_INVALID: KEY is empty or too long. */
-int origin_check_key(const char *key, struct error *e);
+[[nodiscard]] int origin_check_key(const char *key, struct error *e);
 
 #endif

@@ -329,7 +329,7 @@ static bool is_too_large(struct cursor result)
     struct error why = {.code = Q_OK}, ignored;
     enum result_kind kind;
 
-    result_decode(&result, &kind, &why, &ignored);
+    (void)result_decode(&result, &kind, &why, &ignored);
     return why.code == Q_TOO_BIG;
 }
 
@@ -1194,7 +1194,7 @@ static void abort_request(struct replica_request *q)
     struct error left, why;
 
     withdraw(q, &left);
-    requests_check(q->owner->context, &why);
+    (void)requests_check(q->owner->context, &why);
     if (left.code == Q_UNKNOWN) {
         error_wrap(&left, "%s", why.text);
     }

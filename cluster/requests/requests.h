@@ -62,12 +62,12 @@ struct requests {
     struct metric counters[REQUESTS_COUNTERS];
 };
 
-int requests_open(struct requests *rs, struct error *e); /* Q_NOMEM */
-void requests_close(struct requests *rs);                /* also safe if RS was never opened */
+[[nodiscard]] int requests_open(struct requests *rs, struct error *e); /* Q_NOMEM */
+void requests_close(struct requests *rs);                              /* also safe if RS was never opened */
 
 /* Checks that this node accepts requests at all. This includes reads: the data of a removed node is too old.
  * fence_may_answer() decides whether the content may be shown. Errors: Q_CLOSED; Q_NO_LEADER; Q_BUSY. */
-int requests_check(const struct context *c, struct error *e);
+[[nodiscard]] int requests_check(const struct context *c, struct error *e);
 /* True if this node would serve a read from its own database now. */
 bool requests_may_read(const struct requests *rs);
 /* See replica_submit(). */
@@ -75,9 +75,10 @@ void requests_submit(struct requests *rs, struct replica_request *request);
 /* True if COMMAND, which has LEN bytes, is too large for one entry. */
 bool requests_need_parts(const struct requests *rs, const struct command *command, size_t len);
 /* See large_send(). */
-int requests_send_in_parts(struct requests *rs, struct replica_request *whole,
-                           void (*done)(struct replica_request *, const struct replica_answer *),
-                           struct error *e);
+[[nodiscard]] int requests_send_in_parts(struct requests *rs, struct replica_request *whole,
+                                         void (*done)(struct replica_request *,
+                                                      const struct replica_answer *),
+                                         struct error *e);
 /* Call after entries were applied: starts the reads that waited for them. */
 void requests_advanced(struct requests *rs);
 /* Ends requests that are past their deadline, and routes those that wait for a leader again. Call about every

@@ -20,10 +20,10 @@ bool split_is_allowed(const struct command *command);
 bool split_has_parts(const struct command *command, size_t part_bytes);
 /* Like large_send() (large.h). If statements were done before an error, the error is Q_UNKNOWN, and its text
  * gives their number. */
-int split_send(struct list *splits, const struct request_sender *by, struct replica_request *whole,
-               size_t part_bytes,
-               void (*done)(struct replica_request *whole, const struct replica_answer *answer),
-               struct error *e);
+[[nodiscard]] int split_send(struct list *splits, const struct request_sender *by,
+                             struct replica_request *whole, size_t part_bytes,
+                             void (*done)(struct replica_request *whole, const struct replica_answer *answer),
+                             struct error *e);
 /* Ends the requests that have waited too long for a vacuum. Call about every 50 ms. */
 void split_tick(struct list *splits);
 /* Frees all requests in SPLITS without calling their DONE. */

@@ -119,14 +119,15 @@ struct trials_command {
 
 /* FATAL is called if the database is damaged. HANGS is called, at most once a second, if a trial did not end
  * at its limit and other trials wait for it: another node should then become the leader. */
-int trials_new(struct context *context, void (*fatal)(void *ctx, const struct error *why),
-               void (*hangs)(void *ctx), struct trials **ret_trials, struct error *e);
+[[nodiscard]] int trials_new(struct context *context, void (*fatal)(void *ctx, const struct error *why),
+                             void (*hangs)(void *ctx), struct trials **ret_trials, struct error *e);
 /* Pending commands get no callback. T must be idle, unless the simulator has crashed the node. Accepts
  * NULL. */
 void trials_free(struct trials *t);
 
 /* DECODED is the decoded form of C's bytes. Errors: those of batcher_push(); C was then not accepted. */
-int trials_push(struct trials *t, struct trials_command *c, const struct command *decoded, struct error *e);
+[[nodiscard]] int trials_push(struct trials *t, struct trials_command *c, const struct command *decoded,
+                              struct error *e);
 /* See batcher_cancel(). */
 int trials_withdraw(struct trials_command *c, struct error *e);
 /* For an operator: withdraws C, and calls its DONE with Q_SQL. Returns false if C is in the log, or runs

@@ -82,8 +82,8 @@ struct write_lock {
     struct metric counters[WRITE_LOCK_COUNTERS];
 };
 
-int write_lock_open(struct write_lock *l, struct error *e); /* Q_NOMEM */
-void write_lock_close(struct write_lock *l);                /* also safe if L was never opened */
+[[nodiscard]] int write_lock_open(struct write_lock *l, struct error *e); /* Q_NOMEM */
+void write_lock_close(struct write_lock *l); /* also safe if L was never opened */
 
 /* Requests the lock for a single write. Returns true if the write may proceed now: it has the lock, or needs
  * none because it changes only keys, members or the tables of stores. Otherwise NOTIFY is called later. */

@@ -45,6 +45,6 @@ void installer_tick(struct installer *i); /* about every 50 ms */
 /* The callbacks fetch(), install() and swap() of consensus. */
 void installer_fetch(void *ctx, uint64_t from, uint64_t index, uint64_t term);
 void installer_begin(void *ctx);
-int installer_finish(void *ctx, const struct consensus_snapshot *snapshot, struct error *e);
+[[nodiscard]] int installer_finish(void *ctx, const struct consensus_snapshot *snapshot, struct error *e);
 
 #endif

@@ -56,8 +56,9 @@ struct snapshot_answer {
 void snapshot_put_question(struct buf *b, const struct snapshot_question *question);
 void snapshot_put_answer(struct buf *b, const struct snapshot_answer *answer);
 /* Both return Q_CORRUPT if the body is malformed. */
-int snapshot_get_question(const uint8_t *body, size_t n, struct snapshot_question *ret_question,
-                          struct error *e);
-int snapshot_get_answer(const uint8_t *body, size_t n, struct snapshot_answer *ret_answer, struct error *e);
+[[nodiscard]] int snapshot_get_question(const uint8_t *body, size_t n, struct snapshot_question *ret_question,
+                                        struct error *e);
+[[nodiscard]] int snapshot_get_answer(const uint8_t *body, size_t n, struct snapshot_answer *ret_answer,
+                                      struct error *e);
 
 #endif

@@ -133,7 +133,8 @@ struct snapshot_receiver {
     uint64_t logged_ms, last_log_ms, rate_since_ms, rate_bytes, bytes_per_s, bytes_wire;
 };
 
-int snapshot_receiver_new(struct context *context, struct snapshot_receiver **ret_receiver, struct error *e);
+[[nodiscard]] int snapshot_receiver_new(struct context *context, struct snapshot_receiver **ret_receiver,
+                                        struct error *e);
 /* The receiver must not be busy, unless the simulated node has crashed. Accepts NULL. */
 void snapshot_receiver_free(struct snapshot_receiver *t);
 
@@ -152,8 +153,8 @@ void snapshot_receiver_disconnected(struct snapshot_receiver *t, uint64_t id);
 /* Answers of member ID may have been lost: repeats the pending questions to it. */
 void snapshot_receiver_lost(struct snapshot_receiver *t, uint64_t id);
 /* Handles an answer of member FROM. Returns Q_CORRUPT if it is malformed. */
-int snapshot_receiver_received(struct snapshot_receiver *t, uint64_t from, const uint8_t *body, size_t n,
-                               struct error *e);
+[[nodiscard]] int snapshot_receiver_received(struct snapshot_receiver *t, uint64_t from, const uint8_t *body,
+                                             size_t n, struct error *e);
 /* Call about every 50 ms. Returns the manifest (borrowed) of a complete and durable snapshot, once for each
  * snapshot_receiver_want() that it satisfies. Otherwise returns NULL. */
 const struct manifest *snapshot_receiver_tick(struct snapshot_receiver *t);
@@ -165,6 +166,6 @@ const char *snapshot_receiver_check_state(const struct snapshot_receiver *t);
 unsigned snapshot_receiver_members(const struct context *c, uint64_t ret_ids[PEERS_MAX]);
 /* Checks a manifest before any chunk is fetched. Returns Q_MISMATCH if the snapshot is from another cluster
  * or an incompatible SQLite. */
-int snapshot_receiver_check(const struct context *c, const struct manifest *m, struct error *e);
+[[nodiscard]] int snapshot_receiver_check(const struct context *c, const struct manifest *m, struct error *e);
 
 #endif

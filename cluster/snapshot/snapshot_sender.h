@@ -56,13 +56,14 @@ struct snapshot_sender {
     uint64_t asked_ms, rate_since_ms, rate_bytes;
 };
 
-int snapshot_sender_new(struct context *context, struct snapshot_sender **ret_sender, struct error *e);
+[[nodiscard]] int snapshot_sender_new(struct context *context, struct snapshot_sender **ret_sender,
+                                      struct error *e);
 /* The sender must not be busy, unless the simulated node has crashed. Accepts NULL. */
 void snapshot_sender_free(struct snapshot_sender *s);
 
 /* Handles a question of member FROM. Returns Q_CORRUPT if it is malformed. */
-int snapshot_sender_received(struct snapshot_sender *s, uint64_t from, const uint8_t *body, size_t n,
-                             struct error *e);
+[[nodiscard]] int snapshot_sender_received(struct snapshot_sender *s, uint64_t from, const uint8_t *body,
+                                           size_t n, struct error *e);
 /* Call about every 50 ms. */
 void snapshot_sender_tick(struct snapshot_sender *s);
 

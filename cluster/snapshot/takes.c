@@ -95,7 +95,7 @@ void takes_stop(struct takes *t)
 {
     struct error closed;
 
-    context_check(t->context, &closed);
+    (void)context_check(t->context, &closed);
     fail_requests(t, &closed);
     while (!list_empty(&t->loans)) {
         lend_next(t);

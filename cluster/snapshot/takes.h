@@ -43,9 +43,9 @@ struct takes {
 };
 
 /* Implements replica_take(). */
-int takes_ask(struct takes *t, struct replica_take *take, struct error *e);
+[[nodiscard]] int takes_ask(struct takes *t, struct replica_take *take, struct error *e);
 /* Implements replica_lend_file(). */
-int takes_ask_loan(struct takes *t, struct file_loan *loan, struct error *e);
+[[nodiscard]] int takes_ask_loan(struct takes *t, struct file_loan *loan, struct error *e);
 /* The callback done() of struct snapshots_config. */
 void takes_ended(void *ctx, const struct error *failed);
 void takes_tick(struct takes *t); /* about every 50 ms */

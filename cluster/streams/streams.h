@@ -15,7 +15,7 @@
 #include "cluster/transactions/conflict_stats.h"
 
 /* As replica_attach(). Errors: Q_NOMEM. */
-int streams_attach(struct replica *r, struct error *e);
+[[nodiscard]] int streams_attach(struct replica *r, struct error *e);
 
 /* Runs the steps of a stream. The steps of an open transaction run at the leader. */
 void replica_submit_stream(struct replica *r, struct stream_request *request);

@@ -13,8 +13,8 @@ struct large_commit;
 
 /* Replaces trials_push() for COMMIT, whose DONE is called in the same way. TIMEOUT_MS applies to each
  * fragment. The caller must free() RET_LARGE, in DONE or later. Errors: Q_NOMEM. */
-int large_commit_send(struct context *context, struct trials_command *commit, uint64_t timeout_ms,
-                      struct large_commit **ret_large, struct error *e);
+[[nodiscard]] int large_commit_send(struct context *context, struct trials_command *commit,
+                                    uint64_t timeout_ms, struct large_commit **ret_large, struct error *e);
 /* Returns the last step while it is on its way into the log, and otherwise NULL. */
 struct trials_command *large_commit_last_step(struct large_commit *l);
 /* Makes the COMMIT fail once its fragments are sent. Returns false if its last step has begun. */

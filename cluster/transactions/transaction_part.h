@@ -36,7 +36,8 @@ enum step_kind transaction_part_next_step(const struct transaction_part *part);
 void transaction_part_put_response(const struct transaction_part *part, struct buf *response);
 /* Gives PART the response in RESULT, which another attempt has stored under the key of PART. Errors:
  * Q_CONFLICT that response was not stored, or does not match the steps of PART. */
-int transaction_part_take_response(struct transaction_part *part, struct cursor result, struct error *e);
+[[nodiscard]] int transaction_part_take_response(struct transaction_part *part, struct cursor result,
+                                                 struct error *e);
 /* Calls DONE of PART, and then resumes the transactions that waited for something that is now released. */
 void transaction_part_finish(struct transaction_part *part, const struct error *failed);
 

@@ -48,8 +48,8 @@ void frame_decoder_close(struct frame_decoder *d);
  * RET_FRAME is filled; its body is borrowed until the next call for D or until the bytes of IN are freed. If
  * not, *ret_whole is false and IN is used up. Errors: Q_CORRUPT (not a frame, or a checksum differs),
  * Q_TOO_BIG (the body would pass the limit), Q_NOMEM. After an error D can only be closed. */
-int frame_decode(struct frame_decoder *d, struct cursor *in, struct frame *ret_frame, bool *ret_whole,
-                 struct error *e);
+[[nodiscard]] int frame_decode(struct frame_decoder *d, struct cursor *in, struct frame *ret_frame,
+                               bool *ret_whole, struct error *e);
 /* True if D holds the beginning of a frame. */
 bool frame_is_partial(const struct frame_decoder *d);
 

@@ -161,6 +161,7 @@ void handshake_start(struct handshake *h, struct buf *out);
  * (version, cluster, ids), Q_DENIED (the secrets differ), those of admit(), Q_CORRUPT (not a message of the
  * handshake), Q_NOMEM, and any code that the other side refused with. A node that was removed gets Q_DENIED,
  * on both sides. */
-int handshake_receive(struct handshake *h, const struct frame *f, struct buf *out, struct error *e);
+[[nodiscard]] int handshake_receive(struct handshake *h, const struct frame *f, struct buf *out,
+                                    struct error *e);
 
 #endif

@@ -52,6 +52,6 @@ bool hello_is_guest(const struct hello *h);
 /* Encodes H, whose two addresses must pass hello_address_ok(). Returns the length. */
 size_t hello_write(const struct hello *h, uint8_t ret_bytes[HELLO_MAX]);
 /* Decodes exactly N bytes. Errors: Q_MISMATCH (another version), Q_CORRUPT. */
-int hello_read(const void *p, size_t n, struct hello *ret_hello, struct error *e);
+[[nodiscard]] int hello_read(const void *p, size_t n, struct hello *ret_hello, struct error *e);
 
 #endif

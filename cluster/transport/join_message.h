@@ -65,8 +65,8 @@ void join_ask_put(struct buf *out, const struct join_ask *ask);
 void join_answer_put(struct buf *out, const struct join_answer *answer);
 
 /* Decode a body of N bytes. Errors: Q_MISMATCH (another version), Q_CORRUPT. */
-int join_ask_get(const void *p, size_t n, struct join_ask *ret_ask, struct error *e);
-int join_answer_get(const void *p, size_t n, struct join_answer *ret_answer, struct error *e);
+[[nodiscard]] int join_ask_get(const void *p, size_t n, struct join_ask *ret_ask, struct error *e);
+[[nodiscard]] int join_answer_get(const void *p, size_t n, struct join_answer *ret_answer, struct error *e);
 
 /* Encode and decode one member; the file DIR/members uses the same layout. An invalid member makes C bad. */
 void join_member_put(struct buf *out, const struct member *m);

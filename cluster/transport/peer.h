@@ -71,7 +71,8 @@ struct peer {
 };
 
 /* Adds MEMBER to LIST. Errors: Q_NOMEM. */
-int peer_new(struct peers *peers, const struct peers_member *member, struct list *list, struct error *e);
+[[nodiscard]] int peer_new(struct peers *peers, const struct peers_member *member, struct list *list,
+                           struct error *e);
 /* Frees P and removes it from its list. Its session must have ended, or the env must not call back any
  * more. */
 void peer_free(struct peer *p);

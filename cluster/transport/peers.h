@@ -21,7 +21,7 @@ struct peers;
 
 /* Listens and starts dialling. Errors: Q_INVALID (secret too short or too long, id not a member, ...), Q_IO
  * (the address cannot be listened on). */
-int peers_open(const struct peers_config *config, struct peers **ret_peers, struct error *e);
+[[nodiscard]] int peers_open(const struct peers_config *config, struct peers **ret_peers, struct error *e);
 /* Drops the queued frames and closes all connections. The only further callback is CLOSED, which is called
  * once, with the config's ctx, after P was freed. May be called from any callback. */
 void peers_close(struct peers *p, void (*closed)(void *ctx));
@@ -33,7 +33,8 @@ void peers_free(struct peers *p);
  * are dialled at their new address. The connections of former members are closed, and down() is the only
  * further callback for them. May be called from any callback. Errors, with nothing changed: Q_INVALID (an id
  * of 0, a duplicate id, an invalid address, more than PEERS_MAX), Q_NOMEM. */
-int peers_set_members(struct peers *p, const struct peers_member *members, unsigned count, struct error *e);
+[[nodiscard]] int peers_set_members(struct peers *p, const struct peers_member *members, unsigned count,
+                                    struct error *e);
 /* Replaces the secrets (copied): at least one, of lengths that peers_open() accepts. Connections that use a
  * removed secret are closed and dialled again. P may be NULL. */
 void peers_set_secrets(struct peers *p, const struct peers_secrets *secrets);

@@ -26,14 +26,15 @@
 enum { RIVALS_SILENT_MS = 2500 }; /* a living member sends a PING and a PONG each second */
 
 /* The callbacks refuse_rival() and is_copy() of struct peers_self. */
-int rivals_refuse(const void *peers, const struct hello *other, struct error *e);
+[[nodiscard]] int rivals_refuse(const void *peers, const struct hello *other, struct error *e);
 bool rivals_is_copy(const void *peers, const struct hello *other);
 
 /* Sends the report to member TO, in a frame of TYPE, if it has changed, and each second: a frame may be lost.
  * Call it about every 100 ms. */
 void rivals_report(struct peers *p, uint64_t to, uint8_t type);
 /* Takes the report of member FROM. Errors: Q_CORRUPT. */
-int rivals_received(struct peers *p, uint64_t from, const uint8_t *body, size_t n, struct error *e);
+[[nodiscard]] int rivals_received(struct peers *p, uint64_t from, const uint8_t *body, size_t n,
+                                  struct error *e);
 /* Returns the id of a rival that keeps trying to connect, and cannot be a restart any more; else 0. P may be
  * NULL. */
 uint64_t rivals_lasting(const struct peers *p);

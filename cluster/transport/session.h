@@ -80,10 +80,10 @@ struct session {
 /* S must be zeroed, or its ended() must have been called. CALLBACKS are kept, ADDRESS is copied. WANTED is
  * the node expected at ADDRESS; a guest accepts any node. Errors: Q_NOMEM; then there will be no callback,
  * and an accepted CONN is closed. */
-int session_dial(struct session *s, struct peers *peers, uint64_t wanted, const char *address,
-                 const struct session_callbacks *callbacks, void *owner, struct error *e);
-int session_accept(struct session *s, struct peers *peers, struct env_conn *conn,
-                   const struct session_callbacks *callbacks, void *owner, struct error *e);
+[[nodiscard]] int session_dial(struct session *s, struct peers *peers, uint64_t wanted, const char *address,
+                               const struct session_callbacks *callbacks, void *owner, struct error *e);
+[[nodiscard]] int session_accept(struct session *s, struct peers *peers, struct env_conn *conn,
+                                 const struct session_callbacks *callbacks, void *owner, struct error *e);
 
 /* Call it after the secrets have changed. NOW maps the index of each old secret to its new index, or to
  * TRANSPORT_SECRET_GONE. Returns false if the secret of S was removed; the owner should then close S. */

@@ -85,8 +85,8 @@ struct peers {
 };
 
 /* Initialises P, in the caller's memory, for a node that wants to join. Errors: Q_INVALID (the secret). */
-int transport_init_guest(struct peers *p, struct env *env, bool certificates,
-                         const struct peers_secrets *secrets, struct error *e);
+[[nodiscard]] int transport_init_guest(struct peers *p, struct env *env, bool certificates,
+                                       const struct peers_secrets *secrets, struct error *e);
 
 /* NULL if ID is not another member. */
 struct peer *transport_member(const struct peers *p, uint64_t id);

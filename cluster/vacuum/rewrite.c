@@ -43,7 +43,7 @@ void rewrite_sweep(const struct context *c)
 
     snprintf(path, sizeof path, "%s-vacuum", c->database);
     /* An error is ignored: the next vacuum reports a file that cannot be removed. */
-    stage_unlink_database(c->env, path, true, NULL);
+    (void)stage_unlink_database(c->env, path, true, NULL);
 }
 
 /* ---- on the threads ---- */
@@ -158,9 +158,9 @@ static int clean_files(struct rewrite *w, UNUSED struct error *e)
 
     store_close(w->fresh);
     w->fresh = NULL;
-    stage_unlink_database(env, w->path, true, NULL);
+    (void)stage_unlink_database(env, w->path, true, NULL);
     if (w->why.code == Q_OK && env_open(env, w->context->database, ENV_DATABASE, &file, NULL) == 0) {
-        env_size(env, file, &w->final_bytes, NULL);
+        (void)env_size(env, file, &w->final_bytes, NULL);
         env_close(env, file);
     }
     return 0;
@@ -176,8 +176,8 @@ static void measure_on_thread(struct env_work *work)
     struct env_file *file;
 
     if (env_open(env, w->path, 0, &file, NULL) == 0) {
-        env_size(env, file, &w->written, NULL);
-        env_sync(env, file, NULL); /* a failure recurs in the sync that durability depends on */
+        (void)env_size(env, file, &w->written, NULL);
+        (void)env_sync(env, file, NULL); /* a failure recurs in the sync that durability depends on */
         env_close(env, file);
     }
 }

@@ -93,7 +93,7 @@ void rewrite_sweep(const struct context *c);
 void rewrite_init(struct rewrite *w);
 void rewrite_close(struct rewrite *w); /* it must be idle, unless the simulated node has crashed */
 /* Starts a rewrite as part of the vacuum RUN. Errors: Q_BUSY if a rewrite is running; Q_CLOSED. */
-int rewrite_begin(struct rewrite *w, uint64_t run, struct error *e);
+[[nodiscard]] int rewrite_begin(struct rewrite *w, uint64_t run, struct error *e);
 void rewrite_advanced(void *rewrite); /* call when either database has applied entries */
 void rewrite_tick(struct rewrite *w); /* about every 50 ms */
 /* As replica_check_state(). */

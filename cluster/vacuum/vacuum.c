@@ -267,7 +267,7 @@ static bool transfer_leadership(struct vacuum *v, uint64_t now)
     v->transferred_ms = now;
     v->transfer = (struct rpc_call){.timeout_ms = LEADER_MS, .done = on_transferred};
     if (leader == v->context->id) {
-        membership_hand_over(v->context->membership, 0, &e);
+        (void)membership_hand_over(v->context->membership, 0, &e);
     } else if (!rpc_send(v->context->rpc, leader, RPC_TRANSFER, 0, any_voter, sizeof any_voter,
                          &v->transfer)) {
         error_set(&e, Q_NO_LEADER, "leader not found");
@@ -422,7 +422,7 @@ static void on_stop(struct replica_part *part)
     struct error closed;
 
     if (v->view.running) {
-        context_check(v->context, &closed);
+        (void)context_check(v->context, &closed);
         vacuum_end(v, &closed);
     }
 }

@@ -48,21 +48,24 @@ struct block_file {
 
 /* Makes F a temporary encrypted file: it has no header, and its random key is never stored. Call it before
  * the first use of a new file that is read only through F. */
-int block_file_make_temporary(struct block_file *f, struct error *e);
+[[nodiscard]] int block_file_make_temporary(struct block_file *f, struct error *e);
 /* Frees the resources of F, but does not close the raw file. F can be used again afterwards, and then reads
  * the header again. */
 void block_file_close(struct block_file *f);
 
-int block_file_size(struct block_file *f, uint64_t *ret_size, struct error *e);
-int block_file_read(struct block_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e);
-int block_file_write(struct block_file *f, uint64_t offset, const void *p, size_t n, struct error *e);
+[[nodiscard]] int block_file_size(struct block_file *f, uint64_t *ret_size, struct error *e);
+[[nodiscard]] int block_file_read(struct block_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n,
+                                  struct error *e);
+[[nodiscard]] int block_file_write(struct block_file *f, uint64_t offset, const void *p, size_t n,
+                                   struct error *e);
 /* Returns the size to which the owner must truncate the raw file, so that it holds SIZE plain bytes. */
-int block_file_truncation(struct block_file *f, uint64_t size, uint64_t *ret_stored, struct error *e);
+[[nodiscard]] int block_file_truncation(struct block_file *f, uint64_t size, uint64_t *ret_stored,
+                                        struct error *e);
 
 /* Encrypts the whole blocks at P for a file with the layout FILE_BLOCKS, without writing them. The caller
  * writes *RET_BYTES, which is aligned to ENV_BLOCK, at *RET_OFFSET, and frees it. If the file is unencrypted,
  * *RET_BYTES is NULL, and the caller writes P. */
-int block_file_encrypt(struct block_file *f, uint64_t offset, const void *p, size_t n, void **ret_bytes,
-                       uint64_t *ret_offset, struct error *e);
+[[nodiscard]] int block_file_encrypt(struct block_file *f, uint64_t offset, const void *p, size_t n,
+                                     void **ret_bytes, uint64_t *ret_offset, struct error *e);
 
 #endif

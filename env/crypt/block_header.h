@@ -29,8 +29,9 @@ struct file_identity {
 
 /* Makes a new header, with the newest key of RING. RET_KEY gets the key for the file's content; the caller
  * wipes it. Errors: Q_NOMEM. */
-int block_header_make(struct env *env, struct keyring *ring, enum file_shape shape,
-                      uint8_t ret_header[BLOCK_HEADER_BYTES], struct file_key *ret_key, struct error *e);
+[[nodiscard]] int block_header_make(struct env *env, struct keyring *ring, enum file_shape shape,
+                                    uint8_t ret_header[BLOCK_HEADER_BYTES], struct file_key *ret_key,
+                                    struct error *e);
 
 struct block_header_reading {
     struct file_identity identity;
@@ -41,7 +42,7 @@ struct block_header_reading {
 /* Finds out whether and with which key a file is encrypted. The caller passes the file's first N bytes in
  * BYTES, padded with zeros. For a write-once file (FILE_SEALED), N is at most FILE_HEADER_BYTES. RING may be
  * NULL. Errors: Q_NOMEM. */
-int block_header_read(struct keyring *ring, uint8_t bytes[BLOCK_HEADER_BYTES], size_t n,
-                      struct block_header_reading *ret_reading, struct error *e);
+[[nodiscard]] int block_header_read(struct keyring *ring, uint8_t bytes[BLOCK_HEADER_BYTES], size_t n,
+                                    struct block_header_reading *ret_reading, struct error *e);
 
 #endif

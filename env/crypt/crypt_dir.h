@@ -47,7 +47,8 @@ struct crypt_dir {
 /* Opens a node's directory. These errors leave it unchanged: Q_DENIED if the master key is missing or wrong;
  * Q_MISMATCH if the keyring is lost, damaged or another directory's, or a plain database was put there;
  * Q_CONFLICT if the directory is in use. Other errors: Q_NO_SPACE, Q_IO, Q_NOMEM. */
-int crypt_dir_open(const struct crypt_dir_config *config, struct crypt_dir *ret_dir, struct error *e);
+[[nodiscard]] int crypt_dir_open(const struct crypt_dir_config *config, struct crypt_dir *ret_dir,
+                                 struct error *e);
 /* Closes the directory. All files and SQLite connections that use D must be closed before. */
 void crypt_dir_close(struct crypt_dir *d);
 

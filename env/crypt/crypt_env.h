@@ -11,14 +11,16 @@
 
 /* Creates an encrypting layer over the env BELOW. BELOW and RING must outlive the layer, and RING must
  * neither enter nor leave KEYRING_DECRYPTING meanwhile. Errors: Q_NOMEM. */
-int crypt_env_new(struct env *below, struct keyring *ring, struct env **ret_env, struct error *e);
+[[nodiscard]] int crypt_env_new(struct env *below, struct keyring *ring, struct env **ret_env,
+                                struct error *e);
 /* Frees the encrypting layer ENV. Call it when all files are closed, and no work is in progress. ENV may be
  * NULL. */
 void crypt_env_free(struct env *env);
 
 /* Hands LOCK, a file lock taken through the underlying env, over to the encrypting layer ENV. The next
  * env_lock() of PATH returns that lock. Without such a call, it is held until ENV is freed. */
-int crypt_env_keep_lock(struct env *env, const char *path, struct env_file *lock, struct error *e);
+[[nodiscard]] int crypt_env_keep_lock(struct env *env, const char *path, struct env_file *lock,
+                                      struct error *e);
 
 /* Returns how many file renames have completed, not counting snapshot chunks. Pass the number to
  * crypt_env_has_renamed() later. */
@@ -46,6 +48,6 @@ struct crypt_replacement {
  * to the copy. Loop only; blocks. Errors: Q_BUSY if the file is in use, or was renamed or removed; those of
  * CATCH_UP and of the env. If the directory cannot be synced after the rename, all further writes to the file
  * fail. */
-int crypt_env_replace(struct env *env, const struct crypt_replacement *r, struct error *e);
+[[nodiscard]] int crypt_env_replace(struct env *env, const struct crypt_replacement *r, struct error *e);
 
 #endif

@@ -25,16 +25,18 @@ struct crypt_file {
     struct sealed_file *sealed;
 };
 
-int crypt_file_init(struct crypt_file *f, struct error *e);
+[[nodiscard]] int crypt_file_init(struct crypt_file *f, struct error *e);
 /* Closes F and its underlying file. */
 void crypt_file_close(struct crypt_file *f);
 /* Switches F to BELOW, another underlying file with the same content, and closes the old one. F must not be a
  * write-once file (FILE_SEALED). */
 void crypt_file_switch(struct crypt_file *f, struct env_file *below);
 
-int crypt_file_size(struct crypt_file *f, uint64_t *ret_size, struct error *e);
-int crypt_file_read(struct crypt_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n, struct error *e);
-int crypt_file_write(struct crypt_file *f, uint64_t offset, const void *p, size_t n, struct error *e);
-int crypt_file_sync(struct crypt_file *f, struct error *e);
+[[nodiscard]] int crypt_file_size(struct crypt_file *f, uint64_t *ret_size, struct error *e);
+[[nodiscard]] int crypt_file_read(struct crypt_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n,
+                                  struct error *e);
+[[nodiscard]] int crypt_file_write(struct crypt_file *f, uint64_t offset, const void *p, size_t n,
+                                   struct error *e);
+[[nodiscard]] int crypt_file_sync(struct crypt_file *f, struct error *e);
 
 #endif

@@ -11,7 +11,7 @@
 
 /* Creates an encrypting VFS over the VFS named UNDER; free it with vfs_layer_free(). ENV provides random
  * numbers. ENV and RING must outlive the VFS. Errors: those of vfs_layer_new(). */
-int crypt_vfs_new(const char *under, struct env *env, struct keyring *ring, struct vfs_layer **ret_vfs,
-                  struct error *e);
+[[nodiscard]] int crypt_vfs_new(const char *under, struct env *env, struct keyring *ring,
+                                struct vfs_layer **ret_vfs, struct error *e);
 
 #endif

@@ -68,7 +68,7 @@ int file_copy_write(struct file_copy *c, const char *path, struct error *e)
     }
     TRY(env_open(c->env, path, 0, &c->source, e));
     crypt_env_watch(c->env, c->source);
-    env_unlink(c->env, c->fresh, NULL);
+    (void)env_unlink(c->env, c->fresh, NULL);
     TRY(env_size(c->env, c->source, &size, e));
     TRY(check_space(c, size, e));
     TRY(env_open(c->env, c->fresh, ENV_CREATE | ENV_WRITE, &c->target, e));
@@ -112,7 +112,7 @@ void file_copy_close(struct file_copy *c)
 {
     if (c->target != NULL && !c->finished) {
         /* Delete the unfinished copy. If that fails, the node deletes it at its next start. */
-        env_unlink(c->env, c->fresh, NULL);
+        (void)env_unlink(c->env, c->fresh, NULL);
     }
     env_close(c->env, c->target);
     env_close(c->env, c->source);

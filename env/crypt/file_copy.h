@@ -25,10 +25,10 @@ struct file_copy {
 
 /* Writes a copy of PATH. Errors: Q_NOT_FOUND if the file is gone; Q_NO_SPACE, also if the copy would take
  * more than half of the free space; Q_CLOSED if it was cancelled; Q_IO, Q_NOMEM. */
-int file_copy_write(struct file_copy *c, const char *path, struct error *e);
+[[nodiscard]] int file_copy_write(struct file_copy *c, const char *path, struct error *e);
 /* Replaces the original file with its copy. Errors: those of crypt_env_replace(); Q_BUSY also if too much of
  * the original was written while it was being copied. */
-int file_copy_finish(struct file_copy *c, struct error *e);
+[[nodiscard]] int file_copy_finish(struct file_copy *c, struct error *e);
 /* Removes a copy that was not finished. C can be used again. */
 void file_copy_close(struct file_copy *c);
 

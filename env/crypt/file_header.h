@@ -48,15 +48,17 @@ struct file_key {
 bool file_header_has_magic(const void *p, size_t n);
 /* Parses the first N bytes of a file without a key, so the result is not authenticated. Errors: Q_CORRUPT if
  * they are not a header. */
-int file_header_decode(const void *p, size_t n, struct file_header *ret_header, struct error *e);
+[[nodiscard]] int file_header_decode(const void *p, size_t n, struct file_header *ret_header,
+                                     struct error *e);
 /* Authenticates a file's encryption header, and derives the file's own key. KEY is the data key that HEADER
  * names. HEADER must have passed file_header_decode(). Errors: Q_CORRUPT, Q_NOMEM. */
-int file_header_open(const uint8_t header[FILE_HEADER_BYTES], const struct data_key *key,
-                     struct file_key *ret_key, struct error *e);
+[[nodiscard]] int file_header_open(const uint8_t header[FILE_HEADER_BYTES], const struct data_key *key,
+                                   struct file_key *ret_key, struct error *e);
 /* True if HEADER was made with KEY and is intact, except perhaps for its key number. */
 bool file_header_was_made_with(const uint8_t header[FILE_HEADER_BYTES], const struct data_key *key);
 /* Makes the header of a new file, with a salt from ENV. Errors: Q_NOMEM. */
-int file_header_make(struct env *env, enum file_shape shape, const struct data_key *key,
-                     uint8_t ret_header[FILE_HEADER_BYTES], struct file_key *ret_key, struct error *e);
+[[nodiscard]] int file_header_make(struct env *env, enum file_shape shape, const struct data_key *key,
+                                   uint8_t ret_header[FILE_HEADER_BYTES], struct file_key *ret_key,
+                                   struct error *e);
 
 #endif

@@ -12,8 +12,8 @@
 
 /* Reads the header of the file PATH to find out whether the file is encrypted, and with which key. ENV must
  * not encrypt. The keyring RING may be NULL. Errors: those of env_open() and env_read(). */
-int file_identify(struct env *env, struct keyring *ring, const char *path, struct file_identity *ret_identity,
-                  struct error *e);
+[[nodiscard]] int file_identify(struct env *env, struct keyring *ring, const char *path,
+                                struct file_identity *ret_identity, struct error *e);
 
 /* A scan that finds out which key encrypts each file of a node. The owner allocates and zeroes this struct,
  * and sets the fields from ENV to ARE_SNAPSHOTS_DROPPED. */
@@ -44,7 +44,7 @@ struct file_survey {
 /* Reads the headers of the snapshot chunks if CHUNKS is true, otherwise of all other files, and adds the
  * results to S. Deletes unused snapshot and temporary files instead of listing them for re-encryption or
  * decryption. Errors: Q_IO, Q_NOMEM. */
-int file_survey_add(struct file_survey *s, bool chunks, struct error *e);
+[[nodiscard]] int file_survey_add(struct file_survey *s, bool chunks, struct error *e);
 /* Clears the results of the file scan S, so that it can run again. */
 void file_survey_reset(struct file_survey *s);
 

@@ -15,7 +15,7 @@ struct hidden_names;
 
 /* Creates the cipher that encrypts the file names of snapshot chunks. The keyring RING is used only during
  * the call. Errors: Q_NOMEM. */
-int hidden_names_new(struct keyring *ring, struct hidden_names **ret_names, struct error *e);
+[[nodiscard]] int hidden_names_new(struct keyring *ring, struct hidden_names **ret_names, struct error *e);
 /* Frees H, which may be NULL. */
 void hidden_names_free(struct hidden_names *h);
 
@@ -24,9 +24,9 @@ void hidden_names_free(struct hidden_names *h);
 bool hidden_names_applies(const char *name);
 /* These functions encrypt and decrypt NAME, the file name of a snapshot chunk; a suffix ".new" stays.
  * hidden_names_applies() must be true for NAME. Errors: Q_NOMEM. */
-int hidden_names_hide(const struct hidden_names *h, const char *name, char ret_name[HIDDEN_NAME_MAX],
-                      struct error *e);
-int hidden_names_reveal(const struct hidden_names *h, const char *name, char ret_name[HIDDEN_NAME_MAX],
-                        struct error *e);
+[[nodiscard]] int hidden_names_hide(const struct hidden_names *h, const char *name,
+                                    char ret_name[HIDDEN_NAME_MAX], struct error *e);
+[[nodiscard]] int hidden_names_reveal(const struct hidden_names *h, const char *name,
+                                      char ret_name[HIDDEN_NAME_MAX], struct error *e);
 
 #endif

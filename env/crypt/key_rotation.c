@@ -146,7 +146,7 @@ static const char *next_to_copy(struct key_rotation *r)
     const struct file_survey *s = &r->survey;
     char meta[WHOLE_FILE_PATH_MAX] = "";
 
-    whole_file_path(s->dir, "meta", meta, NULL);
+    (void)whole_file_path(s->dir, "meta", meta, NULL);
     while (r->next < s->to_copy.len) {
         const char *path = (const char *)s->to_copy.data + r->next;
 

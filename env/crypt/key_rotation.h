@@ -42,8 +42,8 @@ struct key_rotation;
 
 /* Brings the encryption of all files except databases up to date, as far as the disk has room. Blocks. Call
  * it before any part of the node opens a file. Errors: Q_IO, Q_NOMEM. */
-int key_rotation_new(const struct key_rotation_config *config, struct key_rotation **ret_rotation,
-                     struct error *e);
+[[nodiscard]] int key_rotation_new(const struct key_rotation_config *config,
+                                   struct key_rotation **ret_rotation, struct error *e);
 /* Starts to rewrite, in the background, files that do not use the newest data key, or that are still
  * encrypted while encryption is being turned off. */
 void key_rotation_start(struct key_rotation *r);
@@ -59,6 +59,7 @@ void key_rotation_begin(struct key_rotation *r);
 const struct key_rotation_view *key_rotation_view(const struct key_rotation *r);
 /* Makes MASTERS the only keys that open the keyring, like keyring_set_masters(). Does nothing if the keyring
  * was deleted because encryption is off. Any thread; blocks. */
-int key_rotation_set_masters(struct key_rotation *r, const struct master_keys *masters, struct error *e);
+[[nodiscard]] int key_rotation_set_masters(struct key_rotation *r, const struct master_keys *masters,
+                                           struct error *e);
 
 #endif

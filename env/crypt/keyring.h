@@ -27,20 +27,22 @@ struct keyring;
 /* Reads the public part of the keyring without a key, so the result is not authenticated. Errors: Q_NOT_FOUND
  * if neither of its two copies exists; Q_CORRUPT if neither is intact; Q_MISMATCH if a newer release wrote
  * it; Q_IO, Q_NOMEM. */
-int keyring_inspect(const struct keyring_path *path, struct keyring_summary *ret_summary, struct error *e);
+[[nodiscard]] int keyring_inspect(const struct keyring_path *path, struct keyring_summary *ret_summary,
+                                  struct error *e);
 /* Returns 0 if one of the master keys MASTERS opens the keyring whose summary is S. Otherwise returns the
  * same Q_DENIED error as keyring_open(), with the directory DIR in its message. */
-int keyring_check_masters(const struct keyring_summary *s, const struct master_keys *masters, const char *dir,
-                          struct error *e);
+[[nodiscard]] int keyring_check_masters(const struct keyring_summary *s, const struct master_keys *masters,
+                                        const char *dir, struct error *e);
 /* Opens the keyring with any one of MASTERS. It writes nothing: call keyring_repair() before encrypting
  * files. Errors: those of keyring_inspect(); Q_DENIED if no key is given or none fits. The message of
  * Q_DENIED lists the ids of the needed and the given keys, and ends in "nothing was changed". */
-int keyring_open(const struct keyring_path *path, const struct master_keys *masters,
-                 struct keyring **ret_ring, struct error *e);
+[[nodiscard]] int keyring_open(const struct keyring_path *path, const struct master_keys *masters,
+                               struct keyring **ret_ring, struct error *e);
 /* Writes a keyring with one data key, which gets NUMBER (not 0). Errors: Q_CONFLICT if a keyring exists;
  * Q_INVALID without a master key; Q_NO_SPACE, Q_IO, Q_NOMEM. */
-int keyring_create(const struct keyring_path *path, const struct master_keys *masters,
-                   enum keyring_state state, uint32_t number, struct keyring **ret_ring, struct error *e);
+[[nodiscard]] int keyring_create(const struct keyring_path *path, const struct master_keys *masters,
+                                 enum keyring_state state, uint32_t number, struct keyring **ret_ring,
+                                 struct error *e);
 /* Frees RING, which may be NULL. */
 void keyring_close(struct keyring *ring);
 
@@ -58,19 +60,20 @@ void keyring_name_key(struct keyring *ring, uint8_t ret_key[CRYPT_KEY_BYTES]);
  * Q_NO_SPACE, Q_IO, Q_NOMEM; RING is then unchanged. */
 
 /* Rewrites the keyring if one of its two files is missing, damaged or outdated. */
-int keyring_repair(struct keyring *ring, struct error *e);
+[[nodiscard]] int keyring_repair(struct keyring *ring, struct error *e);
 /* Writes both files, whatever they have, unless keyring_remove() was called. */
-int keyring_rewrite(struct keyring *ring, struct error *e);
+[[nodiscard]] int keyring_rewrite(struct keyring *ring, struct error *e);
 /* Makes MASTERS the only keys that open the keyring. Q_INVALID if MASTERS has no key. */
-int keyring_set_masters(struct keyring *ring, const struct master_keys *masters, struct error *e);
-int keyring_set_state(struct keyring *ring, enum keyring_state state, struct error *e);
+[[nodiscard]] int keyring_set_masters(struct keyring *ring, const struct master_keys *masters,
+                                      struct error *e);
+[[nodiscard]] int keyring_set_state(struct keyring *ring, enum keyring_state state, struct error *e);
 /* Adds a data key with the next number, as the newest. Q_TOO_BIG if there are KEYRING_KEYS_MAX already. */
-int keyring_add_key(struct keyring *ring, struct error *e);
+[[nodiscard]] int keyring_add_key(struct keyring *ring, struct error *e);
 /* Removes the data key NUMBER from the keyring. No file may still be encrypted with it, not even one that a
  * power loss could bring back. Returns Q_INVALID for the newest key. */
-int keyring_drop_key(struct keyring *ring, uint32_t number, struct error *e);
+[[nodiscard]] int keyring_drop_key(struct keyring *ring, uint32_t number, struct error *e);
 /* Durably deletes both copies of the keyring. Call it only when no encrypted file is left. The caller must
  * still close RING. */
-int keyring_remove(struct keyring *ring, struct error *e);
+[[nodiscard]] int keyring_remove(struct keyring *ring, struct error *e);
 
 #endif

@@ -62,17 +62,18 @@ struct keyring_content {
 
 /* Parses the public part of a keyring's file, without a key. Errors: Q_CORRUPT; Q_MISMATCH a newer release
  * wrote it; Q_NOMEM. */
-int keyring_format_summary(const void *p, size_t n, struct keyring_summary *ret_summary, struct error *e);
+[[nodiscard]] int keyring_format_summary(const void *p, size_t n, struct keyring_summary *ret_summary,
+                                         struct error *e);
 /* Decrypts a keyring's file with MASTER. Errors: those of keyring_format_summary(); Q_DENIED if MASTER is not
  * one of the keyring's master keys. RET_CONTENT is undefined after an error. */
-int keyring_format_decode(const void *p, size_t n, const struct master_key *master,
-                          struct keyring_content *ret_content, struct error *e);
+[[nodiscard]] int keyring_format_decode(const void *p, size_t n, const struct master_key *master,
+                                        struct keyring_content *ret_content, struct error *e);
 /* Encodes and seals CONTENT into RET_BYTES, which must be empty. Errors: Q_NOMEM. */
-int keyring_format_encode(struct env *env, const struct keyring_content *content, struct buf *ret_bytes,
-                          struct error *e);
+[[nodiscard]] int keyring_format_encode(struct env *env, const struct keyring_content *content,
+                                        struct buf *ret_bytes, struct error *e);
 /* Adds MASTER to the master keys that open the keyring, by storing content->ring_key encrypted with it.
  * CONTENT must have room for another master key. Errors: Q_NOMEM. */
-int keyring_format_add_master(struct env *env, struct keyring_content *content,
-                              const struct master_key *master, struct error *e);
+[[nodiscard]] int keyring_format_add_master(struct env *env, struct keyring_content *content,
+                                            const struct master_key *master, struct error *e);
 
 #endif

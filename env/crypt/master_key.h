@@ -41,16 +41,17 @@ struct master_key_source {
 /* Reads the key from SOURCE; *RET_KEY is NULL if no source is set. Errors: Q_INVALID if more than one source
  * is set, the file cannot be opened, the command fails, or as master_key_parse(); Q_DENIED if every user can
  * change the file; Q_IO, Q_NOMEM. */
-int master_key_read(const struct master_key_source *source, struct master_key **ret_key, struct error *e);
+[[nodiscard]] int master_key_read(const struct master_key_source *source, struct master_key **ret_key,
+                                  struct error *e);
 /* Parses a key in base64. White space around the key and a byte order mark are ignored. Errors: Q_INVALID,
  * whose message gives the cause and ORIGIN, a description of where the key came from; Q_NOMEM. */
-int master_key_parse(const void *text, size_t n, const char *origin, struct master_key **ret_key,
-                     struct error *e);
+[[nodiscard]] int master_key_parse(const void *text, size_t n, const char *origin,
+                                   struct master_key **ret_key, struct error *e);
 /* Frees KEY, which may be NULL. */
 void master_key_free(struct master_key *key);
 
 /* Generates a new key, in base64. The caller wipes RET_TEXT. */
-int master_key_generate(struct env *env, char ret_text[MASTER_KEY_TEXT], struct error *e);
+[[nodiscard]] int master_key_generate(struct env *env, char ret_text[MASTER_KEY_TEXT], struct error *e);
 
 bool key_id_equal(const struct key_id *a, const struct key_id *b);
 /* Formats ID in RET_TEXT, and returns that text. */

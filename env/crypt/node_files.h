@@ -46,6 +46,6 @@ struct node_files_walk {
 
 /* Calls EACH for the node's files in DIR, and skips missing directories. Blocks. Errors: those of EACH; Q_IO,
  * Q_NOMEM. */
-int node_files_walk(const struct node_files_walk *walk, const char *dir, struct error *e);
+[[nodiscard]] int node_files_walk(const struct node_files_walk *walk, const char *dir, struct error *e);
 
 #endif

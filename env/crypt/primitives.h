@@ -17,16 +17,16 @@ void *key_memory_new(size_t n);
 /* Wipes and frees the N bytes at P, which may be NULL. */
 void key_memory_free(void *p, size_t n);
 
-int crypt_sha256(const void *p, size_t n, uint8_t ret_hash[CRYPT_HASH_BYTES], struct error *e);
-int crypt_hmac(const uint8_t key[CRYPT_KEY_BYTES], const void *p, size_t n,
-               uint8_t ret_hash[CRYPT_HASH_BYTES], struct error *e);
+[[nodiscard]] int crypt_sha256(const void *p, size_t n, uint8_t ret_hash[CRYPT_HASH_BYTES], struct error *e);
+[[nodiscard]] int crypt_hmac(const uint8_t key[CRYPT_KEY_BYTES], const void *p, size_t n,
+                             uint8_t ret_hash[CRYPT_HASH_BYTES], struct error *e);
 /* Derives N bytes with HKDF-SHA256 (RFC 5869). SALT has CRYPT_KEY_BYTES; NULL means zeros. */
-int crypt_derive(const uint8_t key[CRYPT_KEY_BYTES], const uint8_t *salt, const char *info, void *ret_bytes,
-                 size_t n, struct error *e);
+[[nodiscard]] int crypt_derive(const uint8_t key[CRYPT_KEY_BYTES], const uint8_t *salt, const char *info,
+                               void *ret_bytes, size_t n, struct error *e);
 
 /* AES-256-GCM with one key. One thread at a time for each object. */
 struct gcm;
-int gcm_new(const uint8_t key[CRYPT_KEY_BYTES], struct gcm **ret_gcm, struct error *e);
+[[nodiscard]] int gcm_new(const uint8_t key[CRYPT_KEY_BYTES], struct gcm **ret_gcm, struct error *e);
 /* Frees G, which may be NULL. */
 void gcm_free(struct gcm *g);
 
@@ -36,10 +36,10 @@ struct gcm_message {
     size_t context_len;
     size_t len; /* plaintext length in bytes; the encrypted message is longer by the GCM tag */
 };
-int gcm_seal(struct gcm *g, const struct gcm_message *m, const void *plain, uint8_t *ret_sealed,
-             struct error *e);
+[[nodiscard]] int gcm_seal(struct gcm *g, const struct gcm_message *m, const void *plain, uint8_t *ret_sealed,
+                           struct error *e);
 /* Decrypts and authenticates SEALED. Errors: Q_CORRUPT if the GCM tag is wrong; RET_PLAIN is then zeros. */
-int gcm_open(struct gcm *g, const struct gcm_message *m, const uint8_t *sealed, void *ret_plain,
-             struct error *e);
+[[nodiscard]] int gcm_open(struct gcm *g, const struct gcm_message *m, const uint8_t *sealed, void *ret_plain,
+                           struct error *e);
 
 #endif

@@ -22,24 +22,25 @@ struct sealed_file;
  * Q_NOMEM. */
 
 /* Prepares to write FILE, which must be new and empty. Nothing is written yet. */
-int sealed_file_create(struct env *below, struct env_file *file, const struct data_key *key,
-                       const char *label, struct sealed_file **ret_sealed, struct error *e);
+[[nodiscard]] int sealed_file_create(struct env *below, struct env_file *file, const struct data_key *key,
+                                     const char *label, struct sealed_file **ret_sealed, struct error *e);
 /* Opens FILE with the KEY that its header names. Checks the header, and the last piece, which proves the
  * size. Errors: Q_CORRUPT, Q_IO, and those of sealed_file_create(). */
-int sealed_file_open(struct env *below, struct env_file *file, const struct data_key *key, const char *label,
-                     struct sealed_file **ret_sealed, struct error *e);
+[[nodiscard]] int sealed_file_open(struct env *below, struct env_file *file, const struct data_key *key,
+                                   const char *label, struct sealed_file **ret_sealed, struct error *e);
 /* Frees S, which may be NULL, but does not close its file. */
 void sealed_file_free(struct sealed_file *s);
 
 /* The next functions access the encrypted file like the file functions of base/env.h. Sizes and offsets refer
  * to the plaintext. A read may also fail with Q_CORRUPT. */
 uint64_t sealed_file_size(const struct sealed_file *s);
-int sealed_file_read(struct sealed_file *s, uint64_t offset, void *p, size_t n, size_t *ret_n,
-                     struct error *e);
+[[nodiscard]] int sealed_file_read(struct sealed_file *s, uint64_t offset, void *p, size_t n, size_t *ret_n,
+                                   struct error *e);
 /* Writes the whole content, with one write to the underlying file. Errors: Q_INVALID if OFFSET is not 0, or
  * if a write or sync came before, even one that failed: a second write would repeat nonces. */
-int sealed_file_write(struct sealed_file *s, uint64_t offset, const void *p, size_t n, struct error *e);
+[[nodiscard]] int sealed_file_write(struct sealed_file *s, uint64_t offset, const void *p, size_t n,
+                                    struct error *e);
 /* Syncs the file. A new file that was never written is first sealed with empty content. */
-int sealed_file_sync(struct sealed_file *s, struct error *e);
+[[nodiscard]] int sealed_file_sync(struct sealed_file *s, struct error *e);
 
 #endif

@@ -12,17 +12,17 @@ enum { XTS_BYTES = 16 };
 
 struct xts;
 
-int xts_new(const struct file_key *key, struct xts **ret_xts, struct error *e);
+[[nodiscard]] int xts_new(const struct file_key *key, struct xts **ret_xts, struct error *e);
 /* Frees X, which may be NULL. */
 void xts_free(struct xts *x);
 
 /* Encrypts the first N bytes of the AES-XTS data unit with the number TWEAK. Input and output must not
  * overlap. */
-int xts_encrypt(struct xts *x, uint64_t tweak, const uint8_t *plain, size_t n, uint8_t *ret_stored,
-                struct error *e);
+[[nodiscard]] int xts_encrypt(struct xts *x, uint64_t tweak, const uint8_t *plain, size_t n,
+                              uint8_t *ret_stored, struct error *e);
 /* Decrypts the first N bytes of an AES-XTS data unit. An all-zero cipher block decrypts to zeros, because it
  * is a hole in the file, or a sector that a power loss dropped. */
-int xts_decrypt(struct xts *x, uint64_t tweak, const uint8_t *stored, size_t n, uint8_t *ret_plain,
-                struct error *e);
+[[nodiscard]] int xts_decrypt(struct xts *x, uint64_t tweak, const uint8_t *stored, size_t n,
+                              uint8_t *ret_plain, struct error *e);
 
 #endif

@@ -84,13 +84,14 @@ struct accounts {
 
 /* Reads the accounts file at PATH, and blocks. The caller gets one reference. Errors: Q_INVALID, with the
  * line and the cause; Q_DENIED if every user may change the file; Q_NOMEM. */
-int accounts_read(const char *path, struct accounts **ret_accounts, struct error *e);
+[[nodiscard]] int accounts_read(const char *path, struct accounts **ret_accounts, struct error *e);
 /* As accounts_read(), for the N bytes of TEXT. WHERE names the text in errors. */
-int accounts_parse(const char *text, size_t n, const char *where, struct accounts **ret_accounts,
-                   struct error *e);
+[[nodiscard]] int accounts_parse(const char *text, size_t n, const char *where,
+                                 struct accounts **ret_accounts, struct error *e);
 /* Adds the permission NAME to the mask BITS, or to the list CALLS if it names procedures to call or changes
  * to follow. Errors: Q_INVALID. */
-int accounts_take_permission(const char *name, uint32_t *bits, struct buf *calls, struct error *e);
+[[nodiscard]] int accounts_take_permission(const char *name, uint32_t *bits, struct buf *calls,
+                                           struct error *e);
 /* Takes a reference to A, and returns A. This and the following functions are for the loop only. */
 struct accounts *accounts_hold(struct accounts *a);
 /* Drops a reference to A, which may be NULL. */

@@ -45,8 +45,8 @@ struct login_wait {
 };
 
 /* Creates the login service, which takes ownership of ACCOUNTS. Errors: Q_NOMEM, Q_IO. */
-int login_new(uv_loop_t *loop, struct env *env, struct accounts *accounts, struct metrics *metrics,
-              struct login **ret_login, struct error *e);
+[[nodiscard]] int login_new(uv_loop_t *loop, struct env *env, struct accounts *accounts,
+                            struct metrics *metrics, struct login **ret_login, struct error *e);
 /* Frees L, which may be NULL. Waits for a running password check. Pending logins get no DONE. */
 void login_free(struct login *l);
 /* Replaces L's accounts with ACCOUNTS, takes ownership of them, and clears the login cache. */

@@ -20,7 +20,7 @@ struct origin_rules {
 };
 
 /* Validates ALLOWED, a list of web origins. Returns Q_INVALID if an entry is malformed. */
-int origin_check(const char *allowed, struct error *e);
+[[nodiscard]] int origin_check(const char *allowed, struct error *e);
 /* Returns a static text that says why request R's origin is refused, or NULL if it is allowed. All of R's
  * headers must have arrived. */
 const char *origin_refuses(const struct origin_rules *rules, const struct http_request *r);

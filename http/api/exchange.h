@@ -119,10 +119,10 @@ void exchange_submit_if(struct exchange *x, int rv, const struct error *e);
 /* Reads the consistency level from the query parameter `level`. The default is linearizable, but weak on
  * rqlite's routes (EXCHANGE_SQL). Those also treat an unknown value as weak, unless it looks like a misspelt
  * level. Errors: Q_INVALID, whose text lists the levels. */
-int exchange_read_level(const struct exchange *x, enum read_level *ret_level, struct error *e);
+[[nodiscard]] int exchange_read_level(const struct exchange *x, enum read_level *ret_level, struct error *e);
 /* Sets x->wait_until_us, the deadline of a long poll, from the query parameter `wait` if that has a value.
  * Errors: Q_INVALID. */
-int exchange_read_wait(struct exchange *x, struct error *e);
+[[nodiscard]] int exchange_read_wait(struct exchange *x, struct error *e);
 /* Suspends the request X until a table that it has read changes, and then calls AGAIN. The wait also ends at
  * x->wait_until_us, or at DUE_US unless that is 0. Call it from the callback continues(), after a read with
  * x->records_tables set. Identical requests wake gradually: one at first, then two more for each that is
@@ -130,12 +130,13 @@ int exchange_read_wait(struct exchange *x, struct error *e);
 void exchange_wait(struct exchange *x, uint64_t due_us, void (*again)(struct exchange *x));
 /* Reads the condition of a write from If-Match and If-None-Match. If the result is KV_IF_VERSION, the caller
  * must read the required ETag from If-Match. Errors: Q_INVALID. */
-int exchange_read_condition(const struct http_request *r, enum kv_condition *ret_condition, struct error *e);
+[[nodiscard]] int exchange_read_condition(const struct http_request *r, enum kv_condition *ret_condition,
+                                          struct error *e);
 /* If X is a GET or HEAD whose If-Match does not list TAG, answers 412 and returns true. TAG is the ETag of
  * the answer, or "". An endpoint that sets x->tag gets this check automatically. */
 bool exchange_refuse_if_mismatch(struct exchange *x, const char *tag);
 /* Applies the parameters `level` and `wait` to the read X. Errors: Q_INVALID. */
-int exchange_begin_read(struct exchange *x, struct error *e);
+[[nodiscard]] int exchange_begin_read(struct exchange *x, struct error *e);
 /* Sets the consistency level of X's read, which is initially READ_LINEARIZABLE. For a linearizable read, it
  * also applies the query parameter linearizable_timeout. */
 void exchange_set_level(struct exchange *x, enum read_level level);

@@ -8,7 +8,7 @@
 
 /* Checks the common parameters, even those that the endpoint does not use. Returns Q_INVALID, with rqlite's
  * text, for the first invalid one. A parameter with two different values is invalid. */
-int params_check(const struct http_request *r, struct error *e);
+[[nodiscard]] int params_check(const struct http_request *r, struct error *e);
 
 /* True if the flag NAME is present, whatever its value, as in rqlite. Under /v1/, the values false, 0, no and
  * off turn it off. */
@@ -33,8 +33,8 @@ enum { PARAMS_CHANGE_MS_MIN = 1000 };
 uint64_t params_change_timeout_ms(const struct http_request *r, uint64_t otherwise);
 /* Reads the parameter NAME as an integer from LOW to HIGH; OTHERWISE is the default. Errors: Q_INVALID, whose
  * text has NAME and the bounds. */
-int params_number(const struct http_request *r, const char *name, uint64_t low, uint64_t high,
-                  uint64_t otherwise, uint64_t *ret_v, struct error *e);
+[[nodiscard]] int params_number(const struct http_request *r, const char *name, uint64_t low, uint64_t high,
+                                uint64_t otherwise, uint64_t *ret_v, struct error *e);
 
 /* Reads TEXT as a duration (the grammar of Go's time.ParseDuration), in nanoseconds; false if it is none. */
 bool params_parse_duration(const char *text, int64_t *ret_ns);

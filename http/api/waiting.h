@@ -72,11 +72,11 @@ void waiting_free(struct waiting *w);
 /* Checks that one more client may wait for changes or subscribe to them. The waiting requests plus the number
  * of SUBSCRIBERS must leave a quarter of CONNECTIONS_MAX free for other requests, such as the awaited write.
  * Errors: Q_BUSY. */
-int waiting_check_room(const struct waiting *w, int64_t subscribers, unsigned connections_max,
-                       struct error *e);
+[[nodiscard]] int waiting_check_room(const struct waiting *w, int64_t subscribers, unsigned connections_max,
+                                     struct error *e);
 /* Makes R wait, after a read that found nothing new for its client. Errors: Q_BUSY if too many requests wait;
  * Q_NOMEM; Q_CLOSED. After an error, R is ended as by waiting_end(). */
-int waiting_begin(struct waiting *w, struct waiting_request *r, struct error *e);
+[[nodiscard]] int waiting_begin(struct waiting *w, struct waiting_request *r, struct error *e);
 /* Call this when the request R is answered, whether or not it has waited. CHANGED means that R's read found a
  * new result; identical requests are then woken, too. */
 void waiting_end(struct waiting_request *r, bool changed);

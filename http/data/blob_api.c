@@ -462,7 +462,7 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     struct error e = answer->error;
 
     if (e.code == Q_OK) {
-        blob_calls_open(answer->result, answer->len, &rows, &e);
+        (void)blob_calls_open(answer->result, answer->len, &rows, &e);
     }
     bool in_time = now_ms(u) - s->since_ms < u->patience_ms;
     if (error_is_retryable_if_idempotent(&e) && in_time && !u->gone && !u->x.api->closed &&

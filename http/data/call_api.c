@@ -285,7 +285,7 @@ static int render_ready(struct exchange *x, const uint8_t *result, size_t n, str
     /* The time at which the procedure will have work stays unknown, unless its companion procedure
      * <name>.ready has returned one. */
     c->ready_ms = UINT64_MAX;
-    call_sql_open(result, n, &item, &body, &ignored);
+    (void)call_sql_open(result, n, &item, &body, &ignored);
     if (item.item == RESULT_STATEMENT_ERROR) {
         return call_api_fail(c, &item, e);
     }

@@ -24,7 +24,8 @@
     " FROM stored_jobs j LEFT JOIN stored_job_times t ON " JOB_TIMES_JOIN
 
 /* Reads a stored procedure's name from the URL path of the request R. Errors: Q_INVALID. */
-int procedure_api_read_name(struct http_request *r, char ret_name[PROCEDURES_NAME_MAX + 1], struct error *e);
+[[nodiscard]] int procedure_api_read_name(struct http_request *r, char ret_name[PROCEDURES_NAME_MAX + 1],
+                                          struct error *e);
 /* Reads one row of the SQL result ITEM at the cursor ROW, and adds its columns to J's open JSON object. */
 void procedure_api_put_row(struct json *j, const struct result_sql *item, struct cursor *row);
 

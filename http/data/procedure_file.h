@@ -35,8 +35,8 @@ struct procedure_file {
 /* Parses the N bytes at TEXT into F. GIVEN has the settings of the request, which override those of the text.
  * Each is NULL or a string that must outlive F. Close F even after an error. Errors: Q_INVALID if the text is
  * not UTF-8, repeats a setting, has two schedules, or can never run; Q_NOMEM. */
-int procedure_file_read(struct procedure_file *f, const void *text, size_t n,
-                        const char *const given[PROCEDURE_SETTINGS], struct error *e);
+[[nodiscard]] int procedure_file_read(struct procedure_file *f, const void *text, size_t n,
+                                      const char *const given[PROCEDURE_SETTINGS], struct error *e);
 void procedure_file_close(struct procedure_file *f);
 
 /* True if the request or the file sets the procedure's schedule, or cancels it with "every: 0". */

@@ -35,7 +35,7 @@ void baton_close(struct baton *b);
 
 /* Decodes TEXT into the new baton B. Errors: Q_INVALID if TEXT is not a baton, or belongs to another account
  * than B's; Q_NOMEM. */
-int baton_read(struct baton *b, struct cursor text, struct error *e);
+[[nodiscard]] int baton_read(struct baton *b, struct cursor text, struct error *e);
 /* Appends the encoded baton to OUT. An error is recorded in OUT. */
 void baton_write(const struct baton *b, struct buf *out);
 

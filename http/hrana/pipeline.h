@@ -62,7 +62,7 @@ struct pipeline {
 
 /* Parses the N bytes at BODY into P. Errors: Q_INVALID, whose text names the request and its JSON member;
  * Q_TOO_BIG; Q_NOMEM. */
-int pipeline_parse(struct pipeline *p, const void *body, size_t n, struct error *e);
+[[nodiscard]] int pipeline_parse(struct pipeline *p, const void *body, size_t n, struct error *e);
 void pipeline_close(struct pipeline *p);
 
 /* The name of each type as a JSON string, with its quotes. */

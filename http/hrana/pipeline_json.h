@@ -13,7 +13,7 @@
  * that did not fit in memory are in OVERFLOW's files, into which a large answer spills, too. p->baton must
  * have the stream's state after the request; WAS_AUTOCOMMIT is true if no transaction was open before it.
  * Errors: Q_CORRUPT if OUTCOMES does not match P; those of OUT. */
-int pipeline_json_write(struct buf *out, const struct pipeline *p, bool was_autocommit,
-                        struct cursor outcomes, struct overflow *overflow, struct error *e);
+[[nodiscard]] int pipeline_json_write(struct buf *out, const struct pipeline *p, bool was_autocommit,
+                                      struct cursor outcomes, struct overflow *overflow, struct error *e);
 
 #endif

@@ -21,8 +21,8 @@ struct http_server;
 
 enum { SERVER_CROWDED_MS = 10000 };
 
-int http_server_open(const struct http_server_config *config, struct http_server **ret_server,
-                     struct error *e);
+[[nodiscard]] int http_server_open(const struct http_server_config *config, struct http_server **ret_server,
+                                   struct error *e);
 /* Uses CONTEXT for clients that connect from now on. The server must have been opened with TLS. */
 void http_server_set_tls(struct http_server *s, struct tls_context *context);
 /* Returns the port on which S listens. */

@@ -25,8 +25,8 @@ struct tls_streams;
 /* Creates the shared TLS state of a server. HANDSHAKES_MAX limits the concurrent handshakes. Each client is
  * charged TLS_SESSION_BYTES in the budget MEMORY, which must outlive the streams. Errors: Q_NOMEM; Q_IO if
  * the handshake thread cannot start. */
-int tls_streams_new(uv_loop_t *loop, struct http_memory *memory, struct tls_context *context,
-                    unsigned handshakes_max, struct tls_streams **ret_streams, struct error *e);
+[[nodiscard]] int tls_streams_new(uv_loop_t *loop, struct http_memory *memory, struct tls_context *context,
+                                  unsigned handshakes_max, struct tls_streams **ret_streams, struct error *e);
 /* Sets the TLS context for clients that connect from now on. */
 void tls_streams_set_context(struct tls_streams *t, struct tls_context *context);
 void tls_streams_metrics(struct tls_streams *t, struct metrics *metrics);

@@ -33,7 +33,7 @@ struct result_json_options {
 /* Writes BODY, the encoded results of SQL statements (RESULT_SQL), as a JSON array with an object for each
  * result. Any thread. Errors: Q_CORRUPT (the bytes do not follow the format), Q_NOMEM; the partial output is
  * then unusable. */
-int result_json_write(struct json *j, struct cursor body, const struct result_json_options *options,
-                      struct error *e);
+[[nodiscard]] int result_json_write(struct json *j, struct cursor body,
+                                    const struct result_json_options *options, struct error *e);
 
 #endif

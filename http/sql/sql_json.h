@@ -23,7 +23,7 @@
  * exists: those of json_input_text(); Q_INVALID "invalid JSON body", "invalid request";
  * Q_NOT_FOUND "no statements" (the array is empty); Q_TOO_BIG (statements, parameters, values, or
  * COMMAND's maximum); Q_NOMEM. */
-int sql_json_parse(const void *body, size_t n, enum command_op op, unsigned flags, struct buf *command,
-                   uint32_t *ret_statements, struct error *e);
+[[nodiscard]] int sql_json_parse(const void *body, size_t n, enum command_op op, unsigned flags,
+                                 struct buf *command, uint32_t *ret_statements, struct error *e);
 
 #endif

@@ -91,7 +91,7 @@ static int clean(void *x, UNUSED struct error *e)
         in_place_remove(b->set, b->snapshot);
     }
     if (b->path[0] != '\0') {
-        env_unlink(b->env, b->path, NULL);
+        (void)env_unlink(b->env, b->path, NULL);
     }
     return 0;
 }

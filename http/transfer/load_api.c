@@ -348,7 +348,7 @@ static int open_script(void *x, struct error *e)
         r->kind = KIND_DUMP;
         rv = load_source_open(r->made, vfs, &r->stopped, &r->source, e);
     }
-    env_unlink(r->x.api->config.env, r->made, NULL);
+    (void)env_unlink(r->x.api->config.env, r->made, NULL);
     return rv;
 }
 

@@ -57,7 +57,7 @@ static int remove_file(void *x, UNUSED struct error *e)
 
     if (s->file != NULL) {
         env_close(env, s->file);
-        env_unlink(env, s->path, NULL);
+        (void)env_unlink(env, s->path, NULL);
     }
     return 0;
 }

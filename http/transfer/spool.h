@@ -13,7 +13,7 @@ enum {
 
 /* Creates the directory for temporary files, or empties it. Call it when the node starts; it blocks. Errors:
  * those of the disk. */
-int spool_open(struct api *api, struct error *e);
+[[nodiscard]] int spool_open(struct api *api, struct error *e);
 /* Sets RET_PATH to a path for a temporary file, unique since the node started. */
 void spool_path(struct api *api, char ret_path[SPOOL_PATH_MAX]);
 

@@ -260,23 +260,23 @@ struct options {
 void options_init(struct options *o);
 void options_close(struct options *o);
 /* Copies all options. The caller closes RET_COPY. Errors: Q_NOMEM. */
-int options_copy(const struct options *from, struct options *ret_copy, struct error *e);
+[[nodiscard]] int options_copy(const struct options *from, struct options *ret_copy, struct error *e);
 
 /* Sets the option NAME, unless a source with higher precedence has set it. NAME may have _ for -. Errors:
  * Q_INVALID for an unknown name or a bad value (the text names the option, the value and the limits);
  * Q_NOMEM. */
-int options_set(struct options *o, const char *name, const char *value, enum option_source source,
-                struct error *e);
+[[nodiscard]] int options_set(struct options *o, const char *name, const char *value,
+                              enum option_source source, struct error *e);
 /* Reads an INI file (ini.h); errors name file and line. Fails with Q_DENIED if other users can read the file
  * and it holds the cluster's secret or the encryption key. */
-int options_file(struct options *o, const char *path, struct error *e);
+[[nodiscard]] int options_file(struct options *o, const char *path, struct error *e);
 /* Reads all QUORATE_ variables that name an option. */
-int options_environment(struct options *o, struct error *e);
+[[nodiscard]] int options_environment(struct options *o, struct error *e);
 /* Reads flags (--name value, --name=value; flags of kind OPTION_FLAG also as --name and --no-name), then the
  * environment, then the INI file that the option config names. RET_HELP is true if --help was given. A word
  * that is neither a flag nor its value is Q_INVALID. */
-int options_arguments(struct options *o, int argc, char **argv, bool *ret_help, bool *ret_version,
-                      struct error *e);
+[[nodiscard]] int options_arguments(struct options *o, int argc, char **argv, bool *ret_help,
+                                    bool *ret_version, struct error *e);
 
 /* A text option's value, never NULL. */
 const char *options_text(const struct options *o, enum option option);

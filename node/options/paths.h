@@ -5,7 +5,7 @@
 #include "node/options/options.h"
 
 /* Makes the paths in O absolute, because the program may change its working directory later. */
-int paths_make_absolute(struct options *o, struct error *e);
+[[nodiscard]] int paths_make_absolute(struct options *o, struct error *e);
 /* After a failed start, adds advice to the error E if it concerns one of the paths in O. */
 void paths_advise(const struct options *o, struct error *e);
 

@@ -13,14 +13,14 @@ enum { SECRET_ID_MAX = 9 };
 
 /* Parses the secrets in the N bytes at P, ignoring white space at the end. WHERE names the source in errors,
  * which never contain a part of a secret. Errors: Q_INVALID if the secret is too short or too long. */
-int secrets_take(const void *p, size_t n, const char *where, struct peers_secrets *ret_secrets,
-                 struct error *e);
+[[nodiscard]] int secrets_take(const void *p, size_t n, const char *where, struct peers_secrets *ret_secrets,
+                               struct error *e);
 /* Parses the raw VALUE of a line in an INI file. Quotes and a comment are not part of the secret. The first
  * release included them, so that form is accepted, too. */
-int secrets_take_value(const char *value, struct peers_secrets *ret_secrets, struct error *e);
+[[nodiscard]] int secrets_take_value(const char *value, struct peers_secrets *ret_secrets, struct error *e);
 /* Like secrets_take(), for the file PATH. More errors: Q_INVALID if it cannot be opened or is not a regular
  * file; Q_DENIED if other users can read it. */
-int secrets_read(const char *path, struct peers_secrets *ret_secrets, struct error *e);
+[[nodiscard]] int secrets_read(const char *path, struct peers_secrets *ret_secrets, struct error *e);
 
 /* Adds the secrets of MORE that are not among those of TO. */
 void secrets_add(struct peers_secrets *to, const struct peers_secrets *more);

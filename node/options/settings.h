@@ -33,7 +33,8 @@ struct settings {
  * option storage is memory. */
 int64_t settings_body_max(const struct options *o);
 /* Reads only the cluster's shared secrets, which may have changed since the node started. Any thread. */
-int settings_secrets(const struct options *o, struct peers_secrets *ret_secrets, struct error *e);
+[[nodiscard]] int settings_secrets(const struct options *o, struct peers_secrets *ret_secrets,
+                                   struct error *e);
 /* Derives the settings from O. An initialized directory already stores the node's id, cluster and members;
  * the addresses in the option join then only help to find the other members. A new directory needs either the
  * option members, which must include this node, or join.
@@ -41,6 +42,6 @@ int settings_secrets(const struct options *o, struct peers_secrets *ret_secrets,
  * Errors: Q_INVALID (a required option is missing, options contradict each other, a member or address is
  * malformed, heartbeat-interval is not well below election-timeout, the secret's file is missing, ...), Q_IO
  * (that file cannot be read), Q_DENIED (other users can read it). */
-int settings_make(const struct options *o, struct settings *ret_settings, struct error *e);
+[[nodiscard]] int settings_make(const struct options *o, struct settings *ret_settings, struct error *e);
 
 #endif

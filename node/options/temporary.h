@@ -20,7 +20,7 @@ struct temporary;
  * and sets the options O for a one-node cluster. Without it, only checks that the option dir is not a
  * temporary directory, and sets *RET_TEMPORARY to NULL. Errors: Q_INVALID if another option contradicts
  * temporary; those of the file system; Q_NOMEM. */
-int temporary_new(struct options *o, struct temporary **ret_temporary, struct error *e);
+[[nodiscard]] int temporary_new(struct options *o, struct temporary **ret_temporary, struct error *e);
 /* Removes the directory. Call it after the node has ended. T may be NULL. */
 void temporary_free(struct temporary *t);
 

@@ -78,7 +78,7 @@ struct driver_config {
  * a new term. Errors: Q_INVALID log, snapshot and database are inconsistent (the text explains how; a log
  * that lacks the snapshot's entry must be reset first), Q_CORRUPT a configuration entry cannot be read,
  * Q_NOMEM. */
-int driver_new(const struct driver_config *config, struct driver **ret_driver, struct error *e);
+[[nodiscard]] int driver_new(const struct driver_config *config, struct driver **ret_driver, struct error *e);
 void driver_free(struct driver *d); /* accepts NULL */
 
 /* Returns the work that the last event requires. Call it once after each event. */
@@ -87,41 +87,44 @@ const struct driver_ready *driver_ready(struct driver *d);
 /* Events. NOW_MS is monotonic. */
 /* MESSAGE must come from message_decode(), which checks what libraft assumes. Its entries are borrowed (their
  * `batch` fields are overwritten). The configuration of an InstallSnapshot is given. */
-int driver_receive(struct driver *d, uint64_t now_ms, struct raft_message *message, struct error *e);
+[[nodiscard]] int driver_receive(struct driver *d, uint64_t now_ms, struct raft_message *message,
+                                 struct error *e);
 /* Reports that a part of a message of any kind has arrived from member FROM. Its heartbeats or results wait
  * behind that message, so the part counts as one of them. That delays elections, but acknowledges and commits
  * nothing. ADDRESS is borrowed until the next event. */
-int driver_arriving(struct driver *d, uint64_t now_ms, uint64_t from, const char *address, struct error *e);
-int driver_timeout(struct driver *d, uint64_t now_ms, struct error *e);
+[[nodiscard]] int driver_arriving(struct driver *d, uint64_t now_ms, uint64_t from, const char *address,
+                                  struct error *e);
+[[nodiscard]] int driver_timeout(struct driver *d, uint64_t now_ms, struct error *e);
 /* When to call driver_timeout(): monotonic ms. Changes with every event. */
 uint64_t driver_deadline(const struct driver *d);
 /* Reports that the log is durable up to INDEX. Call it from the callback of log.h. */
-int driver_durable(struct driver *d, uint64_t now_ms, uint64_t index, struct error *e);
+[[nodiscard]] int driver_durable(struct driver *d, uint64_t now_ms, uint64_t index, struct error *e);
 /* As leader: sends follower ID a heartbeat now, unless it was already sent a commit index of INDEX or
  * more. */
-int driver_send_commit(struct driver *d, uint64_t now_ms, uint64_t id, uint64_t index, struct error *e);
+[[nodiscard]] int driver_send_commit(struct driver *d, uint64_t now_ms, uint64_t id, uint64_t index,
+                                     struct error *e);
 /* Appends one entry as leader (LOG_COMMANDS or LOG_BARRIER); it gets index last + 1 and the current term.
  * Q_NOT_LEADER (also while leadership is being transferred) is soft. */
-int driver_submit(struct driver *d, uint64_t now_ms, enum log_entry_type type, const void *p, uint32_t len,
-                  struct error *e);
+[[nodiscard]] int driver_submit(struct driver *d, uint64_t now_ms, enum log_entry_type type, const void *p,
+                                uint32_t len, struct error *e);
 /* Proposes a configuration. Soft: Q_NOT_LEADER; Q_BUSY (another change or a catch-up is in progress, or no
  * entry of the current term is committed yet); Q_INVALID (no voter, a sole voter that is not this leader, or
  * more than configuration_check_step() allows); Q_TOO_BIG (over CONFIGURATION_SERVERS_MAX or
  * META_CONFIGURATION_MAX). A server never campaigns if it is no voter in its newest configuration, committed
  * or not. So a leader transfers leadership before it is demoted or removed; otherwise the cluster may have to
  * wait for an election. */
-int driver_change(struct driver *d, uint64_t now_ms, const struct raft_configuration *configuration,
-                  struct error *e);
+[[nodiscard]] int driver_change(struct driver *d, uint64_t now_ms,
+                                const struct raft_configuration *configuration, struct error *e);
 /* Transfers leadership to ID (0: the most advanced voter). Soft: Q_NOT_LEADER, Q_NOT_FOUND, Q_INVALID. */
-int driver_transfer(struct driver *d, uint64_t now_ms, uint64_t id, struct error *e);
+[[nodiscard]] int driver_transfer(struct driver *d, uint64_t now_ms, uint64_t id, struct error *e);
 /* A node that does not campaign still votes, follows and acknowledges. */
 void driver_let_campaign(struct driver *d, enum driver_campaigns when);
 /* A leader becomes a follower in a new term, and the others elect a new one. Soft:
  * Q_NOT_LEADER. */
-int driver_step_down(struct driver *d, uint64_t now_ms, struct error *e);
+[[nodiscard]] int driver_step_down(struct driver *d, uint64_t now_ms, struct error *e);
 /* Starts measuring how fast a non-voter catches up. Soft: Q_NOT_LEADER, Q_BUSY, Q_NOT_FOUND, Q_INVALID (a
  * voter). */
-int driver_catch_up(struct driver *d, uint64_t now_ms, uint64_t id, struct error *e);
+[[nodiscard]] int driver_catch_up(struct driver *d, uint64_t now_ms, uint64_t id, struct error *e);
 /* RAFT_CATCH_UP_NONE, _RUNNING, _ABORTED or _FINISHED (promote it now); NONE for an unknown member.
  */
 int driver_catch_up_status(const struct driver *d, uint64_t id);
@@ -132,20 +135,22 @@ int driver_catch_up_status(const struct driver *d, uint64_t id);
  * the index is not yet known to be committed and durable (right after a start); Q_INVALID the index is 1 or
  * not above the last compaction, the term differs from the log's, or the configuration is from above the
  * index. */
-int driver_compacted(struct driver *d, uint64_t now_ms, const struct raft_snapshot_metadata *metadata,
-                     uint64_t trailing, struct error *e);
+[[nodiscard]] int driver_compacted(struct driver *d, uint64_t now_ms,
+                                   const struct raft_snapshot_metadata *metadata, uint64_t trailing,
+                                   struct error *e);
 /* Reports that a snapshot is staged whose entries were committed in term KNOWN_IN or earlier. It is installed
  * instead of the snapshot that the leader named, once that leader is certain to have its entries. METADATA is
  * copied. Does nothing if no snapshot is wanted any more. Soft: Q_INVALID the snapshot is older than the last
  * fetch requested; Q_BUSY another snapshot is being installed. */
-int driver_snapshot_staged(struct driver *d, uint64_t now_ms, const struct raft_snapshot_metadata *metadata,
-                           uint64_t known_in, struct error *e);
+[[nodiscard]] int driver_snapshot_staged(struct driver *d, uint64_t now_ms,
+                                         const struct raft_snapshot_metadata *metadata, uint64_t known_in,
+                                         struct error *e);
 /* The lowest index of a snapshot that would be installed now; 0: none. */
 uint64_t driver_snapshot_wanted(const struct driver *d);
 /* Reports that the snapshot is installed: the log is empty and its next entry follows METADATA's index.
  * METADATA (copied) is that of driver_ready.install. */
-int driver_snapshot_installed(struct driver *d, uint64_t now_ms,
-                              const struct raft_snapshot_metadata *metadata, struct error *e);
+[[nodiscard]] int driver_snapshot_installed(struct driver *d, uint64_t now_ms,
+                                            const struct raft_snapshot_metadata *metadata, struct error *e);
 
 /* State. */
 int driver_state(const struct driver *d); /* RAFT_FOLLOWER, RAFT_CANDIDATE, RAFT_LEADER */

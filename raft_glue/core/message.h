@@ -24,12 +24,13 @@ enum {
 
 /* Appends MESSAGE to B; check B for failures. The entries of an AppendEntries are those of LOG after
  * prev_log_index, or the message's own if LOG is NULL. Errors: as log_get(). */
-int message_encode(const struct raft_message *message, struct log *log, struct buf *b, struct error *e);
+[[nodiscard]] int message_encode(const struct raft_message *message, struct log *log, struct buf *b,
+                                 struct error *e);
 /* Decodes; all lengths are checked first. server_id and server_address are set to FROM and ADDRESS
  * (borrowed). Entry payloads borrow from P; the entries array and the configuration are returned: free with
  * message_close(). Errors: Q_MISMATCH, Q_CORRUPT, Q_TOO_BIG, Q_NOMEM. */
-int message_decode(const void *p, size_t n, uint64_t from, const char *address,
-                   struct raft_message *ret_message, struct error *e);
+[[nodiscard]] int message_decode(const void *p, size_t n, uint64_t from, const char *address,
+                                 struct raft_message *ret_message, struct error *e);
 /* Frees what message_decode() allocated. With GIVEN_AWAY, leaves the configuration, which has a new owner. */
 void message_close(struct raft_message *message, bool given_away);
 

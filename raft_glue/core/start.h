@@ -25,7 +25,7 @@ struct start {
 
 /* Checks that log, snapshot and database are consistent, and reads the configurations in the log. Errors: as
  * driver_new(). */
-int start_load(struct start *s, const struct start_state *state, struct error *e);
+[[nodiscard]] int start_load(struct start *s, const struct start_state *state, struct error *e);
 /* ENTRIES_FREED is true if libraft has failed on the event: it frees the entries in that case. */
 void start_close(struct start *s, bool entries_freed);
 

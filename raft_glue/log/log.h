@@ -94,8 +94,8 @@ bool log_linked(const struct log *l, uint64_t first, uint64_t last);
  * (both slots of the durable mark are damaged, all segments are missing, or a damaged log does not match the
  * snapshot: it is unknown which entries were durable), Q_MISMATCH (another cluster's files, unknown version),
  * Q_INVALID, Q_TOO_BIG (configuration), Q_IO, Q_NO_SPACE, Q_NOMEM. */
-int log_open(const struct log_config *config, struct log **ret_log, struct log_report *ret_report,
-             struct error *e);
+[[nodiscard]] int log_open(const struct log_config *config, struct log **ret_log,
+                           struct log_report *ret_report, struct error *e);
 /* Does not wait for writes, so entries that are not durable may be lost. No callback is called afterwards.
  * The memory is freed when the I/O in progress has ended, or at once if the env has ended (its blocking calls
  * return Q_CLOSED). Accepts NULL. */
@@ -112,7 +112,7 @@ uint64_t log_term(const struct log *l, uint64_t index);
 enum log_entry_type log_type(const struct log *l, uint64_t index);
 /* Reads an entry from first to last: from memory, or blocking from its segment, then verified again.
  * Errors: Q_NOT_FOUND, Q_CORRUPT (names file, offset and index; or a hole), Q_IO. */
-int log_get(struct log *l, uint64_t index, struct log_entry *ret_entry, struct error *e);
+[[nodiscard]] int log_get(struct log *l, uint64_t index, struct log_entry *ret_entry, struct error *e);
 /* The bytes of payload of the entries from INDEX to the last. */
 uint64_t log_bytes_from(const struct log *l, uint64_t index);
 
@@ -123,8 +123,8 @@ uint64_t log_index_within(const struct log *l, uint64_t bytes);
 /* Appends an entry with the index last + 1 in memory; log_flush() writes it. The bytes are copied. LEN may
  * exceed log_entry_max(), because the leader's limit may be higher. Errors: Q_TOO_BIG LEN is near 1 GiB or
  * above; Q_NOMEM. */
-int log_append(struct log *l, uint64_t term, enum log_entry_type type, const void *p, uint32_t len,
-               struct error *e);
+[[nodiscard]] int log_append(struct log *l, uint64_t term, enum log_entry_type type, const void *p,
+                             uint32_t len, struct error *e);
 /* Drops the entries from INDEX to the last; they may be in flight. INDEX is above first - 1. */
 void log_truncate(struct log *l, uint64_t index);
 /* Starts to write the waiting entries. If LOG_WRITES_MAX writes are in flight, the next completion does that.
@@ -139,7 +139,7 @@ void log_trim(struct log *l, uint64_t first);
 /* Drops all entries. The next entry has index NEXT, and follows one of BEFORE_TERM. Blocking, and durable on
  * return. This is for the install of a snapshot, whose metadata must be durable first: otherwise the entries
  * below NEXT are missing after a crash. An error is final. */
-int log_reset(struct log *l, uint64_t next, uint64_t before_term, struct error *e);
+[[nodiscard]] int log_reset(struct log *l, uint64_t next, uint64_t before_term, struct error *e);
 
 /* True if the disk had no space for the next segment. Entries that need it stay in memory until log_retry()
  * succeeds or a segment is trimmed, so the owner must limit its appends. */
@@ -154,7 +154,7 @@ void log_renew_segments(struct log *l);
 /* True if no I/O is in progress, and all entries are durable. */
 bool log_idle(const struct log *l);
 /* Blocking: writes the end of the log into both slots of the durable mark. The log must be idle. */
-int log_seal(struct log *l, struct error *e);
+[[nodiscard]] int log_seal(struct log *l, struct error *e);
 
 struct log_stats {
     uint64_t writes, written_bytes, cached_bytes;

@@ -150,7 +150,8 @@ struct format_mark {
 /* Fills BLOCK, ENV_BLOCK bytes. */
 void format_segment_put(const struct format_segment *s, uint8_t *block);
 /* Errors: Q_CORRUPT; Q_MISMATCH unknown version. */
-int format_segment_get(const uint8_t *block, struct format_segment *ret_segment, struct error *e);
+[[nodiscard]] int format_segment_get(const uint8_t *block, struct format_segment *ret_segment,
+                                     struct error *e);
 
 /* Fills FORMAT_GROUP_BYTES and returns the chain after the header. */
 uint64_t format_group_put(const struct format_group *g, uint64_t salt, uint8_t *p);

@@ -51,6 +51,6 @@ struct log_scan {
 /* Blocking. Fills the table, last_number and last_index of the segments, and the results. If there is no
  * damage and R is not frozen, all entries that were read are durable on return. Errors: Q_IO, Q_NO_SPACE,
  * Q_NOMEM. */
-int log_scan(struct log_scan *r, struct error *e);
+[[nodiscard]] int log_scan(struct log_scan *r, struct error *e);
 
 #endif

@@ -33,9 +33,9 @@ void log_table_close(struct log_table *t);
 void log_table_restart(struct log_table *t, uint64_t first, uint64_t before_term);
 
 /* Appends ENTRY, whose index is last + 1. The payload is copied. Errors: Q_NOMEM. */
-int log_table_push(struct log_table *t, const struct log_entry *entry, struct error *e);
+[[nodiscard]] int log_table_push(struct log_table *t, const struct log_entry *entry, struct error *e);
 /* Appends a slot for an entry that the disk has lost; TERM 0: its term is lost, too. Errors: Q_NOMEM. */
-int log_table_push_lost(struct log_table *t, uint64_t term, struct error *e);
+[[nodiscard]] int log_table_push_lost(struct log_table *t, uint64_t term, struct error *e);
 /* Marks the entry at INDEX as lost. Its payload must not be cached. */
 void log_table_lose(struct log_table *t, uint64_t index);
 /* Drops the entries from INDEX on; INDEX is at least first. */

@@ -126,20 +126,20 @@ struct meta;
 /* Blocking. Opens the file and reads the state. A damaged or outdated slot is repaired from the other.
  * Errors: Q_NOT_FOUND there is no file; Q_CORRUPT both slots are damaged (the node must not vote any more: it
  * has to be replaced as a new member); Q_MISMATCH unknown format; Q_IO. */
-int meta_open(struct env *env, const char *dir, struct meta **ret_meta, struct error *e);
+[[nodiscard]] int meta_open(struct env *env, const char *dir, struct meta **ret_meta, struct error *e);
 /* Reads the state like meta_open(), but does not change the file. */
-int meta_read(struct env *env, const char *dir, struct meta_state *ret_state, struct error *e);
+[[nodiscard]] int meta_read(struct env *env, const char *dir, struct meta_state *ret_state, struct error *e);
 /* Blocking. Makes the file, both slots and its directory entry durable. Errors: Q_CONFLICT it exists; Q_IO,
  * Q_NO_SPACE. */
-int meta_create(struct env *env, const char *dir, const struct meta_state *state, struct meta **ret_meta,
-                struct error *e);
+[[nodiscard]] int meta_create(struct env *env, const char *dir, const struct meta_state *state,
+                              struct meta **ret_meta, struct error *e);
 void meta_close(struct meta *m); /* accepts NULL */
 
 /* The current state; change it through meta_save() only. */
 const struct meta_state *meta_state(const struct meta *m);
 /* Makes STATE durable, together with the observed state of the peers; on return it is the current state. An
  * error of this or any other save is final: the caller stops the process. */
-int meta_save(struct meta *m, const struct meta_state *state, struct error *e);
+[[nodiscard]] int meta_save(struct meta *m, const struct meta_state *state, struct error *e);
 
 /* This node records the start count, term and durable entries of the other members. A member compares that
  * record with its disk, to detect an old copy. */
@@ -150,11 +150,11 @@ const struct meta_peer *meta_find_peer(const struct meta *m, uint64_t id);
  * incarnation are ignored. */
 void meta_observe(struct meta *m, const struct meta_peer *seen);
 /* Saves the observations since the last save, if there are any. */
-int meta_save_observed(struct meta *m, struct error *e);
+[[nodiscard]] int meta_save_observed(struct meta *m, struct error *e);
 /* Records durably that member ID has the directory INCARNATION. Errors: Q_CONFLICT it has another one;
  * Q_TOO_BIG the table of peers is full; those of a save. */
-int meta_admit(struct meta *m, uint64_t id, uint64_t incarnation, struct error *e);
+[[nodiscard]] int meta_admit(struct meta *m, uint64_t id, uint64_t incarnation, struct error *e);
 /* Drops the record of ID, durably. */
-int meta_forget(struct meta *m, uint64_t id, struct error *e);
+[[nodiscard]] int meta_forget(struct meta *m, uint64_t id, struct error *e);
 
 #endif

@@ -156,7 +156,7 @@ static int segment_pool_prepare(struct segment_pool *p, uint64_t spare, bool zer
         return 0;
     }
     if (zero) {
-        env_unlink(p->env, from, NULL); /* the next attempt makes another */
+        (void)env_unlink(p->env, from, NULL); /* the next attempt makes another */
     }
     segment_free(p->env, s);
     return rv;

@@ -105,16 +105,17 @@ void segment_pool_close(struct segment_pool *p);
  * opened as `damaged`. DAMAGE is called for each of these, and for each gap in the sequence. Unless there is
  * damage or READ_ONLY is set, surplus spares and spares of a wrong size are unlinked. Errors: Q_MISMATCH
  * another cluster's segment, or an unknown version; Q_IO, Q_NOMEM. */
-int segment_pool_load(struct segment_pool *p, bool read_only, struct list *in_use,
-                      void (*damage)(void *ctx, const struct error *what), void *ctx, struct error *e);
+[[nodiscard]] int segment_pool_load(struct segment_pool *p, bool read_only, struct list *in_use,
+                                    void (*damage)(void *ctx, const struct error *what), void *ctx,
+                                    struct error *e);
 /* Blocking: moves the segments after END, where the log ends, from IN_USE to the ready list. From the first
  * one of a wrong size on, they become spares instead. */
-int segment_pool_keep_ready(struct segment_pool *p, struct list *in_use, const struct segment *end,
-                            struct error *e);
+[[nodiscard]] int segment_pool_keep_ready(struct segment_pool *p, struct list *in_use,
+                                          const struct segment *end, struct error *e);
 /* Blocking: creates the segment in which the log restarts. The caller sets the last four fields of HEAD, and
  * this sets the others. All ready segments have lower sequence numbers, and become old. */
-int segment_pool_begin(struct segment_pool *p, struct format_segment *head, struct segment **ret_segment,
-                       struct error *e);
+[[nodiscard]] int segment_pool_begin(struct segment_pool *p, struct format_segment *head,
+                                     struct segment **ret_segment, struct error *e);
 
 /* Gives the next segment to the log. Returns NULL if none is ready; ENDED is then called when one is. If the
  * segment is smaller than BYTES, one of the following segments has that size. */

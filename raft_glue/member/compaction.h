@@ -31,21 +31,22 @@ void compaction_close(struct compaction *c);
 
 /* Plans a compaction at the committed INDEX that keeps the entries from KEEP_FROM on. Changes nothing.
  * Errors: as snapshot_meta_set(). */
-int compaction_plan(const struct compaction *c, uint64_t index, uint64_t keep_from,
-                    struct compaction_plan *ret_plan, struct error *e);
+[[nodiscard]] int compaction_plan(const struct compaction *c, uint64_t index, uint64_t keep_from,
+                                  struct compaction_plan *ret_plan, struct error *e);
 /* Blocking. Meta must not have changed since the plan. Errors: those of meta_save(). */
-int compaction_commit(struct compaction *c, const struct compaction_plan *plan, struct error *e);
+[[nodiscard]] int compaction_commit(struct compaction *c, const struct compaction_plan *plan,
+                                    struct error *e);
 
 /* Snapshots for other nodes. TERM is the current one. Each configuration is borrowed until the next call. */
 
 /* As consensus_compaction(). */
-int compaction_last(struct compaction *c, uint64_t term, struct consensus_snapshot *ret_snapshot,
-                    struct error *e);
+[[nodiscard]] int compaction_last(struct compaction *c, uint64_t term,
+                                  struct consensus_snapshot *ret_snapshot, struct error *e);
 /* As consensus_snapshot_at(), for a committed INDEX. */
-int compaction_at(struct compaction *c, uint64_t index, uint64_t term,
-                  struct consensus_snapshot *ret_snapshot, struct error *e);
+[[nodiscard]] int compaction_at(struct compaction *c, uint64_t index, uint64_t term,
+                                struct consensus_snapshot *ret_snapshot, struct error *e);
 /* As consensus_compaction_alone(). */
-int compaction_alone(struct compaction *c, uint64_t index, uint64_t term,
-                     struct consensus_snapshot *ret_snapshot, struct error *e);
+[[nodiscard]] int compaction_alone(struct compaction *c, uint64_t index, uint64_t term,
+                                   struct consensus_snapshot *ret_snapshot, struct error *e);
 
 #endif

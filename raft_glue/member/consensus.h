@@ -47,38 +47,41 @@ struct driver;
  * (entry 1, term 1, the same bytes on every member). Finishes an install or a rebuild that a crash has
  * interrupted. Blocking. Errors: Q_MISMATCH (the directory is another node's or another cluster's),
  * Q_CONFLICT (retired), Q_CORRUPT, Q_IO, Q_NO_SPACE, Q_NOMEM, Q_INVALID. */
-int consensus_open(const struct consensus_config *config, struct consensus **ret_consensus,
-                   struct log_report *ret_report, struct error *e);
+[[nodiscard]] int consensus_open(const struct consensus_config *config, struct consensus **ret_consensus,
+                                 struct log_report *ret_report, struct error *e);
 /* True if the log that was opened is damaged (log.h). The member sends its entries to other members, but
  * neither votes nor campaigns, because it may have lost entries that it acknowledged. Call, in this order:
  * consensus_recover(); until consensus_repaired(), consensus_add_missing() with the entries that
  * consensus_wanted() names; consensus_finish_repair(); consensus_start(). */
 bool consensus_recovering(const struct consensus *c);
 /* Blocking: begins a new log beside the damaged one. Errors: as log_repair_new(). */
-int consensus_recover(struct consensus *c, struct error *e);
+[[nodiscard]] int consensus_recover(struct consensus *c, struct error *e);
 /* As log_repair_want(), log_repair_add() and log_repair_done(). */
 const struct log_want *consensus_wanted(const struct consensus *c);
-int consensus_add_missing(struct consensus *c, enum log_proof proof, uint64_t before_term,
-                          const struct log_entry *entries, uint32_t n, uint32_t *ret_taken, struct error *e);
+[[nodiscard]] int consensus_add_missing(struct consensus *c, enum log_proof proof, uint64_t before_term,
+                                        const struct log_entry *entries, uint32_t n, uint32_t *ret_taken,
+                                        struct error *e);
 /* Describes the last compaction, for a member that has lost the entries that it replaced. The result is
  * borrowed until the next call. Also works while recovering. Errors: Q_NOT_FOUND there is none. */
-int consensus_compaction(struct consensus *c, struct consensus_snapshot *ret_snapshot, struct error *e);
+[[nodiscard]] int consensus_compaction(struct consensus *c, struct consensus_snapshot *ret_snapshot,
+                                       struct error *e);
 /* For a sole member that is recovering: describes a compaction at INDEX, which its database has applied.
  * Errors: Q_NOT_FOUND the log has no intact entry INDEX; Q_CONFLICT the last known configuration has other
  * members; as consensus_snapshot_at(). */
-int consensus_compaction_alone(struct consensus *c, uint64_t index, struct consensus_snapshot *ret_snapshot,
-                               struct error *e);
+[[nodiscard]] int consensus_compaction_alone(struct consensus *c, uint64_t index,
+                                             struct consensus_snapshot *ret_snapshot, struct error *e);
 /* Restarts the log after SNAPSHOT, which is another member's consensus_compaction(). Use it if all other
  * members have compacted the missing entries, but this database has durably applied them, at least up to
  * SNAPSHOT. Call consensus_recover() again afterwards. Blocking. Errors (nothing done): Q_INVALID SNAPSHOT is
  * after the end of the log, or not after the last compaction; Q_CORRUPT, Q_TOO_BIG (the configuration); and
  * Q_IO, Q_NO_SPACE. */
-int consensus_skip(struct consensus *c, const struct consensus_snapshot *snapshot, struct error *e);
+[[nodiscard]] int consensus_skip(struct consensus *c, const struct consensus_snapshot *snapshot,
+                                 struct error *e);
 bool consensus_repaired(const struct consensus *c);
 /* Blocking: replaces the damaged log with the repaired one, and opens it; it may be damaged too. Requires
  * consensus_repaired(). RET_GIVEN is the number of entries that came from other members. */
-int consensus_finish_repair(struct consensus *c, struct log_report *ret_report, uint64_t *ret_given,
-                            struct error *e);
+[[nodiscard]] int consensus_finish_repair(struct consensus *c, struct log_report *ret_report,
+                                          uint64_t *ret_given, struct error *e);
 /* How many entries of the log are lost. */
 uint64_t consensus_lost(const struct consensus *c);
 /* Term of an entry from first - 1 to last; 0 when unknown. */
@@ -90,7 +93,8 @@ bool consensus_linked(const struct consensus *c, uint64_t first, uint64_t last);
  * Errors: Q_CORRUPT (the database is behind the beginning of the log, or ahead of its end). A node that was
  * removed starts, too, but takes part in nothing. A sole voter first waits until another node confirms that
  * its disk is not an old copy (consensus_check_own_disk()), or for an election timeout. */
-int consensus_start(struct consensus *c, uint64_t applied, uint64_t applied_term, struct error *e);
+[[nodiscard]] int consensus_start(struct consensus *c, uint64_t applied, uint64_t applied_term,
+                                  struct error *e);
 /* If only consensus_applicable() has changed, ADVANCED is called instead of changed(), under the same rules.
  * With NULL, the default, changed() is called. */
 void consensus_watch_applicable(struct consensus *c, void (*advanced)(void *ctx), void *ctx);
@@ -105,15 +109,16 @@ bool consensus_superseded(const struct consensus *c);
 
 /* Handles the BYTES that member FROM passed to its send(). Errors: Q_CORRUPT, Q_MISMATCH (the message is
  * invalid; nothing changed). */
-int consensus_receive(struct consensus *c, uint64_t from, const uint8_t *bytes, size_t n, struct error *e);
+[[nodiscard]] int consensus_receive(struct consensus *c, uint64_t from, const uint8_t *bytes, size_t n,
+                                    struct error *e);
 
 /* Appends an entry as leader: it gets index consensus_last() + 1 and the current term. Q_NOT_LEADER: nothing
  * was done. */
-int consensus_submit(struct consensus *c, enum log_entry_type type, const void *p, uint32_t len,
-                     struct error *e);
+[[nodiscard]] int consensus_submit(struct consensus *c, enum log_entry_type type, const void *p, uint32_t len,
+                                   struct error *e);
 /* Transfers leadership to member TO (0: the most advanced). Errors: Q_NOT_LEADER; Q_NOT_FOUND no such member,
  * or no other voter; Q_INVALID it has no vote, or leads already; Q_BUSY a transfer is under way. */
-int consensus_transfer(struct consensus *c, uint64_t to, struct error *e);
+[[nodiscard]] int consensus_transfer(struct consensus *c, uint64_t to, struct error *e);
 
 enum consensus_role { CONSENSUS_FOLLOWER, CONSENSUS_CANDIDATE, CONSENSUS_LEADER };
 enum consensus_role consensus_role(const struct consensus *c);
@@ -140,7 +145,8 @@ const struct meta_state *consensus_meta(const struct consensus *c);
 
 /* An entry that the log holds. The bytes are borrowed until the next call. Errors: Q_NOT_FOUND, Q_CORRUPT,
  * Q_IO. */
-int consensus_entry(struct consensus *c, uint64_t index, struct log_entry *ret_entry, struct error *e);
+[[nodiscard]] int consensus_entry(struct consensus *c, uint64_t index, struct log_entry *ret_entry,
+                                  struct error *e);
 /* The size of the segments in use, all of which a start reads. */
 uint64_t consensus_log_bytes(const struct consensus *c);
 /* Compacts the log: the database is durable at INDEX, which must be applicable. The log keeps its entries
@@ -148,7 +154,7 @@ uint64_t consensus_log_bytes(const struct consensus *c);
  * INDEX is above the last compacted index. Q_BUSY, and nothing is done: INDEX is 1 or not yet known to be
  * committed (right after a start), a snapshot is being installed, or the node is stopping.
  */
-int consensus_compact(struct consensus *c, uint64_t index, uint64_t keep_from, struct error *e);
+[[nodiscard]] int consensus_compact(struct consensus *c, uint64_t index, uint64_t keep_from, struct error *e);
 /* The lowest index from which the log can keep its entries in at most BYTES of segments. The newest segment
  * always stays. */
 uint64_t consensus_index_within(const struct consensus *c, uint64_t bytes);
@@ -172,8 +178,8 @@ uint64_t consensus_index_within(const struct consensus *c, uint64_t bytes);
 /* Describes a snapshot of the database at INDEX, which is applied. The configuration is borrowed until the
  * next call. Errors: Q_BUSY INDEX is not known to be committed yet; Q_NOT_FOUND the log does not go back to
  * INDEX; Q_TOO_BIG, Q_NOMEM, Q_CORRUPT, Q_IO. */
-int consensus_snapshot_at(struct consensus *c, uint64_t index, struct consensus_snapshot *ret_snapshot,
-                          struct error *e);
+[[nodiscard]] int consensus_snapshot_at(struct consensus *c, uint64_t index,
+                                        struct consensus_snapshot *ret_snapshot, struct error *e);
 /* The lowest index of a snapshot that consensus_staged() accepts now; 0: none is wanted. */
 uint64_t consensus_snapshot_wanted(const struct consensus *c);
 /* Reports that SNAPSHOT is staged: complete, verified and durable. INSTALL follows, at once or when a leader
@@ -181,16 +187,18 @@ uint64_t consensus_snapshot_wanted(const struct consensus *c);
  * (consensus_snapshot_wanted() returns 0). A snapshot that is staged later replaces this one. A recovering
  * member also accepts a snapshot if it covers the lost entries. Errors (nothing done): Q_INVALID it is too
  * old, Q_BUSY another one is being installed, Q_CORRUPT its configuration is invalid, Q_TOO_BIG. */
-int consensus_staged(struct consensus *c, const struct consensus_snapshot *snapshot, struct error *e);
+[[nodiscard]] int consensus_staged(struct consensus *c, const struct consensus_snapshot *snapshot,
+                                   struct error *e);
 /* Blocking: reports that the snapshot of INSTALL or consensus_rebuild() has durably replaced the database.
  * Lifts the fence. After INSTALL the log restarts after the snapshot. If the member was recovering, call
  * consensus_start() now; if it is still recovering, because its log continues after the snapshot, call
  * consensus_recover() again. An error is final. */
-int consensus_installed(struct consensus *c, struct error *e);
+[[nodiscard]] int consensus_installed(struct consensus *c, struct error *e);
 /* Blocking: records durably that the staged SNAPSHOT will replace the database. Errors (nothing done): Q_BUSY
  * the log is not durable up to it, or a snapshot is already being installed; Q_CONFLICT the log does not
  * continue it (it is too old, or of another history). */
-int consensus_rebuild(struct consensus *c, const struct consensus_snapshot *snapshot, struct error *e);
+[[nodiscard]] int consensus_rebuild(struct consensus *c, const struct consensus_snapshot *snapshot,
+                                    struct error *e);
 /* True between the commit point and consensus_installed(). */
 bool consensus_installing(const struct consensus *c);
 
@@ -207,10 +215,11 @@ bool consensus_settled(const struct consensus *c);
 /* On the leader: begins the change. It is done when consensus_settled() is true again and consensus_members()
  * shows it. Errors (nothing done): Q_NOT_LEADER; Q_BUSY (not settled); Q_NOT_FOUND; Q_CONFLICT (nothing would
  * change); Q_INVALID (it would leave no voter, or a sole one that is not this leader); Q_TOO_BIG; Q_NOMEM. */
-int consensus_change(struct consensus *c, enum consensus_change what, uint64_t id, struct error *e);
+[[nodiscard]] int consensus_change(struct consensus *c, enum consensus_change what, uint64_t id,
+                                   struct error *e);
 /* Leader: measures how fast a member that does not vote catches up. Errors (nothing done): Q_NOT_LEADER,
  * Q_BUSY, Q_NOT_FOUND, Q_INVALID (a voter). */
-int consensus_catch_up(struct consensus *c, uint64_t id, struct error *e);
+[[nodiscard]] int consensus_catch_up(struct consensus *c, uint64_t id, struct error *e);
 enum consensus_catch_up {
     CONSENSUS_CATCH_UP_NONE,
     CONSENSUS_CATCH_UP_RUNNING,
@@ -234,7 +243,7 @@ void consensus_renew_segments(struct consensus *c);
 enum log_wipe consensus_wipe(struct consensus *c, uint64_t index);
 
 /* Records durably that member ID exists as INCARNATION. Q_CONFLICT: it had another incarnation before. */
-int consensus_admit(struct consensus *c, uint64_t id, uint64_t incarnation, struct error *e);
+[[nodiscard]] int consensus_admit(struct consensus *c, uint64_t id, uint64_t incarnation, struct error *e);
 
 /* Durably drops the record of member ID, which was removed for good. That frees a slot for another member. */
 void consensus_forget_member(struct consensus *c, uint64_t id);
@@ -247,8 +256,8 @@ void consensus_describe(struct consensus *c, uint64_t id, struct meta_peer *ret_
  * record, or has diverged from it, so it is an old copy. That is then saved (the directory is never opened
  * again), and FATAL has been called. The same holds for META_SECOND_PROCESS, but a node that knows a leader
  * only refuses FROM. */
-int consensus_check_own_disk(struct consensus *c, uint64_t from, const struct meta_peer *seen,
-                             struct error *e);
+[[nodiscard]] int consensus_check_own_disk(struct consensus *c, uint64_t from, const struct meta_peer *seen,
+                                           struct error *e);
 /* Records LIFE, the state that member LIFE->id reports of itself. That member must have been admitted, and
  * have had the chance to check its disk against this node's record. */
 void consensus_record_peer(struct consensus *c, const struct meta_peer *life);

@@ -24,12 +24,13 @@ struct log_recovery {
 };
 
 /* As consensus_recover(). */
-int log_recovery_begin(struct log_recovery *r, struct error *e);
+[[nodiscard]] int log_recovery_begin(struct log_recovery *r, struct error *e);
 /* As consensus_skip(). */
-int log_recovery_skip(struct log_recovery *r, const struct consensus_snapshot *snapshot, struct error *e);
+[[nodiscard]] int log_recovery_skip(struct log_recovery *r, const struct consensus_snapshot *snapshot,
+                                    struct error *e);
 /* As consensus_finish_repair(). */
-int log_recovery_adopt(struct log_recovery *r, struct log_report *ret_report, uint64_t *ret_given,
-                       struct error *e);
+[[nodiscard]] int log_recovery_adopt(struct log_recovery *r, struct log_report *ret_report,
+                                     uint64_t *ret_given, struct error *e);
 /* Stops the repair, if there is one. */
 void log_recovery_end(struct log_recovery *r);
 /* The lowest index of a snapshot after which the log is intact, and can be shown to continue it. 0: nothing

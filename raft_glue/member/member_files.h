@@ -20,21 +20,23 @@ struct member_files {
 
 /* Blocking: completes an interrupted swap of logs (log_swap.h), and opens the log. The caller closes an
  * earlier one. Errors (LOG stays as it is): those of log_open(). */
-int member_files_open_log(struct member_files *f, struct log_report *ret_report, struct error *e);
+[[nodiscard]] int member_files_open_log(struct member_files *f, struct log_report *ret_report,
+                                        struct error *e);
 void member_files_close(struct member_files *f); /* accepts half-opened files */
 /* Returns CONFIG, completed with the current values in meta. */
 struct log_config member_files_log_config(const struct member_files *f);
 
 /* Writes entry 1 with MEMBERS into the empty log of a founder; leaves any other log unchanged. Errors:
  * Q_CORRUPT the log had entries once; Q_NOT_FOUND MEMBERS are needed, and COUNT is 0; Q_INVALID, Q_NOMEM. */
-int member_files_begin_log(struct member_files *f, const struct consensus_server *members, unsigned count,
-                           struct error *e);
+[[nodiscard]] int member_files_begin_log(struct member_files *f, const struct consensus_server *members,
+                                         unsigned count, struct error *e);
 /* The index of the first configuration. */
 uint64_t member_files_first_index(const struct member_files *f);
 /* True if this node is a founder that has not voted, and its log has only the first configuration. */
 bool member_files_are_new(const struct member_files *f);
 /* Q_CORRUPT: the log does not continue a database whose last entry is INDEX of TERM. */
-int member_files_check_database(const struct member_files *f, uint64_t index, uint64_t term, struct error *e);
+[[nodiscard]] int member_files_check_database(const struct member_files *f, uint64_t index, uint64_t term,
+                                              struct error *e);
 /* True between the commit point of an install and its end. */
 bool member_files_installing(const struct member_files *f);
 /* As consensus_check_state(), after member_files_check_database() has passed. */

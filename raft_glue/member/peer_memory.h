@@ -33,7 +33,7 @@ void peer_memory_note_index(struct member_files *f, uint64_t id, uint64_t index)
 struct meta_peer peer_memory_describe(const struct member_files *f, uint64_t term, uint64_t index);
 /* Checks this directory, which is in TERM, against SEEN, member FROM's record of it. Errors: Q_CONFLICT the
  * disk is a copy; those of meta_save(). */
-int peer_memory_check(struct peer_memory *m, struct member_files *f, uint64_t term, uint64_t from,
-                      const struct meta_peer *seen, struct error *e);
+[[nodiscard]] int peer_memory_check(struct peer_memory *m, struct member_files *f, uint64_t term,
+                                    uint64_t from, const struct meta_peer *seen, struct error *e);
 
 #endif

@@ -31,28 +31,29 @@ struct snapshot_install {
 };
 
 /* METADATA is that of driver_ready.install. */
-int snapshot_install_begin(struct snapshot_install *i, const struct raft_snapshot_metadata *metadata,
-                           struct error *e);
+[[nodiscard]] int snapshot_install_begin(struct snapshot_install *i,
+                                         const struct raft_snapshot_metadata *metadata, struct error *e);
 /* KNOWN_IN is the term from snapshot_meta_decode(). Does nothing if the log has lost no entry. Soft:
  * Q_INVALID the snapshot does not cover the lost entries. */
-int snapshot_install_begin_damaged(struct snapshot_install *i, const struct raft_snapshot_metadata *metadata,
-                                   uint64_t known_in, struct error *e);
+[[nodiscard]] int snapshot_install_begin_damaged(struct snapshot_install *i,
+                                                 const struct raft_snapshot_metadata *metadata,
+                                                 uint64_t known_in, struct error *e);
 /* Soft: Q_CONFLICT the log does not continue SNAPSHOT. */
-int snapshot_install_check_beside(const struct snapshot_install *i, const struct consensus_snapshot *snapshot,
-                                  struct error *e);
+[[nodiscard]] int snapshot_install_check_beside(const struct snapshot_install *i,
+                                                const struct consensus_snapshot *snapshot, struct error *e);
 /* Does not set DUE: the caller does step 2 itself. */
-int snapshot_install_begin_beside(struct snapshot_install *i, const struct consensus_snapshot *snapshot,
-                                  struct error *e);
+[[nodiscard]] int snapshot_install_begin_beside(struct snapshot_install *i,
+                                                const struct consensus_snapshot *snapshot, struct error *e);
 
 /* Steps 3 and 4, for a log that a driver uses. */
-int snapshot_install_end(struct snapshot_install *i, struct error *e);
+[[nodiscard]] int snapshot_install_end(struct snapshot_install *i, struct error *e);
 /* The same without a driver. A damaged log that stays may still have to be repaired. */
-int snapshot_install_end_damaged(struct snapshot_install *i, struct error *e);
+[[nodiscard]] int snapshot_install_end_damaged(struct snapshot_install *i, struct error *e);
 /* Only step 4: the log stays unchanged. */
-int snapshot_install_end_beside(struct snapshot_install *i, struct error *e);
+[[nodiscard]] int snapshot_install_end_beside(struct snapshot_install *i, struct error *e);
 
 /* Before the log is opened: completes an interrupted install, if there is one, with CONFIG's swap(). */
-int snapshot_install_resume(struct snapshot_install *i, const struct consensus_config *config,
-                            struct error *e);
+[[nodiscard]] int snapshot_install_resume(struct snapshot_install *i, const struct consensus_config *config,
+                                          struct error *e);
 
 #endif

@@ -8,10 +8,10 @@
 
 /* Returns a copy of MEMBERS with the change; close it. Errors: Q_NOT_FOUND; Q_CONFLICT nothing would change;
  * Q_INVALID, Q_NOMEM. */
-int voters_change(const struct raft_configuration *members, enum consensus_change what, uint64_t id,
-                  struct raft_configuration *ret_next, struct error *e);
+[[nodiscard]] int voters_change(const struct raft_configuration *members, enum consensus_change what,
+                                uint64_t id, struct raft_configuration *ret_next, struct error *e);
 /* Checks that member ID can take over from LEADER. Errors: Q_NOT_FOUND, Q_INVALID. */
-int voters_check_successor(const struct raft_configuration *members, uint64_t leader, uint64_t id,
-                           struct error *e);
+[[nodiscard]] int voters_check_successor(const struct raft_configuration *members, uint64_t leader,
+                                         uint64_t id, struct error *e);
 
 #endif

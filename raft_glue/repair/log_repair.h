@@ -29,10 +29,10 @@ struct log_repair;
  * only FAILED is called, once: the process must stop. CHANGED is called with CONFIG's CTX when
  * log_repair_want() or log_repair_done() may have changed, never inside a function of this header. Errors:
  * those of log_open(). */
-int log_repair_new(const struct log_config *config, struct log *old, void (*changed)(void *ctx),
-                   struct log_repair **ret_repair, struct error *e);
+[[nodiscard]] int log_repair_new(const struct log_config *config, struct log *old, void (*changed)(void *ctx),
+                                 struct log_repair **ret_repair, struct error *e);
 /* Blocking: starts over at the new beginning of the damaged log, after log_skip(). */
-int log_repair_restart(struct log_repair *m, struct error *e);
+[[nodiscard]] int log_repair_restart(struct log_repair *m, struct error *e);
 /* Stops the repair, and leaves DIR/log.new unchanged. Accepts NULL. */
 void log_repair_free(struct log_repair *m);
 
@@ -52,8 +52,9 @@ enum log_proof {
  * source's entry before them; 0: unknown. RET_TAKEN is the number that were added. It is 0 if the term before
  * them differs, and the wanted range has grown downwards. Errors (nothing is added): Q_CORRUPT they
  * contradict each other or the wanted range. Q_NOMEM: the process must stop. */
-int log_repair_add(struct log_repair *m, enum log_proof proof, uint64_t before_term,
-                   const struct log_entry *entries, uint32_t n, uint32_t *ret_taken, struct error *e);
+[[nodiscard]] int log_repair_add(struct log_repair *m, enum log_proof proof, uint64_t before_term,
+                                 const struct log_entry *entries, uint32_t n, uint32_t *ret_taken,
+                                 struct error *e);
 
 /* True if the new log is complete and durable. */
 bool log_repair_done(const struct log_repair *m);

@@ -24,17 +24,17 @@
 
 /* Call it before a log in DIR is opened. Finishes an interrupted swap, or empties an unfinished log. Errors:
  * Q_CORRUPT there is no log, but the remains of one; Q_IO, Q_NOMEM. */
-int log_swap_recover(struct env *env, const char *dir, struct error *e);
+[[nodiscard]] int log_swap_recover(struct env *env, const char *dir, struct error *e);
 /* Sets *RET_UNDER_WAY if a swap was interrupted, so that the log is in LOG_SWAP_REPAIRED. Changes nothing. */
-int log_swap_under_way(struct env *env, const char *dir, bool *ret_under_way, struct error *e);
+[[nodiscard]] int log_swap_under_way(struct env *env, const char *dir, bool *ret_under_way, struct error *e);
 /* Creates an empty directory for the new log. */
-int log_swap_prepare(struct env *env, const char *dir, struct error *e);
+[[nodiscard]] int log_swap_prepare(struct env *env, const char *dir, struct error *e);
 /* Renames the new log to `log`, and the old one to `log.damaged`. The new log must be closed, complete and
  * durable. */
-int log_swap_finish(struct env *env, const char *dir, struct error *e);
+[[nodiscard]] int log_swap_finish(struct env *env, const char *dir, struct error *e);
 /* Empties `log`, durably. */
-int log_swap_clear(struct env *env, const char *dir, struct error *e);
+[[nodiscard]] int log_swap_clear(struct env *env, const char *dir, struct error *e);
 /* Empties `log.damaged`. Call it when an undamaged log has been opened. */
-int log_swap_forget(struct env *env, const char *dir, struct error *e);
+[[nodiscard]] int log_swap_forget(struct env *env, const char *dir, struct error *e);
 
 #endif

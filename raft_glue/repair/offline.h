@@ -27,16 +27,17 @@ struct offline {
 
 /* KNOWN_INDEX and KNOWN_TERM are the entry that the database applied last; 0, 0: none. Errors: Q_NOT_FOUND
  * DIR is not a node's directory; Q_CORRUPT, Q_MISMATCH, Q_IO, Q_NOMEM. */
-int offline_open(struct env *env, const char *dir, uint64_t known_index, uint64_t known_term,
-                 struct offline **ret_offline, struct error *e);
+[[nodiscard]] int offline_open(struct env *env, const char *dir, uint64_t known_index, uint64_t known_term,
+                               struct offline **ret_offline, struct error *e);
 void offline_close(struct offline *o); /* accepts NULL */
 
 /* Finds damage in the log, and changes nothing. Calls DAMAGE for each damaged place, then HOLE for the
  * entries that are lost. It takes the lock itself. DIR is the node's directory. Errors: as log_open(), where
  * Q_CORRUPT means damage of unknown extent; Q_NOT_FOUND the directory has no meta; Q_CONFLICT a process uses
  * the directory. */
-int log_verify(struct env *env, const char *dir, void (*damage)(void *ctx, const struct error *what),
-               void (*hole)(void *ctx, const struct log_hole *hole), void *ctx, struct log_report *ret_report,
-               struct error *e);
+[[nodiscard]] int log_verify(struct env *env, const char *dir,
+                             void (*damage)(void *ctx, const struct error *what),
+                             void (*hole)(void *ctx, const struct log_hole *hole), void *ctx,
+                             struct log_report *ret_report, struct error *e);
 
 #endif

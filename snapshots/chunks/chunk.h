@@ -40,12 +40,12 @@ bool chunk_name_parse(const char *text, struct chunk_name *ret_name);
 bool chunk_name_equal(const struct chunk_name *a, const struct chunk_name *b);
 
 /* Appends the encoded chunk to OUT. N is 1 to CHUNK_BYTES. Errors, from OUT: Q_TOO_BIG, Q_NOMEM. */
-int chunk_encode(const void *plain, size_t n, struct buf *out, struct error *e);
+[[nodiscard]] int chunk_encode(const void *plain, size_t n, struct buf *out, struct error *e);
 /* RET_PLAIN has room for CHUNK_BYTES; its content is undefined after a failure. Errors: Q_CORRUPT if the
  * bytes are not an encoded chunk, or do not hash to NAME; the message begins with the name. */
-int chunk_decode(const void *p, size_t n, const struct chunk_name *name, uint8_t *ret_plain, size_t *ret_n,
-                 struct error *e);
+[[nodiscard]] int chunk_decode(const void *p, size_t n, const struct chunk_name *name, uint8_t *ret_plain,
+                               size_t *ret_n, struct error *e);
 /* Like chunk_decode(), but without the hash, for bytes that another format verifies. Errors: Q_CORRUPT. */
-int chunk_unpack(const void *p, size_t n, uint8_t *ret_plain, size_t *ret_n, struct error *e);
+[[nodiscard]] int chunk_unpack(const void *p, size_t n, uint8_t *ret_plain, size_t *ret_n, struct error *e);
 
 #endif

@@ -24,12 +24,12 @@ enum {
 
 /* Appends to OUT, and stops as soon as OUT is full. N is 1 to CHUNK_BYTES. Errors, from OUT: Q_TOO_BIG,
  * Q_NOMEM. */
-int chunk_over_encode(const uint8_t *plain, size_t n, const struct chunk_name *base_name, const uint8_t *base,
-                      size_t base_n, struct buf *out, struct error *e);
+[[nodiscard]] int chunk_over_encode(const uint8_t *plain, size_t n, const struct chunk_name *base_name,
+                                    const uint8_t *base, size_t base_n, struct buf *out, struct error *e);
 /* True if the bytes begin with the header of a difference. RET_BASE_NAME is then the name of its base. */
 bool chunk_over_base(const void *p, size_t len, struct chunk_name *ret_base_name);
 /* RET_PLAIN has room for CHUNK_BYTES and does not overlap BASE. Nothing is hashed. Q_CORRUPT. */
-int chunk_over_decode(const void *p, size_t len, const uint8_t *base, size_t base_n, uint8_t *ret_plain,
-                      size_t *ret_n, struct error *e);
+[[nodiscard]] int chunk_over_decode(const void *p, size_t len, const uint8_t *base, size_t base_n,
+                                    uint8_t *ret_plain, size_t *ret_n, struct error *e);
 
 #endif

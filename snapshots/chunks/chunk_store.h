@@ -56,37 +56,38 @@ struct chunk_store {
  * the names. With READS the store is read-only, and another process may write: nothing is created, removed or
  * synced, no chunk may be put, and a missing DIR/chunks counts as empty. An object store (env_ops.lockless)
  * is not listed until chunk_store_list(). Errors: Q_IO, Q_NOMEM, Q_NO_SPACE, Q_TOO_BIG. */
-int chunk_store_open(struct env *env, const char *dir, bool reads, struct chunk_store **ret_store,
-                     struct error *e);
+[[nodiscard]] int chunk_store_open(struct env *env, const char *dir, bool reads,
+                                   struct chunk_store **ret_store, struct error *e);
 void chunk_store_close(struct chunk_store *s); /* NULL is fine */
 /* Lists the names again. No chunk may be waiting for chunk_store_sync(). Errors: those of
  * chunk_store_open(). */
-int chunk_store_list(struct chunk_store *s, struct error *e);
+[[nodiscard]] int chunk_store_list(struct chunk_store *s, struct error *e);
 
 /* True if the chunk has a file under its own name, or a difference and its base. */
 bool chunk_store_has(const struct chunk_store *s, const struct chunk_name *name);
 /* ENCODED must come from chunk_encode(), or have passed chunk_decode(). Does nothing if the store has the
  * name. Files are synced in groups: after a failure, any chunk that was put since the last chunk_store_sync()
  * may be missing, which chunk_store_has() then reports. Errors: Q_NO_SPACE, Q_IO, Q_NOMEM. */
-int chunk_store_put(struct chunk_store *s, const struct chunk_name *name, const void *encoded, size_t n,
-                    struct error *e);
+[[nodiscard]] int chunk_store_put(struct chunk_store *s, const struct chunk_name *name, const void *encoded,
+                                  size_t n, struct error *e);
 /* Like chunk_store_put(), but for any file, and replaces a file of that name. */
-int chunk_store_put_file(struct chunk_store *s, const struct chunk_name *name, const void *bytes, size_t n,
-                         struct error *e);
+[[nodiscard]] int chunk_store_put_file(struct chunk_store *s, const struct chunk_name *name,
+                                       const void *bytes, size_t n, struct error *e);
 /* Rewrites a chunk that is stored as a difference as a whole chunk. Until the next chunk_store_sync(), and
  * after a failure, the old file may remain, so its base must be kept. Errors: those of chunk_store_get() and
  * chunk_store_put(). */
-int chunk_store_make_whole(struct chunk_store *s, const struct chunk_name *name, struct error *e);
+[[nodiscard]] int chunk_store_make_whole(struct chunk_store *s, const struct chunk_name *name,
+                                         struct error *e);
 /* Makes all chunks that were put durable. Errors: Q_NO_SPACE; Q_IO, which is final like any failed sync. */
-int chunk_store_sync(struct chunk_store *s, struct error *e);
+[[nodiscard]] int chunk_store_sync(struct chunk_store *s, struct error *e);
 /* Empties RET_ENCODED and reads the encoded chunk into it, from the file of its own name. The bytes are
  * unverified until chunk_decode() accepts them. Errors: Q_NOT_FOUND; Q_CORRUPT if the file is too long for a
  * chunk, or its base is damaged or missing; Q_IO, Q_NOMEM. */
-int chunk_store_get(struct chunk_store *s, const struct chunk_name *name, struct buf *ret_encoded,
-                    struct error *e);
+[[nodiscard]] int chunk_store_get(struct chunk_store *s, const struct chunk_name *name,
+                                  struct buf *ret_encoded, struct error *e);
 /* Like chunk_store_get(), but returns the bytes of the file as they are. */
-int chunk_store_get_file(struct chunk_store *s, const struct chunk_name *name, struct buf *ret_bytes,
-                         struct error *e);
+[[nodiscard]] int chunk_store_get_file(struct chunk_store *s, const struct chunk_name *name,
+                                       struct buf *ret_bytes, struct error *e);
 /* Hints that the chunk will be read soon, after the chunks of earlier hints. It is enough to stay
  * CHUNK_STORE_AHEAD chunks ahead. */
 void chunk_store_prefetch(const struct chunk_store *s, const struct chunk_name *name);
@@ -95,16 +96,16 @@ void chunk_store_prefetch(const struct chunk_store *s, const struct chunk_name *
 bool chunk_store_is_unavailable(const struct chunk_store *s, int rv);
 /* A missing chunk is no error. A power failure before the next chunk_store_sync() may undo the removal. A
  * read-only store only forgets the name. Errors: Q_IO. */
-int chunk_store_remove(struct chunk_store *s, const struct chunk_name *name, struct error *e);
+[[nodiscard]] int chunk_store_remove(struct chunk_store *s, const struct chunk_name *name, struct error *e);
 /* Sets *RET_IS_OVER if the chunk is stored as a difference, and then RET_BASE to the name of its base.
  * Errors: Q_NOT_FOUND, Q_IO. */
-int chunk_store_base(struct chunk_store *s, const struct chunk_name *name, bool *ret_is_over,
-                     struct chunk_name *ret_base, struct error *e);
+[[nodiscard]] int chunk_store_base(struct chunk_store *s, const struct chunk_name *name, bool *ret_is_over,
+                                   struct chunk_name *ret_base, struct error *e);
 /* True if the chunk cannot be reconstructed, because it or a base in its chain of differences is missing.
  * Opens those files; an unreadable file does not count as missing. */
 bool chunk_store_is_broken(struct chunk_store *s, const struct chunk_name *name);
 /* Returns the size of the chunk's file. Errors: Q_NOT_FOUND, Q_IO. */
-int chunk_store_bytes(struct chunk_store *s, const struct chunk_name *name, uint64_t *ret_bytes,
-                      struct error *e);
+[[nodiscard]] int chunk_store_bytes(struct chunk_store *s, const struct chunk_name *name, uint64_t *ret_bytes,
+                                    struct error *e);
 
 #endif

@@ -48,17 +48,18 @@ void delta_sums(const void *base, size_t n, const struct chunk_name *wanted,
                 uint8_t ret_sums[DELTA_SUMS_BYTES]);
 /* Appends to OUT the delta from a base with BASE_SUMS to the chunk NAME. Errors: Q_CORRUPT if the chunk is
  * not whole pages; those of OUT. */
-int delta_encode(const void *plain, size_t n, const struct chunk_name *name,
-                 const uint8_t base_sums[DELTA_SUMS_BYTES], struct buf *out, struct error *e);
+[[nodiscard]] int delta_encode(const void *plain, size_t n, const struct chunk_name *name,
+                               const uint8_t base_sums[DELTA_SUMS_BYTES], struct buf *out, struct error *e);
 /* CHUNK is the chunk's number in the snapshot, which page checksums depend on. RET_PLAIN has room for
  * CHUNK_BYTES and does not overlap BASE; its content is undefined after a failure. Errors: Q_CORRUPT if the
  * bytes are not a delta; Q_CONFLICT if the result is not the chunk NAME, because the base has changed since
  * its sums were sent or two sums collided: request the whole chunk. */
-int delta_apply(const void *p, size_t len, const uint8_t *base, size_t base_n, uint32_t chunk,
-                const struct chunk_name *name, uint8_t *ret_plain, size_t *ret_n, struct error *e);
+[[nodiscard]] int delta_apply(const void *p, size_t len, const uint8_t *base, size_t base_n, uint32_t chunk,
+                              const struct chunk_name *name, uint8_t *ret_plain, size_t *ret_n,
+                              struct error *e);
 /* Like delta_apply(), but checks neither the base nor the result, which the caller must hash. Errors:
  * Q_CORRUPT. */
-int delta_unpack(const void *p, size_t len, const uint8_t *base, size_t base_n, uint32_t chunk,
-                 uint8_t *ret_plain, size_t *ret_n, struct error *e);
+[[nodiscard]] int delta_unpack(const void *p, size_t len, const uint8_t *base, size_t base_n, uint32_t chunk,
+                               uint8_t *ret_plain, size_t *ret_n, struct error *e);
 
 #endif

@@ -37,8 +37,9 @@ bool difference_name_used(const struct name_set *files, const struct chunk_name 
 /* Adds to NEEDED the differences and bases that have to stay for the chunks in NAMED. A base that is not in
  * NAMED stays only for a chunk that cannot be read in another way. The files in LEAVING, which some prune may
  * remove, do not count as another way. Errors: Q_NOMEM. */
-int difference_name_needed(const struct name_set *files, const struct name_set *named,
-                           const struct name_set *leaving, struct name_set *needed, struct error *e);
+[[nodiscard]] int difference_name_needed(const struct name_set *files, const struct name_set *named,
+                                         const struct name_set *leaving, struct name_set *needed,
+                                         struct error *e);
 /* True if FILES has a difference and its base, and the base is not in NAMED. */
 bool difference_name_has_unnamed_base(const struct name_set *files, const struct name_set *named);
 

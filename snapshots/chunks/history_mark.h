@@ -38,7 +38,7 @@ enum history_verdict {
 enum history_verdict history_mark_judge(const struct history_mark *owner, const struct history_mark *found);
 
 /* Sets E to Q_MISMATCH, with the message that OWNER cannot use DIR because it holds FOUND. */
-int history_mark_refuse(const struct history_mark *owner, const struct history_mark *found, const char *dir,
-                        struct error *e);
+[[nodiscard]] int history_mark_refuse(const struct history_mark *owner, const struct history_mark *found,
+                                      const char *dir, struct error *e);
 
 #endif

@@ -61,13 +61,13 @@ struct manifest {
 uint64_t manifest_chunks_of(uint64_t bytes);
 /* Fills in M's hash, and appends the encoded manifest to OUT. M->chunks must match M->snapshot_bytes. Errors:
  * Q_TOO_BIG if there are more than MANIFEST_CHUNKS_MAX chunks, or OUT is full; Q_NOMEM. */
-int manifest_encode(struct manifest *m, struct buf *out, struct error *e);
+[[nodiscard]] int manifest_encode(struct manifest *m, struct buf *out, struct error *e);
 /* Allocates at most N bytes. The caller closes RET_M with manifest_close(). Errors: Q_CORRUPT if the hash is
  * wrong or the fields contradict each other; Q_MISMATCH for an unknown version, or a page size other than
  * PAGE_BYTES; Q_TOO_BIG for more than MANIFEST_CHUNKS_MAX chunks; Q_NOMEM. */
-int manifest_decode(const void *p, size_t n, struct manifest *ret_m, struct error *e);
+[[nodiscard]] int manifest_decode(const void *p, size_t n, struct manifest *ret_m, struct error *e);
 /* Makes a copy with its own list of chunks. Errors: Q_NOMEM. */
-int manifest_copy(const struct manifest *m, struct manifest *ret_m, struct error *e);
+[[nodiscard]] int manifest_copy(const struct manifest *m, struct manifest *ret_m, struct error *e);
 /* Accepts a zeroed or already closed manifest. */
 void manifest_close(struct manifest *m);
 /* Plain bytes of chunk I, which is below m->chunks: all have CHUNK_BYTES but the last, which may be short. */

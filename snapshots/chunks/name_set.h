@@ -18,9 +18,9 @@ const struct chunk_name *name_set_next(const struct name_set *s, const uint8_t *
                                        size_t *cursor);
 /* Does nothing if the set has NAME. Errors: Q_NOMEM; Q_INVALID if NAME is all zeros, which no chunk hashes
  * to. */
-int name_set_add(struct name_set *s, const struct chunk_name *name, struct error *e);
+[[nodiscard]] int name_set_add(struct name_set *s, const struct chunk_name *name, struct error *e);
 /* The caller closes RET_COPY. Errors: Q_NOMEM. */
-int name_set_copy(const struct name_set *s, struct name_set *ret_copy, struct error *e);
+[[nodiscard]] int name_set_copy(const struct name_set *s, struct name_set *ret_copy, struct error *e);
 void name_set_remove(struct name_set *s, const struct chunk_name *name);
 /* Calls EACH for every name, in no order. EACH does not change the set. */
 void name_set_each(const struct name_set *s, void (*each)(void *ctx, const struct chunk_name *name),

@@ -23,9 +23,10 @@ struct sweep {
 };
 
 /* Keeps the chunks of M. Errors: Q_IO, Q_NOMEM. */
-int sweep_keep(struct sweep *w, const struct manifest *m, struct error *e);
+[[nodiscard]] int sweep_keep(struct sweep *w, const struct manifest *m, struct error *e);
 /* If RV is 0, removes all chunks that are not kept, and stops at the first failure. Otherwise removes nothing
  * and returns RV. *RET_CHUNKS and *RET_BYTES count what was removed. Errors: Q_IO, Q_NOMEM. */
-int sweep_end(struct sweep *w, int rv, uint64_t *ret_chunks, uint64_t *ret_bytes, struct error *e);
+[[nodiscard]] int sweep_end(struct sweep *w, int rv, uint64_t *ret_chunks, uint64_t *ret_bytes,
+                            struct error *e);
 
 #endif

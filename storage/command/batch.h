@@ -74,7 +74,7 @@ struct batch {
 void batch_put_header(struct buf *b, const struct batch *batch);
 /* Checks the header and that the commands' lengths fill the bytes exactly. Commands themselves are not
  * decoded. Errors: Q_MISMATCH, Q_CORRUPT. */
-int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error *e);
+[[nodiscard]] int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error *e);
 
 /* The instructions that each command of an entry may take. */
 struct batch_instructions {

@@ -264,15 +264,15 @@ bool command_reads(enum command_op op);
  * parameters, so that later walks cannot fail. Errors: Q_MISMATCH unknown version, op or flag; Q_CORRUPT the
  * bytes end early, continue after the end, or exceed a bound; Q_INVALID a namespace, key, limit, id or
  * address out of its bounds (the text names it and the limit). */
-int command_decode(const void *p, size_t n, struct command *ret_command, struct error *e);
+[[nodiscard]] int command_decode(const void *p, size_t n, struct command *ret_command, struct error *e);
 /* The two halves of command_decode(). Only the second takes long for a large command; until it has succeeded,
  * the statements must not be read. */
-int command_decode_head(const void *p, size_t n, struct command *ret_command, struct error *e);
-int command_check_statements(const struct command *command, struct error *e);
+[[nodiscard]] int command_decode_head(const void *p, size_t n, struct command *ret_command, struct error *e);
+[[nodiscard]] int command_check_statements(const struct command *command, struct error *e);
 /* Errors: Q_INVALID: the text of a statement is not UTF-8 or holds a NUL. With ABILITY_ANY_TEXT only that
  * statement fails, like any other that SQLite refuses; without it the whole command fails. */
-int command_check_text(const struct cursor *sql, struct error *e);
-int command_check_texts(const struct command *command, struct error *e);
+[[nodiscard]] int command_check_text(const struct cursor *sql, struct error *e);
+[[nodiscard]] int command_check_texts(const struct command *command, struct error *e);
 /* Moves C past one statement. Returns false if it does not follow the format. */
 bool command_check_statement(struct cursor *c);
 /* Return the next statement or parameter, and advance the cursor. Only for bytes that command_decode() has

@@ -13,7 +13,7 @@ enum follow_kind { FOLLOW_TABLE, FOLLOW_KEYS };
 /* True if PERMISSION begins with follow: or follow-keys:. */
 bool follow_rights_is(const char *permission);
 /* Appends such a PERMISSION to CALLS. Errors: Q_INVALID: it names no table, or no valid namespace. */
-int follow_rights_put(struct buf *calls, const char *permission, struct error *e);
+[[nodiscard]] int follow_rights_put(struct buf *calls, const char *permission, struct error *e);
 
 /* True if an entry of the calls of RIGHTS is a permission call:NAME. */
 bool follow_rights_has_others(const struct rights *rights);

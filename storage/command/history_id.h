@@ -49,8 +49,8 @@ static inline bool history_id_equal(const struct history_id *a, const struct his
 }
 
 /* Gives H the id that is derived from BATCH's seed. The id does not reveal the seed. Errors: Q_NOMEM. */
-int history_id_draw(struct history_id *h, const struct batch *batch, uint64_t before_ms,
-                    uint8_t before_version, struct error *e);
+[[nodiscard]] int history_id_draw(struct history_id *h, const struct batch *batch, uint64_t before_ms,
+                                  uint8_t before_version, struct error *e);
 
 /* H must have an id. */
 void history_id_format(const struct history_id *h, char ret_text[HISTORY_ID_TEXT_MAX]);

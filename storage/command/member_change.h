@@ -51,8 +51,8 @@ struct member_change {
 };
 
 /* Reads a body to its end. Errors: Q_MISMATCH, Q_CORRUPT; Q_INVALID an invalid id or address. */
-int member_changes_get(struct cursor *c, struct member_change ret_changes[MEMBER_CHANGES_MAX],
-                       unsigned *ret_count, struct error *e);
+[[nodiscard]] int member_changes_get(struct cursor *c, struct member_change ret_changes[MEMBER_CHANGES_MAX],
+                                     unsigned *ret_count, struct error *e);
 void member_changes_put(struct buf *b, const struct member_change *changes, unsigned count);
 
 /* True if the length and the characters are valid for an address. Its syntax is not checked. */

@@ -23,14 +23,15 @@
 #include "storage/command/command.h"
 
 /* Stores the part of a PART step. Errors: as parts_collect(). */
-int parts_keep(sqlite3 *db, const struct load_command *step, struct error *e);
+[[nodiscard]] int parts_keep(sqlite3 *db, const struct load_command *step, struct error *e);
 /* Appends the whole command of a RUN step to RET_COMMAND. Errors: Q_CONFLICT parts are missing; others are
  * failures of this node. */
-int parts_collect(sqlite3 *db, const struct load_command *step, struct buf *ret_command, struct error *e);
+[[nodiscard]] int parts_collect(sqlite3 *db, const struct load_command *step, struct buf *ret_command,
+                                struct error *e);
 /* Appends part NUMBER of that command to TO. Errors: as parts_collect(). */
-int parts_read(sqlite3 *db, const struct load_command *step, uint64_t number, struct buf *to,
-               struct error *e);
+[[nodiscard]] int parts_read(sqlite3 *db, const struct load_command *step, uint64_t number, struct buf *to,
+                             struct error *e);
 /* Deletes the parts of STEP's command. Errors: failures of this node. */
-int parts_drop(sqlite3 *db, const struct load_command *step, struct error *e);
+[[nodiscard]] int parts_drop(sqlite3 *db, const struct load_command *step, struct error *e);
 
 #endif

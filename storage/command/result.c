@@ -37,7 +37,7 @@ int result_finish(struct buf *b, struct error *e)
     struct error why;
 
     if (b->failed == Q_TOO_BIG) {
-        buf_check(b, "the result", &why);
+        (void)buf_check(b, "the result", &why);
         buf_clear(b);
         result_put_error(b, &why);
     }

@@ -83,7 +83,7 @@ void result_put_error(struct buf *b, const struct error *why);
 void result_refuse(struct buf *b, enum error_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Replaces a result that exceeded the maximum of B by a RESULT_ERROR that reports it. Errors: Q_NOMEM. */
-int result_finish(struct buf *b, struct error *e);
+[[nodiscard]] int result_finish(struct buf *b, struct error *e);
 void result_put_write(struct buf *b, uint64_t elapsed_ns, int64_t last_insert_id, uint64_t rows_affected);
 void result_put_statement_error(struct buf *b, uint64_t elapsed_ns, const char *text);
 void result_put_empty(struct buf *b, uint64_t elapsed_ns);
@@ -114,10 +114,12 @@ void result_put_key(struct buf *b, const struct result_key *key);
 
 /* Reading. result_decode() checks version and kind and leaves C at the body; for RESULT_ERROR it also fills
  * ret_error. The readers below set the cursor's bad flag on bytes that do not follow the format. */
-int result_decode(struct cursor *c, enum result_kind *ret_kind, struct error *ret_error, struct error *e);
+[[nodiscard]] int result_decode(struct cursor *c, enum result_kind *ret_kind, struct error *ret_error,
+                                struct error *e);
 /* As result_decode(), for N bytes that must be of KIND. A RESULT_ERROR is returned as the error that it
  * holds; another kind is Q_CORRUPT. */
-int result_open(const void *p, size_t n, enum result_kind kind, struct cursor *ret_body, struct error *e);
+[[nodiscard]] int result_open(const void *p, size_t n, enum result_kind kind, struct cursor *ret_body,
+                              struct error *e);
 
 struct result_sql {
     enum result_item item;
@@ -131,7 +133,8 @@ struct result_sql {
 };
 
 /* Decodes the body of a RESULT_REPLAY, and leaves C at the first request's result. Errors: Q_CORRUPT. */
-int result_get_replay(struct cursor *c, enum replay *ret_replay, uint64_t *ret_index, struct error *e);
+[[nodiscard]] int result_get_replay(struct cursor *c, enum replay *ret_replay, uint64_t *ret_index,
+                                    struct error *e);
 /* RESULT belongs to a command with an idempotency key. Returns true if the key was used before
  * (RESULT_REPLAY): RESULT then becomes the first request's result and *RET_INDEX its index. If that result is
  * not available, RET_WHY is set to Q_CONFLICT. */

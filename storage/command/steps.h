@@ -76,7 +76,7 @@ static inline bool step_may_write(const struct step *step)
 }
 
 /* Errors: Q_CORRUPT; Q_TOO_BIG more than STEPS_MAX. */
-int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct error *e);
+[[nodiscard]] int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct error *e);
 /* Gets the next step of bytes that steps_check() has accepted. Returns false at the end. */
 bool steps_next(struct cursor *steps, struct step *ret_step);
 

@@ -8,6 +8,6 @@
 
 /* Checks the N bytes of SQL, which may be several statements. Q_SQL: SQLite's grammar does not allow it, with
  * SQLite's message; Q_INVALID not UTF-8, or a NUL; Q_NOMEM. */
-int syntax_check(const char *sql, size_t n, struct error *e);
+[[nodiscard]] int syntax_check(const char *sql, size_t n, struct error *e);
 
 #endif

@@ -17,7 +17,7 @@
 
 /* Rewrites COMMAND as described above. It is an SQL command from the encoders of command.h; any other
  * is left alone. Errors: Q_SQL it must not be sent, with the reason. */
-int transaction_control_settle(struct buf *command, struct error *e);
+[[nodiscard]] int transaction_control_settle(struct buf *command, struct error *e);
 
 enum control {
     CONTROL_NONE, /* also an invalid BEGIN, COMMIT or ROLLBACK, so that SQLite reports the error */

@@ -26,11 +26,12 @@ enum {
 };
 
 /* Uses the selected SQLite (dispatch.h). Errors: SQLite's; Q_NOMEM. */
-int checkpoint_new(const struct connection_place *place, struct checkpoint **ret_checkpoint, struct error *e);
+[[nodiscard]] int checkpoint_new(const struct connection_place *place, struct checkpoint **ret_checkpoint,
+                                 struct error *e);
 /* Continues on a new connection if C has another SQLite than WHICH. Call it before checkpoint_finish(), which
  * reads the schema. Errors: as checkpoint_new(). */
-int checkpoint_use_sqlite(struct checkpoint *c, const struct connection_place *place, enum which_sqlite which,
-                          struct error *e);
+[[nodiscard]] int checkpoint_use_sqlite(struct checkpoint *c, const struct connection_place *place,
+                                        enum which_sqlite which, struct error *e);
 enum which_sqlite checkpoint_sqlite(const struct checkpoint *c);
 /* Rewrites and syncs the WAL that an earlier process left. Blocking; call it before anything is written.
  * Otherwise (Rebello et al., "Can Applications Recover from fsync Failures?", ATC'20):
@@ -39,31 +40,31 @@ enum which_sqlite checkpoint_sqlite(const struct checkpoint *c);
  * 2. This process checkpoints those frames into the database file.
  * 3. After a power loss only an older prefix of the WAL is left, and recovery lays it over newer pages.
  * Errors: SQLite's; Q_NOMEM. */
-int checkpoint_settle(struct checkpoint *c, struct error *e);
+[[nodiscard]] int checkpoint_settle(struct checkpoint *c, struct error *e);
 /* Looks in the WAL for a commit that another program has made while the store was closed. Each commit of the
  * store writes the page of quorate_state, so it finds one that does not. Errors: SQLite's. */
-int checkpoint_find_foreign_commit(struct checkpoint *c, bool *ret_found, struct error *e);
+[[nodiscard]] int checkpoint_find_foreign_commit(struct checkpoint *c, bool *ret_found, struct error *e);
 /* True if the WAL index was deleted or replaced. Its locks then keep no other program from changing the WAL.
  */
 bool checkpoint_has_lost_index(struct checkpoint *c);
 /* Truncates the WAL after the last frame of the store, or before the first one that another program has
  * overwritten or removed. No other connection may be in use, and all must be closed afterwards. Errors:
  * SQLite's. */
-int checkpoint_keep_own_frames(struct checkpoint *c, struct error *e);
+[[nodiscard]] int checkpoint_keep_own_frames(struct checkpoint *c, struct error *e);
 /* Accepts NULL. */
 void checkpoint_free(struct checkpoint *c);
 /* After this call, closing the connection leaves the database file and the WAL unchanged. */
 void checkpoint_keep_wal(struct checkpoint *c);
 
 /* Syncs the WAL as far as it is written, and copies nothing. Errors: as store_checkpoint(). */
-int checkpoint_sync_wal(struct checkpoint *c, struct error *e);
+[[nodiscard]] int checkpoint_sync_wal(struct checkpoint *c, struct error *e);
 
 /* Truncates the WAL file by at most 2 MiB, but keeps KEEP_BYTES and the WAL_PAGES that are in use.
  * WAL_PAGES must be above 0: recovery from a truncated old WAL would undo what a checkpoint has copied. The
  * writer is stopped during the call. *RET_MORE is true if more can be truncated. Errors: as
  * store_checkpoint(). */
-int checkpoint_trim_wal(struct checkpoint *c, uint64_t keep_bytes, uint64_t wal_pages, bool *ret_more,
-                        struct error *e);
+[[nodiscard]] int checkpoint_trim_wal(struct checkpoint *c, uint64_t keep_bytes, uint64_t wal_pages,
+                                      bool *ret_more, struct error *e);
 
 /* Returns the number of WAL pages that are not in the file yet, or CHECKPOINT_LEFT_UNKNOWN, which is above 0.
  * The number may be too low, but is never above 0 if no page is left. INDEX is the applied index, and
@@ -72,7 +73,7 @@ uint64_t checkpoint_left(const struct checkpoint *c, uint64_t index, uint64_t wa
 constexpr uint64_t CHECKPOINT_LEFT_UNKNOWN = UINT64_MAX;
 /* Copies and syncs the WAL's pages while the writer runs. checkpoint_left() must have returned more than 0
  * since the last step. Errors: as store_checkpoint(). */
-int checkpoint_step(struct checkpoint *c, struct error *e);
+[[nodiscard]] int checkpoint_step(struct checkpoint *c, struct error *e);
 
 struct checkpoint_end {
     uint64_t index;    /* applied */
@@ -82,6 +83,6 @@ struct checkpoint_end {
 };
 /* Copies the remaining pages while the writer is stopped. Waits for no reader: unless WHOLE is true, INDEX is
  * durable only after checkpoint_sync_wal(). Errors: as store_checkpoint(). */
-int checkpoint_finish(struct checkpoint *c, struct checkpoint_end *ret_end, struct error *e);
+[[nodiscard]] int checkpoint_finish(struct checkpoint *c, struct checkpoint_end *ret_end, struct error *e);
 
 #endif

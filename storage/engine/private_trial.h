@@ -8,7 +8,7 @@
 #include "storage/transactions/private_pool.h"
 
 /* As store_try(). */
-int private_trial_run(struct private_pool *pool, const struct trial_limits *limits, const void *command,
-                      size_t n, struct trial *ret_trial, struct error *e);
+[[nodiscard]] int private_trial_run(struct private_pool *pool, const struct trial_limits *limits,
+                                    const void *command, size_t n, struct trial *ret_trial, struct error *e);
 
 #endif

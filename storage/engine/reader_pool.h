@@ -17,9 +17,9 @@ struct reader_pool;
 
 /* Opens COUNT connections to a database that has the store's tables. CONFIG, PLACE and SHARED are kept. A
  * read fails with Q_BUSY if no connection becomes free within WAIT_MS, which may be TIMED_WAIT_NO_LIMIT. */
-int reader_pool_new(const struct store_config *config, const struct connection_place *place,
-                    struct store_shared *shared, unsigned count, unsigned wait_ms,
-                    struct reader_pool **ret_pool, struct error *e);
+[[nodiscard]] int reader_pool_new(const struct store_config *config, const struct connection_place *place,
+                                  struct store_shared *shared, unsigned count, unsigned wait_ms,
+                                  struct reader_pool **ret_pool, struct error *e);
 /* No connection may be in use. Accepts NULL. */
 void reader_pool_free(struct reader_pool *pool);
 /* If KEEPS is false, ends the kept snapshots, and keeps none until a call with true. Accepts NULL. */
@@ -37,12 +37,13 @@ struct reader_query {
 };
 
 /* Runs Q once. Errors: also Q_BUSY if it takes longer than its BRIEF_MS. */
-int reader_pool_run(struct reader_pool *pool, struct reader_query *q, struct error *e);
+[[nodiscard]] int reader_pool_run(struct reader_pool *pool, struct reader_query *q, struct error *e);
 
 /* Lends a connection without a snapshot, and selects its SQLite (dispatch.h). Returns NULL after an error. */
 struct sql *reader_pool_take(struct reader_pool *pool, struct error *e);
 /* Lets the lent SQL run the store's own statements, on a new snapshot whose index is *RET_INDEX. */
-int reader_pool_begin_own(struct reader_pool *pool, struct sql *sql, uint64_t *ret_index, struct error *e);
+[[nodiscard]] int reader_pool_begin_own(struct reader_pool *pool, struct sql *sql, uint64_t *ret_index,
+                                        struct error *e);
 void reader_pool_give_back(struct reader_pool *pool, struct sql *sql);
 
 #endif

@@ -23,9 +23,10 @@ struct speculative_state;
 
 /* The database at PLACE must be at POSITION, and no other connection may write it from now on. All pointers
  * but POSITION are kept. Errors: SQLite's. */
-int speculative_state_new(const struct store_config *config, const struct connection_place *place,
-                          struct store_shared *shared, const struct store_position *position,
-                          struct speculative_state **ret_state, struct error *e);
+[[nodiscard]] int speculative_state_new(const struct store_config *config,
+                                        const struct connection_place *place, struct store_shared *shared,
+                                        const struct store_position *position,
+                                        struct speculative_state **ret_state, struct error *e);
 /* As writer_free() and writer_keep_wal(). */
 void speculative_state_free(struct speculative_state *s);
 void speculative_state_keep_wal(struct speculative_state *s);
@@ -35,9 +36,9 @@ void speculative_state_drop(struct speculative_state *s, uint64_t index);
 /* Returns the position after the last pending entry, or that of the database if none is pending. */
 const struct store_position *speculative_state_position(const struct speculative_state *s);
 /* As store_run_speculatively(), for the entry after that position. */
-int speculative_state_run(struct speculative_state *s, const struct store_entry *entry,
-                          const struct speculative_limits *limits, struct speculative_outcome *ret_outcome,
-                          struct error *e);
+[[nodiscard]] int speculative_state_run(struct speculative_state *s, const struct store_entry *entry,
+                                        const struct speculative_limits *limits,
+                                        struct speculative_outcome *ret_outcome, struct error *e);
 
 /* Returns how many leading ENTRIES are pending, so that speculative_state_store() can store them. ENTRIES
  * must be the next committed ones. */
@@ -46,7 +47,8 @@ unsigned speculative_state_count(const struct speculative_state *s, const struct
 /* Stores COUNT such entries, publishes their news, and appends their results as store_apply_some() does.
  * *RET_NEWS is borrowed, and has the news of the last entry. After an error the database and RESULTS are
  * unchanged, and S must be freed. Errors: SQLite's. */
-int speculative_state_store(struct speculative_state *s, struct store_entry *entries, unsigned count,
-                            struct buf *results, const struct commit_news **ret_news, struct error *e);
+[[nodiscard]] int speculative_state_store(struct speculative_state *s, struct store_entry *entries,
+                                          unsigned count, struct buf *results,
+                                          const struct commit_news **ret_news, struct error *e);
 
 #endif

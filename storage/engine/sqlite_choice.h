@@ -26,8 +26,9 @@ struct sqlite_choice {
 
 /* Chooses for the database at PLAIN, which may be missing, and changes no data. Errors: failures of the disk
  * or of memory. The writer reports damage, and an SQLite that this program does not have. */
-int sqlite_choice_for_file(const struct connection_place *plain, const struct store_config *config,
-                           struct sqlite_choice *ret_choice, struct error *e);
+[[nodiscard]] int sqlite_choice_for_file(const struct connection_place *plain,
+                                         const struct store_config *config, struct sqlite_choice *ret_choice,
+                                         struct error *e);
 
 /* True if a database at AT is new, so that its next batch chooses. */
 bool sqlite_choice_is_open(const struct store_position *at);

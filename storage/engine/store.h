@@ -32,13 +32,15 @@ enum { STORE_READERS_MAX = 19, STORE_CALLER_READERS = 4, STORE_RESULT_MIN = 64 *
  * file whose pages have no room for checksums is converted (convert.h); that takes a while and is logged
  * first. Blocking. Errors: Q_MISMATCH the database has a newer format, is not a store's, or records an
  * incompatible SQLite; Q_INVALID the configuration is invalid. */
-int store_open(const struct store_config *config, struct store **ret_store, struct error *e);
+[[nodiscard]] int store_open(const struct store_config *config, struct store **ret_store, struct error *e);
 /* Opens the database at PATH with the configuration of S, so that entries can be applied to it. */
-int store_open_beside(const struct store *s, const char *path, struct store **ret_store, struct error *e);
+[[nodiscard]] int store_open_beside(const struct store *s, const char *path, struct store **ret_store,
+                                    struct error *e);
 /* As store_open(), for a database that is missing or cannot be trusted. Touches no file; the position is 0.
  * Until store_swap() installs a database, each read, apply, check and copy gives Q_CORRUPT ("has no database
  * yet"), and no command counts as read-only. */
-int store_open_absent(const struct store_config *config, struct store **ret_store, struct error *e);
+[[nodiscard]] int store_open_absent(const struct store_config *config, struct store **ret_store,
+                                    struct error *e);
 /* No other call may be running. Checkpoints the WAL, so that the next start finds one file. Accepts NULL. */
 void store_close(struct store *s);
 
@@ -56,14 +58,14 @@ uint64_t store_shown_index(const struct store *s);
  *   Q_NO_SPACE  nothing has changed; the entry may be applied again without a restart
  *   Q_CORRUPT   the batch does not decode, or contradicts INDEX or TERM; RESULTS is unchanged
  *   Q_MISMATCH  the batch or one of its commands has a newer version; RESULTS is unchanged */
-int store_apply(struct store *s, uint64_t index, uint64_t term, const void *p, size_t n, struct buf *results,
-                struct error *e);
+[[nodiscard]] int store_apply(struct store *s, uint64_t index, uint64_t term, const void *p, size_t n,
+                              struct buf *results, struct error *e);
 
 /* Applies the first of COUNT entries, and as many of the following ones as can share its transaction, which
  * saves most of their cost. *RET_APPLIED is the number applied. The outcome is the same as with one call for
  * each entry. Errors: as store_apply(), for the first entry. */
-int store_apply_some(struct store *s, struct store_entry *entries, unsigned count, struct buf *results,
-                     unsigned *ret_applied, struct error *e);
+[[nodiscard]] int store_apply_some(struct store *s, struct store_entry *entries, unsigned count,
+                                   struct buf *results, unsigned *ret_applied, struct error *e);
 /* For a node that stops: makes the entry that is being applied fail with Q_CLOSED and change nothing, like
  * all later ones. Repeat the call until it returns false, which means that no statement runs. Any thread. */
 bool store_interrupt_entry(struct store *s);
@@ -72,16 +74,16 @@ bool store_interrupt_entry(struct store *s);
  * applied or pending. No reader sees its effects, and the database has none of them. If the same entry is
  * applied later, the store may use its pages and results instead of running it again. Pending entries from
  * its index on are dropped. A lack of memory or of disk space is a refusal. Errors: Q_CORRUPT, Q_IO. */
-int store_run_speculatively(struct store *s, const struct store_entry *entry,
-                            const struct speculative_limits *limits, struct speculative_outcome *ret_outcome,
-                            struct error *e);
+[[nodiscard]] int store_run_speculatively(struct store *s, const struct store_entry *entry,
+                                          const struct speculative_limits *limits,
+                                          struct speculative_outcome *ret_outcome, struct error *e);
 /* Frees the pending entries from INDEX on, which will not reach the log. */
 void store_drop_pending(struct store *s, uint64_t index);
 
 /* Runs a command on a private snapshot, as if it were the next entry, and rolls it back. Any thread; entries
  * are applied meanwhile. Errors: Q_CORRUPT a page fails its checksum. Other failures are refusals. */
-int store_try(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
-              struct trial *ret_trial, struct error *e);
+[[nodiscard]] int store_try(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
+                            struct trial *ret_trial, struct error *e);
 /* Changes with each change of the schema or of a procedure. */
 uint64_t store_schema_version(const struct store *s);
 /* Returns the foreign key default for the next entry; never KEYS_AS_OPTION. Any thread. */
@@ -124,17 +126,18 @@ void store_save_room(struct store *s, bool saves);
  *
  * A read that blocks a checkpoint, a hold or a swap is restarted with the same limits. It fails with Q_SQL
  * instead if it made the WAL reach its limit, or was restarted too often. */
-int store_read(struct store *s, const struct command *command, uint64_t timeout_ms, unsigned brief_ms,
-               struct buf *result, uint64_t *ret_index, struct error *e);
+[[nodiscard]] int store_read(struct store *s, const struct command *command, uint64_t timeout_ms,
+                             unsigned brief_ms, struct buf *result, uint64_t *ret_index, struct error *e);
 /* As store_read(), but a step that cannot be interrupted may exceed BRIEF_MS. That saves compiling each
  * statement twice. */
-int store_try_read(struct store *s, const struct command *command, uint64_t timeout_ms, unsigned brief_ms,
-                   struct buf *result, uint64_t *ret_index, struct error *e);
+[[nodiscard]] int store_try_read(struct store *s, const struct command *command, uint64_t timeout_ms,
+                                 unsigned brief_ms, struct buf *result, uint64_t *ret_index, struct error *e);
 
 /* As store_read(), on a thread of the program that embeds the store. It uses separate connections, so no
  * other read waits for it. Also returns Q_BUSY if none of them becomes free soon. */
-int store_read_on_caller_thread(struct store *s, const struct command *command, unsigned brief_ms,
-                                struct buf *result, uint64_t *ret_index, struct error *e);
+[[nodiscard]] int store_read_on_caller_thread(struct store *s, const struct command *command,
+                                              unsigned brief_ms, struct buf *result, uint64_t *ret_index,
+                                              struct error *e);
 
 /* True if every statement of an SQL command only reads, according to SQLite's compiler. A statement that does
  * not compile counts as a write: this node may not yet have applied the entry that created its table, and
@@ -151,7 +154,7 @@ bool store_touched(const struct store *s, const struct touched_tables *tables, u
  * (reads.h), the database file alone, without its WAL, then holds that index, and the WAL starts anew. If the
  * WAL is full, long queries are stopped. Q_NO_SPACE: the file could not grow; it may be tried again. Any
  * other error: the caller stops the process, because a failed fsync must not be tried again. */
-int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e);
+[[nodiscard]] int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e);
 
 /* True if a concurrent transaction has blocked a checkpoint since the last call. */
 bool store_take_blocked_briefly(struct store *s);
@@ -161,12 +164,12 @@ void store_metrics(struct store *s, struct metrics *metrics);
 
 /* Syncs the WAL as far as it is written. Durability does not depend on this call, but a checkpoint then has
  * less to sync at once. Errors: as store_checkpoint(). */
-int store_sync_wal(struct store *s, struct error *e);
+[[nodiscard]] int store_sync_wal(struct store *s, struct error *e);
 
 /* Truncates the unused part of the WAL file beyond KEEP_BYTES, in steps between which entries are applied.
  * SQLite would truncate it inside a commit, which then lasts up to a second. Does nothing while
  * store_wal_bytes() is 0. Errors: as store_checkpoint(). */
-int store_trim_wal(struct store *s, uint64_t keep_bytes, struct error *e);
+[[nodiscard]] int store_trim_wal(struct store *s, uint64_t keep_bytes, struct error *e);
 
 /* Describes the database file, without its WAL, while it is held. */
 struct store_snapshot {
@@ -180,7 +183,8 @@ struct store_snapshot {
  * the WAL, which grows; store_checkpoint() copies nothing and returns the held index. The file must not be
  * held already. If FORCE is true, long queries are stopped. Errors: Q_BUSY a long read blocks the checkpoint,
  * try again; others as store_checkpoint(). */
-int store_hold(struct store *s, bool force, struct store_snapshot *ret_snapshot, struct error *e);
+[[nodiscard]] int store_hold(struct store *s, bool force, struct store_snapshot *ret_snapshot,
+                             struct error *e);
 /* Ends the hold, so that checkpoints copy again. Does nothing if the file is not held. */
 void store_release(struct store *s);
 /* As page_vfs_watch(). Call it while no checkpoint runs. */
@@ -195,14 +199,14 @@ void store_watch_pages(struct store *s, void (*watch)(void *ctx, uint64_t offset
  * of SWAP or of opening there is no database: every call returns Q_CORRUPT, and the caller stops the process
  * or swaps again. Q_BUSY: nothing was done, because a read or a write lasted longer than WAIT_MS. With
  * TIMED_WAIT_NO_LIMIT, store_check(), store_dump() and store_vacuum() are stopped with Q_TIMEOUT instead. */
-int store_swap(struct store *s, unsigned wait_ms, int (*swap)(void *ctx, struct error *e), void *ctx,
-               struct error *e);
+[[nodiscard]] int store_swap(struct store *s, unsigned wait_ms, int (*swap)(void *ctx, struct error *e),
+                             void *ctx, struct error *e);
 
 /* Closes and opens the database as store_swap() does, after its WAL index was deleted. Another program could
  * write to the WAL meanwhile. Its commits are dropped, and so are the store's own from the first damaged one
  * on: the index may be lower afterwards. If store_bad_pages() is above BAD_PAGES, the whole database is
  * checked, and *RET_CHECKED is true. Errors: as store_swap(). */
-int store_reopen(struct store *s, uint64_t bad_pages, bool *ret_checked, struct error *e);
+[[nodiscard]] int store_reopen(struct store *s, uint64_t bad_pages, bool *ret_checked, struct error *e);
 
 /* Bytes of the WAL that a start would have to read, as of the last commit or checkpoint. */
 uint64_t store_wal_bytes(const struct store *s);
@@ -212,18 +216,18 @@ bool store_wal_is_full(const struct store *s);
 
 /* The rows of quorate_members (storage/execute/member_table.h), by id; none if there is no table. Errors:
  * Q_TOO_BIG there are more than MAX. */
-int store_members(struct store *s, struct member *ret_members, unsigned max, unsigned *ret_count,
-                  struct error *e);
+[[nodiscard]] int store_members(struct store *s, struct member *ret_members, unsigned max,
+                                unsigned *ret_count, struct error *e);
 /* Increases when an entry changes a row of quorate_members, and when the database is replaced. It is 0 until
  * the store has a database. */
 uint64_t store_members_version(const struct store *s);
 /* Deletes the cluster's members and ends its history at the applied index, so that a new cluster can start
  * with this content. No other call may be running. */
-int store_leave_cluster(struct store *s, struct error *e);
+[[nodiscard]] int store_leave_cluster(struct store *s, struct error *e);
 /* Deletes the database's foreign key default, so that the option applies. No other call may be running. */
-int store_forget_keys(struct store *s, struct error *e);
+[[nodiscard]] int store_forget_keys(struct store *s, struct error *e);
 /* The same for the database's setting of the limit of instructions. */
-int store_forget_instructions(struct store *s, struct error *e);
+[[nodiscard]] int store_forget_instructions(struct store *s, struct error *e);
 
 /* How often a page of the file or the WAL failed its checksum since the store was opened. */
 uint64_t store_bad_pages(const struct store *s);
@@ -236,15 +240,16 @@ bool store_is_malformed(const struct store *s);
 /* Recomputes the digest from a full scan at one snapshot, and compares it with the one that is kept there:
  * finds a row that changed without a statement. Verifies all other pages, too. Q_CORRUPT: the database is
  * damaged. */
-int store_check(struct store *s, struct store_check *ret_check, struct error *e);
+[[nodiscard]] int store_check(struct store *s, struct store_check *ret_check, struct error *e);
 /* Writes the content of one snapshot as SQL; *RET_INDEX is its index. Errors: those of dump_sql(). */
 struct dump_out;
-int store_dump(struct store *s, const char *tables, const struct dump_out *out, uint64_t *ret_index,
-               struct error *e);
+[[nodiscard]] int store_dump(struct store *s, const char *tables, const struct dump_out *out,
+                             uint64_t *ret_index, struct error *e);
 
 /* Writes the content as an SQLite file of at most ROOM bytes (vacuum.h), which store_open_beside() opens. The
  * WAL grows meanwhile. Errors: those of vacuum_into(). */
-int store_vacuum(struct store *s, const char *path, uint64_t room, uint64_t *ret_index, struct error *e);
+[[nodiscard]] int store_vacuum(struct store *s, const char *path, uint64_t room, uint64_t *ret_index,
+                               struct error *e);
 
 /* For shutdown: makes running and future calls of store_check(), store_dump() and store_vacuum() end soon
  * with Q_TIMEOUT. */
@@ -255,11 +260,11 @@ void store_end_reads(struct store *s);
 void store_last_recount(struct store *s, struct store_recount *ret_recount);
 /* Recounts all tables outside of an entry: the digest becomes that of the content. No other call may be
  * running. */
-int store_recount_all(struct store *s, struct store_recount *ret_recount, struct error *e);
+[[nodiscard]] int store_recount_all(struct store *s, struct store_recount *ret_recount, struct error *e);
 
 /* Recomputes the digest from a full scan; Q_CORRUPT if it differs from the one that is kept, naming the
  * table. */
-int store_verify(struct store *s, struct error *e);
+[[nodiscard]] int store_verify(struct store *s, struct error *e);
 /* True if writes get a row in the audit table (audit.h). */
 bool store_audits(const struct store *s);
 

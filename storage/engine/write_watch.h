@@ -35,6 +35,7 @@ void write_watch_end(struct write_watch *watch);
 
 /* Call it after the end. RV and E are the outcome of the write. The time in RET_COST is that of the last
  * piece. Errors: RV, if the disk or the database of this node has failed. */
-int write_watch_judge(const struct write_watch *watch, int rv, struct write_cost *ret_cost, struct error *e);
+[[nodiscard]] int write_watch_judge(const struct write_watch *watch, int rv, struct write_cost *ret_cost,
+                                    struct error *e);
 
 #endif

@@ -391,7 +391,7 @@ static int prepare_transaction(struct writer *w, uint8_t command_version, bool s
     assert(command_version >= w->state.command_version);
     int rv = configure_connection(w, command_version, saves, e);
 
-    journal_vfs_take_failure(w->journal, NULL); /* of an earlier transaction */
+    (void)journal_vfs_take_failure(w->journal, NULL); /* of an earlier transaction */
     w->kept.suspended = false;
     w->sql.ids = command_version_has(command_version, ABILITY_GIVEN_IDS) ? &w->ids : NULL;
     if (rv != 0 || w->sql.ids == NULL) {

@@ -33,8 +33,8 @@ struct writer;
 
 /* Creates the database at PLACE if there is none, and restores its state and digest. The writer keeps the
  * selected SQLite (dispatch.h). CONFIG, PLACE and SHARED are kept. Errors: as store_open(). */
-int writer_new(const struct store_config *config, const struct connection_place *place,
-               struct store_shared *shared, struct writer **ret_writer, struct error *e);
+[[nodiscard]] int writer_new(const struct store_config *config, const struct connection_place *place,
+                             struct store_shared *shared, struct writer **ret_writer, struct error *e);
 
 enum writer_role {
     WRITER_APPLIES,    /* it writes the database */
@@ -42,9 +42,9 @@ enum writer_role {
     WRITER_OF_TRIAL,   /* on a private_vfs; only writer_try() may be called */
 };
 /* As writer_new(), for a database that the store has open. */
-int writer_new_beside(const struct store_config *config, const struct connection_place *place,
-                      struct store_shared *shared, enum writer_role role, struct writer **ret_writer,
-                      struct error *e);
+[[nodiscard]] int writer_new_beside(const struct store_config *config, const struct connection_place *place,
+                                    struct store_shared *shared, enum writer_role role,
+                                    struct writer **ret_writer, struct error *e);
 
 enum writer_takeover {
     TAKEOVER_NONE,
@@ -57,36 +57,36 @@ enum writer_takeover {
 /* As writer_new(), for a database that another SQLite has written. One transaction rebuilds its computed
  * indexes (computed_indexes.h) and records this SQLite. An earlier writer may stay open, and works on after
  * an error. Errors: also those of computed_indexes_rebuild(). */
-int writer_take_over(const struct store_config *config, const struct connection_place *place,
-                     struct store_shared *shared, enum writer_takeover takeover, struct writer **ret_writer,
-                     struct error *e);
+[[nodiscard]] int writer_take_over(const struct store_config *config, const struct connection_place *place,
+                                   struct store_shared *shared, enum writer_takeover takeover,
+                                   struct writer **ret_writer, struct error *e);
 /* As computed_indexes_need(). */
-int writer_takeover_bytes(struct writer *w, uint64_t *ret_bytes, struct error *e);
+[[nodiscard]] int writer_takeover_bytes(struct writer *w, uint64_t *ret_bytes, struct error *e);
 /* Closing the last connection checkpoints and deletes the WAL, unless writer_keep_wal() was called. Accepts
  * NULL. */
 void writer_free(struct writer *w);
 /* After this call, closing the connection leaves the database file and the WAL unchanged. */
 void writer_keep_wal(struct writer *w);
 
-int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned count, struct buf *results,
-                      unsigned *ret_applied, struct error *e);
+[[nodiscard]] int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned count,
+                                    struct buf *results, unsigned *ret_applied, struct error *e);
 /* Ends with SPECULATIVE_PASSED, SPECULATIVE_REFUSED or SPECULATIVE_NOT_ALONE. If the entry passes, a writer
  * with WRITER_SPECULATES commits it and appends its results. The other writer rolls it back in any case. */
-int writer_run_speculatively(struct writer *w, const struct store_entry *entry,
-                             const struct speculative_limits *limits, struct buf *results,
-                             struct speculative_outcome *ret_outcome, struct error *e);
+[[nodiscard]] int writer_run_speculatively(struct writer *w, const struct store_entry *entry,
+                                           const struct speculative_limits *limits, struct buf *results,
+                                           struct speculative_outcome *ret_outcome, struct error *e);
 /* True if a rollback in writer_run_speculatively() may have left traces. W must then be freed. */
 bool writer_is_spoiled(const struct writer *w);
-int writer_try(struct writer *w, const struct trial_limits *limits, const void *p, size_t n,
-               struct trial *ret_trial, struct error *e);
+[[nodiscard]] int writer_try(struct writer *w, const struct trial_limits *limits, const void *p, size_t n,
+                             struct trial *ret_trial, struct error *e);
 /* Runs the store's own SQL outside of any entry, or recounts all tables if SQL is NULL. */
-int writer_change_outside_entry(struct writer *w, const char *sql, struct error *e);
-int writer_leave_cluster(struct writer *w, struct error *e);
-int writer_forget_keys(struct writer *w, struct error *e);
-int writer_forget_instructions(struct writer *w, struct error *e);
+[[nodiscard]] int writer_change_outside_entry(struct writer *w, const char *sql, struct error *e);
+[[nodiscard]] int writer_leave_cluster(struct writer *w, struct error *e);
+[[nodiscard]] int writer_forget_keys(struct writer *w, struct error *e);
+[[nodiscard]] int writer_forget_instructions(struct writer *w, struct error *e);
 /* The news of the last commit, or else those of the whole database. They are borrowed until the next call. */
 const struct commit_news *writer_news(const struct writer *w);
 sqlite3 *writer_connection(const struct writer *w);
-int writer_verify(struct writer *w, struct error *e);
+[[nodiscard]] int writer_verify(struct writer *w, struct error *e);
 
 #endif

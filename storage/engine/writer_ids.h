@@ -25,7 +25,7 @@ void writer_ids_init(struct writer_ids *w, struct row_ids *ids, struct digest *d
 void writer_ids_close(struct writer_ids *w);
 
 /* As sql_run(), without a timeout. */
-int writer_ids_run(struct writer_ids *w, struct sql *s, const struct command *command, struct buf *result,
-                   struct error *e);
+[[nodiscard]] int writer_ids_run(struct writer_ids *w, struct sql *s, const struct command *command,
+                                 struct buf *result, struct error *e);
 
 #endif

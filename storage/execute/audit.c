@@ -136,7 +136,7 @@ static void put_result(struct buf *out, struct cursor result, uint64_t counted)
     case RESULT_ERROR: buf_printf(out, "%s", why.text); break;
     case RESULT_SQL: put_items(out, result, counted); break;
     case RESULT_REPLAY:
-        result_get_replay(&result, &replay, &index, NULL);
+        (void)result_get_replay(&result, &replay, &index, NULL);
         buf_printf(out, "%s by log entry %" PRIu64,
                    replay == REPLAY_OTHER ? "refused: its idempotency key was used" : "was done already",
                    index);

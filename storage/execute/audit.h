@@ -22,11 +22,12 @@ struct audit {
 /* A zeroed struct may be closed. */
 void audit_close(struct audit *a);
 /* Reads the settings if they have changed. Errors: failures of this node. */
-int audit_refresh(struct audit *a, struct error *e);
+[[nodiscard]] int audit_refresh(struct audit *a, struct error *e);
 /* True if the audit was on at the last audit_refresh(). */
 bool audit_is_on(const struct audit *a);
 /* Records COMMAND, of N bytes, and its RESULT. Writes nothing for a read. Errors: failures of this node. */
-int audit_write(struct audit *a, const void *command, size_t n, const struct cursor *result, struct error *e);
+[[nodiscard]] int audit_write(struct audit *a, const void *command, size_t n, const struct cursor *result,
+                              struct error *e);
 /* Replaces the quoted part of the error in RESULT with a question mark. Errors quote values, which may
  * contain further quotes. */
 void audit_hide_quoted(struct buf *result);

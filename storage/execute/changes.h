@@ -73,27 +73,28 @@ void changes_close(struct changes *c);
 void changes_use_version(struct changes *c, uint8_t command_version);
 /* *RET_HAS is true if writes in the namespace NS are recorded. Not during a command. Errors: failures of this
  * node. */
-int changes_has_namespace(struct changes *c, const struct cursor *ns, bool *ret_has, struct error *e);
+[[nodiscard]] int changes_has_namespace(struct changes *c, const struct cursor *ns, bool *ret_has,
+                                        struct error *e);
 
 /* Called before a command that may change rows. Errors: failures of this node. */
-int changes_begin(struct changes *c, struct error *e);
+[[nodiscard]] int changes_begin(struct changes *c, struct error *e);
 /* Called after savepoint DEPTH was set, and after a rollback to it. */
 void changes_save(struct changes *c, unsigned depth);
 void changes_undo(struct changes *c, unsigned depth);
 /* Writes the records of a command that is kept. Errors: failures of this node. Any other error means that the
  * records cannot be written, because a client has changed the log's tables; the command must then be rolled
  * back. */
-int changes_end(struct changes *c, struct error *e);
+[[nodiscard]] int changes_end(struct changes *c, struct error *e);
 /* Called in place of changes_end() for a command that is rolled back. */
 void changes_forget(struct changes *c);
 
 /* Called before and after the content is replaced. The same tables stay followed, and their logs continue
  * with a reset. Errors: as changes_end(). */
-int changes_keep(struct changes *c, struct error *e);
-int changes_carry_over(struct changes *c, struct error *e);
+[[nodiscard]] int changes_keep(struct changes *c, struct error *e);
+[[nodiscard]] int changes_carry_over(struct changes *c, struct error *e);
 /* Called when the history gets its id, not during a command. BEGAN: as in struct history_id. If it is false,
  * positions stay, and only feeds that older command versions have left broken are repaired. Errors: as
  * changes_end(). */
-int changes_enter_history(struct changes *c, bool began, struct error *e);
+[[nodiscard]] int changes_enter_history(struct changes *c, bool began, struct error *e);
 
 #endif

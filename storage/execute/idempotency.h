@@ -51,10 +51,10 @@ void idempotency_close(struct idempotency *i);
 /* *RET_FOUND is true if a write with this key was done; RESULT then gets the answer (RESULT_REPLAY).
  * *RET_CHANGED is true if the request is the same, but the sender's permissions differ; the caller must then
  * check that the sender may see the answer. Errors: failures of this node. */
-int idempotency_find(struct idempotency *i, const struct command_key *key, struct buf *result,
-                     bool *ret_found, bool *ret_changed, struct error *e);
+[[nodiscard]] int idempotency_find(struct idempotency *i, const struct command_key *key, struct buf *result,
+                                   bool *ret_found, bool *ret_changed, struct error *e);
 /* Stores RESULT under the key of COMMAND, if the command had an effect. Errors: failures of this node. */
-int idempotency_keep(struct idempotency *i, const struct command *command, const struct buf *result,
-                     struct error *e);
+[[nodiscard]] int idempotency_keep(struct idempotency *i, const struct command *command,
+                                   const struct buf *result, struct error *e);
 
 #endif

@@ -28,10 +28,11 @@
 
 /* Runs COMMAND_MEMBER in the transaction of the writer W, and appends its whole result. Errors: failures of
  * this node. */
-int member_table_run(struct sql *w, const struct command *command, struct buf *result, struct error *e);
+[[nodiscard]] int member_table_run(struct sql *w, const struct command *command, struct buf *result,
+                                   struct error *e);
 
 /* As store_members(), in the caller's snapshot. */
-int member_table_list(sqlite3 *db, struct member *ret_members, unsigned max, unsigned *ret_count,
-                      struct error *e);
+[[nodiscard]] int member_table_list(sqlite3 *db, struct member *ret_members, unsigned max,
+                                    unsigned *ret_count, struct error *e);
 
 #endif

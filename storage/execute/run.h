@@ -67,21 +67,21 @@ __attribute__((format(printf, 3, 4))) int run_fail(struct run *run, struct error
 /* Sets SQLite's CODE for the next run_fail(), in place of SQLITE_ERROR. Returns RUN. */
 struct run *run_with_code(struct run *run, int code);
 /* run_fail() for a statement that writes where only reads are allowed. */
-int run_refuse_write(struct run *run, struct error *e);
+[[nodiscard]] int run_refuse_write(struct run *run, struct error *e);
 /* run_fail() with the text of E. */
-int run_fail_with(struct run *run, struct error *e);
+[[nodiscard]] int run_fail_with(struct run *run, struct error *e);
 /* run_fail() for a command that has exceeded its budget of instructions. */
-int run_fail_budget(struct run *run, struct error *e);
+[[nodiscard]] int run_fail_budget(struct run *run, struct error *e);
 /* E is a failure of this node by its code. Returns that code, or RUN_FAILED if a client's SQL may be its
  * cause: SQLite calls the database malformed during a write, although no checksum and no file call has
  * failed. */
-int run_fail_or_stop(struct run *run, struct error *e);
+[[nodiscard]] int run_fail_or_stop(struct run *run, struct error *e);
 /* Translates RC, which SQLite returned for a client's statement, to RUN_FAILED or a failure of this node. */
-int run_fail_sqlite(struct run *run, int rc, struct error *e);
+[[nodiscard]] int run_fail_sqlite(struct run *run, int rc, struct error *e);
 /* Ends the authorizer's trust after an internal statement that returned RV, and translates RV. */
-int run_end_trust(struct run *run, int rv, struct error *e);
+[[nodiscard]] int run_end_trust(struct run *run, int rv, struct error *e);
 /* Fails if a deferred foreign key is violated. The violation would otherwise fail the COMMIT of the whole
  * entry. */
-int run_check_foreign_keys(struct run *run, struct error *e);
+[[nodiscard]] int run_check_foreign_keys(struct run *run, struct error *e);
 
 #endif

@@ -21,11 +21,12 @@ enum run_drop {
 };
 
 /* Called before the first statement at SQL is compiled. It may turn foreign keys off. */
-int run_drop_begin(struct run *run, struct cursor sql, enum run_drop *ret_drop, struct error *e);
+[[nodiscard]] int run_drop_begin(struct run *run, struct cursor sql, enum run_drop *ret_drop,
+                                 struct error *e);
 /* Called after that statement has ended with RV, also if it has failed. Returns RV, or a new error. */
-int run_drop_end(struct run *run, enum run_drop drop, int rv, struct error *e);
+[[nodiscard]] int run_drop_end(struct run *run, enum run_drop drop, int rv, struct error *e);
 
 /* Refuses to drop TABLE if other tables would lose rows, and it seems to have a copy or the setting is on. */
-int run_drop_check_copy(struct run *run, struct cursor table, struct error *e);
+[[nodiscard]] int run_drop_check_copy(struct run *run, struct cursor table, struct error *e);
 
 #endif

@@ -5,12 +5,12 @@
 #include "storage/execute/run.h"
 
 /* Called before STATEMENT, which writes, runs. Returns as the functions of run.h do. */
-int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e);
+[[nodiscard]] int run_hazards_check(struct run *run, sqlite3_stmt *statement, struct error *e);
 /* As run_hazards_check(), after STATEMENT has run. */
-int run_hazards_check_result(struct run *run, sqlite3_stmt *statement, struct error *e);
+[[nodiscard]] int run_hazards_check_result(struct run *run, sqlite3_stmt *statement, struct error *e);
 
 /* Checks the N bytes of SQL, which may write, for names and tokenizers that SQLite's authorizer does not
  * report. Errors: Q_DENIED. */
-int run_hazards_check_words(const struct run *run, const char *sql, size_t n, struct error *e);
+[[nodiscard]] int run_hazards_check_words(const struct run *run, const char *sql, size_t n, struct error *e);
 
 #endif

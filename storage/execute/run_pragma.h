@@ -6,12 +6,12 @@
 
 /* Handles the part of a compiled PRAGMA that SQLite cannot. FOLLOWED is true if another statement of the
  * command follows. *RET_DONE is true if SQLite must not run the PRAGMA. */
-int run_pragma(struct run *run, const struct authorizer_pragma *pragma, bool followed, bool *ret_done,
-               struct error *e);
+[[nodiscard]] int run_pragma(struct run *run, const struct authorizer_pragma *pragma, bool followed,
+                             bool *ret_done, struct error *e);
 /* Restores the settings that the command has changed. Called at its end. */
-int run_pragma_restore(struct run *run, struct error *e);
+[[nodiscard]] int run_pragma_restore(struct run *run, struct error *e);
 
 /* Reads the setting of table_rebuilds.h, as the running command sees it. */
-int run_pragma_read_table_rebuilds(struct run *run, bool *ret_on, struct error *e);
+[[nodiscard]] int run_pragma_read_table_rebuilds(struct run *run, bool *ret_on, struct error *e);
 
 #endif

@@ -17,12 +17,12 @@ void run_rights_guard_command(const struct run *run);
 void run_rights_guard_called(const struct run *run);
 /* Refuses a virtual table or a rename that mentions a protected name. A virtual table can expose another
  * table, and a rename can give a table a protected name; the authorizer sees neither. */
-int run_rights_check_names(const struct run *run, const char *p, size_t n, struct error *e);
+[[nodiscard]] int run_rights_check_names(const struct run *run, const char *p, size_t n, struct error *e);
 /* Checks that the sender of the command, or run.called, may make CALL. For the sender, it sets
  * run.may_only_read and run.may_only_follow. */
-int run_rights_check_call(struct run *run, const struct call_statement *call, struct error *e);
+[[nodiscard]] int run_rights_check_call(struct run *run, const struct call_statement *call, struct error *e);
 /* Completes that check, once the VALUES of the call of P are known. */
-int run_rights_check_values(struct run *run, const struct procedure *p, struct cursor values,
-                            struct error *e);
+[[nodiscard]] int run_rights_check_values(struct run *run, const struct procedure *p, struct cursor values,
+                                          struct error *e);
 
 #endif

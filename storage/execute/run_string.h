@@ -6,10 +6,12 @@
 #include "storage/execute/run.h"
 
 /* Runs all statements of SQL. A NUL must follow the text. */
-int run_string_statements(struct run *run, struct cursor sql, struct sql_bind *given, struct error *e);
+[[nodiscard]] int run_string_statements(struct run *run, struct cursor sql, struct sql_bind *given,
+                                        struct error *e);
 /* Runs TEXT, and appends one item unless it returns RUN_FAILED. TIMEOUT_MS: 0 for none. */
-int run_string(struct run *run, const struct command_sql *text, uint64_t timeout_ms, struct error *e);
+[[nodiscard]] int run_string(struct run *run, const struct command_sql *text, uint64_t timeout_ms,
+                             struct error *e);
 /* As run_string(), for all pieces of run.script. Only a failure produces a result. */
-int run_string_script(struct run *run, struct error *e);
+[[nodiscard]] int run_string_script(struct run *run, struct error *e);
 
 #endif

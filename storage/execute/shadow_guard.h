@@ -18,13 +18,14 @@ struct shadow_guard {
 
 /* Call it before a command. The authorizer of S then refuses each statement that uses such a table. It must
  * trust the caller now. With CHECKS_RESULTS, S->shadows is G until the end. Errors: SQLite's. */
-int shadow_guard_begin(struct shadow_guard *g, struct sql *s, bool checks_results, struct error *e);
+[[nodiscard]] int shadow_guard_begin(struct shadow_guard *g, struct sql *s, bool checks_results,
+                                     struct error *e);
 /* Call it after the command. Returns true if it has refused a statement; E may be NULL, and gets the reason.
  */
 bool shadow_guard_end(struct shadow_guard *g, struct sql *s, struct error *e);
 /* Call it after a statement has changed the schema. The authorizer must trust the caller. Errors: Q_INVALID
  * the statement has added a user of a shadow table, and the command is refused; SQLite's. */
-int shadow_guard_check_result(struct shadow_guard *g, sqlite3 *db, struct error *e);
+[[nodiscard]] int shadow_guard_check_result(struct shadow_guard *g, sqlite3 *db, struct error *e);
 /* False if the statement SQL cannot add such a user to an R-tree. */
 bool shadow_guard_may_matter(const char *sql);
 void shadow_guard_close(struct shadow_guard *g);

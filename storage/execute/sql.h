@@ -67,16 +67,16 @@
  *
  * Errors: failures of this node; or a client's statement left changes that cannot be saved (digest_settle()),
  * and the caller must abandon the transaction. */
-int sql_run(struct sql *s, const struct command *command, uint64_t timeout_ms, struct buf *result,
-            struct error *e);
+[[nodiscard]] int sql_run(struct sql *s, const struct command *command, uint64_t timeout_ms,
+                          struct buf *result, struct error *e);
 
 /* As sql_run() on the writer, with SCRIPT in place of the one string of COMMAND. */
-int sql_run_script(struct sql *s, const struct command *command, const struct sql_script *script,
-                   struct buf *result, struct error *e);
+[[nodiscard]] int sql_run_script(struct sql *s, const struct command *command,
+                                 const struct sql_script *script, struct buf *result, struct error *e);
 
 /* Returns the contribution of the last statement to the effect of a COMMAND_CHECKED. That statement is kept,
  * and has ended with STATUS. FLAGS are the flags of its record. Errors: as digest_effect(). */
-int sql_effect(struct sql *s, unsigned flags, const struct result_status *status, uint64_t *ret_effect,
-               struct error *e);
+[[nodiscard]] int sql_effect(struct sql *s, unsigned flags, const struct result_status *status,
+                             uint64_t *ret_effect, struct error *e);
 
 #endif

@@ -37,7 +37,7 @@ void stream_run_init(struct stream_run *run, const struct stream *stream, struct
                      const struct rights *rights, enum foreign_keys_default keys, size_t max);
 void stream_run_close(struct stream_run *run);
 /* Fails with Q_TOO_BIG or Q_NOMEM if the outcomes could not be stored. */
-int stream_run_check(const struct stream_run *run, struct error *e);
+[[nodiscard]] int stream_run_check(const struct stream_run *run, struct error *e);
 
 /* Finds the next step that needs the database. Returns false if there is none, or if the outcomes could not
  * be stored. Outside of a transaction that step is a statement, a BEGIN or a SAVEPOINT; a step that describes

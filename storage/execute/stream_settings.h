@@ -32,13 +32,13 @@ void stream_settings_use_default(struct stream_settings *s, enum foreign_keys_de
 /* Sets the PRAGMAs to FLAGS (enum stream_flags), even inside a transaction; 0 restores the defaults. Compiled
  * statements stay as they are, so a cache of the clients' statements must keep them by stream_settings_key().
  * The authorizer must trust the caller, and no statement may be running. Errors: SQLite's. */
-int stream_settings_use(struct stream_settings *s, unsigned flags, struct error *e);
+[[nodiscard]] int stream_settings_use(struct stream_settings *s, unsigned flags, struct error *e);
 /* As stream_settings_use(), but only for defer_foreign_keys. All compiled statements expire. */
-int stream_settings_defer_keys(struct stream_settings *s, bool on, struct error *e);
+[[nodiscard]] int stream_settings_defer_keys(struct stream_settings *s, bool on, struct error *e);
 /* Called if a request's PRAGMAs could not be turned off. The next stream_settings_use() with 0 does that. */
 void stream_settings_assume_on(struct stream_settings *s);
 /* As stream_settings_use(), but only for case_sensitive_like, the one PRAGMA that affects a read. */
-int stream_settings_use_for_read(struct stream_settings *s, unsigned flags, struct error *e);
+[[nodiscard]] int stream_settings_use_for_read(struct stream_settings *s, unsigned flags, struct error *e);
 static inline bool stream_settings_fit_read(const struct stream_settings *s, unsigned flags)
 {
     return !s->like_failed && ((flags ^ s->in_force) & STREAM_CASE_SENSITIVE_LIKE) == 0;
@@ -50,6 +50,7 @@ void stream_settings_rolled_back(struct stream_settings *s);
 
 /* Makes changes() and total_changes() of DB return the values in COUNTERS, which is kept. Errors:
  * SQLite's. */
-int stream_settings_attach_reader(sqlite3 *db, struct command_counters *counters, struct error *e);
+[[nodiscard]] int stream_settings_attach_reader(sqlite3 *db, struct command_counters *counters,
+                                                struct error *e);
 
 #endif

@@ -30,7 +30,7 @@ void table_use_add(struct table_use *use, const struct table_use *more);
 
 /* SQL is one statement, which has passed expansion_check(). A virtual table, and a statement that neither
  * selects nor changes rows, count as any table. The authorizer must trust the caller. Errors: SQLite's. */
-int table_use_ask(sqlite3 *db, struct cursor sql, struct table_use *ret_use, struct error *e);
+[[nodiscard]] int table_use_ask(sqlite3 *db, struct cursor sql, struct table_use *ret_use, struct error *e);
 
 /* The names of one schema that lead to the stores. Memory of the caller, zeroed at first. */
 struct store_names {
@@ -50,8 +50,8 @@ void table_use_close_names(struct store_names *names);
 /* Reads the schema of DB, unless it is the same as in the last call. DIGEST is that of DB, and is kept. If
  * BASE_COVERS_NAMESAKES is false, a client's table with the name of a store's counts as the store's. Errors:
  * SQLite's; Q_NOMEM. */
-int table_use_update_names(struct store_names *names, sqlite3 *db, const struct digest *digest,
-                           bool base_covers_namesakes, struct error *e);
+[[nodiscard]] int table_use_update_names(struct store_names *names, sqlite3 *db, const struct digest *digest,
+                                         bool base_covers_namesakes, struct error *e);
 /* Returns what SQL may use, except the clients' tables. WRITES is true if it may fire triggers. */
 struct table_use table_use_bound(const struct store_names *names, struct cursor sql, bool writes);
 

@@ -26,25 +26,25 @@ struct transaction {
 
 /* DB, DIGEST and CHANGES are kept until close. Errors of all functions: SQLite's, and failures of this
  * node. */
-int transaction_init(struct transaction *t, sqlite3 *db, struct digest *digest, struct changes *changes,
-                     struct error *e);
+[[nodiscard]] int transaction_init(struct transaction *t, sqlite3 *db, struct digest *digest,
+                                   struct changes *changes, struct error *e);
 /* No transaction may be open. A zeroed struct may be closed. */
 void transaction_close(struct transaction *t);
 
 /* Takes the write lock at once. */
-int transaction_begin(struct transaction *t, struct error *e);
-int transaction_save(struct transaction *t, struct error *e);
+[[nodiscard]] int transaction_begin(struct transaction *t, struct error *e);
+[[nodiscard]] int transaction_save(struct transaction *t, struct error *e);
 /* Keeps the changes since the last savepoint, and ends that savepoint. */
-int transaction_release(struct transaction *t, struct error *e);
+[[nodiscard]] int transaction_release(struct transaction *t, struct error *e);
 /* Rolls back the changes since the last savepoint, and ends that savepoint. */
-int transaction_undo(struct transaction *t, struct error *e);
+[[nodiscard]] int transaction_undo(struct transaction *t, struct error *e);
 /* Releases the savepoint if RV is 0, and undoes it if RV and E are an error of the client. A failure of this
  * node is returned as it is. */
-int transaction_settle(struct transaction *t, int rv, struct error *e);
-int transaction_commit(struct transaction *t, struct error *e);
+[[nodiscard]] int transaction_settle(struct transaction *t, int rv, struct error *e);
+[[nodiscard]] int transaction_commit(struct transaction *t, struct error *e);
 /* Rolls back everything. The transaction may be lost, or none may be open. Q_IO: the rollback failed, and the
  * connection must not be used again. */
-int transaction_abandon(struct transaction *t, struct error *e);
+[[nodiscard]] int transaction_abandon(struct transaction *t, struct error *e);
 /* Marks the transaction as lost: it has a change that can neither be kept nor be rolled back alone. */
 void transaction_doom(struct transaction *t);
 /* True if SQLite has rolled the transaction back by itself, or after transaction_doom(). */

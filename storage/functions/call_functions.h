@@ -30,17 +30,17 @@ struct call_functions {
 
 /* Adds the functions to DB. F and AUTHORIZER are kept until call_functions_detach(), which comes before
  * sqlite3_close(). The authorizer must trust the caller. Errors: SQLite's. */
-int call_functions_attach(struct call_functions *f, sqlite3 *db, struct authorizer *authorizer,
-                          struct error *e);
+[[nodiscard]] int call_functions_attach(struct call_functions *f, sqlite3 *db, struct authorizer *authorizer,
+                                        struct error *e);
 /* As next_id(). The authorizer must trust the caller. Returns SQLite's code. */
 int call_functions_next_id(struct call_functions *f, int64_t *ret_id);
 /* On a zeroed or detached F it does nothing. */
 void call_functions_detach(struct call_functions *f);
 /* Adds the functions to a read-only connection. next_id() fails there, and so does pseudonym() until
  * call_functions_add_pseudonym(). Errors: SQLite's. */
-int call_functions_attach_reader(sqlite3 *db, struct error *e);
+[[nodiscard]] int call_functions_attach_reader(sqlite3 *db, struct error *e);
 
 /* Makes pseudonym() work. HASH and CTX are kept until sqlite3_close(). Errors: SQLite's. */
-int call_functions_add_pseudonym(sqlite3 *db, keyed_hash hash, void *ctx, struct error *e);
+[[nodiscard]] int call_functions_add_pseudonym(sqlite3 *db, keyed_hash hash, void *ctx, struct error *e);
 
 #endif

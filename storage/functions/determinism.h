@@ -25,11 +25,11 @@ enum { DETERMINISM_LENGTH_MAX = 64 * 1024 * 1024 };
  * connection with determinism_vfs() as its VFS name, then attach. A process may have any number of
  * independent objects, each used by one thread at a time. Errors: Q_NOT_FOUND if there is no VFS of that
  * name; Q_MISMATCH if the time zone of this SQLite cannot be set; Q_NOMEM. */
-int determinism_new(const char *under, struct determinism **ret_determinism, struct error *e);
+[[nodiscard]] int determinism_new(const char *under, struct determinism **ret_determinism, struct error *e);
 const char *determinism_vfs(const struct determinism *d);
 /* Installs functions, authorizer, limits and defensive settings on DB. D must outlive DB. The authorizer
  * starts out trusting all statements; turn that off for a client's statements (authorizer_trust()). */
-int determinism_attach(struct determinism *d, sqlite3 *db, struct error *e);
+[[nodiscard]] int determinism_attach(struct determinism *d, sqlite3 *db, struct error *e);
 /* Finalizes D's own statements on DB. Call it before sqlite3_close(). D may be NULL or already detached. */
 void determinism_detach(struct determinism *d);
 /* Unregisters the VFS. The connection must be closed. D may be NULL. */
@@ -38,14 +38,14 @@ void determinism_free(struct determinism *d);
 /* Called before the BEGIN of each entry. Makes the query planner see what a node that opens the file now
  * would see, because the order of rows depends on the plans. It reloads the schema after an entry that ran
  * ANALYZE or changed the schema, which now has VERSION. */
-int determinism_refresh(struct determinism *d, int64_t version, struct error *e);
+[[nodiscard]] int determinism_refresh(struct determinism *d, int64_t version, struct error *e);
 /* Before each command: sets time (Unix ms) and randomness. */
 void determinism_begin(struct determinism *d, uint64_t time_ms, const uint8_t seed[16], uint32_t position);
 /* Called before each command with SQL of a client. Resets the SQL functions last_insert_rowid(), changes()
  * and total_changes(), and the C functions for the first two. Call it inside the entry's transaction, before
  * the command's savepoint. It also loads the cookies of FTS5 (full_text.h). The authorizer must trust the
  * caller. Errors: failures of this node; Q_TIMEOUT a trial was stopped. */
-int determinism_reset_counters(struct determinism *d, struct error *e);
+[[nodiscard]] int determinism_reset_counters(struct determinism *d, struct error *e);
 
 /* Returns the values of last_insert_rowid(), changes() and total_changes(). */
 struct command_counters determinism_counters(const struct determinism *d);
@@ -60,7 +60,7 @@ int determinism_set_counters(struct determinism *d, const struct command_counter
 void determinism_allow_reads(struct determinism *d);
 /* Sets the command version (batch.h) of the next entry. Call it outside of a transaction. Under the first
  * version, the schema may use only functions and virtual tables that SQLite marks as innocuous. */
-int determinism_set_version(struct determinism *d, uint8_t command_version, struct error *e);
+[[nodiscard]] int determinism_set_version(struct determinism *d, uint8_t command_version, struct error *e);
 
 /* As call_functions_next_id(). From COMMAND_VERSION_1 on. */
 int determinism_next_id(struct determinism *d, int64_t *ret_id);
@@ -72,8 +72,8 @@ struct authorizer *determinism_authorizer(struct determinism *d);
 
 /* Installs the same authorizer, limits and time zone on a read-only connection, which keeps the machine's
  * clock and randomness. A is kept until DB is closed. */
-int determinism_attach_reader(struct authorizer *a, sqlite3 *db, struct error *e);
+[[nodiscard]] int determinism_attach_reader(struct authorizer *a, sqlite3 *db, struct error *e);
 /* For a connection that runs only statements of the store's own: the authorizer trusts them. */
-int determinism_attach_own(struct authorizer *a, sqlite3 *db, struct error *e);
+[[nodiscard]] int determinism_attach_own(struct authorizer *a, sqlite3 *db, struct error *e);
 
 #endif

@@ -19,7 +19,7 @@ struct regexp_traits {
 /* Appends the translation of PATTERN to OUT. PATTERN is N bytes of valid UTF-8, followed by a NUL. The
  * translation assumes the options PCRE2_UTF, PCRE2_ALT_CIRCUMFLEX and PCRE2_EXTRA_ALLOW_SURROGATE_ESCAPES,
  * and lines that end with LF. Errors: Q_INVALID, with the cause and its position; those of OUT. */
-int regexp_dialect_translate(const char *pattern, size_t n, struct buf *out, struct regexp_traits *ret_traits,
-                             struct error *e);
+[[nodiscard]] int regexp_dialect_translate(const char *pattern, size_t n, struct buf *out,
+                                           struct regexp_traits *ret_traits, struct error *e);
 
 #endif

@@ -13,9 +13,9 @@ struct zone_file;
 
 /* NAME is, for example, "Europe/Berlin". Release the zone with free(). Errors: Q_NOT_FOUND; those of
  * zone_file_decode(). */
-int zone_file_read(const char *name, struct zone_file **ret_zone, struct error *e);
+[[nodiscard]] int zone_file_read(const char *name, struct zone_file **ret_zone, struct error *e);
 /* The same for the N bytes of a file, which are copied. Errors: Q_INVALID, Q_NOMEM. */
-int zone_file_decode(const void *p, size_t n, struct zone_file **ret_zone, struct error *e);
+[[nodiscard]] int zone_file_decode(const void *p, size_t n, struct zone_file **ret_zone, struct error *e);
 
 /* Seconds that the zone's clocks are ahead of UTC at the time UTC. */
 int zone_file_offset(const struct zone_file *z, int64_t utc);

@@ -17,7 +17,7 @@
  * log line at the start and at the end. The conversion needs disk space for the database twice. Errors:
  * Q_MISMATCH the file has tables, but not those of a store; Q_CORRUPT it is damaged (it had checksums, or its
  * digest does not match its rows); SQLite's. */
-int convert_if_needed(const struct connection_place *plain, void (*say)(void *ctx, const char *line),
-                      void *ctx, struct error *e);
+[[nodiscard]] int convert_if_needed(const struct connection_place *plain,
+                                    void (*say)(void *ctx, const char *line), void *ctx, struct error *e);
 
 #endif

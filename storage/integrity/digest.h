@@ -52,27 +52,29 @@ struct digest_difference {
  * by a full scan, unless SAVED is given: the N bytes that digest_save() wrote for the current content. It
  * compiles read-only statements of its own, which the authorizer of determinism.h allows. Errors: Q_CORRUPT
  * if SAVED does not decode or names other tables than DB has; SQLite's. */
-int digest_new(sqlite3 *db, const void *saved, size_t n, struct digest **ret_digest, struct error *e);
+[[nodiscard]] int digest_new(sqlite3 *db, const void *saved, size_t n, struct digest **ret_digest,
+                             struct error *e);
 /* As digest_new(), for a connection that never commits. It follows the schema and the rows that change, but
  * scans no table. So its sums are meaningless, but digest_effect() is valid, once it has the layouts. */
-int digest_new_blind(sqlite3 *db, struct digest **ret_digest, struct error *e);
+[[nodiscard]] int digest_new_blind(sqlite3 *db, struct digest **ret_digest, struct error *e);
 /* For a blind digest, after digest_follow() and outside of savepoints: true if the schema has changed since
  * digest_use_layouts(). That takes the layouts from SAVED, the N bytes of the writer's digest_save() for the
  * same content, or NULL. Errors: Q_CORRUPT if SAVED does not decode; Q_NOMEM. */
 bool digest_needs_layouts(const struct digest *d);
-int digest_use_layouts(struct digest *d, const void *saved, size_t n, struct error *e);
+[[nodiscard]] int digest_use_layouts(struct digest *d, const void *saved, size_t n, struct error *e);
 /* From now on rows are counted as COMMAND_VERSION (batch.h) defines, even if the open transaction is rolled
  * back. The initial version is COMMAND_VERSION_0, and a lower version never returns. If WRONG is not NULL,
  * the tables that older versions may have miscounted are scanned, and WRONG gets the names of those that were
  * wrong, as in digest_check(). Errors: as digest_recount(). */
-int digest_use_version(struct digest *d, uint8_t command_version, struct buf *wrong, struct error *e);
+[[nodiscard]] int digest_use_version(struct digest *d, uint8_t command_version, struct buf *wrong,
+                                     struct error *e);
 /* The version of the last digest_use_version(). */
 uint8_t digest_command_version(const struct digest *d);
 /* Recomputes the sum of the schema, and the sums of the tables whose names have a hash (XXH3-64) in TABLES,
  * or of all tables if COUNT is 0. WRONG gets the names of those whose sum changes, as in digest_check().
  * Errors: SQLite's; Q_NOMEM. */
-int digest_recount(struct digest *d, const uint64_t *tables, unsigned count, struct buf *wrong,
-                   struct error *e);
+[[nodiscard]] int digest_recount(struct digest *d, const uint64_t *tables, unsigned count, struct buf *wrong,
+                                 struct error *e);
 /* Unhooks and finalizes its statements; before sqlite3_close(). Accepts NULL. */
 void digest_free(struct digest *d);
 
@@ -84,7 +86,7 @@ void digest_free(struct digest *d);
  * FTS5 also keeps its settings in memory, even if they are rolled back or another connection changes them.
  * With ABILITY_SETTLED_STATEMENTS this changes the version of the schema if a setting was written: SQLite
  * then reconnects virtual tables after each rollback, and on all other connections. */
-int digest_settle(struct digest *d, struct error *e);
+[[nodiscard]] int digest_settle(struct digest *d, struct error *e);
 /* True if a setting of FTS5 was written since the last call, even if it was rolled back. Call between
  * entries. */
 bool digest_take_settings(struct digest *d);
@@ -94,11 +96,11 @@ bool digest_take_settings(struct digest *d);
  * new ones, rewritten ones, those of DIGEST_BY_SCAN, and those whose rows SQL cannot name. Errors: SQLite's;
  * Q_NOMEM. */
 void digest_begin_effect(struct digest *d);
-int digest_effect(struct digest *d, bool whole, uint64_t *ret_effect, struct error *e);
+[[nodiscard]] int digest_effect(struct digest *d, bool whole, uint64_t *ret_effect, struct error *e);
 /* Records that tables A and B have exchanged their rows without a statement. They have the same columns, and
  * one name is DIGEST_TWIN_PREFIX (digest_table.h) followed by the other. Errors: Q_CORRUPT they are not such
  * a pair; Q_NOMEM. */
-int digest_swap(struct digest *d, const char *a, const char *b, struct error *e);
+[[nodiscard]] int digest_swap(struct digest *d, const char *a, const char *b, struct error *e);
 /* The digest of the whole content, little-endian. */
 void digest_value(const struct digest *d, uint8_t ret_value[DIGEST_BYTES]);
 /* The sums of all tables as bytes, to be kept beside the content. Little-endian:
@@ -117,7 +119,7 @@ bool digest_saved_value(const void *saved, size_t n, uint8_t ret_value[DIGEST_BY
  * that are then written are remembered. A savepoint of the digest alone, without one of SQLite, is fine
  * around a single statement: roll it back when the statement failed, unless that kept rows (INSERT OR FAIL,
  * RAISE(FAIL)): those need SQLite's. */
-int digest_savepoint(struct digest *d, struct error *e);
+[[nodiscard]] int digest_savepoint(struct digest *d, struct error *e);
 void digest_release(struct digest *d);
 void digest_rollback(struct digest *d);
 
@@ -125,15 +127,15 @@ void digest_rollback(struct digest *d);
  * next one and before digest_value(): brings in what the hook does not see. Two short statements when nothing
  * is to be done. Errors: Q_INVALID the statement must be rolled back, and the text is for the client (the
  * largest rowid); any other is this node's failure: Q_NOMEM, Q_IO, Q_CORRUPT, ... */
-int digest_follow(struct digest *d, struct error *e);
+[[nodiscard]] int digest_follow(struct digest *d, struct error *e);
 /* As digest_follow(), after statements that changed only rows, of tables without AUTOINCREMENT. It skips
  * those two statements. */
-int digest_follow_rows(struct digest *d, struct error *e);
+[[nodiscard]] int digest_follow_rows(struct digest *d, struct error *e);
 /* Call the first before one ALTER TABLE, and the second instead of digest_follow() if it has succeeded. The
  * tables then keep their sums without a scan, except after DROP COLUMN. That gives another digest than
  * digest_follow(), so all nodes call them, and only with ABILITY_STABLE_SUMS. Errors: as digest_follow(). */
-int digest_begin_alter(struct digest *d, struct error *e);
-int digest_end_alter(struct digest *d, struct error *e);
+[[nodiscard]] int digest_begin_alter(struct digest *d, struct error *e);
+[[nodiscard]] int digest_end_alter(struct digest *d, struct error *e);
 
 /* While SKIPS, changed rows of clients' ordinary tables are not hashed, which halves the time of an UPDATE.
  * Their sums and effects are then wrong, so the transaction must be rolled back. */
@@ -195,10 +197,10 @@ void digest_watch(struct digest *d,
  * sqlite_schema, separated by
  * ", "; RET_DIFFERENCE, if not NULL, gets details. The caller holds one read transaction, or no connection
  * writes. Errors: as digest_new(). */
-int digest_check(sqlite3 *db, const void *saved, size_t n, uint8_t ret_found[DIGEST_BYTES], struct buf *names,
-                 struct digest_difference *ret_difference, struct error *e);
+[[nodiscard]] int digest_check(sqlite3 *db, const void *saved, size_t n, uint8_t ret_found[DIGEST_BYTES],
+                               struct buf *names, struct digest_difference *ret_difference, struct error *e);
 /* As digest_check(), with the sums of D, which must describe the content of DB. Q_CORRUPT names the tables
  * that differ. */
-int digest_verify(const struct digest *d, sqlite3 *db, struct error *e);
+[[nodiscard]] int digest_verify(const struct digest *d, sqlite3 *db, struct error *e);
 
 #endif

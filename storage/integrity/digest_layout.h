@@ -25,11 +25,12 @@ struct digest_layout {
 };
 
 /* Gives TO, which has no added columns, the layout FROM. Errors: Q_NOMEM. */
-int digest_layout_copy(struct digest_layout *to, const struct digest_layout *from, struct error *e);
+[[nodiscard]] int digest_layout_copy(struct digest_layout *to, const struct digest_layout *from,
+                                     struct error *e);
 void digest_layout_close(struct digest_layout *l);
 
 /* Notes a new last column, whose absent value is the N bytes at VALUE. Errors: Q_NOMEM. */
-int digest_layout_add(struct digest_layout *l, const uint8_t *value, size_t n, struct error *e);
+[[nodiscard]] int digest_layout_add(struct digest_layout *l, const uint8_t *value, size_t n, struct error *e);
 /* True if the N bytes at VALUE are the absent value of the added column COLUMN, which counts from 0. */
 bool digest_layout_is_absent(const struct digest_layout *l, uint32_t column, const uint8_t *value, size_t n);
 /* The hash of the absent values; 0 without any. It is part of the table's sum, in place of these values in

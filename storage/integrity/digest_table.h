@@ -106,8 +106,8 @@ digest_sum digest_schema_hash(const char *type, const char *name, const char *tb
 
 /* Describes NAME of DB's main database; its sum is 0. SCHEMA is the hash of its schema row. Errors: SQLite's;
  * Q_NOMEM. */
-int digest_table_new(sqlite3 *db, const char *name, digest_sum schema, struct digest_table **ret_table,
-                     struct error *e);
+[[nodiscard]] int digest_table_new(sqlite3 *db, const char *name, digest_sum schema,
+                                   struct digest_table **ret_table, struct error *e);
 /* Accepts NULL. */
 void digest_table_free(struct digest_table *t);
 /* The name that clients know: without DIGEST_TWIN_PREFIX. Borrowed. */
@@ -120,21 +120,22 @@ digest_sum digest_table_share(const struct digest_table *t, digest_sum sum);
 /* True unless T has the plain layout. */
 bool digest_table_has_layout(const struct digest_table *t);
 /* Gives T a copy of LAYOUT, or the plain layout if that is NULL or has too many columns. Errors: Q_NOMEM. */
-int digest_table_use_layout(struct digest_table *t, const struct digest_layout *layout, struct error *e);
+[[nodiscard]] int digest_table_use_layout(struct digest_table *t, const struct digest_layout *layout,
+                                          struct error *e);
 /* T is new, and is what one ALTER TABLE has made of OLD. If the rows can keep their hashes, T gets the layout
  * and the sum for that, and *RET_INHERITS is true. It reads one row. A table without rows stays plain. ROW is
  * as in digest_table_scan(). Errors: as digest_table_scan(). */
-int digest_table_inherit(struct digest_table *t, const struct digest_table *old, sqlite3 *db, struct buf *row,
-                         bool *ret_inherits, struct error *e);
+[[nodiscard]] int digest_table_inherit(struct digest_table *t, const struct digest_table *old, sqlite3 *db,
+                                       struct buf *row, bool *ret_inherits, struct error *e);
 
 /* Finds out whether SQLite chose the names of some columns at random: CREATE TABLE AS with six columns of one
  * name "a" calls them "a", "a:1" to "a:4", and then "a:" with any number above. QUALIFIES is as in
  * table_function.h. Errors: SQLite's. */
-int digest_table_has_random_names(const struct digest_table *t, sqlite3 *db, bool qualifies, bool *ret_has,
-                                  struct error *e);
+[[nodiscard]] int digest_table_has_random_names(const struct digest_table *t, sqlite3 *db, bool qualifies,
+                                                bool *ret_has, struct error *e);
 
 /* Sets T's sum, and whether it is full, from all its rows. ROW is a buffer for one row, zeroed at first. */
-int digest_table_scan(struct digest_table *t, sqlite3 *db, struct buf *row, struct error *e);
+[[nodiscard]] int digest_table_scan(struct digest_table *t, sqlite3 *db, struct buf *row, struct error *e);
 
 /* Follows the rows that change, in all tables. */
 struct digest_rows {
@@ -149,17 +150,17 @@ struct digest_rows {
 
 /* Follows the change of one row of T. Call inside the hook, with its arguments. Errors: Q_NOMEM, SQLite's;
  * T's sum is then wrong. */
-int digest_rows_change(struct digest_rows *r, struct digest_table *t, int operation, sqlite3_int64 before,
-                       sqlite3_int64 after, struct error *e);
+[[nodiscard]] int digest_rows_change(struct digest_rows *r, struct digest_table *t, int operation,
+                                     sqlite3_int64 before, sqlite3_int64 after, struct error *e);
 /* Gets the bytes of the texts and blobs in the new row of T, or 0 if the hook cannot show its rows. Call
  * inside the hook, for an INSERT or UPDATE. Errors: Q_NOMEM. */
-int digest_rows_new_bytes(const struct digest_rows *r, const struct digest_table *t, uint64_t *ret_bytes,
-                          struct error *e);
+[[nodiscard]] int digest_rows_new_bytes(const struct digest_rows *r, const struct digest_table *t,
+                                        uint64_t *ret_bytes, struct error *e);
 /* True if the changing row of T belongs to the pending group, which then stays pending and is read once for
  * all its rows. Call inside the hook; if it returns false, call digest_rows_settle() before
  * digest_rows_change(). */
 bool digest_rows_continues_group(struct digest_rows *r, const struct digest_table *t, int operation);
 /* Adds the pending row, if any. Call at the next call of the hook and at the end of a statement. */
-int digest_rows_settle(struct digest_rows *r, struct error *e);
+[[nodiscard]] int digest_rows_settle(struct digest_rows *r, struct error *e);
 
 #endif

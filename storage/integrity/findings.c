@@ -79,6 +79,7 @@ int findings_visit(sqlite3 *db, findings_judge judge, void *ctx, struct error *e
     if (rv == 0) {
         rv = check_database(&v, e);
     }
-    statement_once(db, "PRAGMA ignore_check_constraints = OFF", NULL); /* acts even if it is interrupted */
+    (void)statement_once(db, "PRAGMA ignore_check_constraints = OFF",
+                         NULL); /* acts even if it is interrupted */
     return rv;
 }

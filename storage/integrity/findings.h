@@ -17,7 +17,7 @@
 typedef int (*findings_judge)(void *ctx, const char *line, struct error *e);
 
 /* Checks DB, and calls JUDGE with each finding. Errors: that of JUDGE; SQLite's. */
-int findings_visit(sqlite3 *db, findings_judge judge, void *ctx, struct error *e);
+[[nodiscard]] int findings_visit(sqlite3 *db, findings_judge judge, void *ctx, struct error *e);
 
 /* True if an expression of the schema can end a check of intact rows with CODE. */
 bool findings_is_expression_error(int code);

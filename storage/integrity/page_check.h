@@ -28,12 +28,13 @@ struct authorizer;
 /* Reads the whole database, which no process may have open. Blocking. PLAIN is the place without a page_vfs.
  * Of CONFIG it uses DOUBTED, HAS_PEERS and SAY, which gets a log line at the start and one when checksums are
  * written. Errors: Q_CORRUPT the database is damaged; Q_MISMATCH it is not a store's; SQLite's. */
-int page_check(const struct connection_place *plain, const struct store_config *config, struct error *e);
+[[nodiscard]] int page_check(const struct connection_place *plain, const struct store_config *config,
+                             struct error *e);
 
 /* Step 2 alone, on DB, a new connection to PLAIN. Writes nothing. AUTHORIZER is kept until DB is closed.
  * Errors: Q_CORRUPT; SQLite's. */
-int page_check_content(sqlite3 *db, const struct connection_place *plain, struct authorizer *authorizer,
-                       struct error *e);
+[[nodiscard]] int page_check_content(sqlite3 *db, const struct connection_place *plain,
+                                     struct authorizer *authorizer, struct error *e);
 
 #define PAGE_CHECK_WAL_ADVICE                                                                                \
     "the other members have the right content; without them, restore a backup (docs/run/repair.md)"
@@ -42,7 +43,7 @@ int page_check_content(sqlite3 *db, const struct connection_place *plain, struct
  * has copied later frames, the database then mixes pages of two states, each with a valid checksum. INDEX is
  * the applied index that the database shows with its WAL. Errors: Q_CORRUPT the file alone has a later
  * index. */
-int page_check_wal(const struct connection_place *plain, uint64_t index, struct error *e);
+[[nodiscard]] int page_check_wal(const struct connection_place *plain, uint64_t index, struct error *e);
 
 /* Pages of a file that fail their checksum. */
 struct page_check_pages {
@@ -51,9 +52,10 @@ struct page_check_pages {
     uint64_t flipped; /* a page in which a single bit has changed; 0 if none was found */
 };
 /* Finds those pages. Writes nothing, and ignores the WAL. Errors: SQLite's. */
-int page_check_find(const struct connection_place *plain, struct page_check_pages *ret_pages,
-                    struct error *e);
+[[nodiscard]] int page_check_find(const struct connection_place *plain, struct page_check_pages *ret_pages,
+                                  struct error *e);
 /* As page_check_find(), for blank pages only. */
-int page_check_find_blank(const struct connection_place *plain, bool *ret_found, struct error *e);
+[[nodiscard]] int page_check_find_blank(const struct connection_place *plain, bool *ret_found,
+                                        struct error *e);
 
 #endif

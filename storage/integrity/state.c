@@ -24,7 +24,7 @@ static int end_transaction(sqlite3 *db, int rv, struct error *e)
         rv = statement_once(db, "COMMIT", e);
     }
     if (rv != 0 && sqlite3_get_autocommit(db) == 0) {
-        statement_once(db, "ROLLBACK", NULL);
+        (void)statement_once(db, "ROLLBACK", NULL);
     }
     return rv;
 }

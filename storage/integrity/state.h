@@ -47,13 +47,13 @@ enum state_other_sqlite {
 /* Creates the tables, in one transaction, if DB is empty; otherwise checks the format and the SQLite build.
  * RET_STATE gets no digest; the saved one, if any, is appended to RET_DIGEST. Errors: Q_MISMATCH a newer
  * format, tables that are not a store's, or another SQLite; Q_CORRUPT; SQLite's. */
-int state_open(sqlite3 *db, enum state_other_sqlite other, struct store_position *ret_state,
-               struct buf *ret_digest, struct error *e);
+[[nodiscard]] int state_open(sqlite3 *db, enum state_other_sqlite other, struct store_position *ret_state,
+                             struct buf *ret_digest, struct error *e);
 
 /* Reads the same facts from a store's database, and writes nothing. RET_SQLITE gets the recorded SQLite
  * build. RET_DIGEST and RET_SQLITE may be NULL. Errors: as state_open(). */
-int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_digest, struct buf *ret_sqlite,
-               struct error *e);
+[[nodiscard]] int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_digest,
+                             struct buf *ret_sqlite, struct error *e);
 /* Returns 1 in the database of a store. */
 #define STATE_EXISTS_SQL "SELECT count(*) FROM sqlite_schema WHERE name = 'quorate_state'"
 /* Returns the number of the page that has the rows of quorate_state. */
@@ -62,48 +62,48 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
 /* Creates the tables, at INDEX and TERM, next to the other content of DB. If they exist, it raises their
  * index and term to at least these. Afterwards the digest and the SQLite build are unknown, and there are no
  * members. Errors: Q_MISMATCH a newer format; Q_CORRUPT; SQLite's. */
-int state_adopt(sqlite3 *db, uint64_t index, uint64_t term, struct error *e);
+[[nodiscard]] int state_adopt(sqlite3 *db, uint64_t index, uint64_t term, struct error *e);
 
 /* Fails with Q_MISMATCH, naming the object, if DB is not a store's but has an object named quorate_*. */
-int state_check_names(sqlite3 *db, struct error *e);
+[[nodiscard]] int state_check_names(sqlite3 *db, struct error *e);
 
 /* Compares the rows of DB with the digest that is saved in it. Otherwise as digest_check(). */
-int state_check_content(sqlite3 *db, uint8_t ret_found[DIGEST_BYTES], struct buf *names,
-                        struct digest_difference *ret_difference, struct error *e);
+[[nodiscard]] int state_check_content(sqlite3 *db, uint8_t ret_found[DIGEST_BYTES], struct buf *names,
+                                      struct digest_difference *ret_difference, struct error *e);
 /* Gives BLIND the layouts that are saved in DB, if it needs them. Otherwise as digest_use_layouts(). */
-int state_give_layouts(sqlite3 *db, struct digest *blind, struct error *e);
+[[nodiscard]] int state_give_layouts(sqlite3 *db, struct digest *blind, struct error *e);
 
 #define STATE_FORMAT_SQL "SELECT value FROM quorate_state WHERE key = 'format'"
 #define STATE_SQLITE_SQL "SELECT ifnull((SELECT value FROM quorate_state WHERE key = 'sqlite'), '')"
 #define STATE_INDEX_SQL  "SELECT value FROM quorate_state WHERE key = 'index'"
 /* Steps INDEX, a statement of STATE_INDEX_SQL, to its row. Until it is reset, other statements see the
  * database as of that index. Errors: Q_CORRUPT; SQLite's. */
-int state_index(sqlite3_stmt *index, uint64_t *ret_index, struct error *e);
+[[nodiscard]] int state_index(sqlite3_stmt *index, uint64_t *ret_index, struct error *e);
 
 #define STATE_BASE_SQL "SELECT ifnull((SELECT value FROM quorate_state WHERE key = 'base'), 0)"
 
 #define STATE_END_HISTORY_SQL "REPLACE INTO quorate_state VALUES ('history', NULL)"
 /* Records HISTORY, which has an id, in the open transaction. */
-int state_save_history(sqlite3 *db, const struct history_id *history, struct error *e);
+[[nodiscard]] int state_save_history(sqlite3 *db, const struct history_id *history, struct error *e);
 
 /* Records KEYS, which is not KEYS_AS_OPTION, in the open transaction. */
-int state_save_keys(sqlite3 *db, enum foreign_keys_default keys, struct error *e);
+[[nodiscard]] int state_save_keys(sqlite3 *db, enum foreign_keys_default keys, struct error *e);
 #define STATE_FORGET_KEYS_SQL "DELETE FROM quorate_state WHERE key = 'foreign_keys'"
 
 /* Records SETTING, which is not INSTRUCTIONS_AS_OPTION, in the open transaction. */
-int state_save_instructions(sqlite3 *db, uint64_t setting, struct error *e);
+[[nodiscard]] int state_save_instructions(sqlite3 *db, uint64_t setting, struct error *e);
 #define STATE_FORGET_INSTRUCTIONS_SQL "DELETE FROM quorate_state WHERE key = 'instructions'"
 
 /* Records the setting of table_rebuilds.h in the open transaction. */
-int state_save_table_rebuilds(sqlite3 *db, bool on, struct error *e);
+[[nodiscard]] int state_save_table_rebuilds(sqlite3 *db, bool on, struct error *e);
 
 /* Records the read lease of a batch in the open transaction. */
-int state_save_lease(sqlite3 *db, uint16_t lease_ms, struct error *e);
+[[nodiscard]] int state_save_lease(sqlite3 *db, uint16_t lease_ms, struct error *e);
 
 /* Records the selected SQLite build, as COMMAND_VERSION writes it, in the open transaction. */
-int state_save_sqlite(sqlite3 *db, uint8_t command_version, struct error *e);
+[[nodiscard]] int state_save_sqlite(sqlite3 *db, uint8_t command_version, struct error *e);
 
 /* Records, in the open transaction, that COMMAND_VERSION applies from this entry on. */
-int state_save_command_version(sqlite3 *db, uint8_t command_version, struct error *e);
+[[nodiscard]] int state_save_command_version(sqlite3 *db, uint8_t command_version, struct error *e);
 
 #endif

@@ -33,15 +33,15 @@ struct state_sum {
 void state_sum_close(struct state_sum *s);
 /* Appends the checksum to DIGEST, the value that is about to be saved with index, term and time of STATE.
  * IDS_DRAWN is a number that changes when next_id may have changed. Errors: SQLite's. */
-int state_sum_append(struct state_sum *s, sqlite3 *db, const struct store_position *state, uint64_t ids_drawn,
-                     struct buf *digest, struct error *e);
+[[nodiscard]] int state_sum_append(struct state_sum *s, sqlite3 *db, const struct store_position *state,
+                                   uint64_t ids_drawn, struct buf *digest, struct error *e);
 
 /* Returns how many of the N bytes of the row `digest` belong to the digest, in a state of FORMAT. */
 size_t state_sum_digest_bytes(int64_t format, size_t n);
 /* Verifies the checksum, if the state has one; RET_HAS_SUM may be NULL. Errors: Q_CORRUPT; SQLite's. */
-int state_sum_check(sqlite3 *db, bool *ret_has_sum, struct error *e);
+[[nodiscard]] int state_sum_check(sqlite3 *db, bool *ret_has_sum, struct error *e);
 /* Updates the checksum to match the rows, if the state has one, in the open transaction. Errors: SQLite's;
  * Q_NOMEM. */
-int state_sum_renew(sqlite3 *db, struct error *e);
+[[nodiscard]] int state_sum_renew(sqlite3 *db, struct error *e);
 
 #endif

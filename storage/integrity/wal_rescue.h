@@ -22,6 +22,7 @@
 /* No process may have the database open. Blocking; step 2 reads the whole database. PLAIN is the place
  * without a page_vfs. Of CONFIG it uses SAY, for a log line. Errors: Q_CORRUPT no view is right; Q_MISMATCH
  * instead, if this program lacks the SQLite that wrote it; SQLite's. */
-int wal_rescue(const struct connection_place *plain, const struct store_config *config, struct error *e);
+[[nodiscard]] int wal_rescue(const struct connection_place *plain, const struct store_config *config,
+                             struct error *e);
 
 #endif

@@ -13,6 +13,6 @@
 /* Appends TABLE.COLUMN to NAMES, with ", " between them, for each column of DB whose default differs in this
  * way between the linked and the loaded SQLite (dispatch.h). The schema does not show whether a column was
  * added. If TABLES is not NULL, only tables that this text names count. Errors: SQLite's; Q_NOMEM. */
-int added_defaults_find(sqlite3 *db, const char *tables, struct buf *names, struct error *e);
+[[nodiscard]] int added_defaults_find(sqlite3 *db, const char *tables, struct buf *names, struct error *e);
 
 #endif

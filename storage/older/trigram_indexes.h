@@ -10,11 +10,11 @@
 #include "base/buf.h"
 
 /* Appends the name of each trigram table that has a text with a NUL, and a NUL. Errors: SQLite's. */
-int trigram_indexes_find(sqlite3 *db, struct buf *names, struct error *e);
+[[nodiscard]] int trigram_indexes_find(sqlite3 *db, struct buf *names, struct error *e);
 /* Changes nothing, but DB must be writable. Errors: Q_SQL if the index of such a table does not fit its
  * texts; SQLite's. */
-int trigram_indexes_check(sqlite3 *db, struct error *e);
+[[nodiscard]] int trigram_indexes_check(sqlite3 *db, struct error *e);
 /* Rebuilds the indexes that fail this check, which changes the digest. Errors: SQLite's. */
-int trigram_indexes_rebuild(sqlite3 *db, struct error *e);
+[[nodiscard]] int trigram_indexes_rebuild(sqlite3 *db, struct error *e);
 
 #endif

@@ -53,13 +53,14 @@ struct given_ids {
 };
 
 /* Adds the SQL function to DB, unless DB already has it. DB and DIGEST are kept. Errors: SQLite's. */
-int given_ids_attach(struct given_ids *ids, sqlite3 *db, const struct digest *digest, struct error *e);
+[[nodiscard]] int given_ids_attach(struct given_ids *ids, sqlite3 *db, const struct digest *digest,
+                                   struct error *e);
 /* Before sqlite3_close(). */
 void given_ids_close(struct given_ids *ids);
 
 /* Called before each string of a client, while the authorizer trusts the caller. Removes the id parameter
  * from TEXT, which is kept until the statement ends. Errors: failures of this node. */
-int given_ids_begin(struct given_ids *ids, struct command_sql *text, struct error *e);
+[[nodiscard]] int given_ids_begin(struct given_ids *ids, struct command_sql *text, struct error *e);
 /* True if the current string is an INSERT that gets its ids from this module. */
 static inline bool given_ids_is_active(const struct given_ids *ids)
 {

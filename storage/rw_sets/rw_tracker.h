@@ -38,7 +38,8 @@ struct rw_tracker {
 
 /* Reads the schema if it has changed. Call it before each command that is to be tracked, while the authorizer
  * trusts the caller. Errors: failures of this node. */
-int rw_tracker_update(struct rw_tracker *t, sqlite3 *db, const struct digest *digest, struct error *e);
+[[nodiscard]] int rw_tracker_update(struct rw_tracker *t, sqlite3 *db, const struct digest *digest,
+                                    struct error *e);
 void rw_tracker_close(struct rw_tracker *t);
 
 /* Call these two only if INTO is set. Call the first before the first step of a client's STATEMENT, with its

@@ -94,7 +94,7 @@ struct authorizer {
 };
 
 /* A is kept until DB is closed. Errors: SQLite's. */
-int authorizer_attach(struct authorizer *a, sqlite3 *db, bool writer, struct error *e);
+[[nodiscard]] int authorizer_attach(struct authorizer *a, sqlite3 *db, bool writer, struct error *e);
 /* From now on, refuses what needs a permission that is not in HELD (rights.h). It also refuses any use of a
  * protected table inside a view or a trigger, because other accounts would run that with their own
  * permissions. HELD NULL ends the checks. */

@@ -24,18 +24,18 @@ extern const char build_architecture[];
 bool build_names_architecture(const char *text);
 /* Writes the text of this build under COMMAND_VERSION. Errors: Q_NOMEM; Q_TOO_BIG if it has BUILD_TEXT_MAX
  * bytes or more. */
-int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t command_version, struct error *e);
+[[nodiscard]] int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t command_version, struct error *e);
 /* Compares two such texts. Q_MISMATCH names the first word that only one of them has. Architectures are
  * compared only if both texts name one. */
-int build_compare(const char *recorded, const char *mine, struct error *e);
+[[nodiscard]] int build_compare(const char *recorded, const char *mine, struct error *e);
 /* Returns how this program can get the SQLite whose text is RECORDED, for the end of a sentence, or "". */
 const char *build_advice(const char *recorded);
 /* Checks that this program has the SQLite whose text is TEXT. An empty text always passes. *RET_WHICH, if not
  * NULL, is that SQLite; after Q_MISMATCH, the oldest one that is not older. Errors: Q_MISMATCH, Q_NOMEM. */
-int build_check(const char *text, enum which_sqlite *ret_which, struct error *e);
+[[nodiscard]] int build_check(const char *text, enum which_sqlite *ret_which, struct error *e);
 /* Loads the system's SQLite beside the pinned one. Errors: those of dispatch_load(); Q_MISMATCH storage
  * cannot work with it. */
-int build_load(struct error *e);
+[[nodiscard]] int build_load(struct error *e);
 /* Returns 53 if the pinned SQLite 3.53 is built in, and 0 if no pinned one is. */
 uint8_t build_pinned(void);
 
@@ -48,7 +48,7 @@ struct build_id {
 /* A text without an architecture is taken to have this program's. */
 struct build_id build_id_of(const char *text);
 /* Errors: as build_text(). */
-int build_id_own(enum which_sqlite which, struct build_id *ret_id, struct error *e);
+[[nodiscard]] int build_id_own(enum which_sqlite which, struct build_id *ret_id, struct error *e);
 /* Returns a name such as "x86_64". */
 const char *build_own_architecture(void);
 /* Returns the architecture of OTHER if its options differ only in that from OWN, which is this program's id.
@@ -61,9 +61,9 @@ int build_id_compare(struct build_id a, struct build_id b);
  * linker gives its libraries the functions of that copy, and takes missing functions from another copy. Each
  * copy then receives the other's objects. The text of Q_MISMATCH names the problem, and how to fix the
  * build. */
-int build_check_linked(struct error *e);
+[[nodiscard]] int build_check_linked(struct error *e);
 /* Checks that the program allows several threads to use SQLite, as a node does. Errors: Q_MISMATCH. */
-int build_check_threads(struct error *e);
+[[nodiscard]] int build_check_threads(struct error *e);
 
 /* Returns SQLite's version, such as "3.40.1". */
 const char *build_sqlite(enum which_sqlite which);

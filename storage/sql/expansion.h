@@ -25,11 +25,12 @@ enum {
 /* Checks the first statement from SQL to END before it is compiled on DB. If it creates a view, all views are
  * counted with it. COMMAND_VERSION decides which limits apply. Errors: Q_SQL if it
  * exceeds a limit, with a text for the client; SQLite's. */
-int expansion_check(sqlite3 *db, const char *sql, const char *end, uint8_t command_version, struct error *e);
+[[nodiscard]] int expansion_check(sqlite3 *db, const char *sql, const char *end, uint8_t command_version,
+                                  struct error *e);
 /* Checks all views of DB, with the same errors. */
-int expansion_check_views(sqlite3 *db, uint8_t command_version, struct error *e);
+[[nodiscard]] int expansion_check_views(sqlite3 *db, uint8_t command_version, struct error *e);
 /* Checks all definitions in a client's file, with the same errors. DB is not in defensive mode, and has not
  * read the schema yet. Close it after an error. */
-int expansion_check_file(sqlite3 *db, struct error *e);
+[[nodiscard]] int expansion_check_file(sqlite3 *db, struct error *e);
 
 #endif

@@ -37,8 +37,8 @@ struct sql_function {
 /* A CALL that always fails, with DATA as the message. */
 void function_refuse(sqlite3_context *context, int n, sqlite3_value **arguments);
 /* Adds COUNT functions to DB, with FLAGS for all of them. Errors: SQLite's. */
-int function_list_add(sqlite3 *db, const struct sql_function *functions, size_t count, int flags,
-                      struct error *e);
+[[nodiscard]] int function_list_add(sqlite3 *db, const struct sql_function *functions, size_t count,
+                                    int flags, struct error *e);
 
 /* Returns an empty buffer for a result, limited to the maximum size of a value. */
 struct buf function_result(sqlite3_context *context);

@@ -17,6 +17,6 @@ enum {
 
 /* Checks S, which has no rare spaces, if it creates a table or adds a column to a table of DB. Errors: Q_SQL
  * if it exceeds a limit; Q_NOMEM; SQLite's. */
-int generated_columns_check(sqlite3 *db, const struct token_statement *s, struct error *e);
+[[nodiscard]] int generated_columns_check(sqlite3 *db, const struct token_statement *s, struct error *e);
 
 #endif

@@ -33,9 +33,10 @@ struct schema_list {
 };
 
 /* Free the list with schema_list_close(). Errors: SQLite's; Q_NOMEM. */
-int schema_list_read(sqlite3 *db, struct schema_list *ret_list, struct error *e);
+[[nodiscard]] int schema_list_read(sqlite3 *db, struct schema_list *ret_list, struct error *e);
 /* The same for a log entry. QUALIFIES is as in table_function.h. */
-int schema_list_read_in_entry(sqlite3 *db, bool qualifies, struct schema_list *ret_list, struct error *e);
+[[nodiscard]] int schema_list_read_in_entry(sqlite3 *db, bool qualifies, struct schema_list *ret_list,
+                                            struct error *e);
 /* A zeroed struct may be closed. */
 void schema_list_close(struct schema_list *l);
 
@@ -46,7 +47,7 @@ void schema_put_name(struct buf *b, const char *name, size_t n);
 
 /* Returns Q_INVALID, with the table's name, if COLUMNS are too many. A whole row is read at once, including
  * its rowid, and SQLite limits the columns of a result. */
-int schema_check_width(sqlite3 *db, const char *table, int columns, struct error *e);
+[[nodiscard]] int schema_check_width(sqlite3 *db, const char *table, int columns, struct error *e);
 
 /* How the rows of a table are read, and written again. */
 struct schema_rows {
@@ -60,15 +61,15 @@ struct schema_rows {
 };
 
 /* Call schema_rows_close() before DB is closed. Errors: SQLite's; Q_NOMEM; those of schema_check_width(). */
-int schema_rows_open(sqlite3 *db, const struct schema_object *table, struct schema_rows *ret_rows,
-                     struct error *e);
+[[nodiscard]] int schema_rows_open(sqlite3 *db, const struct schema_object *table,
+                                   struct schema_rows *ret_rows, struct error *e);
 /* A zeroed struct may be closed. */
 void schema_rows_close(struct schema_rows *r);
 /* Appends the values of the current row of R, as schema_read_value() gives them. The caller checks OUT.
  * Errors: Q_NOMEM. */
-int schema_rows_put(const struct schema_rows *r, struct buf *out, struct error *e);
+[[nodiscard]] int schema_rows_put(const struct schema_rows *r, struct buf *out, struct error *e);
 /* Gets the value in column I, borrowed from ROW. Text is UTF-8, whatever the file's encoding is. Errors:
  * Q_NOMEM. */
-int schema_read_value(sqlite3_stmt *row, int i, struct value *ret_value, struct error *e);
+[[nodiscard]] int schema_read_value(sqlite3_stmt *row, int i, struct value *ret_value, struct error *e);
 
 #endif

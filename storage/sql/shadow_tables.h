@@ -22,13 +22,13 @@ struct shadow_user {
 
 /* Appends each struct shadow_user to USERS, in the order of its fields. The authorizer must trust the caller.
  * Errors: SQLite's. */
-int shadow_tables_find_users(sqlite3 *db, struct buf *users, struct error *e);
+[[nodiscard]] int shadow_tables_find_users(sqlite3 *db, struct buf *users, struct error *e);
 
 /* These two know only FTS5, because they run wherever an entry is applied. */
 
 /* False if the statement SQL cannot make such a schema. */
 bool shadow_tables_may_matter(const char *sql, size_t n);
 /* The authorizer must trust the caller. Errors: Q_INVALID DB has such a schema; SQLite's. */
-int shadow_tables_check(sqlite3 *db, struct error *e);
+[[nodiscard]] int shadow_tables_check(sqlite3 *db, struct error *e);
 
 #endif

@@ -13,6 +13,6 @@ struct blind_vfs {
 };
 
 /* The caller frees the layer. UNDER and errors: as vfs_layer_new(). */
-int blind_vfs_new(const char *under, struct blind_vfs **ret_vfs, struct error *e);
+[[nodiscard]] int blind_vfs_new(const char *under, struct blind_vfs **ret_vfs, struct error *e);
 
 #endif

@@ -53,7 +53,7 @@ struct budget {
 
 /* Takes DB's progress handler; B is kept until DB is closed. MAX is BUDGET_STEPS or more. Errors: SQLite's.
  */
-int budget_attach(struct budget *b, sqlite3 *db, uint64_t max, struct error *e);
+[[nodiscard]] int budget_attach(struct budget *b, sqlite3 *db, uint64_t max, struct error *e);
 
 /* From now on a command may take MAX instructions; at least BUDGET_STEPS. */
 void budget_limit(struct budget *b, uint64_t max);

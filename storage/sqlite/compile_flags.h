@@ -29,7 +29,8 @@ struct compile_flags {
 };
 
 /* Also works in a transaction. The authorizer must trust the caller. Errors: SQLite's. */
-int compile_flags_set(struct compile_flags *f, sqlite3 *db, enum compile_flag flag, bool on, struct error *e);
+[[nodiscard]] int compile_flags_set(struct compile_flags *f, sqlite3 *db, enum compile_flag flag, bool on,
+                                    struct error *e);
 /* Returns a number below 1 << COMPILE_FLAGS. If it is the same as when a statement was compiled, the flags
  * are the same, or SQLite compiles the statement again by itself. */
 unsigned compile_flags_key(sqlite3 *db);

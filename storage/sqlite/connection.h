@@ -31,20 +31,21 @@ enum { CONNECTION_BUSY_MS = 10000 }; /* how long to wait for another process tha
 
 /* Opens PATH with FLAGS and the defaults of SQLite (pristine.h). The caller calls sqlite3_close(). Errors:
  * SQLite's, prefixed with WHAT. */
-int connection_open_file(const char *path, const char *vfs, int flags, const char *what, sqlite3 **ret_db,
-                         struct error *e);
+[[nodiscard]] int connection_open_file(const char *path, const char *vfs, int flags, const char *what,
+                                       sqlite3 **ret_db, struct error *e);
 /* Opens and configures a connection, for one thread at a time. The caller calls sqlite3_close(). Errors:
  * SQLite's (sql_error.h). */
-int connection_open(const struct connection_place *place, enum connection_use use, sqlite3 **ret_db,
-                    struct error *e);
+[[nodiscard]] int connection_open(const struct connection_place *place, enum connection_use use,
+                                  sqlite3 **ret_db, struct error *e);
 /* The size of the page cache that such a connection gets. */
 uint64_t connection_cache_bytes(const struct connection_place *place, enum connection_use use);
 /* Opens a file as immutable: without WAL, journal or lock, whatever its header says. No other file is
  * created. VFS is as above. Errors: Q_NOT_FOUND; SQLite's. */
-int connection_open_immutable(const char *path, const char *vfs, sqlite3 **ret_db, struct error *e);
+[[nodiscard]] int connection_open_immutable(const char *path, const char *vfs, sqlite3 **ret_db,
+                                            struct error *e);
 /* Reserves BYTES at the end of each page in the files that DB creates from now on (a new database, VACUUM,
  * VACUUM INTO). Errors: SQLite's. */
-int connection_reserve(sqlite3 *db, int bytes, struct error *e);
+[[nodiscard]] int connection_reserve(sqlite3 *db, int bytes, struct error *e);
 /* DB's statements call STOPS while they run, and end with SQLITE_INTERRUPT when it returns nonzero. */
 void connection_watch(sqlite3 *db, int (*stops)(void *ctx), void *ctx);
 /* DB's statements end with SQLITE_INTERRUPT once *IS_CANCELLED is true. The pointer is kept. */

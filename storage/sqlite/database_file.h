@@ -16,11 +16,11 @@
 struct database_file;
 
 /* Errors: Q_NOT_FOUND, Q_IO, Q_NOMEM. */
-int database_file_open(const char *path, struct database_file **ret_database, struct error *e);
+[[nodiscard]] int database_file_open(const char *path, struct database_file **ret_database, struct error *e);
 void database_file_close(struct database_file *d); /* accepts NULL */
-int database_file_size(struct database_file *d, uint64_t *ret_size, struct error *e);
+[[nodiscard]] int database_file_size(struct database_file *d, uint64_t *ret_size, struct error *e);
 /* As struct env_ops' read. */
-int database_file_read(struct database_file *d, uint64_t offset, void *p, size_t n, size_t *ret_n,
-                       struct error *e);
+[[nodiscard]] int database_file_read(struct database_file *d, uint64_t offset, void *p, size_t n,
+                                     size_t *ret_n, struct error *e);
 
 #endif

@@ -22,7 +22,7 @@ enum which_sqlite {
 
 /* Loads the system's SQLite, once, for the rest of the process. Errors: Q_NOT_FOUND there is none, it lacks a
  * function, or this build does not have the pinned SQLite. */
-int dispatch_load(struct error *e);
+[[nodiscard]] int dispatch_load(struct error *e);
 
 enum which_sqlite dispatch_current(void);
 /* Returns the previous selection. LOADED_SQLITE needs a successful dispatch_load(). */

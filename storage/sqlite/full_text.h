@@ -12,6 +12,6 @@
 
 /* Makes each FTS5 table read its cookie. That lasts until SQLite reads the schema again. The authorizer must
  * trust the caller. Errors: SQLite's, except those of a table that no statement can use. */
-int full_text_load_cookies(sqlite3 *db, struct error *e);
+[[nodiscard]] int full_text_load_cookies(sqlite3 *db, struct error *e);
 
 #endif

@@ -22,7 +22,7 @@ enum { JOURNAL_SHORT_BYTES = 4 * 1024 * 1024 };
 struct journal_vfs;
 
 /* UNDER and errors: as vfs_layer_new(). */
-int journal_vfs_new(const char *under, struct journal_vfs **ret_vfs, struct error *e);
+[[nodiscard]] int journal_vfs_new(const char *under, struct journal_vfs **ret_vfs, struct error *e);
 /* Call after the connection is closed. Accepts NULL. */
 void journal_vfs_free(struct journal_vfs *v);
 const char *journal_vfs_name(const struct journal_vfs *v);
@@ -37,6 +37,6 @@ void journal_vfs_begin_short(struct journal_vfs *v);
 bool journal_vfs_end_short(struct journal_vfs *v);
 /* Returns the failure of a rollback since the last call, or 0. SQLite then ends the whole transaction, but
  * reports only the statement's own error, unless that is a violated constraint. */
-int journal_vfs_take_failure(struct journal_vfs *v, struct error *e);
+[[nodiscard]] int journal_vfs_take_failure(struct journal_vfs *v, struct error *e);
 
 #endif

@@ -28,7 +28,8 @@ enum {
 bool page_sum_ok(const uint8_t *page, uint64_t number);
 bool page_sum_is_blank(const uint8_t *page);
 /* Verifies the whole pages in the N bytes at P, which are from OFFSET of the file PATH. Errors: Q_CORRUPT. */
-int page_sum_check(const uint8_t *p, size_t n, uint64_t offset, const char *path, struct error *e);
+[[nodiscard]] int page_sum_check(const uint8_t *p, size_t n, uint64_t offset, const char *path,
+                                 struct error *e);
 /* For a snapshot that any release may have taken: returns the number of the first damaged page in the N bytes
  * at P, or 0. P begins with page FIRST. Blank pages pass; the store checks them when it opens the file
  * (page_check.h). */

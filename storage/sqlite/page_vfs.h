@@ -22,7 +22,7 @@ enum { PAGE_VFS_TEXT_MAX = 400 };
 constexpr uint64_t PAGE_VFS_WHOLE_FILE = UINT64_MAX;
 
 /* UNDER and errors: as vfs_layer_new(). */
-int page_vfs_new(const char *under, struct page_vfs **ret_vfs, struct error *e);
+[[nodiscard]] int page_vfs_new(const char *under, struct page_vfs **ret_vfs, struct error *e);
 /* Unregisters it; no connection may use it any more. Accepts NULL. */
 void page_vfs_free(struct page_vfs *v);
 

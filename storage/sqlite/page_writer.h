@@ -12,7 +12,8 @@
 struct page_writer;
 
 /* Errors: SQLite's. */
-int page_writer_new(const struct connection_place *place, struct page_writer **ret_writer, struct error *e);
+[[nodiscard]] int page_writer_new(const struct connection_place *place, struct page_writer **ret_writer,
+                                  struct error *e);
 /* Accepts NULL. */
 void page_writer_free(struct page_writer *p);
 sqlite3 *page_writer_connection(const struct page_writer *p);
@@ -26,6 +27,7 @@ void page_writer_end_reads(struct page_writer *p);
 
 /* Writes the first COUNT sealed LAYERS in one transaction. After an error the database is unchanged, and P
  * must be freed. Errors: SQLite's. */
-int page_writer_store(struct page_writer *p, const struct list *layers, unsigned count, struct error *e);
+[[nodiscard]] int page_writer_store(struct page_writer *p, const struct list *layers, unsigned count,
+                                    struct error *e);
 
 #endif

@@ -20,14 +20,14 @@ enum { PRIVATE_VFS_POLL_READS = 32 };
 struct private_vfs;
 
 /* UNDER and errors: as vfs_layer_new(). */
-int private_vfs_new(const char *under, struct private_vfs **ret_vfs, struct error *e);
+[[nodiscard]] int private_vfs_new(const char *under, struct private_vfs **ret_vfs, struct error *e);
 /* Its connection must be closed already. Accepts NULL. */
 void private_vfs_free(struct private_vfs *v);
 const char *private_vfs_name(const struct private_vfs *v);
 
 /* Makes the connection see SNAPSHOT, which is copied. Call before the connection is opened, and between its
  * transactions, unless it has spilled. Errors: Q_NOMEM. */
-int private_vfs_show(struct private_vfs *v, const struct wal_index *snapshot, struct error *e);
+[[nodiscard]] int private_vfs_show(struct private_vfs *v, const struct wal_index *snapshot, struct error *e);
 /* POLL is called once every PRIVATE_VFS_POLL_READS file reads. NULL removes the callback. */
 void private_vfs_watch(struct private_vfs *v, void (*poll)(void *ctx), void *ctx);
 /* The number of file reads since private_vfs_watch(). */

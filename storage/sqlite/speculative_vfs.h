@@ -22,8 +22,9 @@ struct speculative_vfs;
 /* PAGES and LAYERS are kept. LAYERS lists the sealed layers, oldest first, and the caller owns them. It may
  * remove a layer that it has not stored only while the connection is closed. Each layer keeps up to
  * LAYER_BYTES in memory. UNDER is the VFS that opens temporary files. Errors: as vfs_layer_new(). */
-int speculative_vfs_new(const char *under, struct page_writer *pages, struct list *layers,
-                        uint64_t layer_bytes, struct speculative_vfs **ret_vfs, struct error *e);
+[[nodiscard]] int speculative_vfs_new(const char *under, struct page_writer *pages, struct list *layers,
+                                      uint64_t layer_bytes, struct speculative_vfs **ret_vfs,
+                                      struct error *e);
 /* Its connection must be closed already. Accepts NULL. */
 void speculative_vfs_free(struct speculative_vfs *v);
 const char *speculative_vfs_name(const struct speculative_vfs *v);

@@ -16,6 +16,7 @@
 
 /* PATH is that of the database, and is made absolute now. The caller calls vfs_layer_free(). UNDER and
  * errors: as vfs_layer_new(). */
-int temp_vfs_new(const char *under, const char *path, struct vfs_layer **ret_vfs, struct error *e);
+[[nodiscard]] int temp_vfs_new(const char *under, const char *path, struct vfs_layer **ret_vfs,
+                               struct error *e);
 
 #endif

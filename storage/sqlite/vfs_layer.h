@@ -55,19 +55,20 @@ typedef int vfs_layer_opens(sqlite3_vfs *vfs, const char *name, sqlite3_file *fi
  * the VFS below (NULL for SQLite's own), which must stay registered. The layer gets a unique name that
  * contains KIND. A file takes FILE_BYTES in addition to the file below. OWN has the file methods to replace;
  * those that are NULL are forwarded. Errors: Q_NOT_FOUND there is no VFS of that name; Q_NOMEM. */
-int vfs_layer_new(size_t bytes, const char *under, const char *kind, vfs_layer_opens *open, size_t file_bytes,
-                  const sqlite3_io_methods *own, struct vfs_layer **ret_layer, struct error *e);
+[[nodiscard]] int vfs_layer_new(size_t bytes, const char *under, const char *kind, vfs_layer_opens *open,
+                                size_t file_bytes, const sqlite3_io_methods *own,
+                                struct vfs_layer **ret_layer, struct error *e);
 /* Unregisters and frees the object; no connection may use it any more. Accepts NULL. */
 void vfs_layer_free(struct vfs_layer *l);
 
 /* Makes NAME, a VFS of the linked SQLite, known to the loaded one under the same name. Both then reach the
  * files through the same code, so neither drops the other's POSIX locks. Errors: as vfs_layer_new(). */
-int vfs_layer_new_bridge(const char *name, struct vfs_layer **ret_layer, struct error *e);
+[[nodiscard]] int vfs_layer_new_bridge(const char *name, struct vfs_layer **ret_layer, struct error *e);
 
 /* Creates a layer for one connection. Its clock shows the time that was set, 0 at first, and it records file
  * failures. One thread at a time may use the connection, and vfs_layer_set_clock() counts as use. The caller
  * calls vfs_layer_free(). UNDER and errors: as vfs_layer_new(). */
-int vfs_layer_new_clock(const char *under, struct vfs_layer **ret_layer, struct error *e);
+[[nodiscard]] int vfs_layer_new_clock(const char *under, struct vfs_layer **ret_layer, struct error *e);
 /* Sets the clock to a Unix time in ms. SQLite reads it once per statement. Later times than the year 9999 are
  * clamped to its last ms, because SQLite's date functions support none. */
 void vfs_layer_set_clock(struct vfs_layer *clock, uint64_t time_ms);

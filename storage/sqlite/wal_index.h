@@ -27,11 +27,11 @@ void wal_index_close(struct wal_index *index);
 
 /* Copies the WAL index of PIN, which has just begun to read. No connection may have committed or restarted
  * the WAL since then. Errors: SQLite's; Q_NOMEM. */
-int wal_index_take(struct wal_index *index, sqlite3 *pin, struct error *e);
+[[nodiscard]] int wal_index_take(struct wal_index *index, sqlite3 *pin, struct error *e);
 /* Adds an empty region. Returns false if there is no memory. */
 bool wal_index_grow(struct wal_index *index);
 /* Errors: Q_NOMEM. */
-int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct error *e);
+[[nodiscard]] int wal_index_copy(struct wal_index *index, const struct wal_index *from, struct error *e);
 /* Records that the database file has all frames, as a checkpoint does. Only one connection may use INDEX, and
  * it is between two transactions. Its next write restarts the WAL. */
 void wal_index_mark_copied(struct wal_index *index);

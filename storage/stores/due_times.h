@@ -33,6 +33,6 @@ static inline bool due_times_must_move(uint8_t command_version, uint64_t before_
 }
 
 /* Runs no trigger. The authorizer must trust the caller. Errors: SQLite's; the caller then rolls back. */
-int due_times_move(sqlite3 *db, uint64_t before_ms, uint64_t now_ms, struct error *e);
+[[nodiscard]] int due_times_move(sqlite3 *db, uint64_t before_ms, uint64_t now_ms, struct error *e);
 
 #endif

@@ -21,7 +21,7 @@ struct kv {
 };
 
 /* DB is kept until close. WRITES: false for a read-only connection. Errors: SQLite's. */
-int kv_init(struct kv *kv, sqlite3 *db, bool writes, struct error *e);
+[[nodiscard]] int kv_init(struct kv *kv, sqlite3 *db, bool writes, struct error *e);
 /* A zeroed struct may be closed. */
 void kv_close(struct kv *kv);
 
@@ -31,7 +31,7 @@ bool kv_may_expire(sqlite3 *db);
 /* Runs a KV command and appends its whole result, which is a RESULT_ERROR if the client is at fault. A put or
  * a delete needs WRITES at init. The caller checks whether RESULT was too small. Errors: failures of this
  * node. */
-int kv_run(struct kv *kv, const struct command *command, struct buf *result, struct error *e);
+[[nodiscard]] int kv_run(struct kv *kv, const struct command *command, struct buf *result, struct error *e);
 
 /* The range of a listing: the keys from FROM on and below TO, in memcmp's order. Both have
  * room for a byte more than the longest key, so that there is always a smallest string above a key and one

@@ -99,8 +99,8 @@ void procedures_close(struct procedures *p);
  * runs. No procedure of this name may be running. The authorizer must trust the caller. Errors: Q_NOT_FOUND,
  * with the nearest name, or the tables of its store or their additions do not exist yet; Q_SQL its parameters
  * are wrong; SQLite's. */
-int procedures_find(struct procedures *p, const char *name, size_t n, unsigned settings,
-                    struct procedure **ret_procedure, struct error *e);
+[[nodiscard]] int procedures_find(struct procedures *p, const char *name, size_t n, unsigned settings,
+                                  struct procedure **ret_procedure, struct error *e);
 /* Returns the SQL that creates what the database lacks for a store's procedure: the tables with their
  * additions, or only the additions. */
 struct stores_text procedures_missing_schema(const struct procedures *p, const struct stores_procedure *one);
@@ -109,13 +109,13 @@ void procedures_guard(struct procedure *p, bool guarded);
 /* Discards the compiled statements of P. */
 void procedures_forget_statements(struct procedure *p);
 /* Keeps STATEMENT, the next one of BODY, which ends at NEXT. Errors: Q_NOMEM; then it is finalized. */
-int procedures_keep(struct procedure *p, const struct procedure_statement *statement, const char *next,
-                    struct error *e);
+[[nodiscard]] int procedures_keep(struct procedure *p, const struct procedure_statement *statement,
+                                  const char *next, struct error *e);
 
 /* COMPILED is statement I of P, or the SELECT of its arguments. Q_INVALID: it uses a parameter that no call
  * can give it; the text names it. */
-int procedures_check_parameters(const struct procedure *p, unsigned i, sqlite3_stmt *compiled,
-                                struct error *e);
+[[nodiscard]] int procedures_check_parameters(const struct procedure *p, unsigned i, sqlite3_stmt *compiled,
+                                              struct error *e);
 
 /* The parameters of one call. */
 struct procedure_arguments {
@@ -134,7 +134,8 @@ static inline bool procedures_runs(const struct procedure_statement *statement, 
 /* Appends the parameters of a call to VALUES (command_put_parameter()): the COUNT arguments in GIVEN, matched
  * by name or by position, and the defaults of the others. Errors: Q_INVALID: an argument is missing, unknown,
  * not a number or surplus; the text names it. */
-int procedures_arguments(const struct procedure *p, struct cursor given, uint32_t count, struct buf *values,
-                         struct procedure_arguments *ret_arguments, struct error *e);
+[[nodiscard]] int procedures_arguments(const struct procedure *p, struct cursor given, uint32_t count,
+                                       struct buf *values, struct procedure_arguments *ret_arguments,
+                                       struct error *e);
 
 #endif

@@ -32,7 +32,7 @@ void store_tables_put_select_without_files(struct buf *sql);
 /* Finds out whether STATEMENT drops such a table or view, or an index or a trigger of its store, without
  * naming the schema: DROP TABLE main.NAME counts as intended. RET_NAME: the name, borrowed from STATEMENT;
  * empty if the answer is no. Errors: SQLite's; Q_NOMEM. */
-int store_tables_find_dropped(sqlite3 *db, const struct token_statement *statement, bool with_files,
-                              struct token *ret_name, struct error *e);
+[[nodiscard]] int store_tables_find_dropped(sqlite3 *db, const struct token_statement *statement,
+                                            bool with_files, struct token *ret_name, struct error *e);
 
 #endif

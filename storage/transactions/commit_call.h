@@ -10,6 +10,6 @@
 
 /* Checks SQL, a step of the kind STEP_CALL, for a log entry of COMMAND_VERSION. Errors: Q_SQL if the call is
  * refused; the message gives the reason and an alternative. */
-int commit_call_check(struct cursor sql, uint8_t command_version, struct error *e);
+[[nodiscard]] int commit_call_check(struct cursor sql, uint8_t command_version, struct error *e);
 
 #endif

@@ -243,7 +243,7 @@ static int start_tracking(struct open_transaction *t, struct private_connection 
 
 static void stop_tracking(struct private_connection *c)
 {
-    private_connection_track(c, NULL, false, NULL);
+    (void)private_connection_track(c, NULL, false, NULL);
 }
 
 /* ---- snapshots ---- */

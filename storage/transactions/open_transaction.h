@@ -80,8 +80,9 @@ struct open_transaction_config {
 };
 
 /* Does no I/O. Errors: Q_NOMEM. */
-int open_transaction_new(struct private_pool *pool, const struct open_transaction_config *config,
-                         struct open_transaction **ret_transaction, struct error *e);
+[[nodiscard]] int open_transaction_new(struct private_pool *pool,
+                                       const struct open_transaction_config *config,
+                                       struct open_transaction **ret_transaction, struct error *e);
 /* Rolls the transaction back, which may block for a moment if it holds a snapshot. Accepts NULL. */
 void open_transaction_free(struct open_transaction *t);
 /* Interrupts the running statement, and fails the transaction with FAILURE. Any thread. */

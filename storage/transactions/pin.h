@@ -35,13 +35,13 @@ struct pin {
 };
 
 /* Opens the database at PLACE. The pin has no snapshot yet. */
-int pin_new(const struct connection_place *place, struct pin **ret_pin, struct error *e);
+[[nodiscard]] int pin_new(const struct connection_place *place, struct pin **ret_pin, struct error *e);
 /* May be called in any state. Accepts NULL. */
 void pin_free(struct pin *pin);
 
 /* Takes the newest snapshot. The caller must keep the writer out during the call, which takes
  * microseconds. */
-int pin_take(struct pin *pin, struct error *e);
+[[nodiscard]] int pin_take(struct pin *pin, struct error *e);
 void pin_end(struct pin *pin);
 
 #endif

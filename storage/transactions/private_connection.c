@@ -47,7 +47,7 @@ void private_connection_free(struct private_connection *c)
     }
     WITH_SQLITE(c->sqlite);
     if (c->transaction.depth > 0) {
-        transaction_abandon(&c->transaction, NULL);
+        (void)transaction_abandon(&c->transaction, NULL);
     }
     kept_statements_clear(&c->kept);
     shadow_guard_close(&c->shadows);

@@ -49,58 +49,65 @@ struct private_connection {
 };
 
 /* CONFIG and PLACE are kept. */
-int private_connection_new(const struct store_config *config, const struct connection_place *place,
-                           struct private_connection **ret_connection, struct error *e);
+[[nodiscard]] int private_connection_new(const struct store_config *config,
+                                         const struct connection_place *place,
+                                         struct private_connection **ret_connection, struct error *e);
 /* May be called in any state. Accepts NULL. */
 void private_connection_free(struct private_connection *c);
 
 /* Begins a transaction on the snapshot of the pin. Statements run under COMMAND_VERSION, or under the pin's
  * version if that is higher. Errors: also Q_MISMATCH if, with this SQLite, the connection does not see the
  * pin's snapshot. */
-int private_connection_begin(struct private_connection *c, uint8_t command_version, struct error *e);
+[[nodiscard]] int private_connection_begin(struct private_connection *c, uint8_t command_version,
+                                           struct error *e);
 /* Rolls back, and begins again on the same snapshot. */
-int private_connection_restart(struct private_connection *c, struct error *e);
+[[nodiscard]] int private_connection_restart(struct private_connection *c, struct error *e);
 /* Rolls back. The connection then no longer needs its pin. */
-int private_connection_end(struct private_connection *c, struct error *e);
+[[nodiscard]] int private_connection_end(struct private_connection *c, struct error *e);
 
 /* A statement is interrupted when ENDS returns true. NULL removes the callback. */
 void private_connection_watch(struct private_connection *c, bool (*ends)(void *ctx), void *ctx);
 /* As sql_run(), with the time of RECORD, and the random values that RECORD and SEED determine. A
  * COMMAND_SQL_QUERY has the same permissions as on a read-only connection. */
-int private_connection_run(struct private_connection *c, const struct command *command,
-                           const struct command_record *record, const uint8_t seed[COMMAND_SEED_BYTES],
-                           struct buf *result, struct error *e);
+[[nodiscard]] int private_connection_run(struct private_connection *c, const struct command *command,
+                                         const struct command_record *record,
+                                         const uint8_t seed[COMMAND_SEED_BYTES], struct buf *result,
+                                         struct error *e);
 
 /* As sql_effect(), for the last write. */
-int private_connection_effect(struct private_connection *c, unsigned flags,
-                              const struct result_status *status, uint64_t *ret_effect, struct error *e);
+[[nodiscard]] int private_connection_effect(struct private_connection *c, unsigned flags,
+                                            const struct result_status *status, uint64_t *ret_effect,
+                                            struct error *e);
 /* Brings NAMES up to date with the connection's current schema. */
-int private_connection_update_names(struct private_connection *c, struct error *e);
+[[nodiscard]] int private_connection_update_names(struct private_connection *c, struct error *e);
 /* As table_use_bound(), with the connection's current schema. */
-int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
-                                struct table_use *ret_use, struct error *e);
+[[nodiscard]] int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,
+                                              struct table_use *ret_use, struct error *e);
 
 /* From now on, adds the rows that statements write to RW_SET. If WITH_READS is true, it also adds the rows
  * that they read. A NULL RW_SET stops the tracking. */
-int private_connection_track(struct private_connection *c, struct rw_set *rw_set, bool with_reads,
-                             struct error *e);
+[[nodiscard]] int private_connection_track(struct private_connection *c, struct rw_set *rw_set,
+                                           bool with_reads, struct error *e);
 /* Computes the first bytes of the SHA-256 of PREFIX followed by REST. Errors: Q_NOMEM. */
-int private_connection_hash(struct private_connection *c, struct cursor prefix, struct cursor rest,
-                            uint8_t ret_hash[PRIVATE_HASH_BYTES], struct error *e);
+[[nodiscard]] int private_connection_hash(struct private_connection *c, struct cursor prefix,
+                                          struct cursor rest, uint8_t ret_hash[PRIVATE_HASH_BYTES],
+                                          struct error *e);
 
 /* Frees the cached pages that the connection has not changed. */
 void private_connection_shrink(struct private_connection *c);
 /* Returns the bytes of the pages that the connection has read or changed. */
 uint64_t private_connection_memory(const struct private_connection *c);
 /* From now on, changed pages beyond BYTES of memory spill to a temporary file. */
-int private_connection_spill_above(struct private_connection *c, uint64_t bytes, struct error *e);
+[[nodiscard]] int private_connection_spill_above(struct private_connection *c, uint64_t bytes,
+                                                 struct error *e);
 /* True if the connection has spilled. It can then restart, but cannot begin on another snapshot. */
 bool private_connection_has_spilled(const struct private_connection *c);
 uint64_t private_connection_spilled_bytes(const struct private_connection *c);
 /* Returns the bytes that the running statement has read from files. */
 uint64_t private_connection_read_bytes(const struct private_connection *c);
 /* Gets the bytes of the database's unused pages, as the transaction sees them. */
-int private_connection_unused_bytes(struct private_connection *c, uint64_t *ret_bytes, struct error *e);
+[[nodiscard]] int private_connection_unused_bytes(struct private_connection *c, uint64_t *ret_bytes,
+                                                  struct error *e);
 /* True if deferred foreign keys would fail a COMMIT. */
 bool private_connection_has_violations(const struct private_connection *c);
 

@@ -57,7 +57,7 @@ void private_pool_trim(struct private_pool *pool);
 void private_pool_disconnect(struct private_pool *pool);
 
 /* Gets a pin of the newest snapshot, outside of a lease's run. Errors: failures of this node. */
-int private_pool_pin(struct private_pool *pool, struct pin **ret_pin, struct error *e);
+[[nodiscard]] int private_pool_pin(struct private_pool *pool, struct pin **ret_pin, struct error *e);
 void private_pool_unpin(struct private_pool *pool, struct pin *pin);
 
 /* Whether an idle lease keeps its snapshot when a checkpoint is not forced. */
@@ -88,12 +88,12 @@ void private_lease_enter(struct private_lease *lease);
 void private_lease_leave(struct private_lease *lease);
 
 /* As private_pool_pin(), during a run. The caller must release the pin in the same run. */
-int private_lease_pin(struct private_lease *lease, struct pin **ret_pin, struct error *e);
+[[nodiscard]] int private_lease_pin(struct private_lease *lease, struct pin **ret_pin, struct error *e);
 /* During a run: returns a connection that has begun on the newest snapshot, under COMMAND_VERSION or a higher
  * one. The lease may lose its own connection during the call. Pass the new one to private_lease_keep() or
  * private_pool_give_back() in the same run. Errors: failures of this node. */
-int private_lease_borrow(struct private_lease *lease, uint8_t command_version,
-                         struct private_connection **ret_connection, struct error *e);
+[[nodiscard]] int private_lease_borrow(struct private_lease *lease, uint8_t command_version,
+                                       struct private_connection **ret_connection, struct error *e);
 /* Replaces the lease's connection by CONNECTION. */
 void private_lease_keep(struct private_lease *lease, struct private_connection *connection);
 /* Rolls CONNECTION back, and keeps it as a spare. If SOUND is false, it has had an error, and is closed. */

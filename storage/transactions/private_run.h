@@ -59,17 +59,17 @@ bool private_run_is_over(struct private_run *r);
 
 /* Runs STATEMENT with the kind, the record and the result limit of ITEM. A write may use up to INSTRUCTIONS.
  * *RET_RESULT is borrowed from R, and is meaningless if R is stopped or late. */
-int private_run_once(struct private_run *r, struct private_connection *c,
-                     const struct statement_log_item *item, struct cursor statement, uint64_t instructions,
-                     struct stream_result *ret_result, struct error *e);
+[[nodiscard]] int private_run_once(struct private_run *r, struct private_connection *c,
+                                   const struct statement_log_item *item, struct cursor statement,
+                                   uint64_t instructions, struct stream_result *ret_result, struct error *e);
 /* Returns the cost of ITEM, which is the write that ran last. */
-int private_run_cost(struct private_connection *c, const struct statement_log_item *item,
-                     const struct stream_result *result, struct statement_log_cost *ret_cost,
-                     struct error *e);
+[[nodiscard]] int private_run_cost(struct private_connection *c, const struct statement_log_item *item,
+                                   const struct stream_result *result, struct statement_log_cost *ret_cost,
+                                   struct error *e);
 /* Hashes everything that a client learns from RESULT. */
-int private_run_hash(const struct private_run *r, struct private_connection *c,
-                     const struct stream_result *result, uint8_t ret_hash[PRIVATE_HASH_BYTES],
-                     struct error *e);
+[[nodiscard]] int private_run_hash(const struct private_run *r, struct private_connection *c,
+                                   const struct stream_result *result, uint8_t ret_hash[PRIVATE_HASH_BYTES],
+                                   struct error *e);
 
 struct private_replay {
     /* Set it if the tables may have changed: the replay then runs all statements, and compares their results.
@@ -87,7 +87,8 @@ struct private_replay {
 
 /* Replays STATEMENT_LOG on C, which must not have run it yet. The replay stops at the first result that
  * differs, and leaves the writes up to there on C. */
-int private_run_replay(struct private_run *r, struct private_connection *c,
-                       struct statement_log *statement_log, struct private_replay *replay, struct error *e);
+[[nodiscard]] int private_run_replay(struct private_run *r, struct private_connection *c,
+                                     struct statement_log *statement_log, struct private_replay *replay,
+                                     struct error *e);
 
 #endif

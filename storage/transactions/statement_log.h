@@ -74,13 +74,13 @@ size_t statement_log_memory(const struct statement_log *log);
 struct cursor statement_log_statement(const struct statement_log *log, uint32_t i);
 
 /* Appends a copy of ITEM and STATEMENT. Takes ownership of ITEM's tables. Errors: Q_NOMEM. */
-int statement_log_add(struct statement_log *log, const struct statement_log_item *item,
-                      struct cursor statement, struct error *e);
+[[nodiscard]] int statement_log_add(struct statement_log *log, const struct statement_log_item *item,
+                                    struct cursor statement, struct error *e);
 /* Makes the costs of the last replay the costs of the kept items. */
 void statement_log_adopt(struct statement_log *log);
 
 /* Opens a savepoint. NAME is a hash of its name. Errors: Q_NOMEM. */
-int statement_log_save(struct statement_log *log, uint64_t name, struct error *e);
+[[nodiscard]] int statement_log_save(struct statement_log *log, uint64_t name, struct error *e);
 /* Returns the depth, from 1, of the innermost savepoint with this NAME, or 0 if there is none. */
 size_t statement_log_find_savepoint(const struct statement_log *log, uint64_t name);
 /* Releases the innermost savepoint. */

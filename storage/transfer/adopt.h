@@ -34,14 +34,14 @@ struct adopt_notes {
  * - Q_SQL: a row breaks a constraint with the values that this SQLite computes.
  * - Q_CORRUPT: it is not a database, or is damaged.
  * - Q_NO_SPACE, Q_IO, Q_NOMEM. */
-int store_adopt(const char *from, const char *to, const char *vfs, bool foreign_keys, uint64_t cache_max,
-                struct adopt_notes *ret_notes, struct error *e);
+[[nodiscard]] int store_adopt(const char *from, const char *to, const char *vfs, bool foreign_keys,
+                              uint64_t cache_max, struct adopt_notes *ret_notes, struct error *e);
 
 /* Reads the log index and the digest of the database at PATH, without changing any file. WAL is true if
  * PATH-wal exists and is not empty. The digest is zeros if none is saved. RET_SQLITE, if not NULL, gets the
  * build text of the SQLite that wrote the file (storage/sql/build.h). VFS: as above. Errors: Q_NOT_FOUND;
  * Q_MISMATCH for a newer format; Q_CORRUPT; SQLite's. */
-int store_peek(const char *path, const char *vfs, bool wal, struct store_position *ret_position,
-               struct buf *ret_sqlite, struct error *e);
+[[nodiscard]] int store_peek(const char *path, const char *vfs, bool wal, struct store_position *ret_position,
+                             struct buf *ret_sqlite, struct error *e);
 
 #endif

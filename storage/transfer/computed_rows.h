@@ -14,10 +14,10 @@
 
 /* Changes nothing. Errors: Q_SQL, with the first table and its column or constraint that does not agree;
  * SQLite's. */
-int computed_rows_check(sqlite3 *db, struct error *e);
+[[nodiscard]] int computed_rows_check(sqlite3 *db, struct error *e);
 /* Stores the new values where they differ, without triggers and actions of foreign keys, and appends the
  * names of these tables to TABLES. After an error the caller discards the changes. Errors: Q_SQL if a row
  * then breaks a constraint; SQLite's. */
-int computed_rows_renew(sqlite3 *db, struct buf *tables, struct error *e);
+[[nodiscard]] int computed_rows_renew(sqlite3 *db, struct buf *tables, struct error *e);
 
 #endif

@@ -32,7 +32,8 @@ struct dump_out {
  *
  * Errors: SQLite's; those of OUT; Q_NOMEM; Q_NOT_FOUND if one of TABLES does not exist; with FOR_STORE,
  * Q_INVALID for a full text table whose rows do not give its index, or a row that is too long as SQL. */
-int dump_sql(sqlite3 *db, const char *tables, const struct dump_out *out, bool for_store, struct error *e);
+[[nodiscard]] int dump_sql(sqlite3 *db, const char *tables, const struct dump_out *out, bool for_store,
+                           struct error *e);
 
 /* What dump_file() has dumped. */
 struct dump_file_facts {
@@ -43,7 +44,7 @@ struct dump_file_facts {
  * list; NULL for all. Views are omitted. No process may write to the file meanwhile, and no WAL or journal is
  * created. Errors: Q_INVALID (not an SQLite file, or no tables in it), Q_NOT_FOUND (no such table), Q_NOMEM,
  * and those of OUT. */
-int dump_file(const char *path, const char *tables, const struct dump_out *out,
-              struct dump_file_facts *ret_facts, struct error *e);
+[[nodiscard]] int dump_file(const char *path, const char *tables, const struct dump_out *out,
+                            struct dump_file_facts *ret_facts, struct error *e);
 
 #endif

@@ -8,7 +8,7 @@
 
 /* Indexes the rows of the FTS5 table TABLE in a temporary table, and compares both indexes word by word. DB
  * may be read-only; none of its statements may be running. Errors: SQLite's; Q_NOMEM. */
-int full_text_source_compare(sqlite3 *db, const struct schema_object *table, bool *ret_differs,
-                             struct error *e);
+[[nodiscard]] int full_text_source_compare(sqlite3 *db, const struct schema_object *table, bool *ret_differs,
+                                           struct error *e);
 
 #endif

@@ -58,7 +58,8 @@ enum load_record : uint8_t {
 /* Runs a step of a COMMAND_LOAD, except the steps of parts.h, on the writer W. The caller sets and settles a
  * savepoint around it. As with sql_run(), the transaction may be lost on return. *RET_CHANGED is false if the
  * step had been done already. Errors: failures of this node, and errors of the client. */
-int load_run(struct sql *w, const struct load_command *command, bool *ret_changed, struct error *e);
+[[nodiscard]] int load_run(struct sql *w, const struct load_command *command, bool *ret_changed,
+                           struct error *e);
 /* True if PIECE may build an index, which passes over a whole table, or create tables, each of which passes
  * over the whole schema. A guess: it looks only for the words. */
 bool load_piece_has_schema(struct cursor piece);

@@ -15,15 +15,16 @@ struct load_source;
 /* Opens the file at PATH through SQLite's VFS named VFS (NULL: the default), and checks the integrity of the
  * whole file. Returns Q_TIMEOUT when *IS_CANCELLED, which is kept, becomes true. Errors: Q_INVALID if it is
  * not an SQLite file, is damaged, or has a virtual table of an unavailable module; SQLite's. */
-int load_source_open(const char *path, const char *vfs, atomic_bool *is_cancelled,
-                     struct load_source **ret_source, struct error *e);
+[[nodiscard]] int load_source_open(const char *path, const char *vfs, atomic_bool *is_cancelled,
+                                   struct load_source **ret_source, struct error *e);
 void load_source_close(struct load_source *s); /* S may be NULL. */
 /* Errors: Q_INVALID if a load with the SQLite WRITER would change a value (stored_columns.h); SQLite's. */
-int load_source_compare(struct load_source *s, enum which_sqlite writer, struct error *e);
+[[nodiscard]] int load_source_compare(struct load_source *s, enum which_sqlite writer, struct error *e);
 
 /* Appends whole records to OUT until it has at least MOST bytes, so the last record may exceed MOST. *RET_END
  * is true if the stream has ended. Errors: SQLite's; Q_NOMEM. */
-int load_source_read(struct load_source *s, size_t most, struct buf *out, bool *ret_end, struct error *e);
+[[nodiscard]] int load_source_read(struct load_source *s, size_t most, struct buf *out, bool *ret_end,
+                                   struct error *e);
 
 struct load_source_progress {
     uint64_t rows, tables, tables_all;

@@ -15,11 +15,11 @@
  * of its own tables. Otherwise the other tables of the database would reuse ids. SQLite's shell, Python's
  * iterdump() and older releases write such dumps. Line numbers are preserved. Call it before script_clean(),
  * which removes the BEGIN that identifies a dump. Errors: Q_NOMEM. */
-int script_keep_counters(struct buf *script, struct error *e);
+[[nodiscard]] int script_keep_counters(struct buf *script, struct error *e);
 
 /* A script runs as one transaction, so it must commit all that it begins. Call this before script_clean().
  * Errors: Q_SQL SCRIPT has a ROLLBACK, an invalid BEGIN or COMMIT, or a BEGIN without a COMMIT. */
-int script_check_commits(const struct buf *script, struct error *e);
+[[nodiscard]] int script_check_commits(const struct buf *script, struct error *e);
 
 /* The state of that check. UNFINISHED is true after a BEGIN inside a transaction. */
 struct script_commits {
@@ -50,10 +50,11 @@ struct script_reader {
 /* Returns the next piece, rewritten as by script_keep_counters() and script_clean(). It is empty at the end,
  * and borrowed until the next call. Errors: those of READ; Q_SQL with the line of a statement that is too
  * long for SQLite; Q_NOMEM. */
-int script_reader_next(struct script_reader *r, struct cursor *ret_piece, struct error *e);
+[[nodiscard]] int script_reader_next(struct script_reader *r, struct cursor *ret_piece, struct error *e);
 /* Reads the remaining pieces, and checks the whole script. Errors: those of script_reader_next() and
  * script_check_commits(); Q_CLOSED *IS_CANCELLED became true. */
-int script_reader_check_commits(struct script_reader *r, const atomic_bool *is_cancelled, struct error *e);
+[[nodiscard]] int script_reader_check_commits(struct script_reader *r, const atomic_bool *is_cancelled,
+                                              struct error *e);
 /* Rewinds to the first piece, and frees all memory. */
 void script_reader_reset(struct script_reader *r);
 

@@ -15,7 +15,8 @@
  * the NUL-terminated names in the cluster's schema. If *RET_IS_DUMP is false, the file is useless. Returns
  * Q_TIMEOUT when *IS_CANCELLED becomes true. Errors: Q_SQL with the line of a statement that would also fail
  * in the cluster; those of SCRIPT; Q_NO_SPACE, Q_IO, Q_NOMEM. */
-int script_file_make(struct script_reader *script, const char *path, const char *vfs, const struct buf *taken,
-                     atomic_bool *is_cancelled, bool *ret_is_dump, struct error *e);
+[[nodiscard]] int script_file_make(struct script_reader *script, const char *path, const char *vfs,
+                                   const struct buf *taken, atomic_bool *is_cancelled, bool *ret_is_dump,
+                                   struct error *e);
 
 #endif

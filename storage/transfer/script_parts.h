@@ -21,7 +21,7 @@ void script_parts_put_head(struct buf *b, const struct rights *rights);
 /* Runs the script in the parts that STEP, a LOAD_RUN, refers to, as sql_run() does. *RET_IS_SCRIPT is false
  * if the parts hold no script; nothing was done then. Errors: as sql_run(); Q_CONFLICT if the first part is
  * missing; Q_INVALID. */
-int script_parts_run(struct sql *w, const struct load_command *step, bool *ret_is_script, struct buf *result,
-                     struct error *e);
+[[nodiscard]] int script_parts_run(struct sql *w, const struct load_command *step, bool *ret_is_script,
+                                   struct buf *result, struct error *e);
 
 #endif

@@ -14,6 +14,7 @@
 
 /* SOURCE is from connection_open_immutable(), and is kept. The caller calls vfs_layer_free(). UNDER and
  * errors: as vfs_layer_new(). */
-int source_vfs_new(const char *under, sqlite3 *source, struct vfs_layer **ret_vfs, struct error *e);
+[[nodiscard]] int source_vfs_new(const char *under, sqlite3 *source, struct vfs_layer **ret_vfs,
+                                 struct error *e);
 
 #endif

@@ -11,13 +11,13 @@
 /* Compares the values in TABLE of DB with those that a store computes with the SQLite WRITER. Passes over a
  * table or a row that WRITER refuses: the copy itself reports these. Errors: Q_MISMATCH, with the table and
  * the first column that differs; SQLite's. */
-int stored_columns_compare(sqlite3 *db, const struct schema_object *table, enum which_sqlite writer,
-                           struct error *e);
+[[nodiscard]] int stored_columns_compare(sqlite3 *db, const struct schema_object *table,
+                                         enum which_sqlite writer, struct error *e);
 /* The same with the linked SQLite, for the file PATH. TABLES has names with commas between them; NULL: all.
  */
-int stored_columns_compare_file(const char *path, const char *tables, struct error *e);
+[[nodiscard]] int stored_columns_compare_file(const char *path, const char *tables, struct error *e);
 /* Compares with the selected SQLite, and passes over nothing. Errors:
  * also Q_SQL if a generated column fails, or breaks NOT NULL or STRICT. */
-int stored_columns_check(sqlite3 *db, const struct schema_object *table, struct error *e);
+[[nodiscard]] int stored_columns_check(sqlite3 *db, const struct schema_object *table, struct error *e);
 
 #endif

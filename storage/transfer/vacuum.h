@@ -12,7 +12,7 @@
  *
  * Errors: Q_TIMEOUT if STOPS returns nonzero; Q_NO_SPACE if the copy needs more than ROOM bytes; Q_BUSY if
  * the schema changed when the copy began; SQLite's; Q_NOMEM. */
-int vacuum_into(const struct connection_place *place, const char *path, uint64_t room,
-                int (*stops)(void *ctx), void *ctx, uint64_t *ret_index, struct error *e);
+[[nodiscard]] int vacuum_into(const struct connection_place *place, const char *path, uint64_t room,
+                              int (*stops)(void *ctx), void *ctx, uint64_t *ret_index, struct error *e);
 
 #endif

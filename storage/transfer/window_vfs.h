@@ -12,6 +12,6 @@
 #include "storage/sqlite/vfs_layer.h"
 
 /* The caller calls vfs_layer_free(). UNDER and errors: as vfs_layer_new(). */
-int window_vfs_new(const char *under, struct vfs_layer **ret_vfs, struct error *e);
+[[nodiscard]] int window_vfs_new(const char *under, struct vfs_layer **ret_vfs, struct error *e);
 
 #endif

@@ -82,14 +82,14 @@ static void seeds(struct seeds *s, struct buf *b)
     for (uint8_t type = 1; type <= 3; type++) {
         const struct archive_entry entry = {
             .index = o.last + 1, .term = 2, .type = type, .data = payload, .len = sizeof payload};
-        archive_object_add(&o, &entry, &e);
+        (void)archive_object_add(&o, &entry, &e);
     }
-    archive_object_encode(&o, b, &e);
+    (void)archive_object_encode(&o, b, &e);
     seeds_add(s, "whole", b->data, b->len);
     seeds_add(s, "without_its_sum", b->data, b->len - ARCHIVE_SUM_BYTES);
     o.history = (struct history_id){.bytes = {1}, .since = 2};
     buf_clear(b);
-    archive_object_encode(&o, b, &e);
+    (void)archive_object_encode(&o, b, &e);
     archive_object_close(&o);
     seeds_add(s, "with_a_history", b->data, b->len - ARCHIVE_SUM_BYTES);
     seeds_add(s, "name", name, sizeof name - 1);

@@ -182,11 +182,11 @@ static void seeds(struct seeds *s, struct buf *b)
     struct error e;
 
     memset(plain, 'q', sizeof plain);
-    chunk_encode(plain, sizeof plain, b, &e);
+    (void)chunk_encode(plain, sizeof plain, b, &e);
     seeds_take(s, "chunk", b);
     chunk_name_of(plain, sizeof plain, &name);
     delta_sums(plain, PAGE, &name, sums);
-    delta_encode(plain, sizeof plain, &name, sums, b, &e);
+    (void)delta_encode(plain, sizeof plain, &name, sums, b, &e);
     seeds_take(s, "delta", b);
     buf_put_u8(b, 1);
     put_u16_be(b, 5); /* even: two pages */

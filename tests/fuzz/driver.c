@@ -30,7 +30,7 @@ static int hear(struct server *s, struct raft_message sent)
     int rv = 0;
 
     buf_init(&bytes, MESSAGE_BYTES_MAX);
-    message_encode(&sent, NULL, &bytes, &e);
+    (void)message_encode(&sent, NULL, &bytes, &e);
     if (sent.type == RAFT_INSTALL_SNAPSHOT) {
         message_close(&sent, false);
     }

@@ -421,7 +421,7 @@ static void answer_request(struct replica_request *request, const struct error *
 
     buf_init(&result, RESULT_MAX);
     if (error->code == Q_OK) {
-        command_decode(request->command, request->len, &command, NULL);
+        (void)command_decode(request->command, request->len, &command, NULL);
         put_result(&result, &command);
         answer.logged = !command_reads(command.op);
         if (request->format != NULL && !answer.logged) {

@@ -27,7 +27,7 @@ void machine_put(struct machine *m, const char *path, const void *p, size_t n)
 {
     struct env_file *file;
 
-    env_unlink(m->env, path, NULL);
+    (void)env_unlink(m->env, path, NULL);
     FUZZ_CHECK(env_open(m->env, path, ENV_CREATE | ENV_WRITE, &file, NULL) == 0, "a file can be made");
     FUZZ_CHECK(n == 0 || env_write(m->env, file, 0, p, n, NULL) == 0, "a file can be written");
     env_close(m->env, file);

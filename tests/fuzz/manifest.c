@@ -93,7 +93,7 @@ static void seeds(struct seeds *s, struct buf *b)
                          .chunks = 2,
                          .chunk = chunk};
     struct error e;
-    manifest_encode(&m, b, &e);
+    (void)manifest_encode(&m, b, &e);
     seeds_add(s, "whole", b->data, b->len);
     seeds_add(s, "without_its_hash", b->data, b->len - CHUNK_NAME_BYTES);
 }

@@ -58,7 +58,7 @@ static void decode(const uint8_t *p, size_t n)
         check_configuration(&m.install_snapshot.conf);
     }
     buf_init(&b, BYTES_MAX);
-    message_encode(&m, NULL, &b, NULL);
+    (void)message_encode(&m, NULL, &b, NULL);
     FUZZ_CHECK(b.len == n && memcmp(b.data, p, n) == 0, "a message is encoded in one way only");
     buf_close(&b);
     message_close(&m, false);
@@ -142,7 +142,7 @@ static void seeds(struct seeds *s, struct buf *b)
         {"timeout_now", {.type = RAFT_TIMEOUT_NOW, .timeout_now = {.term = 9}}},
     };
     for (size_t i = 0; i < sizeof messages / sizeof messages[0]; i++) {
-        message_encode(&messages[i].message, NULL, b, NULL);
+        (void)message_encode(&messages[i].message, NULL, b, NULL);
         seeds_take(s, messages[i].name, b);
     }
     raft_configuration_close(&c);

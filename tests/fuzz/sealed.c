@@ -39,7 +39,7 @@ static void check_keyring(struct machine *m, struct cursor *input)
                "a keyring is written");
     size_t summed = bytes.len - CRYPT_HASH_BYTES;
     bool damaged = machine_damage(input, bytes.data, summed);
-    crypt_sha256(bytes.data, summed, bytes.data + summed, &e);
+    (void)crypt_sha256(bytes.data, summed, bytes.data + summed, &e);
 
     int rv = keyring_format_decode(bytes.data, bytes.len, key, &now, &e);
     FUZZ_CHECK(rv == 0 ? now.summary.state == KEYRING_ENCRYPTED && now.summary.keys == 2 &&
@@ -131,7 +131,7 @@ static void run(const uint8_t *p, size_t n)
 
     machine_init(&m);
     check_master_key(p, n);
-    keyring_format_summary(p, n, &summary, NULL);
+    (void)keyring_format_summary(p, n, &summary, NULL);
     check_keyring(&m, &input);
     check_sealed_file(&m, &input, p, n);
     input = cursor_of(p, n);

@@ -303,7 +303,7 @@ static void read_commands(struct scene *s, const struct buf *commands)
         uint64_t index;
 
         buf_init(&result, RESULT_MAX);
-        command_decode(bytes.p, cursor_left(&bytes), &command, NULL);
+        (void)command_decode(bytes.p, cursor_left(&bytes), &command, NULL);
         s->reading = true;
         store_is_read_only(s->restarted, &command);
         if (store_read(s->restarted, &command, READ_TIMEOUT_MS, 0, &result, &index, &e) != 0) {

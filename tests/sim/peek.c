@@ -51,9 +51,9 @@ void peek_transfer(struct replica *r, bool planned)
     struct error e;
 
     if (planned) {
-        membership_hand_over(&r->membership, 0, &e);
+        (void)membership_hand_over(&r->membership, 0, &e);
     } else {
-        consensus_transfer(r->context.consensus, 0, &e);
+        (void)consensus_transfer(r->context.consensus, 0, &e);
     }
 }
 

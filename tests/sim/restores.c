@@ -83,7 +83,7 @@ static void list_dir(const struct restores *r, const char *dir, struct listing *
 static void list_all(const struct restores *r, struct listing *ret_listing)
 {
     *ret_listing = (struct listing){.dirs = {RESTORES_BACKUP_DIR}, .dir_count = 1};
-    env_list_dir(sim_node_env(r->storage), RESTORES_BACKUP_DIR, note_folder, ret_listing, NULL);
+    (void)env_list_dir(sim_node_env(r->storage), RESTORES_BACKUP_DIR, note_folder, ret_listing, NULL);
     for (unsigned i = 0; i < ret_listing->dir_count; i++) {
         list_dir(r, ret_listing->dirs[i], ret_listing);
     }

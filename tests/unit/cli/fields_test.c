@@ -47,8 +47,8 @@ TEST_CASE(the_next_file_finds_the_columns_of_the_first_in_any_order)
     static struct fields f;
     struct error e;
     fields_init(&f);
-    fields_add_column(&f, "Name", "", &e);
-    fields_add_column(&f, "name_2", "", &e);
+    (void)fields_add_column(&f, "Name", "", &e);
+    (void)fields_add_column(&f, "name_2", "", &e);
 
     assert_string_equal(columns_of(&f, OBJECT("name")), "name_2");
     assert_string_equal(columns_of(&f, OBJECT("name", "Name")), "name_2|Name");
@@ -69,7 +69,7 @@ TEST_CASE(objects_may_spell_a_column_as_they_like)
     static struct fields f;
     struct error e;
     fields_init(&f);
-    fields_add_column(&f, "ID", "", &e);
+    (void)fields_add_column(&f, "ID", "", &e);
 
     assert_string_equal(columns_of(&f, OBJECT("id")), "ID");
     assert_string_equal(columns_of(&f, OBJECT("Id")), "ID");
@@ -82,13 +82,13 @@ TEST_CASE(the_key_s_column_is_for_the_key_alone)
     static struct fields f;
     struct error e;
     fields_init(&f);
-    fields_add_column(&f, "_line", "", &e);
+    (void)fields_add_column(&f, "_line", "", &e);
     assert_int_equal(fields_reserve(&f, 0, NULL, &e), 0);
     assert_string_equal(columns_of(&f, OBJECT("_line")), "_line_2");
     fields_close(&f);
 
     fields_init(&f);
-    fields_add_column(&f, "ID", "", &e);
+    (void)fields_add_column(&f, "ID", "", &e);
     assert_int_equal(fields_reserve(&f, 0, "id", &e), 0);
     assert_string_equal(columns_of(&f, OBJECT("ID", "id")), "ID_2|ID");
     fields_close(&f);

@@ -29,7 +29,7 @@ static void close_world(struct world *w)
     int fd;
 
     if (w->pid != 0 && process_open(w->pid, w->exe, w->mark, &fd, &w->e) == 0) {
-        process_signal(fd, SIGKILL, &w->e);
+        (void)process_signal(fd, SIGKILL, &w->e);
         process_wait_end(fd, DEADLINE_MS);
         close(fd);
     }

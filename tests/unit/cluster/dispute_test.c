@@ -82,7 +82,7 @@ static void lead(struct group_node *node)
     struct error e;
 
     while (cluster_settled() != node) {
-        consensus_transfer(cluster_leader()->replica->context.consensus, node->id, &e);
+        (void)consensus_transfer(cluster_leader()->replica->context.consensus, node->id, &e);
         cluster_run_ms(200);
     }
 }

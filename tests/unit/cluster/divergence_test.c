@@ -122,7 +122,7 @@ static void lead(struct group_node *node)
     while (cluster_leader() != node) {
         struct group_node *leader = settle();
         if (leader != node) {
-            consensus_transfer(leader->replica->context.consensus, node->id, &e);
+            (void)consensus_transfer(leader->replica->context.consensus, node->id, &e);
         }
         cluster_run_ms(200);
     }

@@ -150,7 +150,7 @@ static void transfer(void)
     struct error e;
 
     if (leader != NULL) {
-        consensus_transfer(leader->replica->context.consensus, 0, &e);
+        (void)consensus_transfer(leader->replica->context.consensus, 0, &e);
     }
 }
 

@@ -322,7 +322,7 @@ NEWCOMERS_TEST(a_node_that_joins_through_a_follower_while_leaders_change_gets_in
         machine_join(machine(4), at, 0, 0);
         cluster_run_ms(sim_random(cluster.sim, 0, 60));
         struct error e;
-        consensus_transfer(leader->replica->context.consensus, 0, &e);
+        (void)consensus_transfer(leader->replica->context.consensus, 0, &e);
         CLUSTER_UNTIL(machine(4)->replica != NULL);
         cluster_run_ms(2000);
 

@@ -423,9 +423,10 @@ TEST_CASE_WITH(members_that_are_gone_do_not_take_the_place_of_new_ones, set_up, 
 
     send(0, RPC_COMMAND);
     for (uint64_t from = 2; from < 2 + 3 * PEERS_MAX; from++) {
-        rpc_received(scene.server.rpc, from, FRAME_QUESTION, frame->body, frame->len, &e);
-        rpc_received(scene.server.rpc, from, FRAME_QUESTION, frame->body, frame->len, &e);
-        rpc_received(scene.server.rpc, 2, FRAME_QUESTION, frame->body, frame->len, &e); /* this one stays */
+        (void)rpc_received(scene.server.rpc, from, FRAME_QUESTION, frame->body, frame->len, &e);
+        (void)rpc_received(scene.server.rpc, from, FRAME_QUESTION, frame->body, frame->len, &e);
+        (void)rpc_received(scene.server.rpc, 2, FRAME_QUESTION, frame->body, frame->len,
+                           &e); /* this one stays */
     }
     assert_int_equal(scene.server.served, 3 * PEERS_MAX);
 }

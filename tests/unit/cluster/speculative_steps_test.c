@@ -111,7 +111,7 @@ static void hand_over(void)
 {
     struct error ignored; /* the writes go on then */
 
-    consensus_transfer(leader->replica->context.consensus, cluster_follower(0)->id, &ignored);
+    (void)consensus_transfer(leader->replica->context.consensus, cluster_follower(0)->id, &ignored);
     CLUSTER_UNTIL(are_answered());
 }
 

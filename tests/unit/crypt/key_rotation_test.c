@@ -96,7 +96,7 @@ static bool drop_snapshots(void *ctx)
     if (s->keeps_snapshots) {
         return false;
     }
-    env_unlink(s->dir.env, chunk, NULL);
+    (void)env_unlink(s->dir.env, chunk, NULL);
     return true;
 }
 
@@ -107,7 +107,8 @@ static void start(struct scene *s, enum crypt_dir_use use, const char *first, co
         .dir = &s->dir, .rewrite_database = rewrite_database, .drop_snapshots = drop_snapshots, .ctx = s};
     struct error *e = &s->r.error;
 
-    env_unlink(s->r.env, "a/db.sqlite.new", NULL); /* a power loss may have torn it in rewrite_database() */
+    (void)env_unlink(s->r.env, "a/db.sqlite.new",
+                     NULL); /* a power loss may have torn it in rewrite_database() */
     int rv = open_node_dir(&s->r, use, first, second, &s->dir);
     rv = rv == 0 && s->dir.ring != NULL ? key_rotation_new(&config, &s->rotation, e) : rv;
     rv = rv == 0 ? env_open(s->dir.env, segment, ENV_WRITE | ENV_DURABLE | ENV_DIRECT, &s->log, e) : rv;
@@ -379,7 +380,7 @@ static void add_second_master(struct scene *s)
 {
     struct master_key *a = known_master_key(KEY_A), *b = known_master_key(KEY_B);
 
-    key_rotation_set_masters(s->rotation, &(struct master_keys){{a, b}}, &s->e);
+    (void)key_rotation_set_masters(s->rotation, &(struct master_keys){{a, b}}, &s->e);
     master_key_free(a);
     master_key_free(b);
 }
@@ -394,7 +395,7 @@ static void drop_first_master(struct scene *s)
 {
     struct master_key *b = known_master_key(KEY_B);
 
-    key_rotation_set_masters(s->rotation, &(struct master_keys){{b}}, &s->e);
+    (void)key_rotation_set_masters(s->rotation, &(struct master_keys){{b}}, &s->e);
     master_key_free(b);
 }
 

@@ -37,7 +37,7 @@ static void seal(struct rig *r, size_t n, const char *label)
     for (size_t i = 0; i < n; i++) {
         content[i] = (uint8_t)(i % 251);
     }
-    env_unlink(r->env, "a/f", NULL);
+    (void)env_unlink(r->env, "a/f", NULL);
     must(env_open(r->env, "a/f", ENV_CREATE | ENV_WRITE, &file, &r->error), &r->error);
     must(sealed_file_create(r->env, file, &key, label, &s, &r->error), &r->error);
     must(n > 0 ? sealed_file_write(s, 0, content, n, &r->error) : 0, &r->error);

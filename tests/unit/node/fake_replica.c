@@ -261,7 +261,7 @@ static void dump(struct replica *r, struct replica_dump *d)
     if (d->vacuum) {
         fseek(f, 0, SEEK_END);
     } else {
-        store_dump(r->store, d->tables, &out, &d->index, &d->error);
+        (void)store_dump(r->store, d->tables, &out, &d->index, &d->error);
     }
     d->bytes = (uint64_t)ftell(f);
     fclose(f);

@@ -114,7 +114,7 @@ static void turn(struct relay *r)
     n = 0;
     while (r->open && !r->plain_ended && r->to_wire.len < WAITING_MAX &&
            (n = recv(r->plain, part, sizeof part, 0)) > 0) {
-        tls_write(r->session, part, (size_t)n, &r->to_wire, NULL);
+        (void)tls_write(r->session, part, (size_t)n, &r->to_wire, NULL);
     }
     if (r->open && !r->plain_ended && r->to_wire.len < WAITING_MAX && (n == 0 || errno != EAGAIN)) {
         r->plain_ended = true;

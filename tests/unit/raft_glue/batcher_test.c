@@ -53,10 +53,10 @@ static void on_done(struct batcher_command *command, const struct batcher_answer
         snprintf(caller->text, sizeof caller->text, "%.31s", answer->error.text);
     }
     if (caller->forgets != NULL) {
-        batcher_cancel(caller->scene->batcher, &caller->forgets->command, &e);
+        (void)batcher_cancel(caller->scene->batcher, &caller->forgets->command, &e);
     }
     if (caller->pushes != NULL) {
-        batcher_push(caller->scene->batcher, &caller->pushes->command, &e);
+        (void)batcher_push(caller->scene->batcher, &caller->pushes->command, &e);
     }
 }
 

@@ -170,7 +170,7 @@ static bool votes_for(struct member *member, uint64_t candidate, uint64_t term)
         .version = 2, .term = term, .candidate_id = candidate, .last_log_index = 1, .last_log_term = 1};
     buf_init(&b, MESSAGE_BYTES_MAX);
     buf_put_u8(&b, ENVELOPE_CORE);
-    message_encode(&ask, NULL, &b, NULL);
+    (void)message_encode(&ask, NULL, &b, NULL);
     assert_int_equal(consensus_receive(member->c, candidate, b.data, b.len, &e), 0);
     buf_close(&b);
     const uint8_t *bytes = members_letter(member->all, member->id, candidate, ENVELOPE_CORE, &n);

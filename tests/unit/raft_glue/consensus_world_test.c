@@ -208,8 +208,8 @@ static void operate(struct storm *s, struct member *leader)
 {
     struct error e;
     switch (between(s, 0, 5)) {
-    case 0: consensus_transfer(leader->c, 0, &e); break;
-    case 1: consensus_catch_up(leader->c, between(s, 1, ALL), &e); break;
+    case 0: (void)consensus_transfer(leader->c, 0, &e); break;
+    case 1: (void)consensus_catch_up(leader->c, between(s, 1, ALL), &e); break;
     default: change(s, leader);
     }
 }

@@ -34,8 +34,8 @@ LOG_TEST(types_survive_a_reopen)
 {
     struct log_entry entry;
 
-    log_append(r->log, 1, LOG_CONFIGURATION, "abc", 3, NULL);
-    log_append(r->log, 1, LOG_BARRIER, NULL, 0, NULL);
+    (void)log_append(r->log, 1, LOG_CONFIGURATION, "abc", 3, NULL);
+    (void)log_append(r->log, 1, LOG_BARRIER, NULL, 0, NULL);
     log_flush(r->log);
     rig_wait_durable(r);
     rig_reopen_ok(r);

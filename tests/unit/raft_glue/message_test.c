@@ -9,7 +9,7 @@ static struct buf encode(const struct raft_message *m)
 {
     struct buf b;
     buf_init(&b, MESSAGE_BYTES_MAX);
-    message_encode(m, NULL, &b, NULL);
+    (void)message_encode(m, NULL, &b, NULL);
     assert_int_equal(b.failed, Q_OK);
     return b;
 }
@@ -229,7 +229,7 @@ TEST_CASE(more_entries_than_a_reader_takes_are_not_written)
     script.message.append_entries.n_entries = MESSAGE_ENTRIES_MAX + 1;
 
     buf_init(&b, MESSAGE_BYTES_MAX);
-    message_encode(&script.message, NULL, &b, NULL);
+    (void)message_encode(&script.message, NULL, &b, NULL);
 
     assert_int_equal(b.failed, Q_TOO_BIG);
     buf_close(&b);

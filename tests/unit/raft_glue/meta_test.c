@@ -182,7 +182,7 @@ META_TEST(two_damaged_slots_are_corrupt)
 /* In place of what there is. */
 static void write_file(struct rig *r, const void *p, size_t n)
 {
-    env_unlink(r->env, "data/meta", &r->error);
+    (void)env_unlink(r->env, "data/meta", &r->error);
     rig_put(r, "data/meta", 0, p, n);
 }
 

@@ -342,7 +342,7 @@ static uint64_t sabotage(void *ctx)
         put_some(m->k, 3);
         kit_checkpoint(m->k);
         faulty_vfs_fail_syncs(SQLITE_IOERR_FSYNC);
-        store_checkpoint(m->k->s, &index, &m->error);
+        (void)store_checkpoint(m->k->s, &index, &m->error);
         faulty_vfs_fail_syncs(SQLITE_OK);
     }
     return m->looks;

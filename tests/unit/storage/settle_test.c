@@ -76,7 +76,7 @@ static void hold_and_lose_the_wal(struct kit *k, struct sim_node *node)
     put_some(k, ENTRIES);
     sim_node_crash(node);
     kit_stop(k);
-    env_unlink(sim_node_boot(node), "/db-wal", NULL);
+    (void)env_unlink(sim_node_boot(node), "/db-wal", NULL);
     restart(k, node, sim_node_kill);
 }
 
