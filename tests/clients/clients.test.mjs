@@ -11,7 +11,8 @@ import { eq, sql } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/libsql";
 import { migrate } from "drizzle-orm/libsql/migrator";
 import { integer, sqliteTable, text } from "drizzle-orm/sqlite-core";
-import { Kysely, Migrator, sql as kyselySql } from "kysely";
+import { Kysely, sql as kyselySql } from "kysely";
+import { Migrator } from "kysely/migration";
 import { clusterFetch, transact } from "quorate-fetch";
 
 const urls = process.env.QUORATE_ENDPOINT.split(",");

@@ -48,7 +48,7 @@ test("Prisma passes a dead node, and names violated constraints, also in transac
   await cluster.sql("CREATE TABLE Owner (id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE)", "CREATE TABLE Pet (id INTEGER PRIMARY KEY, ownerId INTEGER REFERENCES Owner)");
   // Prisma would download its engine for migrations, which `generate` does not use.
   const offline = { PRISMA_SCHEMA_ENGINE_BINARY: "/bin/false", PRISMA_ENGINES_MIRROR: withDeadNode[0] };
-  await succeed("../node_modules/.bin/prisma", ["generate", "--schema", "tools/programs/schema.prisma"], { env: offline });
+  await succeed("../node_modules/.bin/prisma7", ["generate", "--schema", "tools/programs/schema.prisma"], { env: offline });
   const output = await succeed("node", ["tools/programs/prisma.mjs", cluster.token, ...withDeadNode], { env });
   assert.deepEqual(output.match(/^P\d+ .*/gm), ["P2002 name", "P2003 -", "P2011 name"].flatMap((line) => [line, line]), output);
 });

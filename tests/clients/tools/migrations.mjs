@@ -69,7 +69,7 @@ export const MIGRATIONS = {
   kysely: program("kysely", "kysely", "change"),
   drizzle_kit_migrate: drizzle("migrate"),
   drizzle_kit_push: { ...drizzle("push"), fails: "index authors_name already exists" },
-  mikro_orm: { ...program("@mikro-orm/libsql", "mikro_orm", "change"), loses: true },
+  mikro_orm: program("@mikro-orm/libsql", "mikro_orm", "change"),
   payload: payload(""),
   payload_transaction: payload("yes"),
 };

@@ -1,6 +1,7 @@
 // kysely.mjs URL create|change: runs the migrations of Kysely up to that one. The second is a rebuild as SQLite's manual describes it.
 import { LibsqlDialect } from "@libsql/kysely-libsql";
-import { Kysely, Migrator, sql } from "kysely";
+import { Kysely, sql } from "kysely";
+import { Migrator } from "kysely/migration";
 
 const [url, wanted] = process.argv.slice(2);
 const PARENTS = ["authors", "teams"];
