@@ -85,6 +85,16 @@ async function closeKeptConnection(send, node) {
   await send(`${node.base}/healthz`, init).then((answer) => answer.text()).catch(() => {});
 }
 
+// The fetch of Node.js uses HTTP/2 if a load balancer offers it. A probe and a retry would then share the connection that has gone silent.
+// Only a dispatcher can refuse HTTP/2. This one wraps the global dispatcher, to which the program may have given a proxy or timeouts.
+function withHttp1(send) {
+  return (url, init) => {
+    const shared = globalThis[Symbol.for("undici.globalDispatcher.2")];
+    const dispatcher = shared && { dispatch: (options, handler) => shared.dispatch({ ...options, allowH2: false }, handler) };
+    return send(url, { ...init, dispatcher });
+  };
+}
+
 // A node names a reason in each refusal, and says if the outcome is unknown. A proxy that fails cannot know.
 function leavesDoubt(answer) {
   const reason = answer.headers.get("x-quorate-reason");
@@ -102,7 +112,7 @@ function restartTimeout(call) {
   if (call.runsUntil > call.deadline && call.restarts++ < RESTARTS) call.deadline = call.runsUntil;
 }
 
-export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = globalThis.fetch, preferFirst = false } = {}) {
+export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = withHttp1(globalThis.fetch), preferFirst = false } = {}) {
   const timeout = chosenTimeout ?? DEFAULT_MS;
   const nodes = parseNodes(urls);
   let preferred = 0;

@@ -1,9 +1,12 @@
 // @libsql/client, Drizzle and Kysely against three nodes: QUORATE_ENDPOINT has their URLs, CLUSTER their directory. The last test kills one.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { createSecureServer } from "node:http2";
 import test from "node:test";
+import { setDefaultCACertificates } from "node:tls";
 import { createClient } from "@libsql/client";
 import { openHttp } from "@libsql/hrana-client";
 import { LibsqlDialect } from "@libsql/kysely-libsql";
@@ -183,6 +186,23 @@ test("clusterFetch leaves a node that hangs, and says whether a failed request m
   const refusing = () => Promise.reject(new TypeError("fetch failed", { cause: { code: "ECONNREFUSED" } }));
   await assert.rejects(ask([url], { timeout: 100, fetch: refusing }), { code: "UNAVAILABLE" });
   assert.throws(() => clusterFetch("db1:4001"), TypeError);
+});
+
+test("clusterFetch leaves a silent connection to a load balancer that offers HTTP/2", async (t) => {
+  execFileSync("quorate", ["setup", "balancer", "db1", "--trial"]);
+  setDefaultCACertificates([readFileSync("balancer/ca.pem")]);
+  let silentPort;
+  const options = { cert: readFileSync("balancer/db1/http.pem"), key: readFileSync("balancer/db1/http.key"), allowHTTP1: true };
+  const balancer = createSecureServer(options, (request, response) => {
+    silentPort ??= request.socket.remotePort;
+    if (request.socket.remotePort !== silentPort) response.end(request.url === "/healthz" ? "lost\n" : "done");
+  });
+  balancer.on("secureConnection", (socket) => t.after(() => socket.destroy()));
+  t.after(() => balancer.close());
+  await once(balancer.listen(0, "127.0.0.1"), "listening");
+  const url = `https://127.0.0.1:${balancer.address().port}`;
+  const response = await clusterFetch([url])(`${url}/v2/pipeline`, { method: "POST", body: "{}" });
+  assert.equal(await response.text(), "done");
 });
 
 test("clusterFetch knows that nothing was sent after an error of a name, a connect or a certificate", async () => {
