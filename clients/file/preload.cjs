@@ -1,5 +1,6 @@
 // `quorate run` names this script in NODE_OPTIONS. The packages better-sqlite3 and libsql contain their own SQLite, which LD_PRELOAD does not
 // reach. So when a program loads one of them, by require() or by import, the script loads the library into that SQLite as an extension.
+// The script runs in every Node.js process under `quorate run`, also in an old one that an application ships. So it uses no recent feature.
 "use strict";
 const fs = require("fs");
 const Module = require("module");

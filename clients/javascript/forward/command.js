@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { clusterFetch } from "../index.js";
+import manifest from "../package.json" with { type: "json" };
 import { createForwarder } from "./server.js";
 import { createTransport } from "./transport.js";
 
@@ -73,7 +74,7 @@ function parseNodes(words) {
 function configure() {
   const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
   if (values.help) return { text: USAGE };
-  if (values.version) return { text: `quorate-forward ${JSON.parse(readFileSync(new URL("../package.json", import.meta.url))).version}` };
+  if (values.version) return { text: `quorate-forward ${manifest.version}` };
   const nodes = parseNodes(positionals.length > 0 ? positionals : [process.env.QUORATE_ENDPOINT ?? ""]);
   const caFile = values["ca-cert"] ?? (process.env.QUORATE_CA_CERT || undefined);
   const transport = createTransport(caFile === undefined ? undefined : readCertificates(caFile));

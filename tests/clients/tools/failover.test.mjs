@@ -55,8 +55,7 @@ async function checkRows(table, { acknowledged, failed }) {
 }
 
 function summary({ acknowledged, failed, longestMs }) {
-  const codes = [...failed.values()];
-  const counts = [...new Set(codes)].map((code) => `${codes.filter((one) => one === code).length} ${code}`);
+  const counts = Array.from(Map.groupBy(failed.values(), String), ([code, errors]) => `${errors.length} ${code}`);
   return `${acknowledged.length} writes, errors: ${counts.join(", ") || "none"}; longest pause ${longestMs} ms`;
 }
 

@@ -24,7 +24,7 @@ async function clusterOptions() {
 const db = createClient({ intMode: "bigint", ...(settings.file ? { url: `file:${settings.file}` } : await clusterOptions()) });
 
 function decode(value) {
-  if (value?.blob !== undefined) return Uint8Array.from(Buffer.from(value.blob, "hex"));
+  if (value?.blob !== undefined) return Uint8Array.fromHex(value.blob);
   return value?.integer === undefined ? value : BigInt(value.integer);
 }
 
@@ -32,7 +32,7 @@ function statementOf({ sql, values }) {
   return { sql, args: Array.isArray(values) ? values.map(decode) : Object.fromEntries(Object.entries(values).map(([name, value]) => [name, decode(value)])) };
 }
 
-const show = (value) => `${typeof value} ${value instanceof ArrayBuffer ? Buffer.from(value).toString("hex") : value}`;
+const show = (value) => `${typeof value} ${value instanceof ArrayBuffer ? new Uint8Array(value).toHex() : value}`;
 
 // On a file, the client has counters only for statements without rows.
 function describe({ sql }, result) {
