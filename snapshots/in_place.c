@@ -442,11 +442,15 @@ static void before_replacement(struct in_place *set)
     LIST_EACH (&set->snapshots, link) {
         struct snapshot *s = snapshot_of(link);
         struct env_file *file;
+        uint64_t bytes;
 
         if (!s->is_replaced && env_open(set->env, s->path, 0, &file, NULL) == 0) {
             env_close(set->env, s->database);
             s->database = file;
         }
+        /* An encrypting env looks up the file's key at its first use, and drops keys that no named file uses.
+         */
+        (void)env_size(set->env, s->database, &bytes, NULL);
         s->is_replaced = true;
     }
 }

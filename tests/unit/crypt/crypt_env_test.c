@@ -4,6 +4,8 @@
 
 #include "base/whole_file.h"
 #include "env/crypt/block_file.h"
+#include "snapshots/in_place.h"
+#include "storage/sqlite/page_vfs.h"
 #include "tests/unit/crypt/encrypted_node.h"
 
 enum { MODEL_BYTES = 300000, FRAME = 4120, SECTOR = 512 };
@@ -245,6 +247,45 @@ SCENE_TEST(a_plain_file_is_read_only_while_the_directory_is_being_encrypted)
         open_file(s, paths[i], 0);
         assert_unreadable(s, read_at(s, 0, 100));
     }
+}
+
+/* Takes a snapshot of a database that AUTHOR writes, and deletes the file, as a vacuum does. Then
+ * the keyring keeps only a new key, and demands encryption. */
+static void expect_snapshot_to_outlast_its_file(struct scene *s, struct rig *author)
+{
+    static uint8_t chunk[CHUNK_BYTES];
+    struct snapshot content = snapshot_make(5, 1);
+    struct in_place *set;
+    struct data_key old;
+    uint64_t number;
+    size_t n;
+
+    must(keyring_set_state(s->dir.ring, KEYRING_ENCRYPTING, &s->e), &s->e);
+    rig_put(author, "a/db.sqlite", content.p, snapshot_bytes(&content));
+    must(in_place_new(s->dir.env, "a", &set, &s->e), &s->e);
+    must(in_place_add(set, "a/db.sqlite", snapshot_bytes(&content), 0, &number, &s->e), &s->e);
+
+    in_place_before_write(set, PAGE_VFS_WHOLE_FILE);
+    rig_unlink(&s->r, "a/db.sqlite");
+    keyring_newest(s->dir.ring, &old);
+    must(keyring_add_key(s->dir.ring, &s->e), &s->e);
+    must(keyring_drop_key(s->dir.ring, old.number, &s->e), &s->e);
+    must(keyring_set_state(s->dir.ring, KEYRING_ENCRYPTED, &s->e), &s->e);
+
+    must(in_place_read_pages(set, number, 0, chunk, &n, &s->e), &s->e);
+    assert_memory_equal(chunk, content.p, snapshot_bytes(&content));
+    in_place_close(set);
+    snapshot_close(&content);
+}
+
+SCENE_TEST(a_snapshot_outlasts_the_vacuum_that_encrypts_its_database)
+{
+    expect_snapshot_to_outlast_its_file(s, &s->r);
+}
+
+SCENE_TEST(a_snapshot_outlasts_the_data_key_of_its_replaced_database)
+{
+    expect_snapshot_to_outlast_its_file(s, through(&s->dir, &s->r));
 }
 
 SCENE_TEST(a_plain_database_in_an_encrypted_directory_is_refused)
