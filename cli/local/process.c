@@ -184,7 +184,7 @@ uint64_t process_cpu_us(pid_t pid)
 
     /* utime and stime are fields 14 and 15 of proc(5); the state, where FIELDS begins, is field 3. */
     if (fields == NULL ||
-        /* NOLINTNEXTLINE(cert-err34-c): the kernel prints both from numbers of this type */
+        /* NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): the kernel prints them */
         sscanf(fields, "%*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %llu %llu", &user, &system) != 2) {
         return 0;
     }

@@ -198,7 +198,7 @@ static int run_shell(const char *command, struct error *e)
     char line[512];
 
     snprintf(line, sizeof line, "PATH=/usr/sbin:/usr/bin:/sbin:/bin; exec >&2; %s", command);
-    if (system(line) != 0) { /* NOLINT(cert-env33-c): the commands are constants */
+    if (system(line) != 0) { /* the commands are constants */
         return error_set(e, Q_IO, "a command failed: correct the cause, then repeat --install: %s", command);
     }
     return 0;

@@ -91,7 +91,7 @@ int steps_run(const struct steps *t, bool goes_on, struct error *e)
     fflush(stdout);
     for (size_t at = 0; at < t->commands.len && (rv == 0 || goes_on); at += strlen(command + at) + 1) {
         progress_note("running %s", command + at);
-        if (system(command + at) != 0) { /* NOLINT(cert-env33-c): these are commands for a shell */
+        if (system(command + at) != 0) {
             rv = error_set(e, Q_IO, "a command failed: correct the cause, then run it%s: %.300s",
                            goes_on ? "" : " and those that follow", command + at);
         }

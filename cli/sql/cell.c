@@ -47,6 +47,7 @@ static bool set_short_real(struct cell *c, double v)
 {
     double size = fabs(v), scale = 10;
 
+    /* NOLINTNEXTLINE(bugprone-float-loop-counter): powers of ten up to 1e22 are exact */
     for (unsigned decimals = 1; size >= 1e-4 && size * scale < 1e15; decimals++, scale *= 10) {
         uint64_t digits = (uint64_t)(size * scale + 0.5);
 

@@ -98,10 +98,8 @@ int log_get(struct log *l, uint64_t index, struct log_entry *ret_entry, struct e
 void memlog_append(struct log *l, uint64_t term, enum log_entry_type type, const void *p, uint32_t len)
 {
     end_loan(l);
-    if (l->n == l->cap) {
-        l->cap = l->cap > 0 ? 2 * l->cap : 16;
-        l->entry = realloc(l->entry, l->cap * sizeof *l->entry);
-        assert(l->entry != NULL);
+    if (!array_grow(&l->entry, l->n, &l->cap, sizeof *l->entry)) {
+        abort();
     }
     struct memlog_entry *entry = &l->entry[l->n++];
     *entry = (struct memlog_entry){
