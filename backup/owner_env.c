@@ -1,5 +1,6 @@
 #include "backup/owner_env.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -53,10 +54,11 @@ static enum backups_found find_owner(const char *dir, struct stat *ret_st)
     if (listing == NULL) {
         return errno == EACCES && find_nearest(dir, EACCES, ret_st) ? FOUND_OF_USER : FOUND_NONE;
     }
-    bool found = fstatat(dirfd(listing), "chunks", ret_st, 0) == 0;
+    int fd = dirfd(listing);
+    assert(fd >= 0);
+    bool found = fstatat(fd, "chunks", ret_st, 0) == 0;
     for (const struct dirent *entry; !found && (entry = readdir(listing)) != NULL;) {
-        found =
-            history_folder_is_name(entry->d_name) && fstatat(dirfd(listing), entry->d_name, ret_st, 0) == 0;
+        found = history_folder_is_name(entry->d_name) && fstatat(fd, entry->d_name, ret_st, 0) == 0;
     }
     closedir(listing);
     if (!found) {

@@ -119,6 +119,7 @@ struct cursor {
 static inline struct cursor cursor_of(const void *p, size_t n)
 {
     const uint8_t *bytes = p;
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullPointerArithm): P is NULL only if N is 0 */
     return (struct cursor){.p = bytes, .end = n ? bytes + n : bytes};
 }
 

@@ -85,7 +85,7 @@ static int put_target(const struct args *a, char target[TARGET_LONGEST], struct 
 /* Reads the first N bytes of FROM into HEAD, padded with zeros, and rewinds FROM. */
 static void peek(FILE *from, char *head, size_t n)
 {
-    rewind(from);
+    rewind(from); /* NOLINT(clang-analyzer-unix.Stream): keep() fails without a temporary file */
     size_t got = fread(head, 1, n, from);
     memset(head + got, 0, n - got);
     rewind(from);
@@ -204,6 +204,7 @@ static int open_source(const char *path, FILE **ret_from, uint64_t *ret_bytes, s
     struct stat st;
 
     if (from == NULL || fstat(fileno(from), &st) != 0) {
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Stream): the command exits */
         return error_errno(e, errno, "%s", path);
     }
     if (S_ISDIR(st.st_mode)) {

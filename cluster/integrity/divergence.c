@@ -289,7 +289,7 @@ static void decide(struct divergence *d)
     if (!v.majority) {
         tally(d, self, &v);
     }
-    v.is_certain = v.agree == count_voters(d) || (v.majority && winner->known == VOUCHED);
+    v.is_certain = v.agree == count_voters(d) || (winner != NULL && winner->known == VOUCHED);
     if (v.majority || !is_contradicted(d)) {
         divergence_settle(d);
         d->settled(d->context, &v);

@@ -202,9 +202,9 @@ static int take_minute(struct parser *p)
 
 static void take_time_of_day(struct parser *p, struct schedule *s)
 {
-    /* NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): a value is in its range */
+    /* NOLINTNEXTLINE(clang-analyzer-core.BitwiseShift): a value is in its range */
     s->values[HOUR] = UINT64_C(1) << take_value(p, &fields[HOUR]);
-    /* NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): a value is in its range */
+    /* NOLINTNEXTLINE(clang-analyzer-core.BitwiseShift): a value is in its range */
     s->values[MINUTE] = UINT64_C(1) << take_minute(p);
     s->values[DAY] = s->values[MONTH] = s->values[WEEKDAY] = UINT64_MAX;
     next_time_check(p, *p->at != ':', "a time has no seconds");

@@ -62,6 +62,7 @@ static int compile(sqlite3 *db, char *sql, sqlite3_stmt **ret_statement, struct 
 static char *select_sql(const struct comparison *c)
 {
     return sqlite3_mprintf("SELECT %.*s FROM main.\"%w\"", (int)c->columns.len - 1,
+                           /* NOLINTNEXTLINE(clang-analyzer-core.NullPointerArithm): a table has a column */
                            (const char *)c->columns.data + 1, c->table->name);
 }
 
