@@ -1,5 +1,6 @@
 # Functions that the scripts share. Sourced from the root of the checkout.
 
+# shellcheck source=scripts/lib/tools.sh
 . "${BASH_SOURCE[0]%/*}/tools.sh"
 
 # step WORDS: says what begins now, with the seconds since the script began.
