@@ -19,7 +19,7 @@ target_cc() { "${CC:-cc}" ${SYSROOT:+"--sysroot=$SYSROOT" "--target=$(multiarch)
 # link_crypt FILE: a shared library with only crypt_r(), from Debian's static libcrypt. Debian's shared one needs arc4random_buf() of
 # glibc 2.36, which only makes new salts, and RHEL's has another name. A name of its own keeps it from replacing a host program's libcrypt.
 link_crypt() {
-    target_cc -shared -fPIC -s -o "$1" -x c - -x none -l:libcrypt.a -Wl,-u,crypt_r,-z,defs,-z,relro,-z,now,-soname,"${1##*/}" \
+    target_cc -shared -fPIC -s -o "$1" -x c - -l:libcrypt.a -Wl,-u,crypt_r,-z,defs,-z,relro,-z,now,-soname,"${1##*/}" \
         -Wl,--version-script=<(echo 'XCRYPT_2.0 { global: crypt_r; local: *; };') <<<'void arc4random_buf(void) { __builtin_trap(); }'
 }
 
