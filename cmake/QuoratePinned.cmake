@@ -26,7 +26,7 @@ endfunction()
 function(pinned_take name place work)
     file(REMOVE_RECURSE ${work}/unpacked ${work}/source)
     if(NOT IS_DIRECTORY ${place})
-        # The archive is not checked yet, and CMake would follow its links and paths out of the folder.
+        # The archive is not checked yet, and CMake would follow its links out of the folder.
         execute_process(COMMAND ${CMAKE_COMMAND} -E tar tvf ${place} OUTPUT_VARIABLE entries ERROR_QUIET)
         if("\n${entries}" MATCHES "\n[^-d]| link to | /|[ /][.][.]/")
             set(problem "it has a link, a special file, or a path outside its folder" PARENT_SCOPE)

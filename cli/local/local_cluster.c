@@ -125,18 +125,15 @@ int local_ports_claim(unsigned *ret_first, struct error *e)
 
 static int set_paths(struct local_cluster *c, struct error *e)
 {
-    /* Copy the directory's path, because gcc warns of overlap if snprintf() reads and writes one struct. */
-    char dir[sizeof c->dir];
-    memcpy(dir, c->dir, sizeof dir);
-    bool fits = snprintf(c->secret, PATH_MAX, "%s/secret", dir) < PATH_MAX;
+    bool fits = snprintf(c->secret, PATH_MAX, "%s/secret", c->dir) < PATH_MAX;
 
     for (unsigned i = 0; i < c->count; i++) {
         struct local_node *n = &c->nodes[i];
 
-        fits = fits && snprintf(n->dir, PATH_MAX, "%s/node%u", dir, n->id) < PATH_MAX &&
-               snprintf(n->log, PATH_MAX, "%s/node%u.log", dir, n->id) < PATH_MAX &&
-               snprintf(n->pid_file, PATH_MAX, "%s/node%u.pid", dir, n->id) < PATH_MAX &&
-               snprintf(n->program_file, PATH_MAX, "%s/node%u.program", dir, n->id) < PATH_MAX;
+        fits = fits && snprintf(n->dir, PATH_MAX, "%s/node%u", c->dir, n->id) < PATH_MAX &&
+               snprintf(n->log, PATH_MAX, "%s/node%u.log", c->dir, n->id) < PATH_MAX &&
+               snprintf(n->pid_file, PATH_MAX, "%s/node%u.pid", c->dir, n->id) < PATH_MAX &&
+               snprintf(n->program_file, PATH_MAX, "%s/node%u.program", c->dir, n->id) < PATH_MAX;
     }
     return fits ? 0 : error_set(e, Q_INVALID, "the path %.100s... is too long", c->dir);
 }
