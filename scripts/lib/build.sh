@@ -6,15 +6,25 @@
 # step WORDS: says what begins now, with the seconds since the script began.
 step() { printf '== %4ds  %s\n' "$SECONDS" "$*"; }
 
+# kept_old_compiler BUILD: whether CMake has recorded a compiler in that folder that is too old. It would not look for another one.
+kept_old_compiler() {
+    local file name version
+    for file in "$1"/CMakeFiles/*/CMakeCCompiler.cmake; do
+        [ -e "$file" ] || continue
+        name=$(sed -n 's/^set(CMAKE_C_COMPILER_ID "GNU")$/GCC/p' "$file")
+        version=$(sed -n 's/^set(CMAKE_C_COMPILER_VERSION "\(.*\)")$/\1/p' "$file")
+        is_current "${name:-Clang}" "$version" || return 0
+    done
+    return 1
+}
+
 # configure_preset PRESET: shows only cmake's lines about the pinned sources, as they come, or all lines if it fails.
 # $cmake_option is one more option of cmake.
 configure_preset() {
-    local log kept status=0 fresh=()
+    local log status=0 fresh=()
     log=$(mktemp)
-    # A build folder keeps its first compiler, which may be too old.
-    kept=$(grep -soP '^CMAKE_C_COMPILER:\w+=\K.*' "build/$1/CMakeCache.txt") || true
-    if [ -n "$kept" ] && [ -n "$(version_problem cc "$kept")" ]; then
-        echo "Configuring build/$1 from scratch, because its compiler $kept is missing or too old"
+    if kept_old_compiler "build/$1"; then
+        echo "Configuring build/$1 from scratch, because its compiler is too old"
         fresh=(--fresh)
     fi
     (set -o pipefail && cmake --preset "$1" "${fresh[@]}" ${cmake_option:+"$cmake_option"} 2>&1 | tee "$log" | sed -nuE "s/^-- (.* of (SQLite|libraft) [0-9])/\1/p; /^This build uses the system's SQLite/p") ||

@@ -1,4 +1,4 @@
-# The packages that Quorate needs, by their names in Debian, and whether this machine has them. Sourced.
+# The packages that Quorate needs, by their names in Debian, and whether this machine has them. Sourced with tools.sh.
 
 is_debian_12() { grep -qsx VERSION_CODENAME=bookworm /etc/os-release; }
 
@@ -8,7 +8,7 @@ library_packages() {
         libjansson-dev zlib1g-dev libcurl4-openssl-dev libedit-dev libbson-dev libpcre2-dev libllhttp-dev
 }
 
-has_header() { ${CC:-cc} -E -include "$1" -x c /dev/null; }
+has_header() { user_cc -E -include "$1" -x c /dev/null; }
 has_module() (cd / && /usr/bin/python3 -c "import $1") # in the checkout, build/ would count as a module
 
 # describe_package PACKAGE: sets `fedora` to its name in Fedora, or to nothing if only Debian has it. Sets `probe` to a command that
