@@ -43,9 +43,9 @@ if(QUORATE_SANITIZE MATCHES "undefined")
     add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
 endif()
 
-option(QUORATE_FUZZ "Build the fuzzers of tests/fuzz with libFuzzer; needs clang" OFF)
+option(QUORATE_FUZZ "Build the fuzzers of tests/fuzz with libFuzzer; needs Clang" OFF)
 if(QUORATE_FUZZ)
-    add_compile_options(-fsanitize=fuzzer-no-link -w) # clang warns of other things than gcc, whose build is the one without
+    add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
 
 find_package(PkgConfig REQUIRED)
