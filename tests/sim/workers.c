@@ -24,8 +24,10 @@ enum {
     TICK_MS = 2000,
     ROW_MS = 5000,        /* how long the retention rule keeps a row */
     ANSWER_US = 30000000, /* of a last question */
-    JOBS_US = 30000000,   /* within which the leader must have called the procedure again */
-    QUIET_US = 25000000,  /* more than two intervals of the stores' own procedures */
+    /* Within this, the leader must have called the procedure again. A job does not take the write lock from
+     * an abandoned transaction, which may keep it for the 30 s of transaction-timeout. */
+    JOBS_US = 30000000 + 15000000,
+    QUIET_US = 25000000, /* more than two intervals of the stores' own procedures */
     QUIET_TRIES = 8,
     /* A node computes the others' clocks by its monotonic one, which may run at twice its rate. */
     AHEAD_MAX_MS = 120000,
