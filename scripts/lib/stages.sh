@@ -5,8 +5,10 @@
 computing_jobs=$(($(nproc) + 2)) waiting_jobs=$(($(nproc) * 3))
 # mold links the tests. If the code of a program ends just before a page does, mold 1.10 puts its thread-local variables there, and the
 # program cannot be loaded. So each segment begins on a page of its own.
-# shellcheck disable=SC2034
-test_ldflags=${LDFLAGS:--fuse-ld=mold -Wl,-z,separate-loadable-segments}
+test_ldflags='-fuse-ld=mold -Wl,-z,separate-loadable-segments'
+# mold 2.37 cannot read the linker scripts with which GCC links its shared libgcc and libatomic.
+[[ $(compiler_version user_cc 2>/dev/null) != GCC* ]] || test_ldflags+=' -static-libgcc -fno-link-libatomic'
+test_ldflags=${LDFLAGS:-$test_ldflags}
 # Less freed memory waits before it is used again: a tenth of the time went into fresh pages.
 export ASAN_OPTIONS=quarantine_size_mb=32
 
