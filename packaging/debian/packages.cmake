@@ -40,7 +40,6 @@ set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME libquorate0)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SUGGESTS libcurl4)
-set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/triggers)
 set(CPACK_DEBIAN_LIBRARY_DESCRIPTION "replicated SQLite database inside a program (shared library)
 Quorate keeps one SQLite database identical on several machines through a Raft
 log. With this library a program is one of its nodes.")
