@@ -177,7 +177,7 @@ int private_connection_begin(struct private_connection *c, uint8_t command_versi
     /* Older command versions have no transactions, and raising the version later would undo
      * replace_functions(). */
     c->command_version =
-        command_version_has(command_version, ABILITY_STREAMS) ? command_version : (uint8_t)ABILITY_STREAMS;
+        command_version_has(command_version, ABILITY_STREAMS) ? command_version : (uint8_t)COMMAND_VERSION_2;
     c->index = c->pin->index;
     TRY(private_vfs_show(c->vfs, &c->pin->wal_index, e));
     return begin_transaction(c, e);

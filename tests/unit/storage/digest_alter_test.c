@@ -80,7 +80,7 @@ static void open_filled(struct hashed *h, const char *definition)
 
     h->db = plain_open(":memory:");
     must(digest_new(h->db, NULL, 0, &h->digest, &e), &e);
-    must(digest_use_version(h->digest, ABILITY_STABLE_SUMS - 1, NULL, &e), &e);
+    must(digest_use_version(h->digest, COMMAND_VERSION_3, NULL, &e), &e);
     snprintf(sql, sizeof sql, "CREATE TABLE t %s", definition);
     hashed_run(h, sql);
     snprintf(sql, sizeof sql,

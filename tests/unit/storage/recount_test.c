@@ -79,7 +79,7 @@ KIT_TEST(an_older_entry_hashes_an_altered_table_as_a_new_one, kit_open_file)
 {
     struct kit same;
     kit_open_file(&same);
-    k->command_version = same.command_version = ABILITY_STABLE_SUMS - 1;
+    k->command_version = same.command_version = COMMAND_VERSION_3;
 
     RUN(k, "CREATE TABLE old (a)", "INSERT INTO old VALUES (1)", "ALTER TABLE old ADD b DEFAULT 2",
         "ALTER TABLE old RENAME TO t");

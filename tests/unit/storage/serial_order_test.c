@@ -386,7 +386,7 @@ KIT_TEST(a_before_trigger_takes_a_given_id_in_the_command_version_that_began_the
     struct buf command = {.max = SIZE_MAX};
     static const char insert[] = ADD("t", "0");
 
-    k->command_version = ABILITY_GIVEN_IDS;
+    k->command_version = COMMAND_VERSION_3;
     RUN(k, "CREATE TABLE t (id INTEGER PRIMARY KEY, v); CREATE TRIGGER r BEFORE INSERT ON t BEGIN SELECT 1; "
            "END");
     command_put_sql(&command, COMMAND_SQL_EXECUTE, 0, 1);

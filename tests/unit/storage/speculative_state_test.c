@@ -895,7 +895,7 @@ SCENE_TEST(nothing_may_refer_to_the_inner_tables_of_an_rtree)
 }
 
 SCENE_TEST_UNDER(a_write_that_uses_a_table_with_a_stored_hazard_is_refused_until_that_is_dropped,
-                 ABILITY_WIDER_GUARDS - 1)
+                 COMMAND_VERSION_3)
 {
     RUN(&s->k, "CREATE TABLE child (p REFERENCES f_data)", "CREATE VIRTUAL TABLE box USING rtree(id, x0, x1)",
         "CREATE TABLE place (id REFERENCES box_rowid (id))",

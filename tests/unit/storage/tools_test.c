@@ -314,7 +314,7 @@ KIT_TEST(only_plain_inserts_take_reserved_ids_except_in_old_entries, kit_open_fi
         "CREATE TABLE moved (id INTEGER PRIMARY KEY, a)",
         "CREATE TRIGGER m AFTER INSERT ON moved BEGIN UPDATE moved SET id = id + 1 WHERE id = new.id; END");
     for (int is_new = 0; is_new < 2; is_new++) {
-        k->command_version = is_new ? (uint8_t)ABILITY_IDS_AS_SQLITE : (uint8_t)COMMAND_VERSION_3;
+        k->command_version = is_new ? (uint8_t)COMMAND_VERSION_4 : (uint8_t)COMMAND_VERSION_3;
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
             RUN(k, "DELETE FROM t", "DELETE FROM moved");
             expect_answer(k, insert_with_id(cases[i].sql, 7), is_new ? cases[i].now : cases[i].old);
@@ -368,7 +368,7 @@ KIT_TEST(old_references_to_the_index_of_a_full_text_table_can_be_dropped, kit_op
     RUN(k, "CREATE VIRTUAL TABLE f USING fts5(a)", "CREATE TABLE a (p REFERENCES f_data)",
         "CREATE TABLE b (p REFERENCES f_data)");
 
-    k->command_version = ABILITY_WIDER_GUARDS;
+    k->command_version = COMMAND_VERSION_4;
     expect_write(k, "DROP TABLE a", "write ...");
     expect_write(k, "DROP TABLE b", "write ...");
 }
