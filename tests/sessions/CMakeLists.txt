@@ -8,7 +8,7 @@ endfunction()
 
 # Sessions that need the programs of an earlier release than the last run at night, as session_NAME_earlier_releases. These files have no others.
 set(only_earlier built_in_sqlite formats formats_third_release formats_fourth_release upgrade upgrade_third_release upgrade_fourth_release
-    upgrade_fifth_release)
+    upgrade_fifth_release upgrade_sixth_release)
 
 # Each NAME.session is the test session_NAME. Those in nightly/ take long, and run only with ctest -C nightly.
 file(GLOB sessions CONFIGURE_DEPENDS *.session nightly/*.session)

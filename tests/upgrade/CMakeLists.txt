@@ -2,7 +2,7 @@
 # Tests with the last one have the fixture last_release; those with an earlier one have the fixture releases, and run at night.
 set(commits 0ca60b51559231400fdcd152a80d4e530777f56c fc6d3a225cae1c3bcb2836643dd7805224977398
     5aa4fa1019a9ef386931e38558b81b791cc595aa 4be7cd9357de3ca24c987670bfee6298d16fc62a 3b0024cfe2a4d04844a7a6743fa9977a88425157
-    d6dd54067013c7c837e02f3f8b17e90f70500501)
+    d6dd54067013c7c837e02f3f8b17e90f70500501 6aa1e7dee5f94f92f458ec4b63c0aa940041cfbb)
 list(TRANSFORM commits REPLACE "^(.......).*" "\\1" OUTPUT_VARIABLE earlier)
 list(POP_BACK earlier last)
 list(JOIN earlier | any_earlier)

@@ -20,7 +20,7 @@ SLOW = {"one_clock", "pauses", "bad_disks", "links", "members"}  # Their steps c
 FREQUENT = {"concurrent", "names"}  # Their faults need several coincidences.
 # The features that a history uses while it upgrades the nodes of the last release.
 OF_RELEASE = {"case", "long_values", "savepoints", "kills"}
-RELEASE = "d6dd540"
+RELEASE = "6aa1e7d"
 STEPS = 70
 HOUR = 3600
 
