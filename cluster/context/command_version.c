@@ -3,6 +3,13 @@
 #include "cluster/directory/members.h"
 #include "raft_glue/applier.h"
 
+void command_version_init(struct member_versions *versions, unsigned held_back)
+{
+    *versions = (struct member_versions){.own = held_back < COMMAND_VERSION_MAX - COMMAND_VERSION_MIN
+                                                    ? (uint8_t)(COMMAND_VERSION_MAX - held_back)
+                                                    : COMMAND_VERSION_MIN};
+}
+
 int command_version_received(struct member_versions *versions, uint64_t id, const uint8_t *body, size_t n,
                              struct error *e)
 {
@@ -14,10 +21,10 @@ int command_version_received(struct member_versions *versions, uint64_t id, cons
     if (i == PEERS_MAX) {
         i = member_slots_find(&versions->slots, 0);
     }
-    /* If former members occupy all slots, this member counts as one of the first release. */
+    /* If former members occupy all slots, this member counts as one that has announced nothing. */
     if (i < PEERS_MAX) {
         versions->slots.id[i] = id;
-        versions->max[i] = body[0];
+        versions->max[i] = body[0] > COMMAND_VERSION_MIN ? body[0] : COMMAND_VERSION_MIN;
     }
     return 0;
 }
@@ -49,7 +56,7 @@ uint8_t command_version_common(const struct context *c, uint64_t *ret_waiting)
             continue;
         }
         unsigned slot = member_slots_find(&versions->slots, id);
-        uint8_t max = slot < PEERS_MAX ? versions->max[slot] : COMMAND_VERSION_0;
+        uint8_t max = slot < PEERS_MAX ? versions->max[slot] : COMMAND_VERSION_MIN;
 
         if (max < common) {
             common = max;

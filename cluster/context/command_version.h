@@ -20,6 +20,8 @@ struct member_versions {
     uint8_t max[PEERS_MAX]; /* by slot: the version that the member has announced */
 };
 
+/* This node will not announce the HELD_BACK newest versions, but at least COMMAND_VERSION_MIN. */
+void command_version_init(struct member_versions *versions, unsigned held_back);
 /* Handles a FRAME_COMMAND_VERSION from member ID. Errors: Q_CORRUPT. */
 [[nodiscard]] int command_version_received(struct member_versions *versions, uint64_t id, const uint8_t *body,
                                            size_t n, struct error *e);
@@ -27,7 +29,8 @@ struct member_versions {
 bool command_version_has_announced(const struct member_versions *versions, uint64_t id);
 /* True if member ID, which may be this node, has announced a version without ABILITY. */
 bool command_version_lacks(const struct context *c, uint64_t id, enum ability ability);
-/* Returns the highest version that all members know. RET_WAITING, if not NULL, gets a member that announces a
+/* Returns the highest version that all members know, at least COMMAND_VERSION_MIN. A member that has
+ * announced nothing counts with that minimum. RET_WAITING, if not NULL, gets a member that counts with a
  * lower version than this node knows, or 0. */
 uint8_t command_version_common(const struct context *c, uint64_t *ret_waiting);
 /* Returns the version of an entry that is written now, as far as this node knows. It is never below the

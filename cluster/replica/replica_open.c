@@ -738,7 +738,7 @@ static int open_modules(struct replica *r, struct error *e)
     assert(r->context.batcher == NULL);
     configure_modules(r);
     TRY(open_batcher_and_applier(r, e));
-    r->versions.own = (uint8_t)(COMMAND_VERSION_MAX - r->config.versions_held_back);
+    command_version_init(&r->versions, r->config.versions_held_back);
     r->entry_watch = (struct entry_watch){.context = &r->context, .lock = r->lock};
     operator_log_clock_init(&r->clock);
     consensus_watch_applicable(r->context.consensus, applier_on_applicable, r->context.applier);

@@ -153,7 +153,7 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(max_rules, "max-rules", OPTION_NUMBER, "255", 0, 255,                                                  \
       "highest command version that the cluster may use, even if all members support a newer one",           \
       "Set it during an [upgrade](../run/upgrade.md#go-back-to-the-older-version), so that you can "         \
-      "downgrade.")                                                                                          \
+      "downgrade. A node refuses to start with a value below 6.")                                            \
     X(storage, "storage", OPTION_TEXT, "sqlite", 1, 16, "sqlite or memory; both write files",                \
       "For a node that leaves no files, use `temporary`.")                                                   \
     X(election, "election-timeout", OPTION_TIME, "300ms", 50, 60000,                                         \

@@ -339,6 +339,13 @@ static int settings_check(const struct options *o, struct settings *s, struct er
                          "ship-rate (%" PRId64 " bytes a second) must be at least %d, or 0 for no limit",
                          snapshot_rate, SNAPSHOT_RATE_MIN);
     }
+    if (options_number(o, OPTION_max_rules) < COMMAND_VERSION_MIN) {
+        return error_set(e, Q_INVALID,
+                         "max-rules (%" PRId64 ") must be at least %d: remove the option, or set it to %d. "
+                         "Afterwards no release before 0.6.0 can open the data, so make a backup with the "
+                         "old release first",
+                         options_number(o, OPTION_max_rules), COMMAND_VERSION_MIN, COMMAND_VERSION_MIN);
+    }
     s->unprotected = unprotected(o);
     if (options_number(o, OPTION_secure) != 0 && s->unprotected != NULL) {
         return error_set(

@@ -66,6 +66,15 @@ static void expect_invalid(struct scene *s, const char *name, const char *value,
     expect_refused(s, Q_INVALID, text);
 }
 
+SCENE_TEST(max_rules_below_the_previous_release_is_refused)
+{
+    expect_invalid(s, "max-rules", "5", "remove the option, or set it to 6");
+
+    set(s, "max-rules", "6");
+    make(s);
+    assert_int_equal(s->settings.replica.versions_held_back, 1);
+}
+
 SCENE_TEST(certificates_of_nodes_need_three_files_and_may_replace_the_secret)
 {
     expect_invalid(s, "peer-security", "certificate", "peer-security = certificate needs node-cert");
