@@ -40,8 +40,7 @@ static const struct metric counter_table[BATCHER_COUNTERS] = {
 struct batcher_batch {
     struct list link;
     uint64_t index, term, sent_us;
-    bool is_long;          /* true if its entry has BATCH_LONG */
-    bool has_long_command; /* also under a command version without that flag */
+    bool is_long; /* true if its entry has BATCH_LONG */
     uint32_t count;
     struct batcher_command *commands[];
 };
@@ -55,7 +54,6 @@ struct batcher {
     struct list queue;   /* struct batcher_command */
     struct list batches; /* struct batcher_batch, by index; those of lost terms may be among the others */
     uint64_t queued_bytes, queued_commands;
-    uint64_t last_time_ms;
     uint64_t encoded_term;              /* of the last batch */
     uint8_t encoded_version;            /* its command version */
     uint64_t pinned_index, pinned_term; /* of the last batch that named the pinned SQLite */
@@ -65,7 +63,6 @@ struct batcher {
     uint64_t gather_until_us;
     uint32_t wanted_commands;  /* the lowest `company` of a command since the queue was empty */
     uint64_t sent_us, took_us; /* when the last entry was submitted; mean time until an entry is answered */
-    uint8_t command_version;   /* of the next entry, as of the last poll */
     struct env_timer *grace_timer, *poll_timer;
     struct batcher_batch *running; /* NULL if there is no run, or if it was stopped */
     bool is_on_thread;             /* true until batcher_ran(); the thread reads the next three */
@@ -117,11 +114,6 @@ static void enqueue(struct batcher *b, struct list *next, struct batcher_command
 /* True if COMMAND is refused now; E gets the reason. With COMMAND NULL: true if some commands may be. */
 static bool is_refused(const struct batcher *b, const struct batcher_command *command, struct error *e)
 {
-    if (command != NULL && command->version_0 &&
-        command_version_has(b->command_version, ABILITY_PERMISSIONS)) {
-        error_set(e, Q_BUSY, BATCHER_OTHER_VERSION);
-        return true;
-    }
     return b->conditions.may_refuse && command != &b->header.command &&
            b->config.refuses(b->config.ctx, NULL, e) != 0 &&
            b->config.refuses(b->config.ctx, command, e) != 0;
@@ -397,9 +389,7 @@ void batcher_write_header(struct batcher *b)
     buf_clear(bytes);
     command_put_sql(bytes, COMMAND_SQL_EXECUTE, 0, 1);
     command_put_statement(bytes, nothing, sizeof nothing - 1, 0);
-    if (command_version_has(b->command_version, ABILITY_PERMISSIONS)) {
-        command_add_sender(bytes, "", 0); /* an empty sender keeps it out of the audit */
-    }
+    command_add_sender(bytes, "", 0); /* an empty sender keeps it out of the audit */
     if (bytes->failed != Q_OK) {
         fail_queue(b, Q_NOMEM, "out of memory for a batch");
         return;
@@ -491,16 +481,27 @@ static uint8_t name_pinned_sqlite(struct batcher *b, const struct batcher_batch 
     return b->conditions.pinned_sqlite;
 }
 
-static void encode_batch(struct batcher *b, const struct store_position *position,
-                         const struct batcher_batch *sent)
+/* The version never falls, not even behind an entry of TERM that is still pending. */
+static uint8_t next_command_version(const struct batcher *b, uint64_t term)
 {
+    uint8_t pending = b->encoded_term == term ? b->encoded_version : 0;
+    uint8_t version = b->conditions.command_version;
+
+    version = version > COMMAND_VERSION_MIN ? version : COMMAND_VERSION_MIN;
+    version = version > b->position->command_version ? version : b->position->command_version;
+    return version > pending ? version : pending;
+}
+
+static void encode_batch(struct batcher *b, const struct batcher_batch *sent)
+{
+    const struct store_position *position = b->position;
     struct batch batch = {
         .term = sent->term,
         .index = sent->index,
         .time_ms = b->config.time_ms != NULL ? b->config.time_ms(b->config.ctx) : env_wall_ms(b->config.env),
         .durable_index = consensus_floor(b->config.consensus),
         .digest_index = position->index,
-        .command_version = position->command_version,
+        .command_version = next_command_version(b, sent->term),
         .budget = first_queued(b)->saves ? BATCH_BUDGET_MAX + BATCH_SAVES : BATCH_BUDGET_MAX,
         .instructions_max =
             b->config.instructions_max != NULL ? b->config.instructions_max(b->config.ctx) : 0,
@@ -511,13 +512,6 @@ static void encode_batch(struct batcher *b, const struct store_position *positio
         .commands = sent->count,
     };
 
-    if (!command_version_has(position->command_version, ABILITY_FALLING_TIME)) { /* time never falls */
-        uint64_t last_ms = b->last_time_ms;
-
-        last_ms = last_ms > position->time_ms ? last_ms : position->time_ms;
-        batch.time_ms = batch.time_ms > last_ms ? batch.time_ms : last_ms;
-    }
-    b->last_time_ms = batch.time_ms;
     b->encoded_term = batch.term;
     b->encoded_version = batch.command_version;
     memcpy(batch.digest, position->digest, sizeof batch.digest);
@@ -561,7 +555,7 @@ static void take_commands(struct batcher *b, struct batcher_batch *sent)
 }
 
 /* Forms one batch, and lets it run. Returns false if that failed. */
-static bool start_run(struct batcher *b, const struct store_position *position)
+static bool start_run(struct batcher *b)
 {
     struct consensus *consensus = b->config.consensus;
     uint32_t count = next_batch_size(b);
@@ -577,11 +571,9 @@ static bool start_run(struct batcher *b, const struct store_position *position)
     *sent = (struct batcher_batch){.index = consensus_last(consensus) + 1,
                                    .term = consensus_term(consensus),
                                    .sent_us = b->sent_us,
-                                   .has_long_command = first_queued(b)->is_long,
+                                   .is_long = first_queued(b)->is_long,
                                    .count = count};
-    sent->is_long =
-        sent->has_long_command && command_version_has(position->command_version, ABILITY_LONG_WRITES);
-    encode_batch(b, position, sent);
+    encode_batch(b, sent);
     if (buf_check(&b->payload, "a batch", &e) != 0) {
         free(sent);
         fail_queue(b, e.code, e.text);
@@ -597,7 +589,6 @@ static bool start_run(struct batcher *b, const struct store_position *position)
                                                   .p = b->payload.data,
                                                   .n = b->payload.len,
                                                   .is_long = sent->is_long},
-                                        .is_long = sent->has_long_command,
                                         .ignores_options = sent->commands[0]->ignores_options,
                                         .has_no_client = sent->commands[0] == &b->header.command,
                                         .command_ns = b->command_ns,
@@ -772,7 +763,7 @@ uint64_t batcher_long_index(const struct batcher *b)
 
 bool batcher_has_long(const struct batcher *b)
 {
-    return (b->running != NULL && b->running->has_long_command) || batcher_long_index(b) != 0;
+    return (b->running != NULL && b->running->is_long) || batcher_long_index(b) != 0;
 }
 
 /* True if the head has the state at the end of the log. A long command would keep pending entries from being
@@ -800,34 +791,23 @@ static bool conditions_hold(struct batcher *b)
 uint64_t batcher_poll(struct batcher *b)
 {
     struct consensus *consensus = b->config.consensus;
-    struct store_position position = *b->position;
     struct error e;
 
     if (b->halted) {
         return 0;
-    }
-    position.command_version = b->conditions.command_version > position.command_version
-                                   ? b->conditions.command_version
-                                   : position.command_version;
-    /* The version never falls behind a pending entry. A batch of an older one would not name the lease. */
-    if (b->encoded_term == consensus_term(consensus) && b->encoded_version > position.command_version) {
-        position.command_version = b->encoded_version;
     }
     if (b->running != NULL && !runs_at_end_of_log(b)) {
         batcher_stop_run(b);
     }
     if (!consensus_leads(consensus)) {
         fail_queue(b, Q_NOT_LEADER, "this node does not lead any more");
-    } else if (!list_empty(&b->queue) && (position.command_version != b->command_version ||
-                                          b->has_taken_back || is_refused(b, NULL, &e))) {
-        b->command_version = position.command_version;
+    } else if (!list_empty(&b->queue) && (b->has_taken_back || is_refused(b, NULL, &e))) {
         b->has_taken_back = false;
         filter_queue(b, NULL);
     }
-    b->command_version = position.command_version;
     while (!list_empty(&b->queue) && consensus_leads(consensus) && gathers_until(b) == 0 &&
            head_is_ready(b) && count_own_batches(b) < b->config.inflight_max && batcher_long_index(b) == 0 &&
-           conditions_hold(b) && start_run(b, &position)) {
+           conditions_hold(b) && start_run(b)) {
     }
     start_grace_period(b);
     metric_set(&b->counters[G_QUEUED], (int64_t)b->queued_commands);

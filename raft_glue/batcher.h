@@ -33,9 +33,6 @@
 #include "storage/command/batch.h"
 #include "storage/engine/store.h"
 
-/* The error text for a command that needs COMMAND_VERSION_0 when the entry has a later version. */
-#define BATCHER_OTHER_VERSION "a member has just been connected: try again; nothing was done"
-
 struct batcher;
 struct batcher_batch;
 
@@ -59,7 +56,6 @@ struct batcher_command {
     bool saves;           /* true if it needs an entry of its own with BATCH_SAVES */
     bool is_long;         /* true if applying it may take long (BATCH_LONG) */
     bool ignores_options; /* true if it needs an entry of its own, with the default limits */
-    bool version_0;       /* true if it needs an entry of COMMAND_VERSION_0; it fails with Q_BUSY otherwise */
     bool is_chained;      /* true if it does not count for batcher_unchained_index() */
     /* The number of commands, itself included, that the command wants in its entry; 0: any. It waits for them
      * until the last entry is twice as old as the mean time of an entry, and at most BATCHER_WAIT_MAX_US
@@ -78,7 +74,6 @@ struct batcher_command {
 /* An entry that must run at the head. Its pointers are valid until batcher_ran(). */
 struct batcher_run {
     struct store_entry entry;
-    bool is_long;         /* true if its command is, whatever the header can say */
     bool ignores_options; /* as its command */
     /* As in struct speculative_limits. */
     bool has_no_client;
@@ -106,8 +101,8 @@ struct batcher_config {
 
 /* The state of the cluster that the batcher depends on. The owner sets it whenever it may have changed. */
 struct batcher_conditions {
-    /* The highest command version that all members support. An entry gets this version, or the database's
-     * if that is higher. */
+    /* The highest command version that all members support. An entry gets the highest of this version, the
+     * database's, and COMMAND_VERSION_MIN. */
     uint8_t command_version;
     bool keys_by_client; /* true if the cluster is new, and no option sets whether it enforces foreign keys */
     uint8_t pinned_sqlite; /* as in struct batch */

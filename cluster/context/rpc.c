@@ -82,15 +82,12 @@ struct rpc_head rpc_get_head(struct cursor *c)
 /* ---- Client ---- */
 
 /* Begins the frame of the next request in RPC->body. */
-static void begin_request(struct rpc *rpc, enum rpc_kind kind, uint64_t within_ms)
+static void begin_request(struct rpc *rpc, enum rpc_kind kind)
 {
     rpc->last.number++;
     buf_clear(&rpc->body);
-    buf_put_u8(&rpc->body, (uint8_t)(within_ms > 0 && kind == RPC_COMMAND ? RPC_COMMAND_WITHIN : kind));
+    buf_put_u8(&rpc->body, kind);
     rpc_put_head(&rpc->body, rpc->last);
-    if (within_ms > 0) {
-        buf_put_u64(&rpc->body, within_ms);
-    }
 }
 
 /* Ends that frame with the N bytes of P, and sends it. */
@@ -110,7 +107,7 @@ static bool send_call(struct rpc *rpc, uint64_t to, enum rpc_kind kind, const vo
     }
     call->number = rpc->last.number;
     call->to = to;
-    call->kind = kind == RPC_COMMAND_VERSION_0 ? RPC_COMMAND : kind;
+    call->kind = kind;
     call->deadline_ms = env_now_ms(rpc->context->env) + call->timeout_ms;
     call->lost = false;
     call->doubted_since_ms = 0;
@@ -118,12 +115,11 @@ static bool send_call(struct rpc *rpc, uint64_t to, enum rpc_kind kind, const vo
     return true;
 }
 
-bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint64_t within_ms, const void *body,
-              size_t n, struct rpc_call *call)
+bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, const void *body, size_t n,
+              struct rpc_call *call)
 {
     assert(kind < RPC_KINDS);
-    assert(within_ms == 0 || kind == RPC_COMMAND || kind == RPC_COMMAND_VERSION_0);
-    begin_request(rpc, kind, within_ms);
+    begin_request(rpc, kind);
     return send_call(rpc, to, kind, body, n, call);
 }
 
@@ -131,7 +127,8 @@ bool rpc_send_command(struct rpc *rpc, uint64_t to, uint64_t within_ms, const st
                       struct cursor command, struct rpc_call *call)
 {
     assert(within_ms > 0);
-    begin_request(rpc, RPC_COMMAND_OF_REQUESTER, within_ms);
+    begin_request(rpc, RPC_COMMAND_OF_REQUESTER);
+    buf_put_u64(&rpc->body, within_ms);
     requester_put(&rpc->body, requester);
     return send_call(rpc, to, RPC_COMMAND, command.p, cursor_left(&command), call);
 }
@@ -146,7 +143,7 @@ void rpc_withdraw(struct rpc *rpc, const struct rpc_call *call)
     uint8_t number[8];
 
     put_le64(number, call->number);
-    begin_request(rpc, RPC_WITHDRAW, 0);
+    begin_request(rpc, RPC_WITHDRAW);
     send_request(rpc, call->to, number, sizeof number);
 }
 
@@ -462,9 +459,8 @@ static int receive_request(struct rpc *rpc, uint64_t from, const uint8_t *body, 
     struct rpc_request request = {.from = from, .kind = cursor_u8(&c)};
     struct rpc_head head = rpc_get_head(&c);
 
-    request.version_0 = request.kind == RPC_COMMAND_VERSION_0;
     request.has_requester = request.kind == RPC_COMMAND_OF_REQUESTER;
-    if (request.kind == RPC_COMMAND_WITHIN || request.version_0 || request.has_requester) {
+    if (request.has_requester) {
         request.kind = RPC_COMMAND;
         request.within_ms = cursor_u64(&c);
     }

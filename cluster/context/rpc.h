@@ -22,36 +22,33 @@
 #include "cluster/context/requester.h"
 
 enum rpc_kind : uint8_t {
-    /* Writes a command into the log. Body: the command. Reply: its result. */
+    /* Writes a command into the log. Body: the command. Reply: its result. Release 0.6.0 sends this form
+     * while its database is empty; all others send RPC_COMMAND_OF_REQUESTER. */
     RPC_COMMAND = 1,
-    /* Body: empty, or for nodes with ABILITY_READ_HELP u64 the client's term. Reply: the index of a leader
+    /* Body: u64 the client's term, or empty. Reply: the index of a leader
      * that a majority has confirmed. */
     RPC_READ_LINEARIZABLE = 2,
     /* Body: empty. Reply: the commit index of a node that believes it leads. */
     RPC_READ_WEAK = 3,
     /* For any node. Body: empty, or u8 1 and u64 an event id. Reply to the latter: the node's report of the
-     * events after that id. The first release sends no report. */
+     * events after that id. */
     RPC_PING = 4,
     /* Transfers leadership. Body: u64 the next leader, or 0 for any member. */
     RPC_TRANSFER = 5,
     /* A membership change (changes.h). */
     RPC_MEMBER = 6,
     /* The server must not begin a request for which the client no longer waits. Body: u64 its number. Only
-     * that request may get a reply. The first release refuses this kind. */
+     * that request may get a reply. */
     RPC_WITHDRAW = 7,
-    /* Only in frames, for nodes that know COMMAND_VERSION_1; the handler sees an RPC_COMMAND. Body: u64
-     * milliseconds that the client waits, then the command. */
-    RPC_COMMAND_WITHIN = 8,
-    /* As RPC_COMMAND_WITHIN, for a command that is only correct under COMMAND_VERSION_0. */
-    RPC_COMMAND_VERSION_0 = 9,
-    /* For nodes with ABILITY_READ_HELP. Body: u8 level (enum read_level), u64 milliseconds that the client
+    /* 8 and 9 were used by earlier releases. */
+    /* Body: u8 level (enum read_level), u64 milliseconds that the client
      * waits, u64 milliseconds for each statement or 0, then a read-only command. Reply: its result. */
     RPC_QUERY = 10,
-    /* For nodes with ABILITY_STREAMS: a request with an open transaction. Body and reply are described in
+    /* A request with an open transaction. Body and reply are described in
      * cluster/attempts/stream_request_body.h. */
     RPC_STREAM = 11,
-    /* As RPC_COMMAND_WITHIN, for nodes with ABILITY_LONG_WRITES. The requester (requester.h) comes between
-     * the milliseconds and the command. */
+    /* Only in frames; the handler sees an RPC_COMMAND. Body: u64 milliseconds that the client waits, the
+       requester (requester.h), then the command. */
     RPC_COMMAND_OF_REQUESTER = 12,
     /* Ends a long write (cluster/requests/long_writes.h). Body: u64 its id. */
     RPC_END_WRITE = 13,
@@ -94,12 +91,10 @@ struct rpc_call {
     const struct error *ended; /* the FAILED of rpc_end() */
 };
 
-/* Sends a request. Returns false if it cannot be sent; then nothing was done, and DONE is not called.
- * WITHIN_MS is how long the client waits. It is required for RPC_COMMAND_VERSION_0, allowed for an
- * RPC_COMMAND to a node that knows COMMAND_VERSION_1, and otherwise 0. */
-bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, uint64_t within_ms, const void *body,
-              size_t n, struct rpc_call *call);
-/* As rpc_send() with RPC_COMMAND, to a node that has ABILITY_LONG_WRITES. */
+/* Sends a request. Returns false if it cannot be sent; then nothing was done, and DONE is not called. */
+bool rpc_send(struct rpc *rpc, uint64_t to, enum rpc_kind kind, const void *body, size_t n,
+              struct rpc_call *call);
+/* As rpc_send() with RPC_COMMAND_OF_REQUESTER. WITHIN_MS is how long the client waits, and is not 0. */
 bool rpc_send_command(struct rpc *rpc, uint64_t to, uint64_t within_ms, const struct requester *requester,
                       struct cursor command, struct rpc_call *call);
 /* True from rpc_send() or rpc_end() until DONE or rpc_forget(). A call that was never used must be zeroed. */
@@ -110,7 +105,7 @@ static inline bool rpc_is_pending(const struct rpc_call *call)
 /* Cancels a call locally: its DONE is not called. */
 void rpc_forget(struct rpc_call *call);
 /* Asks the server not to begin CALL's request. CALL keeps waiting, and the reply reports the outcome, unless
- * the server runs the first release or is unreachable. */
+ * the server is unreachable. */
 void rpc_withdraw(struct rpc *rpc, const struct rpc_call *call);
 /* Completes a call that was not sent, or was forgotten. A timer calls DONE. FAILED is NULL on success, and is
  * kept until DONE. */
@@ -133,7 +128,6 @@ struct rpc_request {
     uint64_t from, session, number;
     enum rpc_kind kind;
     uint64_t within_ms;  /* how long the client waits; 0: unknown */
-    bool version_0;      /* true if it arrived as RPC_COMMAND_VERSION_0 */
     bool has_requester;  /* true if it arrived as RPC_COMMAND_OF_REQUESTER; BODY begins with the requester */
     const uint8_t *body; /* the bytes after the head */
     size_t len;

@@ -595,7 +595,7 @@ static void ask_for_leadership(struct sqlite_versions *v, uint64_t leader)
     put_le64(body, c->id);
     v->transfer_ms = env_now_ms(c->env);
     v->request = (struct rpc_call){.done = ignore_reply, .timeout_ms = c->config->election_ms};
-    rpc_send(c->rpc, leader, RPC_TRANSFER, 0, body, sizeof body, &v->request);
+    rpc_send(c->rpc, leader, RPC_TRANSFER, body, sizeof body, &v->request);
 }
 
 /* Stops this node if the cluster runs on another architecture. join.c has not refused it if it is one of the

@@ -253,8 +253,7 @@ static bool forward_member_request(struct changes *cs, uint64_t to,
     buf_put_u64(&body, member_request->incarnation);
     buf_put_blob(&body, member_request->address, strlen(member_request->address));
     buf_put_u8(&body, relayed);
-    bool asked =
-        body.failed == Q_OK && rpc_send(cs->context->rpc, to, RPC_MEMBER, 0, body.data, body.len, call);
+    bool asked = body.failed == Q_OK && rpc_send(cs->context->rpc, to, RPC_MEMBER, body.data, body.len, call);
     buf_close(&body);
     return asked;
 }

@@ -46,7 +46,7 @@ void replica_contact(struct replica *r, uint64_t id, struct peer_call *call)
 
     put_le64(body + 1, call->report_after);
     if (rv == 0 && id != r->config.id) {
-        if (rpc_send(r->context.rpc, id, RPC_PING, 0, body, call->report != NULL ? sizeof body : 0,
+        if (rpc_send(r->context.rpc, id, RPC_PING, body, call->report != NULL ? sizeof body : 0,
                      &call->rpc)) {
             return;
         }
@@ -88,7 +88,7 @@ void replica_transfer(struct replica *r, uint64_t to, struct peer_call *call)
     } else if (rv == 0 && leader == r->config.id) {
         rv = membership_hand_over(&r->membership, to, &call->ended);
     } else if (rv == 0) {
-        if (leader != 0 && rpc_send(r->context.rpc, leader, RPC_TRANSFER, 0, body, sizeof body, &call->rpc)) {
+        if (leader != 0 && rpc_send(r->context.rpc, leader, RPC_TRANSFER, body, sizeof body, &call->rpc)) {
             return;
         }
         rv = error_set(&call->ended, Q_NO_LEADER, "leader not found");

@@ -1,7 +1,6 @@
 #include "cluster/requests/forwarded.h"
 
 #include "base/object.h"
-#include "cluster/context/command_version.h"
 #include "cluster/context/rpc.h"
 #include "cluster/requests/long_entries.h"
 #include "cluster/requests/requests.h"
@@ -10,7 +9,8 @@
 #include "storage/command/command.h"
 #include "storage/command/result.h"
 
-enum { WITHIN_MS = 10000 /* the timeout of a command that arrives without one */ };
+/* The timeout of a plain RPC_COMMAND, which has none of its own. */
+enum { WITHIN_MS = 10000 };
 
 struct forwarded_command {
     struct rpc_request request;
@@ -31,8 +31,7 @@ struct forwarded_query {
 
 /* Commands. */
 
-/* Reports a write that has passed a limit in its result, which nodes of the first release also understand:
- * for SQL as a failed statement. */
+/* Reports a write that has passed a limit in its result: for SQL as a failed statement. */
 static void reply_refused(struct forwarded_command *q, const struct error *why)
 {
     struct rpc_reply reply = {.index = consensus_commit(q->context->consensus)};
@@ -83,13 +82,9 @@ static void serve_command(void *ctx, struct rpc_request *request)
                                          .requester = requester,
                                          .listed = {.from = request->from, .call = request->number},
                                          .deadline_ms = env_now_ms(q->context->env) + within_ms,
-                                         .version_0 = request->version_0,
                                          .done = on_written};
-    if (request->version_0 && command_version_has(command_version_next(q->context), ABILITY_PERMISSIONS)) {
-        error_set(&refused.error, Q_BUSY, BATCHER_OTHER_VERSION);
-        rpc_reply(request, &refused);
-    } else if (command_decode(q->writing.bytes, q->writing.len, &decoded, &refused.error) != 0 ||
-               trials_push(q->context->trials, &q->writing, &decoded, &refused.error) != 0) {
+    if (command_decode(q->writing.bytes, q->writing.len, &decoded, &refused.error) != 0 ||
+        trials_push(q->context->trials, &q->writing, &decoded, &refused.error) != 0) {
         rpc_reply(request, &refused);
     }
 }

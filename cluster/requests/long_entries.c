@@ -36,7 +36,7 @@ static void ask_leader(struct long_entries *l, uint64_t entry)
     if (leader != 0 && leader != c->id && !rpc_is_pending(&l->call) && !context_is_stopping(c)) {
         l->asked_about = entry;
         l->call = (struct rpc_call){.done = on_index, .timeout_ms = c->config->election_ms};
-        rpc_send(c->rpc, leader, RPC_READ_WEAK, 0, NULL, 0, &l->call);
+        rpc_send(c->rpc, leader, RPC_READ_WEAK, NULL, 0, &l->call);
     }
 }
 

@@ -351,7 +351,7 @@ void long_writes_end(struct long_writes *l, uint64_t id, struct rpc_call *call)
         rpc_end(c->rpc, call, end_own(l, id));
     } else if (leader != 0 && !command_version_has(command_version_next(c), ABILITY_LONG_WRITES)) {
         rpc_end(c->rpc, call, &too_old);
-    } else if (leader == 0 || !rpc_send(c->rpc, leader, RPC_END_WRITE, 0, body, sizeof body, call)) {
+    } else if (leader == 0 || !rpc_send(c->rpc, leader, RPC_END_WRITE, body, sizeof body, call)) {
         rpc_end(c->rpc, call, &no_leader);
     }
 }

@@ -15,19 +15,6 @@ int origin_check_key(const char *key, struct error *e)
     return 0;
 }
 
-static void add_rights(const struct rights *rights, uint8_t command_version, struct buf *command,
-                       struct replica_request *request)
-{
-    if (command_reads(request->decoded.op) || command_version_has(command_version, ABILITY_PERMISSIONS)) {
-        command_set_rights(command, rights);
-        request->version_0 = false;
-    } else {
-        /* The first command version has no procedures and no audit, so the permission to write is enough for
-         * every command of that version. */
-        request->version_0 = (rights->bits & RIGHT_ALL) == 0;
-    }
-}
-
 static int add_key(const struct origin *origin, struct buf *command, struct error *e)
 {
     struct buf *hashed = origin->same != NULL ? origin->same : command;
@@ -48,8 +35,8 @@ static int add_key(const struct origin *origin, struct buf *command, struct erro
     return 0;
 }
 
-int origin_apply(const struct origin *origin, uint8_t command_version, struct buf *command,
-                 struct replica_request *request, enum command_op *ret_op, struct error *e)
+int origin_apply(const struct origin *origin, struct buf *command, struct replica_request *request,
+                 enum command_op *ret_op, struct error *e)
 {
     const struct command *given = &request->decoded; /* adding to COMMAND invalidates its cursors */
 
@@ -62,7 +49,7 @@ int origin_apply(const struct origin *origin, uint8_t command_version, struct bu
     bool has_rights = origin->rights != NULL && given->statements > 0 &&
                       (given->flags & (COMMAND_KEYED | COMMAND_SENT)) == 0;
     if (has_rights) {
-        add_rights(origin->rights, command_version, command, request);
+        command_set_rights(command, origin->rights);
     }
     bool dry = origin->dry && command_make_dry(command), writes = command_takes_key(command);
     bool has_key = origin->key != NULL && writes && !dry && (given->flags & COMMAND_KEYED) == 0;

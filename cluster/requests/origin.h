@@ -1,8 +1,7 @@
 /* origin: adds to a client's command the facts about its request that every node needs. The interface (HTTP)
  * passes on what the client sent; this module decides which of it goes into the log. It checks no permission.
  *
- *     rights    SQL of an account carries the account's permissions. The first command version cannot store
- *               them: while it is in use, the command is restricted to entries of that version.
+ *     rights    SQL of an account carries the account's permissions.
  *     dry run   a command that supports a dry run is marked as one
  *     key       a write that is not a dry run gets its idempotency key
  *     sender    a write names its sender for the audit
@@ -28,10 +27,9 @@ struct origin {
     struct cursor sender; /* empty: there is no audit */
 };
 
-/* Checks COMMAND, adds ORIGIN to it, and stores it in REQUEST, which the caller submits next. COMMAND_VERSION
- * is the result of replica_next_command_version(). Errors: those of command_decode() and origin_check_key();
- * Q_TOO_BIG, Q_NOMEM. */
-[[nodiscard]] int origin_apply(const struct origin *origin, uint8_t command_version, struct buf *command,
+/* Checks COMMAND, adds ORIGIN to it, and stores it in REQUEST, which the caller submits next. Errors: those
+ * of command_decode() and origin_check_key(); Q_TOO_BIG, Q_NOMEM. */
+[[nodiscard]] int origin_apply(const struct origin *origin, struct buf *command,
                                struct replica_request *request, enum command_op *ret_op, struct error *e);
 /* Q_INVALID: KEY is empty or too long. */
 [[nodiscard]] int origin_check_key(const char *key, struct error *e);

@@ -90,8 +90,6 @@ struct replica_request {
     bool takes_result;  /* with ONLY_INDEX: true if a node that lags may get the leader's result instead */
     bool finds_outcome; /* true for a read that finds out whether an earlier attempt was done */
     bool repeats_long;  /* true if its last answer had WAS_LONG: it waits its whole timeout for a leader */
-    /* True if the command is valid only under COMMAND_VERSION_0, because it lacks its sender's rights. */
-    bool version_0;
     bool only_here; /* true: fail with Q_NOT_LEADER instead of forwarding, so that the caller can redirect */
     /* True if the caller sends a smaller write after a refusal. Then the pages that it frees are overwritten,
      * even if it would fit only without that. */

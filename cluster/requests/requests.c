@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/object.h"
-#include "cluster/context/command_version.h"
 #include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
 #include "cluster/disk/capacity.h"
@@ -63,12 +62,6 @@ static void route(struct replica_request *q);
 static uint64_t applied(const struct requests *rs)
 {
     return applier_position(rs->context->applier)->index;
-}
-
-/* True if all members support commands in parts (storage/command/parts.h) and idempotency keys. */
-static bool supports_parts(const struct requests *rs)
-{
-    return command_version_has(command_version_next(rs->context), ABILITY_PARTS);
 }
 
 /* Ending. */
@@ -359,8 +352,7 @@ static bool send_to_leader(struct replica_request *q)
     struct error why;
 
     if (q->sent_to_leader || q->only_here || (q->only_index && !q->takes_result) || leader == 0 ||
-        leader == rs->context->id || now >= q->deadline_ms ||
-        !command_version_has(command_version_next(rs->context), ABILITY_READ_HELP) || !may_answer(rs, &why)) {
+        leader == rs->context->id || now >= q->deadline_ms || !may_answer(rs, &why)) {
         return false;
     }
     extend_if_check(q);
@@ -370,8 +362,8 @@ static bool send_to_leader(struct replica_request *q)
     buf_put_bytes(&body, q->command, q->len);
     q->sent_to_leader = true;
     q->call.done = on_leader_read;
-    bool sent = body.failed == Q_OK &&
-                rpc_send(rs->context->rpc, leader, RPC_QUERY, 0, body.data, body.len, &q->call);
+    bool sent =
+        body.failed == Q_OK && rpc_send(rs->context->rpc, leader, RPC_QUERY, body.data, body.len, &q->call);
     buf_close(&body);
     if (sent) {
         q->phase = REQUEST_ASKING_LEADER;
@@ -632,16 +624,14 @@ static void route_read(struct replica_request *q)
                     leader ? "this node does not lead" : "leader not found");
     } else {
         enum rpc_kind kind = q->level == READ_WEAK ? RPC_READ_WEAK : RPC_READ_LINEARIZABLE;
-        bool sends_term = kind == RPC_READ_LINEARIZABLE &&
-                          command_version_has(command_version_next(rs->context), ABILITY_READ_HELP);
         uint8_t term[8];
 
         metric_add(&rs->counters[q->level == READ_WEAK ? C_READS_WEAK : C_READS_LINEARIZABLE], 1);
         q->phase = REQUEST_ASKING_LEADER;
         q->call.done = on_leader_index;
         put_le64(term, consensus_term(consensus));
-        if (leader == 0 ||
-            !rpc_send(rs->context->rpc, leader, kind, 0, term, sends_term ? sizeof term : 0, &q->call)) {
+        if (leader == 0 || !rpc_send(rs->context->rpc, leader, kind, term,
+                                     kind == RPC_READ_LINEARIZABLE ? sizeof term : 0, &q->call)) {
             wait_for_leader(q);
             return;
         }
@@ -816,8 +806,7 @@ static bool is_scanned_on_thread(const struct replica_request *q)
     return command_is_sql(q->decoded.op) && q->len > q->owner->context->config->split_bytes;
 }
 
-/* Returns false if Q must be sent whole after all. */
-static bool send_in_parts(struct replica_request *q)
+static void send_in_parts(struct replica_request *q)
 {
     const struct requests *rs = q->owner;
     bool may_split = is_scanned_on_thread(q) ? q->may_split : split_is_allowed(&q->decoded);
@@ -825,21 +814,12 @@ static bool send_in_parts(struct replica_request *q)
 
     if (may_split && split_has_parts(&q->decoded, part_bytes(rs))) {
         send_split(q);
-        return true;
-    }
-    if (!supports_parts(rs)) {
-        if (q->decoded.statements <= COMMAND_STATEMENTS_ENTRY_MAX) {
-            return false;
-        }
-        finish_because(q, Q_TOO_BIG, REASON_OLD_MEMBER,
-                       "so many statements need all members of the cluster to run this release");
-        return true;
+        return;
     }
     q->phase = REQUEST_IN_PARTS;
     if (requests_send_in_parts(q->owner, q, on_parts_done, &e) != 0) {
         finish_error(q, &e);
     }
-    return true;
 }
 
 static bool forward_command(struct replica_request *q, uint64_t leader)
@@ -847,41 +827,8 @@ static bool forward_command(struct replica_request *q, uint64_t leader)
     const struct requests *rs = q->owner;
     uint64_t now = env_now_ms(rs->context->env), left = q->deadline_ms > now ? q->deadline_ms - now : 1;
 
-    if (!q->version_0 && command_version_has(command_version_next(rs->context), ABILITY_LONG_WRITES)) {
-        return rpc_send_command(rs->context->rpc, leader, left, &q->requester, cursor_of(q->command, q->len),
-                                &q->call);
-    }
-    left = supports_parts(rs) || q->version_0 ? left : 0; /* 0 if the leader may not support a timeout */
-    return rpc_send(rs->context->rpc, leader, q->version_0 ? RPC_COMMAND_VERSION_0 : RPC_COMMAND, left,
-                    q->command, q->len, &q->call);
-}
-
-/* Returns false if the dry run is refused: Q is then answered. */
-static bool admit_dry_run(struct replica_request *q)
-{
-    bool known = supports_parts(q->owner);
-
-    if (!known) {
-        finish_because(q, Q_BUSY, REASON_OLD_MEMBER,
-                       "a dry run needs all members of the cluster to run this release: nothing was done");
-    } else if (is_large(q)) {
-        finish_code(q, Q_TOO_BIG, "this request is too large for a dry run: nothing was done");
-    }
-    return known && !is_large(q);
-}
-
-/* This node may not know the cluster's command version yet, for example in its first seconds. Returns true if
- * Q now waits, or has failed for lack of a leader. */
-static bool waits_for_version(struct replica_request *q, uint64_t leader)
-{
-    const struct context *c = q->owner->context;
-    bool has_time = q->seek_until_ms == 0 || env_now_ms(c->env) < q->seek_until_ms;
-    bool waits = !supports_parts(q->owner) && (leader == 0 || (has_time && command_version_is_unknown(c)));
-
-    if (waits) {
-        wait_for_leader(q);
-    }
-    return waits;
+    return rpc_send_command(rs->context->rpc, leader, left, &q->requester, cursor_of(q->command, q->len),
+                            &q->call);
 }
 
 static void route_write(struct replica_request *q)
@@ -890,28 +837,16 @@ static void route_write(struct replica_request *q)
     uint64_t leader = consensus_leader(rs->context->consensus);
     struct error e;
 
-    if (((q->decoded.flags & (COMMAND_KEYED | COMMAND_DRY)) != 0 || is_large(q)) &&
-        waits_for_version(q, leader)) {
-        return;
-    }
-    if ((q->decoded.flags & COMMAND_KEYED) != 0 && !supports_parts(rs)) {
-        finish_because(q, Q_BUSY, REASON_OLD_MEMBER,
-                       "idempotency keys need all members of the cluster to run this release: nothing "
-                       "was done");
-        return;
-    }
-    if (q->version_0 && supports_parts(rs)) {
-        finish_code(q, Q_BUSY, BATCHER_OTHER_VERSION);
-        return;
-    }
-    if ((q->decoded.flags & COMMAND_DRY) != 0 && !admit_dry_run(q)) {
+    if ((q->decoded.flags & COMMAND_DRY) != 0 && is_large(q)) {
+        finish_code(q, Q_TOO_BIG, "this request is too large for a dry run: nothing was done");
         return;
     }
     if (q->has_too_large_value) {
         finish_code(q, Q_TOO_BIG, "a value or statement has more than 64 MiB, the limit: nothing was done");
         return;
     }
-    if (is_large(q) && send_in_parts(q)) {
+    if (is_large(q)) {
+        send_in_parts(q);
         return;
     }
     metric_add(&rs->counters[C_WRITES], 1);
@@ -922,7 +857,6 @@ static void route_write(struct replica_request *q)
                                          .len = q->len,
                                          .deadline_ms = q->deadline_ms,
                                          .requester = q->requester,
-                                         .version_0 = q->version_0,
                                          .can_be_smaller = q->can_be_smaller,
                                          .is_own_work = q->is_own_work,
                                          .done = on_write_done};
@@ -937,10 +871,6 @@ static void route_write(struct replica_request *q)
         wait_for_leader(q);
     } else if (q->only_here) {
         finish_code(q, Q_NOT_LEADER, "this node does not lead");
-    } else if (q->version_0 && !command_version_has_announced(rs->context->versions, leader)) {
-        finish_because(
-            q, Q_BUSY, REASON_OLD_MEMBER,
-            "the leader runs the first release, which knows no accounts: upgrade it; nothing was done");
     } else {
         q->phase = REQUEST_FORWARDED;
         q->call.done = on_forward_done;

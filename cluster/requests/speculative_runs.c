@@ -79,7 +79,7 @@ void speculative_runs_start(void *ctx, const struct batcher_run *run)
     s->work = (struct env_work){.run = run_on_thread,
                                 .done = run_done,
                                 .thread = ENV_APPLY,
-                                .is_urgent = run->entry.n <= APPLIER_URGENT_BYTES_MAX && !run->is_long};
+                                .is_urgent = run->entry.n <= APPLIER_URGENT_BYTES_MAX && !run->entry.is_long};
     env_run(c->env, &s->work);
 }
 

@@ -130,7 +130,6 @@ static void split_submit(struct split *s)
         .len = s->command.len,
         .level = s->whole->level,
         .timeout_ms = s->vacuums ? left : s->timeout_ms,
-        .version_0 = s->whole->version_0,
         .only_here = s->whole->only_here,
         .requester = s->whole->requester,
         .abandoned = is_abandoned,

@@ -62,9 +62,8 @@ extern const struct error trials_not_leader;
 struct trials_command {
     const uint8_t *bytes; /* kept until DONE */
     size_t len;
-    uint64_t deadline_ms; /* when the caller stops waiting */
-    bool version_0;       /* this and the next two: see struct batcher_command */
-    uint32_t wanted_commands;
+    uint64_t deadline_ms;     /* when the caller stops waiting */
+    uint32_t wanted_commands; /* this and the next: see struct batcher_command */
     bool is_chained;
     bool can_be_smaller; /* as in struct replica_request */
     /* True for the node's own work. Unless it can be smaller, it has the default limits, as a load has:

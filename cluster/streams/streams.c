@@ -258,7 +258,7 @@ static void send_to_leader(struct routed_request *q, uint64_t leader)
     }
     set_state(q, FORWARDED);
     q->call = (struct rpc_call){.done = on_forwarded};
-    if (leader == 0 || !rpc_send(c->rpc, leader, RPC_STREAM, 0, q->bytes.data, q->bytes.len, &q->call)) {
+    if (leader == 0 || !rpc_send(c->rpc, leader, RPC_STREAM, q->bytes.data, q->bytes.len, &q->call)) {
         wait_for_leader(q, &not_found);
     }
 }

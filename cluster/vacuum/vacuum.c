@@ -268,8 +268,7 @@ static bool transfer_leadership(struct vacuum *v, uint64_t now)
     v->transfer = (struct rpc_call){.timeout_ms = LEADER_MS, .done = on_transferred};
     if (leader == v->context->id) {
         (void)membership_hand_over(v->context->membership, 0, &e);
-    } else if (!rpc_send(v->context->rpc, leader, RPC_TRANSFER, 0, any_voter, sizeof any_voter,
-                         &v->transfer)) {
+    } else if (!rpc_send(v->context->rpc, leader, RPC_TRANSFER, any_voter, sizeof any_voter, &v->transfer)) {
         error_set(&e, Q_NO_LEADER, "leader not found");
     }
     log_transfer(v, &e);

@@ -659,8 +659,7 @@ void exchange_submit(struct exchange *x)
         return;
     }
     struct origin origin = origin_of(x, sender);
-    if (origin_apply(&origin, replica_next_command_version(x->api->config.replica), &x->command, &x->request,
-                     &op, &e) != 0) {
+    if (origin_apply(&origin, &x->command, &x->request, &op, &e) != 0) {
         exchange_refuse(x, &e);
         return;
     }

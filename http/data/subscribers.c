@@ -222,8 +222,7 @@ static int begin_read(struct feed_read *read, uint64_t from, struct error *e)
     buf_clear(&read->command);
     follow_page_put_command(&read->feed->source, from, &read->command);
     TRY(buf_check(&read->command, "the read of changes", e));
-    TRY(origin_apply(&origin, replica_next_command_version(api->config.replica), &read->command,
-                     &read->request, &op, e));
+    TRY(origin_apply(&origin, &read->command, &read->request, &op, e));
     read->runs = true;
     metric_add(&api->metrics[API_FOLLOW_READS], 1);
     replica_submit(api->config.replica, &read->request);

@@ -83,7 +83,7 @@ static void exchange(struct end *asker, struct end *asked, struct caller *caller
     struct cursor command = input_bytes(input, 300), result, text;
     struct rpc_reply answer = {.index = cursor_u64(input)};
 
-    FUZZ_CHECK(rpc_send(asker->rpc, 9, kind, 0, command.p, cursor_left(&command), &caller->call),
+    FUZZ_CHECK(rpc_send(asker->rpc, 9, kind, command.p, cursor_left(&command), &caller->call),
                "a request is sent");
     FUZZ_CHECK(
         receive(asked, FRAME_QUESTION, asker->sent, asker->sent_len) == 0 && asked->served == 1 &&
@@ -131,7 +131,7 @@ static void run(const uint8_t *p, size_t n)
 
     /* Then anything, while a question waits. Nobody can know the session, but for a fuzzer that watches what
      * bytes are compared with. */
-    FUZZ_CHECK(rpc_send(asker.rpc, 9, RPC_COMMAND, 0, "x", 1, &waiting.call), "a request is sent");
+    FUZZ_CHECK(rpc_send(asker.rpc, 9, RPC_COMMAND, "x", 1, &waiting.call), "a request is sent");
     bool known = memmem(p, n, asker.sent + 1, sizeof(uint64_t)) != NULL;
     receive(&asker, FRAME_ANSWER, p, n);
     receive(&asked, FRAME_QUESTION, p, n);

@@ -1,7 +1,6 @@
 /* What other nodes forward, answered. The test plays trials, consensus and rpc. */
 #include "cluster/requests/forwarded.h"
 
-#include "cluster/context/command_version.h"
 #include "cluster/context/rpc.h"
 #include "cluster/requests/long_entries.h"
 #include "cluster/requests/requests.h"
@@ -21,19 +20,12 @@ struct trials {
     struct trials_command *command;
 };
 
-static uint8_t command_version; /* in force */
-
 struct rpc {
     struct rpc_handler handlers[RPC_KINDS];
     unsigned replies;
     struct rpc_reply reply;
     char result[32];
 };
-
-uint8_t command_version_next(const struct context *c)
-{
-    return command_version;
-}
 
 enum consensus_role consensus_role(const struct consensus *c)
 {
@@ -128,7 +120,6 @@ static struct scene {
 static int set_up(void **state)
 {
     scene = (struct scene){.env.ops = &clock_only};
-    command_version = COMMAND_VERSION_0;
     scene.context = (struct context){
         .env = &scene.env, .consensus = &scene.consensus, .trials = &scene.trials, .rpc = &scene.rpc};
     forwarded_serve(&scene.context);
@@ -150,11 +141,7 @@ static struct rpc_request *serve(enum rpc_kind kind, const void *body, size_t n)
     const struct rpc_handler *handler = &scene.rpc.handlers[kind];
     struct rpc_request *request = calloc(1, handler->size);
 
-    *request = (struct rpc_request){.kind = kind,
-                                    .body = body,
-                                    .len = n,
-                                    .owner = &scene.rpc,
-                                    .version_0 = command_version != COMMAND_VERSION_0};
+    *request = (struct rpc_request){.kind = kind, .body = body, .len = n, .owner = &scene.rpc};
     handler->serve(handler->ctx, request);
     return request;
 }
@@ -284,12 +271,4 @@ TEST_CASE_WITH(a_withdrawn_command_is_given_up, set_up, tear_down)
 
     handler->withdraw(handler->ctx, serve(RPC_COMMAND, scene.command.data, scene.command.len));
     expect_reply(Q_TIMEOUT);
-}
-
-TEST_CASE_WITH(a_command_that_is_right_by_the_first_rules_is_refused_after_them, set_up, tear_down)
-{
-    command_version = COMMAND_VERSION_1;
-    serve(RPC_COMMAND, scene.command.data, scene.command.len);
-    expect_reply(Q_BUSY);
-    assert_null(scene.trials.command);
 }

@@ -92,7 +92,7 @@ static void on_done(struct rpc_call *call, const struct rpc_reply *reply)
     }
     if (caller->sends != NULL) {
         caller->sends->call.done = on_done;
-        rpc_send(scene.client.rpc, call->to, RPC_COMMAND, 0, "again", 5, &caller->sends->call);
+        rpc_send(scene.client.rpc, call->to, RPC_COMMAND, "again", 5, &caller->sends->call);
     }
 }
 
@@ -141,7 +141,7 @@ static void send(unsigned caller, enum rpc_kind kind)
 {
     bool command = kind == RPC_COMMAND;
 
-    assert_true(rpc_send(scene.client.rpc, 1, kind, 0, command ? "do it" : NULL, command ? 5 : 0,
+    assert_true(rpc_send(scene.client.rpc, 1, kind, command ? "do it" : NULL, command ? 5 : 0,
                          &scene.caller[caller].call));
 }
 
@@ -373,7 +373,7 @@ TEST_CASE_WITH(a_reply_to_a_node_that_is_gone_is_lost, set_up, tear_down)
 TEST_CASE_WITH(a_request_that_cannot_be_sent_has_no_call, set_up, tear_down)
 {
     scene.client.refuse = 1;
-    assert_false(rpc_send(scene.client.rpc, 1, RPC_COMMAND, 0, "do it", 5, &scene.caller[0].call));
+    assert_false(rpc_send(scene.client.rpc, 1, RPC_COMMAND, "do it", 5, &scene.caller[0].call));
     rpc_down(scene.client.rpc, 1);
 
     expect(0, 0, Q_OK);
@@ -455,7 +455,7 @@ TEST_CASE_WITH(a_broken_connection_fails_the_calls_that_went_over_it, set_up, te
 {
     send(0, RPC_COMMAND);
     send(1, RPC_READ_LINEARIZABLE);
-    assert_true(rpc_send(scene.client.rpc, 3, RPC_COMMAND, 0, "do it", 5, &scene.caller[2].call));
+    assert_true(rpc_send(scene.client.rpc, 3, RPC_COMMAND, "do it", 5, &scene.caller[2].call));
     rpc_down(scene.client.rpc, 1);
 
     expect(0, 1, Q_UNKNOWN); /* it may have been done */

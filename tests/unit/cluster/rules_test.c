@@ -182,34 +182,3 @@ CLUSTER_TEST(new_rules_stay_while_a_member_is_away_and_when_all_start_again, set
 
     assert_int_equal(version_of_a_write(), COMMAND_VERSION_MAX);
 }
-
-/* While a member has never been connected, a follower does not know by which rules the leader writes. */
-CLUSTER_TEST(a_command_for_the_first_rules_alone_is_written_only_by_them, set_up)
-{
-    client.a.request.version_0 = true;
-    is_old[3] = true;
-    group_init(&cluster, cluster.sim, 3);
-    if (cluster_settled() != &cluster.nodes[0]) {
-        assert_int_equal(cluster_transfer(&cluster.nodes[0], 1).code, Q_OK);
-        CLUSTER_UNTIL(cluster_leader() == &cluster.nodes[0]);
-        cluster_settled();
-    }
-    for (unsigned i = 0; i < 2; i++) { /* the leader and a follower */
-        expect_shown(ask_put(&client.a, &cluster.nodes[i], "key", "value"), client.a.shown);
-    }
-
-    restart(3, false);
-    expect_failed(ask_put(&client.a, cluster_follower(0), "key", "value"), Q_BUSY, "nothing was done");
-}
-
-CLUSTER_TEST(a_leader_of_the_first_release_gets_no_command_that_its_rules_cannot_judge, set_up)
-{
-    client.a.request.version_0 = true;
-    is_old[1] = is_old[2] = is_old[3] = true;
-    group_init(&cluster, cluster.sim, 3);
-    struct group_node *follower =
-        cluster_settled() == &cluster.nodes[0] ? &cluster.nodes[1] : &cluster.nodes[0];
-    restart((unsigned)follower->id, false);
-
-    expect_failed(ask_put(&client.a, follower, "key", "value"), Q_BUSY, "upgrade");
-}

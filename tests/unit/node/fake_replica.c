@@ -411,7 +411,6 @@ void replica_submit(struct replica *r, struct replica_request *request)
         r->asked(r, &command);
     }
     r->submitted++;
-    r->version_0 = request->version_0;
     r->seen = *request;
     r->seen_op = command.op;
     job->request = request;

@@ -39,7 +39,6 @@ struct replica {
     void (*change_decided)(struct replica *r); /* called when a change is; may be NULL */
     struct member removed[2];                  /* those of them that have an id */
     /* What the test looks at. */
-    bool version_0; /* of the last request */
     unsigned submitted, formatted;
     unsigned statuses;           /* times that the whole status was asked for */
     struct replica_request seen; /* the last one's public part; its command is not kept */

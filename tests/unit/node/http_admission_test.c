@@ -553,19 +553,3 @@ RIG_TEST(a_blob_is_not_stored_when_its_account_has_ended_and_its_client_has_left
     WORLD_UNTIL(&rig.w.http, rig.w.api->upload_count == 0);
     assert_int_equal(rig.w.replica.submitted, 1); /* its piece alone */
 }
-
-RIG_TEST(a_write_says_what_its_account_may_do_or_that_only_the_first_rules_fit)
-{
-    const char *const write = "[\"CREATE TABLE IF NOT EXISTS t (a)\"]";
-
-    api_world_handler = NULL;
-    open_for_a("\"query\",\"execute\"");
-    assert_memory_equal(send_request("POST", "/db/execute", basic("a", "p"), write), "HTTP/1.1 200 ", 13);
-    assert_false(rig.w.replica.version_0);
-    rig.w.replica.first_release = true; /* as long as members of a new cluster have not been connected */
-    assert_memory_equal(send_request("POST", "/db/execute", basic("a", "p"), write), "HTTP/1.1 200 ", 13);
-    assert_true(rig.w.replica.version_0);
-    set_accounts("[{\"username\":\"a\",\"password\":\"p\",\"perms\":[\"all\"]}]");
-    assert_memory_equal(send_request("POST", "/db/execute", basic("a", "p"), write), "HTTP/1.1 200 ", 13);
-    assert_false(rig.w.replica.version_0);
-}

@@ -405,7 +405,6 @@ BATCHER_TEST(the_header_says_what_the_leader_knows)
 
 BATCHER_TEST(each_entry_has_the_leaders_time_though_it_fell)
 {
-    s->position.command_version = COMMAND_VERSION_1;
     submit(s, 1);
     uint64_t first = batch_at(s, 1).time_ms;
     assert_true(first + 1000 > env_wall_ms(s->env) && first <= env_wall_ms(s->env));
@@ -418,68 +417,37 @@ BATCHER_TEST(each_entry_has_the_leaders_time_though_it_fell)
     assert_true(second < first);
 }
 
-BATCHER_TEST(time_never_falls_by_the_first_rules)
+/* The queue in front. */
+
+BATCHER_TEST(the_first_entry_on_an_empty_or_old_database_has_the_lowest_version_that_is_served)
 {
     s->position.command_version = COMMAND_VERSION_0;
 
     submit(s, 1);
-    uint64_t first = batch_at(s, 1).time_ms;
-    assert_true(first + 1000 > env_wall_ms(s->env) && first <= env_wall_ms(s->env));
 
-    sim_node_wall_jump(s->node, -3600 * 1000);
-    submit(s, 1);
-    uint64_t second = batch_at(s, 2).time_ms;
-    assert_int_equal(second, first);
-
-    s->position.time_ms = first + 5000; /* another leader's clock was ahead */
-    apply(s, 1, 2, 1);
-    submit(s, 1);
-    uint64_t third = batch_at(s, 3).time_ms;
-    assert_int_equal(third, first + 5000);
-
-    s->position.time_ms = 0;
-    apply(s, 2, 2, 1);
-    submit(s, 1);
-    assert_int_equal(batch_at(s, 4).time_ms, third);
+    assert_int_equal(batch_at(s, 1).command_version, COMMAND_VERSION_MIN);
 }
 
-/* The queue in front. */
-
-BATCHER_TEST(a_command_of_the_first_rules_is_in_no_entry_of_later_ones)
+BATCHER_TEST(an_entry_has_the_version_of_all_members_or_a_later_one_in_force)
 {
-    s->callers[0].command.version_0 = true;
-    assert_int_equal(push(s, 0, NULL), 0);
-    assert_int_equal(push(s, 1, NULL), 0);
-    s->position.command_version = COMMAND_VERSION_1; /* while they wait */
-    batcher_poll(s->batcher);
-
-    assert_int_equal(s->callers[0].code, Q_BUSY);
-    assert_int_equal(s->callers[0].done, 1);
-    assert_int_equal(s->callers[1].done, 0);
-    s->callers[2].command.version_0 = true;
-    assert_int_equal(push(s, 2, &s->error), Q_BUSY);
-}
-
-BATCHER_TEST(an_entry_has_the_rules_of_all_members_or_later_ones_in_force)
-{
-    batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_1});
+    batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_MIN});
     submit(s, 1);
-    assert_int_equal(batch_at(s, 1).command_version, COMMAND_VERSION_1);
+    assert_int_equal(batch_at(s, 1).command_version, COMMAND_VERSION_MIN);
 
-    s->position.command_version = COMMAND_VERSION_2;
+    s->position.command_version = COMMAND_VERSION_MAX;
     submit(s, 1);
-    assert_int_equal(batch_at(s, 2).command_version, COMMAND_VERSION_2);
+    assert_int_equal(batch_at(s, 2).command_version, COMMAND_VERSION_MAX);
 }
 
 BATCHER_TEST(the_command_version_does_not_fall_behind_a_pending_entry)
 {
-    batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_6});
+    batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_MAX});
     submit(s, 1);
 
-    batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_5});
+    batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_MIN});
     submit(s, 1);
 
-    assert_int_equal(batch_at(s, 2).command_version, COMMAND_VERSION_6);
+    assert_int_equal(batch_at(s, 2).command_version, COMMAND_VERSION_MAX);
 }
 
 BATCHER_TEST(a_halted_batcher_writes_no_entry)
@@ -916,7 +884,6 @@ BATCHER_TEST(a_stop_fails_everything)
 
 BATCHER_TEST(a_long_command_has_an_entry_of_its_own_and_others_stay_in_the_queue_until_it_is_applied)
 {
-    batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_MAX});
     s->callers[0].command.is_long = true;
     submit(s, 3);
     assert_int_equal(s->consensus.last, 1);
@@ -933,16 +900,11 @@ BATCHER_TEST(a_long_command_has_an_entry_of_its_own_and_others_stay_in_the_queue
     assert_false(batch_at(s, 2).is_long);
 }
 
-BATCHER_TEST(an_entry_is_not_marked_as_long_for_older_members_and_counts_only_in_its_term)
+BATCHER_TEST(a_long_entry_counts_only_in_its_term)
 {
-    s->callers[0].command.is_long = s->callers[1].command.is_long = true;
+    s->callers[0].command.is_long = true;
     submit(s, 1);
-    assert_int_equal(batcher_long_index(s->batcher), 0);
-    apply(s, 1, 2, 1);
-
-    batcher_set_conditions(s->batcher, (struct batcher_conditions){.command_version = COMMAND_VERSION_MAX});
-    submit(s, 1);
-    assert_int_equal(batcher_long_index(s->batcher), 2);
+    assert_int_equal(batcher_long_index(s->batcher), 1);
 
     lose_leadership(s);
     lead_again(s);
