@@ -1,8 +1,7 @@
 /* backup_roles: which members make backups, so that all nodes can choose the same one (backup/backups.h).
  *
  * A node that makes backups announces its role on each connection: FRAME_BACKUPS, whose body is its enum
- * backup_role in one byte. Older releases announce nothing and log the frame as unknown. They count as nodes
- * without backups, which can cause one backup too many, but never one too few. A node that declines its turn
+ * backup_role in one byte. A node that declines its turn
  * announces BACKUP_ROLE_NONE.
  *
  * Threads: loop only. */

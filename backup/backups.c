@@ -18,7 +18,6 @@
 #include "cluster/replica/replica_snapshots.h"
 #include "env/path_advice.h"
 #include "snapshots/in_place.h"
-#include "storage/command/abilities.h"
 
 enum {
     BACKUPS_MAGIC = 0x424b5532,
@@ -485,8 +484,7 @@ static void note_position(struct backups *b)
 
     replica_status(b->config.replica, &status);
     b->dir->position = status.position;
-    b->dir->stores_differences =
-        command_version_has(status.command_version, ABILITY_BACKUP_DIFFERENCES) && b->config.keep != 1;
+    b->dir->stores_differences = b->config.keep != 1;
     b->dir->commit = status.commit > leader_commit ? status.commit : leader_commit;
 }
 

@@ -287,8 +287,7 @@ static int run(struct quorate_db *db, const struct steps *steps, enum step_kind 
 }
 
 /* Runs the encoded statements STEPS. If they fail, records the failure in the connection's transaction state.
- * The leader's answer normally does that, but a request can fail without an answer, and a leader of an older
- * release does not record a failed BEGIN. */
+ * The leader's answer normally does that, but a request can fail without an answer. */
 static int run_statement(struct quorate_db *db, const struct steps *steps, enum step_kind kind,
                          struct stream_reply *ret_reply)
 {

@@ -10,7 +10,6 @@
 #include "library/library.h"
 #include "node/encryption.h"
 #include "snapshots/in_place.h"
-#include "storage/command/abilities.h"
 
 /* How long the node keeps the snapshot after the last copied chunk. */
 enum { SNAPSHOT_KEEP_MS = 10 * 60 * 1000 };
@@ -159,8 +158,7 @@ static int add_backup(struct backup_job *job, const struct backup_place *place, 
                     e));
     TRY(call_status(job->node, &status, NULL, e));
     TRY(backup_place_check(place, &job->manifest, status.replica.commit, e));
-    job->backup->stores_differences =
-        command_version_has(status.replica.command_version, ABILITY_BACKUP_DIFFERENCES);
+    job->backup->stores_differences = true;
     int rv = backup_begin(job->backup, &job->manifest, e);
     if (rv != 0) {
         /* Q_CONFLICT means that the directory already has this backup, which counts as success. */

@@ -167,7 +167,7 @@ static int parse_call(struct quorate_result *r, struct error *e)
 {
     int rv = parse_statements(r, e);
 
-    return rv == Q_SQL ? call_sql_explain(e, "procedures") : rv;
+    return rv == Q_SQL ? call_sql_explain(e) : rv;
 }
 
 void operation_call(struct operation *op, const char *procedure, const char *parameters)

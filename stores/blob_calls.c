@@ -52,7 +52,7 @@ int blob_calls_open(const uint8_t *result, size_t n, struct cursor *ret_rows, st
     if (item.item != RESULT_STATEMENT_ERROR) {
         return rv;
     }
-    rv = call_sql_explain(e, "blobs");
+    rv = call_sql_explain(e);
     if (e->reason == REASON_GONE) {
         e->code = Q_CONFLICT;
         return Q_CONFLICT;

@@ -81,20 +81,10 @@ const struct call_refusal *call_sql_refusal(const struct error *e)
     return NULL;
 }
 
-int call_sql_old_member(const char *what, struct error *e)
-{
-    error_set(e, Q_BUSY, "a member does not know %s yet, or the cluster has just started: try again", what);
-    error_because(e, REASON_OLD_MEMBER, 0);
-    return Q_BUSY;
-}
-
-int call_sql_explain(struct error *e, const char *what)
+int call_sql_explain(struct error *e)
 {
     const struct call_refusal *refusal = call_sql_refusal(e);
 
-    if (e->reason == REASON_UNKNOWN_CALL) {
-        return call_sql_old_member(what, e);
-    }
     if (refusal != NULL) {
         const char *rest = e->text + strlen(refusal->name);
 

@@ -55,11 +55,8 @@ struct call_refusal {
 /* E was set by statement_error(). Returns a static refusal, or NULL if E is another kind of failure. */
 const struct call_refusal *call_sql_refusal(const struct error *e);
 /* Translates the error E of a failed call, and returns its code. A refusal gets its code, and loses the name
- * at the start of its text. Otherwise the code is Q_BUSY if a member does not support WHAT yet, else
- * Q_SQL. */
-int call_sql_explain(struct error *e, const char *what);
-/* Returns Q_BUSY, with the error that a member does not support WHAT yet. */
-[[nodiscard]] int call_sql_old_member(const char *what, struct error *e);
+ * at the start of its text. Otherwise the code stays Q_SQL. */
+int call_sql_explain(struct error *e);
 
 /* Appends to COMMAND the call, or calls, of procedure NAME with the parameters in the N bytes at BODY; there
  * are no parameters if N is 0. *RET_SEVERAL is true if the body is an array. Errors: Q_INVALID, Q_TOO_BIG,

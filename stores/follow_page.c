@@ -187,7 +187,7 @@ static int read_failure(struct follow_page *page, const struct follow_source *so
     if (e->reason == Q_NOT_FOUND && !statement_error_is_of_dropped_table(e)) {
         return read_unused(page, source, now_ms, e);
     }
-    if (call_sql_explain(e, "/v1/follow") == Q_SQL) {
+    if (call_sql_explain(e) == Q_SQL) {
         e->code = Q_BUSY; /* such as a timeout: the client is not at fault */
     }
     return (int)e->code;

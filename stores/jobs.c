@@ -120,12 +120,6 @@ static bool is_rule(const struct job *job)
     return job->table != 0;
 }
 
-static bool has_statistics(const struct jobs *j, const struct job *job)
-{
-    return is_rule(job) &&
-           command_version_has(replica_next_command_version(j->replica), ABILITY_CORRECTED_STORES);
-}
-
 /* Begins the command with a call of JOB. The first call of a run fails unless the time of the job is due. */
 static void begin_call(struct jobs *j, const struct job *job, uint32_t statements)
 {
@@ -373,7 +367,7 @@ static void record_run(struct jobs *j, struct job *job, const char *error)
 {
     job->has_error = error != NULL;
     begin_command(j, COMMAND_SQL_EXECUTE, 1);
-    if (has_statistics(j, job)) {
+    if (is_rule(job)) {
         put_statistics(j, job, error, false);
     } else {
         put_record(j, job, error, false);
@@ -404,7 +398,7 @@ static void continue_or_end_run(struct jobs *j, struct job *job, bool more)
     if (continues) {
         job->due_ms = now_ms(j);
         job->unfinished = true;
-    } else if ((job->unfinished && !job->of_store) || job->has_error || has_statistics(j, job)) {
+    } else if ((job->unfinished && !job->of_store) || job->has_error || is_rule(job)) {
         job->unfinished = false;
         record_run(j, job, NULL);
     }
@@ -506,12 +500,12 @@ static uint32_t put_found(struct jobs *j, const struct outcome *found, bool coun
 }
 
 /* The number of statements that call_job() appends. */
-static uint32_t count_statements(const struct jobs *j, const struct job *job)
+static uint32_t count_statements(const struct job *job)
 {
     if (job->of_store) {
         return 1;
     }
-    return has_statistics(j, job) ? 2 : 3;
+    return is_rule(job) ? 2 : 3;
 }
 
 static void call_job(struct jobs *j, struct job *job, const struct outcome *found)
@@ -522,13 +516,13 @@ static void call_job(struct jobs *j, struct job *job, const struct outcome *foun
     bool is_smaller = (uint64_t)size.integer < job->size.whole;
 
     j->piece_rows = job->size.whole > 0 ? job_piece_rows(&job->piece) : 0;
-    begin_call(j, job, count_statements(j, job));
+    begin_call(j, job, count_statements(job));
     command_put_statement(&j->command, sql, (size_t)n, put_found(j, found, true) + is_smaller);
     put_found(j, found, false);
     if (is_smaller) {
         command_put_parameter(&j->command, job->size.name.p, job->size.name.n, &size);
     }
-    if (has_statistics(j, job)) {
+    if (is_rule(job)) {
         put_statistics(j, job, NULL, true);
     } else if (!job->of_store) {
         put_total(j, job);
@@ -728,16 +722,13 @@ static void read_job_table(struct jobs *j)
         " AND " OWN_TABLES_WITH_STORES;
     static const char times[] =
         "SELECT j.name, " JOB_TIMES_DUE " FROM stored_jobs j JOIN stored_job_times t ON " JOB_TIMES_JOIN;
-    bool knows_times = command_version_has(replica_next_command_version(j->replica), ABILITY_DEPLOYMENTS);
 
     j->look_ms = now_ms(j) + LOOK_MS;
     j->looked_at = role_of(j).applied;
-    begin_command(j, COMMAND_SQL_QUERY, 2 + knows_times);
+    begin_command(j, COMMAND_SQL_QUERY, 3);
     call_sql_put_statement(&j->command, sql, NULL, 0);
     call_sql_put_statement(&j->command, "CALL rule.list", NULL, 0);
-    if (knows_times) {
-        call_sql_put_statement(&j->command, times, NULL, 0); /* last, as its table may be missing */
-    }
+    call_sql_put_statement(&j->command, times, NULL, 0); /* last, as its table may be missing */
     submit_command(j, on_listed);
 }
 
@@ -782,8 +773,7 @@ static void on_tick(struct replica_part *part)
 {
     struct jobs *j = CONTAINER_OF(part, struct jobs, part);
 
-    if (!role_of(j).accepts_writes || replica_clock_is_wrong(j->replica) ||
-        !command_version_has(replica_next_command_version(j->replica), ABILITY_PROCEDURES)) {
+    if (!role_of(j).accepts_writes || replica_clock_is_wrong(j->replica)) {
         j->leads = false;
         rule_metrics_clear(&j->rule_metrics);
         return;

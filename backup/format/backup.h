@@ -34,8 +34,7 @@ struct backup_totals {
 };
 
 struct backup {
-    /* The caller may set this before backup_begin(), if the cluster has ABILITY_BACKUP_DIFFERENCES. Earlier
-     * releases cannot read such a backup. */
+    /* The caller may set this before backup_begin(), unless it will remove all older backups. */
     bool stores_differences;
     /* The caller may read these fields. */
     struct catalog *catalog;    /* the existing backups */

@@ -77,8 +77,7 @@ struct accounts {
      * whether they are set: /status shows the hash, so a reader could otherwise test guesses against it. */
     uint8_t digest[ACCOUNTS_DIGEST_BYTES];
     /* The same, but it also covers tokens, which are random. It covers plain passwords if the file has a
-     * password hash, whose salt a reader of /status cannot guess. Releases before 0.6.0 report only DIGEST.
-     */
+     * password hash, whose salt a reader of /status cannot guess. */
     uint8_t full_digest[ACCOUNTS_DIGEST_BYTES];
 };
 

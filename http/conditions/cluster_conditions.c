@@ -78,12 +78,9 @@ static void look_at_histories(const json_t *nodes, json_t *list)
 
 /* ---- what all nodes must have alike ---- */
 
-/* Release 0.1 names no version. */
 static const char *version_of(const json_t *node)
 {
-    const char *version = json_tree_text(node, "version");
-
-    return version[0] != '\0' ? version : "0.1";
+    return json_tree_text(node, "version");
 }
 
 /* Returns the first node with the most common value of KEY, or NULL if none has one. */

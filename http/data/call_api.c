@@ -9,7 +9,6 @@
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
 #include "http/data/procedure_api.h"
-#include "storage/command/abilities.h"
 #include "storage/command/batch.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
@@ -51,8 +50,8 @@ struct call_exchange {
 
 /* ---- responses to procedure calls ---- */
 
-/* The number of stored procedures that make up one retention rule. For compatibility with release 0.2, the
- * answer to rule.add reports it as "changed". */
+/* The number of stored procedures that make up one retention rule. The response to rule.add reports it
+ * as "changed". */
 enum { RULE_PROCEDURES = 4 };
 
 static uint64_t put_rows(struct json *j, struct cursor *body, const struct result_sql *item)
@@ -109,50 +108,11 @@ static uint64_t put_changes(struct json *j, struct cursor *body, const struct re
 
 /* ---- failed procedure calls ---- */
 
-/* Adds the cause to the error if rule.add has refused the parameter "confirm" or "every" because a member of
- * the cluster runs a release that lacks them. */
-static void explain_new_parameters(struct call_exchange *c)
+/* Records the error of the failed statement ITEM in C. */
+static void call_api_fail(struct call_exchange *c, const struct result_sql *item)
 {
-    static const char confirm[] = "\"confirm\"", every[] = "\"every\"";
-    size_t n;
-    const void *body = http_body(c->x.http, &n);
-
-    if (c->adds_rule && c->failed.reason == Q_INVALID && n > 0 &&
-        !command_version_has(replica_next_command_version(c->x.api->config.replica),
-                             ABILITY_CORRECTED_STORES) &&
-        (memmem(body, n, confirm, sizeof confirm - 1) != NULL ||
-         memmem(body, n, every, sizeof every - 1) != NULL)) {
-        error_append(
-            &c->failed,
-            " (confirm and every are refused until all members are upgraded: see rules_wait_for_member "
-            "in /status)");
-    }
-}
-
-/* True if C calls a built-in procedure that this release has, but the cluster as a whole does not support
- * yet. */
-static bool is_too_new(const struct call_exchange *c)
-{
-    uint8_t command_version = replica_next_command_version(c->x.api->config.replica);
-    struct stores_procedure one;
-
-    return stores_find(c->name, strlen(c->name), &one) &&
-           !stores_find_by_version(c->name, strlen(c->name), command_version, &one);
-}
-
-/* Records the error of the failed statement ITEM in C. Returns Q_BUSY if the call failed because a member
- * runs a release that lacks the procedure, and otherwise 0. */
-static int call_api_fail(struct call_exchange *c, const struct result_sql *item, struct error *e)
-{
-    struct error why;
-
     statement_error(&c->failed, item->text);
-    explain_new_parameters(c);
     c->x.tags = false;
-    why = c->failed;
-    bool too_new = why.reason == Q_NOT_FOUND && is_too_new(c);
-    why.reason = too_new ? REASON_UNKNOWN_CALL : why.reason;
-    return call_sql_explain(&why, too_new ? c->name : "procedures") == Q_BUSY ? error_copy(e, &why) : 0;
 }
 
 /* Writes a reset event: the requested changes are gone, so the client must read the table again.
@@ -181,7 +141,8 @@ static int render_events(struct call_exchange *c, struct cursor *body, struct er
         return 0;
     }
     if (item.item == RESULT_STATEMENT_ERROR) {
-        return call_api_fail(c, &item, e);
+        call_api_fail(c, &item);
+        return 0;
     }
     for (; item.item == RESULT_ROWS && item.columns == 3 && result_next_row(body); c->rows++) {
         buf_printf(out, "data: ");
@@ -209,7 +170,8 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
     for (unsigned i = 0; result_next_item(&body, &item); i++) {
         if (item.item == RESULT_STATEMENT_ERROR) {
             c->failed_at = i;
-            return call_api_fail(c, &item, e);
+            call_api_fail(c, &item);
+            return 0;
         }
         if (c->several) {
             js_begin_object(j);
@@ -233,7 +195,7 @@ static void respond_failed(struct call_exchange *c)
     const struct call_refusal *refusal = call_sql_refusal(&c->failed);
     struct json *j = exchange_begin_json(&c->x);
 
-    call_sql_explain(&c->failed, "procedures");
+    call_sql_explain(&c->failed);
     refusal_put(c->x.http, j, &c->failed);
     if (refusal != NULL) {
         js_put_string(j, "code", refusal->name);
@@ -275,7 +237,7 @@ static void call_api_finish(struct exchange *x, const struct replica_answer *ans
 enum { PAUSE_MS = 100 };
 
 /* Reads the result of the procedure NAME.ready: one Unix time, or NULL. */
-static int render_ready(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+static int render_ready(struct exchange *x, const uint8_t *result, size_t n, struct error *)
 {
     struct call_exchange *c = (struct call_exchange *)x;
     struct result_sql item;
@@ -287,7 +249,8 @@ static int render_ready(struct exchange *x, const uint8_t *result, size_t n, str
     c->ready_ms = UINT64_MAX;
     (void)call_sql_open(result, n, &item, &body, &ignored);
     if (item.item == RESULT_STATEMENT_ERROR) {
-        return call_api_fail(c, &item, e);
+        call_api_fail(c, &item);
+        return 0;
     }
     if (item.item == RESULT_ROWS && result_next_row(&body)) {
         struct value v = value_get(&body);

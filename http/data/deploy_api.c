@@ -9,10 +9,8 @@
 #include "http/api/exchange.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
-#include "http/api/version_wait.h"
 #include "http/data/procedure_api.h"
 #include "http/data/procedure_file.h"
-#include "storage/command/abilities.h"
 #include "storage/stores/stores.h"
 #include "stores/call_sql.h"
 #include "stores/json_input.h"
@@ -30,7 +28,6 @@ enum step_role { ROLE_NONE, ROLE_BEFORE, ROLE_AFTER, ROLE_DELETE };
 
 struct deploy_exchange {
     struct exchange x;
-    uint8_t command_version;
     bool several;        /* true if the request body is a JSON array of procedures */
     struct error failed; /* error of a statement or of a procedure's text; if set, nothing was changed */
     unsigned failed_at;  /* index of the procedure that failed, or NO_PROCEDURE */
@@ -104,22 +101,10 @@ static void put_storing(struct deploy_exchange *d, unsigned i, const struct proc
                                    call_sql_number(procedure_file_schedules(f))};
     const struct value job[] = {name, value_of(f->setting[PROCEDURE_EVERY]),
                                 value_of(f->setting[PROCEDURE_AT]), value_of(f->setting[PROCEDURE_CRON])};
-    bool is_new = command_version_has(d->command_version, ABILITY_DEPLOYMENTS);
 
-    if (is_new) {
-        put_step(d, ROLE_NONE, i, "CALL job.deploy(?, ?, ?, ?, ?, ?)", values, 6);
-    } else {
-        /* Some members lack the built-in procedure job.deploy, so store the user's procedure with plain SQL.
-         * Overwrite the previously stored parameter list, because only job.deploy can check that list against
-         * the new body. */
-        put_step(d, ROLE_NONE, i,
-                 "INSERT INTO " PROCEDURES_TABLE "(name, body, parameters) VALUES(?, ?, nullif(?, ''))"
-                 " ON CONFLICT(name) DO UPDATE SET parameters = excluded.parameters, body = excluded.body",
-                 values, 3);
-    }
+    put_step(d, ROLE_NONE, i, "CALL job.deploy(?, ?, ?, ?, ?, ?)", values, 6);
     if (procedure_file_schedules(f)) {
-        put_step(d, ROLE_NONE, i, is_new ? "CALL job.set(?, ?, ?, ?)" : "CALL job.set(?, ?)", job,
-                 is_new ? 4 : 2);
+        put_step(d, ROLE_NONE, i, "CALL job.set(?, ?, ?, ?)", job, 4);
     }
 }
 
@@ -139,21 +124,16 @@ static void put_checks(struct deploy_exchange *d, unsigned i, const struct proce
         "SELECT " PROCEDURE_API_ETAG " AS etag, " PROCEDURE_API_VERSION
         " AS version, every, at, cron, next_at"
         " FROM " PROCEDURES_TABLE " p LEFT JOIN (" PROCEDURE_API_JOBS " WHERE j.name = ?1) WHERE p.name = ?1";
-    static const char old_after[] =
-        "SELECT " PROCEDURE_API_ETAG " AS etag, NULL AS version FROM " PROCEDURES_TABLE " p WHERE name = ?1";
     const struct value values[] = {call_sql_text(d->procedure[i].name), value_of(procedure_file_required(f)),
                                    call_sql_number(f->setting[PROCEDURE_PARAMETERS].p != NULL)};
-    bool is_new = command_version_has(d->command_version, ABILITY_DEPLOYMENTS);
     char explain[PROCEDURES_NAME_MAX + 20];
 
     snprintf(explain, sizeof explain, "EXPLAIN CALL \"%s\"", d->procedure[i].name);
     put_step(d, ROLE_NONE, i, explain, NULL, 0);
-    /* Refuse a scheduled procedure that has a parameter without a default. The check reads the table
-     * stored_jobs, which is sure to exist only if this request has called job.deploy or set a schedule. */
-    if (values[1].type != VALUE_NULL && (is_new || procedure_file_schedules(f))) {
+    if (values[1].type != VALUE_NULL) {
         put_step(d, ROLE_NONE, i, can_run, values, 3);
     }
-    put_step(d, ROLE_AFTER, i, is_new ? after : old_after, values, 1);
+    put_step(d, ROLE_AFTER, i, after, values, 1);
 }
 
 static int check_name(const struct deploy_exchange *d, unsigned i, struct error *e)
@@ -188,13 +168,6 @@ static int put_definition(struct deploy_exchange *d, unsigned i, const struct de
     if (rv != 0) {
         return rv;
     }
-    if (!command_version_has(d->command_version, ABILITY_DEPLOYMENTS) &&
-        (f->setting[PROCEDURE_AT].p != NULL || f->setting[PROCEDURE_CRON].p != NULL)) {
-        return call_sql_old_member("jobs with at or cron", e);
-    }
-    if (!command_version_has(d->command_version, ABILITY_NESTED_CALLS) && f->calls) {
-        return call_sql_old_member("CALL in a procedure", e);
-    }
     put_condition(d, i, def);
     put_storing(d, i, f);
     return 0;
@@ -210,7 +183,7 @@ static void take_tag(struct cursor row, char ret_tag[TAG_BYTES + 1])
              tag.type == VALUE_TEXT ? (const char *)tag.bytes.p : "");
 }
 
-/* Writes an empty "rows" and the count "changed", which clients of release 0.2 expect in the answer. */
+/* Writes an empty "rows" and the count "changed", as in the response to a call that writes. */
 static void put_changed(struct json *j, uint64_t changed)
 {
     js_put_array(j, "rows");
@@ -258,8 +231,7 @@ static int deploy_api_render(struct exchange *x, const uint8_t *result, size_t n
         if (item.item == RESULT_STATEMENT_ERROR) {
             statement_error(&d->failed, item.text);
             d->failed_at = d->step[i].procedure;
-            *e = d->failed;
-            return call_sql_explain(e, "procedures") == Q_BUSY ? Q_BUSY : 0;
+            return 0;
         }
         if (d->step[i].role == ROLE_DELETE) {
             put_changed(j, item.rows_affected);
@@ -283,7 +255,7 @@ static void deploy_api_respond_failed(struct deploy_exchange *d)
     struct json *j = exchange_begin_json(&d->x);
     struct error why = d->failed;
 
-    call_sql_explain(&why, "procedures");
+    call_sql_explain(&why);
     if (names) {
         error_wrap(&why, "%s", d->procedure[d->failed_at].name);
     }
@@ -369,9 +341,7 @@ static int put_delete(struct deploy_exchange *d, struct error *e)
     const struct value name = call_sql_text(d->procedure[0].name);
     put_condition(d, 0, &def);
     put_step(d, ROLE_DELETE, 0, "DELETE FROM " PROCEDURES_TABLE " WHERE name = ?", &name, 1);
-    if (command_version_has(d->command_version, ABILITY_DEPLOYMENTS)) {
-        put_step(d, ROLE_NONE, 0, "CALL job.prune", NULL, 0);
-    }
+    put_step(d, ROLE_NONE, 0, "CALL job.prune", NULL, 0);
     return end_steps(d, e);
 }
 
@@ -477,9 +447,9 @@ static int put_several(struct exchange *x, struct error *e)
     return rv;
 }
 
-/* ---- the handler: it waits to learn which features all members support, as the SQL depends on that ---- */
+/* ---- the handler ---- */
 
-static void deploy_api_begin(void *ctx, struct http_request *r)
+void deploy_api_handle(void *ctx, struct http_request *r)
 {
     struct deploy_exchange *d = exchange_new(sizeof *d, ctx, r, EXCHANGE_JSON);
     struct error e;
@@ -487,7 +457,6 @@ static void deploy_api_begin(void *ctx, struct http_request *r)
     if (d == NULL) {
         return;
     }
-    d->command_version = replica_next_command_version(d->x.api->config.replica);
     d->several = http_method(r) == HTTP_METHOD_POST;
     d->x.render = deploy_api_render;
     d->x.finish = deploy_api_finish;
@@ -498,9 +467,4 @@ static void deploy_api_begin(void *ctx, struct http_request *r)
     } else {
         exchange_parse_body(&d->x, d->several ? put_several : put_one, deploy_api_submit);
     }
-}
-
-void deploy_api_handle(void *ctx, struct http_request *r)
-{
-    version_wait(ctx, r, ABILITY_DEPLOYMENTS, deploy_api_begin);
 }

@@ -223,7 +223,7 @@ static bool choose_rows(struct forget_exchange *f, const json_t *all)
 }
 
 /* Records the error WHY for the current retention rule or built-in store, and ends its search. The error is
- * ignored for a store that was never used, or whose procedure an older cluster lacks. */
+ * ignored for a store that was never used. */
 static void take_failure(struct forget_exchange *f, const struct cursor *why)
 {
     char *failed = f->rule[f->at].failed;

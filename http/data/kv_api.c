@@ -13,7 +13,6 @@
 #include "http/api/params.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
-#include "storage/command/abilities.h"
 #include "storage/command/result.h"
 #include "storage/stores/kv.h"
 #include "stores/call_sql.h"
@@ -24,13 +23,11 @@ enum { KV_LIST_DEFAULT = 100, KV_ID_MAX = 65 };
 
 struct kv_exchange {
     struct exchange x;
-    bool touches;   /* the request only renews the key's time to live */
-    bool can_touch; /* true if all members supported kv.touch when the request arrived */
+    bool touches; /* the request only renews the key's time to live */
     /* The callback render() decodes the result into the following fields; finish() answers from them. */
     bool done, found;
     uint64_t version, until_ms;
-    /* `existed` is true if the deleted key existed. It is valid only if `tells` is true: a leader that runs
-     * the first release does not report it. */
+    /* `tells` is true if the result says whether the key `existed`, as that of a delete does. */
     bool tells, existed;
     char id[KV_ID_MAX];    /* the key that POST has generated */
     struct error conflict; /* why the key's stored value cannot be patched; sent with status 409 */
@@ -121,11 +118,11 @@ static int refused(struct kv_exchange *k, struct error *e)
         k->version = e->number;
         return 0;
     }
-    switch (call_sql_explain(e, "this")) {
-    case Q_CONFLICT: k->conflict = *e; return 0;
-    case Q_BUSY: return Q_BUSY;
-    default: return (int)(e->code = Q_INVALID);
+    if (call_sql_explain(e) == Q_CONFLICT) {
+        k->conflict = *e;
+        return 0;
     }
+    return (int)(e->code = Q_INVALID);
 }
 
 static void finish_write(struct exchange *x, const struct replica_answer *answer)
@@ -203,16 +200,11 @@ static void finish_get(struct exchange *x, UNUSED const struct replica_answer *a
     http_respond(x->http, 200, "application/octet-stream", &x->body);
 }
 
-/* Handles the error E of kv.touch. If the cluster is too old to have that procedure, "not found" refers to
- * the procedure, not to the key. */
+/* Handles the error E of kv.touch. */
 static int touch_refused(struct kv_exchange *k, struct error *e)
 {
     k->found = e->reason != Q_NOT_FOUND;
-    if (!k->found && k->can_touch) {
-        return 0;
-    }
-    e->reason = k->found ? e->reason : REASON_UNKNOWN_CALL;
-    return refused(k, e);
+    return k->found ? refused(k, e) : 0;
 }
 
 /* Reads the one row of a call. kv.touch and kv.get_and_touch begin it with the time of expiry. Then comes the
@@ -372,7 +364,7 @@ static void put_namespaces(struct exchange *x)
 }
 
 /* Replaces X's command, which lists keys, with an SQL query that counts the same keys. So counting takes the
- * same arguments as listing, and nodes of any release can run it. */
+ * same arguments as listing. */
 static int count_instead(struct exchange *x, struct error *e)
 {
     static const char sql[] = "SELECT count(*) FROM quorate_kv WHERE ns = ? AND key >= ? AND key < ?";
@@ -571,8 +563,6 @@ void kv_api_handle(void *ctx, struct http_request *r)
     k = exchange_new(sizeof *k, ctx, r, EXCHANGE_JSON);
     if (k != NULL) {
         k->touches = touches;
-        k->can_touch = touches && command_version_has(replica_next_command_version(k->x.api->config.replica),
-                                                      ABILITY_CORRECTED_STORES);
         exchange_parse_body(&k->x, put_command, exchange_submit_if);
     }
 }

@@ -105,8 +105,8 @@ static unsigned put_stores(struct json *j, const char *asked, struct cursor jobs
 }
 
 /* Reads the results of two variants of one query, and returns the rows of the first that succeeded. One
- * variant uses tables that only newer releases create. If both failed, nothing was ever stored, and there are
- * no rows. */
+ * variant uses tables that a database of an earlier release may lack. If both failed, nothing was ever
+ * stored, and there are no rows. */
 static struct cursor rows_of_either(struct cursor *body)
 {
     struct cursor rows = cursor_of(NULL, 0);

@@ -11,7 +11,6 @@
 #include "http/sql/pragma.h"
 #include "http/sql/result_json.h"
 #include "http/sql/sql_json.h"
-#include "storage/command/abilities.h"
 #include "storage/command/result.h"
 #include "storage/command/statement_rights.h"
 #include "storage/command/transaction_control.h"
@@ -287,10 +286,7 @@ static void sql_api_run(struct api *api, struct http_request *r, enum command_op
         exchange_refuse(&s->x, &e);
         return;
     }
-    if (op != COMMAND_SQL_EXECUTE && params_flag(r, "qualify_columns")) {
-        s->qualifies =
-            command_version_has(replica_next_command_version(api->config.replica), ABILITY_QUALIFIED_COLUMNS);
-    }
+    s->qualifies = op != COMMAND_SQL_EXECUTE && params_flag(r, "qualify_columns");
     if (op == COMMAND_SQL_EXECUTE && params_flag(r, "queue")) {
         s->sequence = next_sequence(api);
         s->x.queued = true;

@@ -7,7 +7,6 @@
 #include "http/server/connection.h"
 #include "http/server/request_progress.h"
 #include "http/server/server.h"
-#include "storage/command/abilities.h"
 
 /* A request for a member's status report normally carries the id after which logged events are wanted. To ask
  * instead whether the member is working on a client's request, a node sends that request's Quorate-Attempt id
@@ -85,10 +84,6 @@ static void ask_members(struct api *api, struct http_request *r, uint64_t attemp
     struct replica_status status;
 
     replica_status(api->config.replica, &status);
-    if (!command_version_has(status.command_version_next, ABILITY_ATTEMPT_REPORTS)) {
-        respond_finding(r, FOUND_UNKNOWN);
-        return;
-    }
     struct search *s = deferred_new(sizeof *s + status.count * sizeof s->members[0], api, r, NULL);
     if (s == NULL) {
         return;

@@ -13,11 +13,9 @@
 #include "http/api/params.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
-#include "http/api/version_wait.h"
 #include "http/server/request_progress.h"
 #include "http/sql/sql_api.h"
 #include "http/transfer/spool.h"
-#include "storage/command/abilities.h"
 #include "storage/command/result.h"
 #include "storage/command/statement_error.h"
 #include "storage/command/transaction_control.h"
@@ -57,9 +55,8 @@ struct load {
     struct deferred x;
     struct spool *spool;
     enum kind kind;
-    bool boots;              /* true for a request to /boot */
-    uint8_t command_version; /* the version of the command format that the next log entry will use */
-    struct buf script;       /* the uploaded SQL script, if it is small enough to run as a single request */
+    bool boots;        /* true for a request to /boot */
+    struct buf script; /* the uploaded SQL script, if it is small enough to run as a single request */
     /* The following fields are used to load a large SQL script. */
     struct script_reader reader;
     struct buf taken;          /* the names in the existing database schema, each NUL-terminated */
@@ -618,8 +615,7 @@ static void begin_check(struct load *r)
     deferred_on_close(&r->x, on_close);
     request_progress_offer(r->x.http, fill_progress, r);
     r->x.thread = ENV_SCAN;
-    if (r->kind == KIND_FILE && params_replace_files(r->x.http) &&
-        command_version_has(r->command_version, ABILITY_PROTECTED_FILES)) {
+    if (r->kind == KIND_FILE && params_replace_files(r->x.http)) {
         /* Begin the load's data with an empty LOAD_FILES record, which allows the load to replace the SQLite
          * files that `quorate file` has stored in the cluster. If the buffer cannot grow, that is detected
          * later, when the upload is read. */
@@ -664,8 +660,7 @@ static int read_script(void *x, struct error *e)
     TRY(whole_file_read(r->x.api->config.env, r->spool->path, &r->script, e));
     TRY(script_check_commits(&r->script, e));
     TRY(script_keep_counters(&r->script, e));
-    script_clean((char *)r->script.data, r->script.len,
-                 command_version_has(r->command_version, ABILITY_PRAGMAS));
+    script_clean((char *)r->script.data, r->script.len, true);
     return 0;
 }
 
@@ -687,9 +682,6 @@ static void script_was_read(void *x, const struct error *failed)
 /* Returns the reason why the script cannot be sent in pieces, or NULL if it can. */
 static const char *needs_one_request(const struct load *r)
 {
-    if (!command_version_has(r->command_version, ABILITY_SCRIPT_IN_PARTS)) {
-        return "until all members have connected and run this release (see rules_wait_for_member in /status)";
-    }
     if (http_header(r->x.http, "Idempotency-Key") != NULL) {
         return "with an Idempotency-Key";
     }
@@ -759,7 +751,6 @@ static void receive(void *ctx, struct http_request *http, bool boots)
     }
     replica_status(r->x.api->config.replica, &status);
     r->boots = boots;
-    r->command_version = status.command_version_next;
     if (r->boots && status.count > 1) {
         load_api_refuse(r, ERROR_OF(Q_INVALID, "not single-node: use /db/load"));
     } else {
@@ -767,14 +758,9 @@ static void receive(void *ctx, struct http_request *http, bool boots)
     }
 }
 
-static void receive_load(void *ctx, struct http_request *r)
-{
-    receive(ctx, r, false);
-}
-
 void load_api_load(void *ctx, struct http_request *r)
 {
-    version_wait(ctx, r, ABILITY_SCRIPT_IN_PARTS, receive_load);
+    receive(ctx, r, false);
 }
 
 void load_api_boot(void *ctx, struct http_request *r)

@@ -138,7 +138,7 @@ let appliedBefore = 0; // the highest of all nodes, at the last refresh
 // Words for each way in which NODE is worse off than the others.
 function troublesOf(node, overview) {
     const q = node.report?.status.quorate, all = overview.nodes.map((n) => n.report?.status.quorate).filter(Boolean);
-    if (!q) return node.reachable ? ["old"] : [];
+    if (!q) return [];
     const isNewer = (other) => other.version.localeCompare(q.version, "en", { numeric: true }) > 0 || other.rules_wait_for_member === node.id;
     return [q.disk.full && "full", q.disk.hangs && "hangs", q.disk.slow && "slow", q.applied < appliedBefore && "late", all.some(isNewer) && "old"].filter(Boolean);
 }
