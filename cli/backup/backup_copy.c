@@ -15,7 +15,6 @@
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
 #include "cli/net/wire.h"
-#include "storage/command/abilities.h"
 
 enum {
     /* A follower that lags by more log entries than this is not chosen as the backup's source. */
@@ -26,11 +25,10 @@ enum {
     LEAD_MIN = 100,
     ASK_AGAIN_MS = 200,
     LEADER_WAIT_MS = 5000, /* long enough for several elections */
-    /* The longest time that one request waits for the source node to take a snapshot. */
-    TAKE_TURN_MS = 20000,
-    /* The longest time that one request waits for a snapshot, if the node continues an unfinished snapshot
-     * when the request is repeated. Nodes of older releases do not, and get the longer TAKE_TURN_MS. */
-    SHOWN_TURN_MS = 3000,
+    /* The longest time that one request waits for a snapshot. The node continues it at the next request. */
+    TAKE_TURN_MS = 3000,
+    /* The backup stays this long at a node whose disk seems to hang: a snapshot may stall a slow disk. */
+    STAY_MS = 20000,
     CONNECTIONS = 4,
     DEPTH = 2,
     FETCHES = CONNECTIONS * DEPTH + CHUNK_BATCH_MAX,
@@ -78,9 +76,8 @@ struct copy {
     /* LEADS is true if the source node is the leader. HAS_SPARE is true if another node could be the
      * source. */
     bool leads, has_spare;
-    bool is_alone;    /* true if no other node is known */
-    bool told_behind; /* true once the user knows that the backup waits for this node to catch up */
-    unsigned command_version;
+    bool is_alone;        /* true if no other node is known */
+    bool told_behind;     /* true once the user knows that the backup waits for this node to catch up */
     uint64_t taken_bytes; /* bytes of the node's unfinished snapshot at the last poll */
     struct history_mark position;
     struct manifest manifest;
@@ -197,7 +194,6 @@ static void note_node(struct copy *c, const struct cluster_view *view, const str
     bool followers_only = c->config->from[0] == 'f';
 
     c->id = n->id;
-    c->command_version = (unsigned)answer_number(n->own, "rules");
     c->leads = n->id == view->leader;
     snprintf(c->url, sizeof c->url, "%s", n->url);
     c->position = owner_in(view, n);
@@ -282,6 +278,9 @@ static int choose_node(struct copy *c, struct error *e)
     const struct node_view *leader = cluster_view_leader(&view);
     if (rv == 0 && c->config->purges && (leader == NULL || !leader->answered)) {
         rv = error_set(e, Q_NO_LEADER, "the leader does not answer (quorate status shows why)");
+    }
+    if (rv == 0) {
+        rv = client_check_release(n->url, answer_text(n->own, "version"), e);
     }
     if (rv == 0 && c->lacks_key) {
         rv = place_check_plain(&view, c->config->dir, e);
@@ -434,30 +433,6 @@ static bool is_taking(void *ctx)
     return works;
 }
 
-/* True if /v1/snapshots lists a snapshot at or after log index c->index. In releases up to 0.3.0, a node that
- * receives writes starts a new snapshot for each request. So a snapshot that finished after its request timed
- * out can be found only in this list. */
-static bool find_listed(const struct copy *c, uint64_t *ret_index, uint64_t *ret_term)
-{
-    json_t *root = NULL, *one;
-    struct error ignored;
-    bool found = false;
-    size_t i;
-
-    (void)answer_probe(c->config->client, c->url, "GET", "/v1/snapshots", CLUSTER_VIEW_PROBE_MS, &root,
-                       &ignored);
-    json_array_foreach(json_object_get(root, "snapshots"), i, one)
-    {
-        if (c->index != 0 && answer_number(one, "index") >= (found ? *ret_index : c->index)) {
-            *ret_index = answer_number(one, "index");
-            *ret_term = answer_number(one, "term");
-            found = true;
-        }
-    }
-    json_decref(root);
-    return found;
-}
-
 static void show_taking(struct copy *c)
 {
     json_t *own = ask_for_status(c), *taking = json_object_get(own, "taking");
@@ -473,28 +448,19 @@ static void show_taking(struct copy *c)
 static int take_snapshot(struct copy *c, struct error *e)
 {
     struct work_limit limit = c->config->limit;
-    bool shows = command_version_has(c->command_version, ABILITY_BACKUP_DIFFERENCES);
-    uint64_t turn_ms = shows ? SHOWN_TURN_MS : TAKE_TURN_MS, index, term;
-    /* Do not switch nodes at once if this node's disk seems to hang: taking a snapshot may stall a slow
-     * disk. */
-    uint64_t stays_until_ms = shows ? clock_ms() + MIN(TAKE_TURN_MS, limit.ms / 2) : 0;
+    uint64_t stays_until_ms = clock_ms() + MIN(STAY_MS, limit.ms / 2), index, term;
     bool again;
     int rv;
 
     work_limit_start(&limit);
-    while ((rv = ask_to_take(c, work_limit_turn_ms(&limit, turn_ms), &again, &index, &term, e)) != 0) {
+    while ((rv = ask_to_take(c, work_limit_turn_ms(&limit, TAKE_TURN_MS), &again, &index, &term, e)) != 0) {
         if (!again) {
             return rv == Q_NO_SPACE ? error_wrap(e, "node %" PRIu64, c->id) : rv;
         }
         if ((rv != Q_TIMEOUT || clock_ms() >= stays_until_ms) && should_leave_node(c)) {
             return error_set(e, Q_UNKNOWN, "node %" PRIu64 " gives no snapshot: its disk hangs", c->id);
         }
-        if (rv == Q_TIMEOUT && find_listed(c, &index, &term)) {
-            break;
-        }
-        if (shows) {
-            show_taking(c);
-        }
+        show_taking(c);
         clock_pause(ASK_AGAIN_MS);
         if (work_limit_is_over(&limit, is_taking, c)) {
             if (rv == Q_TIMEOUT && is_source_behind(c)) {
@@ -884,8 +850,7 @@ static int copy_snapshot(struct copy *c, struct error *e)
         TRY(check_not_ahead(c, e));
     }
     /* Store chunks as differences from an older backup's chunks only if an older backup will be kept. */
-    c->backup->stores_differences = command_version_has(c->command_version, ABILITY_BACKUP_DIFFERENCES) &&
-                                    !c->config->purges && c->config->keep != 1;
+    c->backup->stores_differences = !c->config->purges && c->config->keep != 1;
     rv = backup_begin(c->backup, &c->manifest, e);
     if (rv != 0) {
         c->totals = (struct backup_totals){.chunks_all = c->manifest.chunks};

@@ -33,15 +33,10 @@ static bool has_encrypted_files(const json_t *own)
     return own != NULL && strcmp(cluster_view_disk(own), "plain") != 0;
 }
 
-/* True if OWN, from a node's /status, shows that the node has a key to encrypt backups. A node of an older
- * release reports that only if it makes backups. Without a report, a node with encrypted files is assumed to
- * have a key. */
+/* True if OWN, from a node's /status, shows that the node has a key to encrypt backups. */
 static bool has_backup_key(const json_t *own)
 {
-    const json_t *told = json_object_get(json_object_get(own, "disk_encryption"), "backup_key");
-
-    told = told != NULL ? told : json_object_get(json_object_get(own, "backup"), "encrypted");
-    return told != NULL ? json_is_true(told) : has_encrypted_files(own);
+    return answer_flag(json_object_get(own, "disk_encryption"), "backup_key");
 }
 
 int place_check_plain(const struct cluster_view *view, const char *dir, struct error *e)
@@ -138,11 +133,10 @@ struct history_mark place_owner(const json_t *own)
 {
     const json_t *told = json_object_get(own, "history_mark");
     const char *id = answer_text(own, "cluster_id");
-    struct history_mark mark = {
-        .index = told != NULL ? answer_number(own, "applied") : 0,
-        .time_ms = answer_number(told, "time_ms"),
-        .first_ms = answer_number(told, "first_ms"),
-        .past_version_0 = command_version_has((unsigned)answer_number(own, "rules"), ABILITY_ARCHITECTURE)};
+    struct history_mark mark = {.index = answer_number(own, "applied"),
+                                .time_ms = answer_number(told, "time_ms"),
+                                .first_ms = answer_number(told, "first_ms"),
+                                .past_version_0 = answer_number(own, "rules") >= COMMAND_VERSION_MIN};
 
     sodium_hex2bin(mark.cluster_id, sizeof mark.cluster_id, id, strlen(id), NULL, NULL, NULL);
     mark.id.began = answer_flag(told, "began");

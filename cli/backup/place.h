@@ -55,7 +55,7 @@ void place_put_history(const struct backup_place *place, json_t *object);
 void place_note_databases(const struct args *a, struct env *env, const char *dir);
 
 /* Returns the ids and the log position that tell which backup folder belongs to a node's cluster. OWN is the
- * object "quorate" of the node's /status. The index is 0 if the node runs an older release. */
+ * object "quorate" of the node's /status. */
 struct history_mark place_owner(const json_t *own);
 /* Like place_open(), but opens the folder of DIR to which a running cluster writes its backups, and lists no
  * other folders. OWNER, from place_owner(), identifies that cluster. If OWNER is NULL, this is the same as

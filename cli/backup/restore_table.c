@@ -13,7 +13,6 @@
 #include "cli/net/answer.h"
 #include "cli/records/insert.h"
 #include "cli/sql/sql_result.h"
-#include "storage/command/abilities.h"
 #include "storage/command/command.h"
 #include "storage/command/statement_error.h"
 #include "storage/statement/definition.h"
@@ -34,8 +33,7 @@ enum {
      * restore. */
     STAGING_HEAD = sizeof STAGING_PREFIX + RUN_DIGITS,
     BATCH_MS = 60 * 1000,
-    /* The timeout of a write whose duration grows with the table. It is long because nodes of older releases
-     * count the write's running time against it. */
+    /* The timeout of a write whose duration grows with the table. */
     LONG_WRITE_MS = 3600 * 1000,
     /* A table with this many rows counts as large: copying or indexing it takes a second or more. */
     MANY_ROWS = 100000,
@@ -271,39 +269,6 @@ static int check_free(const struct cluster_schema *schema, const char *name, boo
     return 0;
 }
 
-/* GETs the cluster's command version from the URL path TARGET. Sets *RET_OLD to true if that version is too
- * old for rows in binary batches (ABILITY_PACKED_ROWS), and to false otherwise or if access is denied. */
-static int ask_command_version(struct client *client, const char *target, bool *ret_old, struct error *e)
-{
-    const struct client_request request = {
-        .method = "GET", .target = target, .policy = CLIENT_REPEATABLE, .own_time = true};
-    struct client_response response;
-    TRY(client_call(client, &request, &response, e));
-    const char *text = response.status == 200 && response.body.len > 0 ? (char *)response.body.data : "0";
-
-    *ret_old = response.status != 401 && response.status != 403 &&
-               !command_version_has((unsigned)strtoul(text, NULL, 10), ABILITY_PACKED_ROWS);
-    client_response_close(&response);
-    return 0;
-}
-
-/* Fails unless the cluster accepts rows in binary batches (ABILITY_PACKED_ROWS). Also succeeds if the cluster
- * will enable that feature with its next write, as a new cluster does. */
-static int check_release(struct client *client, struct error *e)
-{
-    bool old = false;
-    TRY(ask_command_version(client, "/status?key=quorate.rules", &old, e));
-    if (old) {
-        TRY(ask_command_version(client, "/status?key=quorate.rules_next", &old, e));
-    }
-    if (old) {
-        return error_set(e, Q_MISMATCH,
-                         "--table needs this release on all members: finish the upgrade, or use "
-                         "quorate restore --file and quorate import");
-    }
-    return 0;
-}
-
 static int check_table(const struct restore_table *r, const struct cluster_schema *schema, const char *table,
                        struct error *e)
 {
@@ -324,10 +289,7 @@ int restore_table_check(const struct restore_table *r, struct error *e)
         rv = strchr(r->tables[i], ',') == NULL ? check_table(r, &schema, r->tables[i], e) : 0;
     }
     json_decref(schema.objects);
-    if (rv != 0) {
-        return rv;
-    }
-    return check_release(r->client, e);
+    return rv;
 }
 
 /* Returns the entry of ALL for the table that is restored under the name NAME, or NULL. */

@@ -31,7 +31,7 @@ void restore_table_close(struct restore_table *r);
 
 /* Checks that the tables can be restored into the cluster. Call it before the slow step of making the SQLite
  * file with the tables, which it does not need. Errors: Q_CONFLICT if a table's name is taken; Q_INVALID if
- * it is reserved; Q_MISMATCH if members run an older release; those of client_call(). */
+ * it is reserved; those of client_call(). */
 [[nodiscard]] int restore_table_check(const struct restore_table *r, struct error *e);
 /* Restores the tables from the file PATH, to which no process may write meanwhile. Call restore_table_check()
  * first. Progress and notes go to standard error. Errors: as restore_table_check(); Q_NOT_FOUND if the file

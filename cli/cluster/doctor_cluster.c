@@ -201,7 +201,7 @@ static bool clock_of(const struct doctor_node *node, int64_t *ret_least, int64_t
     int64_t its = (int64_t)answer_number(own(node), "time_ms");
 
     if (its == 0) {
-        return false; /* Nodes of older releases do not report their time. */
+        return false;
     }
     *ret_least = its - node->answered_ms;
     *ret_most = its + 1 - node->asked_ms;
@@ -303,8 +303,7 @@ static const json_t *backup_of(const struct doctor_node *node)
     return json_object_get(own(node), "backup");
 }
 
-/* Reports backup settings that differ between the nodes NODE and FIRST. Skips a setting that is missing from
- * a node's status, as in older releases. */
+/* Reports backup settings that differ between the nodes NODE and FIRST. */
 static void compare_backups(const struct doctor_node *node, const struct doctor_node *first,
                             struct doctor_cluster *d)
 {
@@ -431,7 +430,7 @@ static const json_t *encryption_of(const struct doctor_node *node)
     return json_object_get(own(node), "disk_encryption");
 }
 
-/* True if NODE's files are not encrypted. Older releases report no state, and cannot encrypt. */
+/* True if NODE's files are not encrypted, or if it does not answer. */
 static bool has_plain_disk(const struct doctor_node *node)
 {
     const char *state = answer_text(encryption_of(node), "state");

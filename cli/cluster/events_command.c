@@ -25,7 +25,7 @@ struct history {
     json_t *events; /* the events that are not printed yet */
 };
 
-/* Fetches the new events of NODE. A node that does not answer, or whose release lacks events, adds none. */
+/* Fetches the new events of NODE. A node that does not answer adds none. */
 static int events_ask(struct history *h, const struct node_view *node, struct error *e)
 {
     char target[TARGET_MAX], name[24];

@@ -207,8 +207,8 @@ static void print_long_writes(const struct cluster_view *view)
     }
 }
 
-/* Returns the response of /v1/files, preferably the leader's. Returns NULL if there is none, as from a node
- * of 0.5.0. The caller releases it. */
+/* Returns the response of /v1/files, preferably the leader's. Returns NULL if there is none.
+ * The caller releases it. */
 static json_t *fetch_files(struct client *client, const struct cluster_view *view, uint64_t probe_ms)
 {
     const struct node_view *node = cluster_view_leader(view);

@@ -15,7 +15,7 @@ enum { LOOK_MS = 200, NODES_MAX = 64 };
 
 static const struct args_option options[] = {COMMAND_QUIET};
 
-/* Finds the node that runs a vacuum already, or starts one on any node that can. The leader is asked first,
+/* Finds the node that runs a vacuum already, or starts one. The leader is asked first,
  * because another node may be cut off. RET_URL gets the node's URL. */
 static int vacuum_begin(struct client *client, const struct cluster_view *view, const char **ret_url,
                         json_t **ret_state, struct error *e)
@@ -34,12 +34,11 @@ static int vacuum_begin(struct client *client, const struct cluster_view *view, 
         }
         *ret_url = node->url;
         rv = answer_probe(client, node->url, looks ? "GET" : "POST", "/v1/vacuum", 0, ret_state, e);
-        if (looks ? rv == 0 && answer_flag(*ret_state, "running") : rv != Q_NOT_FOUND) {
+        if (!looks || (rv == 0 && answer_flag(*ret_state, "running"))) {
             return rv;
         }
         json_decref(*ret_state);
         *ret_state = NULL;
-        error_set(e, Q_MISMATCH, "the nodes that answer run an older release, which cannot do this");
     }
     return rv;
 }

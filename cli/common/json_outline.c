@@ -72,8 +72,8 @@ static json_t *json_outline_parse(const struct buf *text, struct error *e)
         return memory_or_end(json_stringn_nocheck(p + 1, text->len - 2));
     }
     json_t *value = json_loadb(p, text->len, flags, &where);
-    /* Nodes of older releases write large SQL REALs, and -0, as JSON integers. Rewrite such numbers as reals,
-     * and parse the text again. */
+    /* Without the URL parameter `exact`, nodes write large SQL REALs, and -0, as JSON integers. Rewrite such
+     * numbers as reals, and parse the text again. */
     if ((value == NULL || has_negative_zero(p, text->len)) &&
         rewrite_wide_numbers(cursor_of(p, text->len), &marked) && marked.failed == Q_OK) {
         json_decref(value);

@@ -180,7 +180,6 @@ static int delete_blob(const struct args *a, struct client *client, struct error
         .headers = {condition[0] != '\0' ? condition : NULL},
         .policy = CLIENT_KEYED,
         .key = args_text(a, "idempotency-key"),
-        .repeats = condition[0] == '\0',
     };
     TRY(client_ask(client, &request, &response, e));
     json_t *root = answer_read(&response);

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/json_text.h"
 #include "cli/net/answer.h"
@@ -53,24 +52,14 @@ struct follow {
     int64_t from; /* The position of the next change to fetch; 0 lets the node choose where to start. */
 };
 
-/* Converts the error GONE (the requested changes are no longer stored) into the "reset" change that
- * /v1/follow would send. error_number() of GONE gives the position to continue from. */
-static json_t *reset_of(const struct error *gone)
-{
-    json_int_t next = (json_int_t)error_number(gone);
-
-    return json_pack("{s:[{s:I, s:I, s:s}], s:I}", "changes", "position", next - 1, "at",
-                     (json_int_t)clock_wall_ms(), "op", "reset", "next", next);
-}
-
-/* Fetches the next changes. Uses /v1/changes for tables, because nodes of earlier releases have it too. */
+/* Fetches the next changes. */
 static int read_changes(struct follow *f, json_t **ret_root, struct error *e)
 {
     struct buf target;
     bool waits = !args_flag(f->args, "no-wait") && !f->latest;
 
     buf_init(&target, TARGET_MAX);
-    percent_add(&target, f->kind == TABLE && !f->latest ? "/v1/changes/" : kinds[f->kind].path, f->name);
+    percent_add(&target, kinds[f->kind].path, f->name);
     buf_printf(&target, "?max=%d", AT_ONCE);
     if (f->latest) {
         buf_printf(&target, "&from=latest");
@@ -84,12 +73,7 @@ static int read_changes(struct follow *f, json_t **ret_root, struct error *e)
                                            .named = f->kind == TABLE ? "the name of the table" : "the name",
                                            .policy = CLIENT_REPEATABLE,
                                            .wait_ms = waits ? WAIT_MS : 0};
-    int rv = answer_fetch(f->client, &request, ret_root, e);
-    if (rv != 0 && error_reason(e) == REASON_GONE && error_number(e) != 0) {
-        *ret_root = reset_of(e);
-        return *ret_root != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory");
-    }
-    return rv;
+    return answer_fetch(f->client, &request, ret_root, e);
 }
 
 /* Writes each change to TO as one line of JSON. */

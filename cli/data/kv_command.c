@@ -10,7 +10,7 @@
 #include "cli/common/input.h"
 #include "cli/net/answer.h"
 
-enum { VALUE_MAX = 1 << 30, TARGET_MAX = 64 * 1024, CONDITION_FAILED = 412, NOT_MODIFIED = 304 };
+enum { VALUE_MAX = 1 << 30, TARGET_MAX = 64 * 1024, NOT_MODIFIED = 304 };
 
 static const struct args_option get_options[] = {
     {"level", ARGS_TEXT, "LEVEL", "linearizable", 0, 0, "read level: none, weak, linearizable or strong"},
@@ -156,6 +156,8 @@ static int print_version(const struct args *a, const struct client_response *res
         printf("%s\n", (const char *)response->body.data);
     } else if (json_is_string(key)) {
         puts(json_string_value(key));
+    } else if (json_is_false(json_object_get(root, "deleted"))) {
+        printf("there is no key %s in namespace %s\n", a->words[1], a->words[0]);
     } else if (json_integer_value(version) == 0) {
         puts("deleted");
     } else {
@@ -166,9 +168,7 @@ static int print_version(const struct args *a, const struct client_response *res
 }
 
 /* Writes VALUE, or deletes the key if VALUE is NULL. The request has an idempotency key, since a retry of a
- * conditional write would fail after the first attempt succeeded. If the cluster does not support such keys,
- * the write is still retried unless the user gave a condition. The "If-Match: *" that this function adds to a
- * delete does not prevent retries: it only reveals whether the key existed. */
+ * conditional write would fail after the first attempt succeeded. */
 static int write_key(const struct args *a, struct client *client, const struct buf *value, struct error *e)
 {
     bool deletes = value == NULL, adds = strcmp(a->how, "POST") == 0;
@@ -178,10 +178,6 @@ static int write_key(const struct args *a, struct client *client, const struct b
 
     if (!adds && command_condition(a, "if-version", condition, e) != 0) {
         return OUTCOME_USAGE;
-    }
-    bool plain = condition[0] == 0;
-    if (plain && deletes && !args_flag(a, "json")) {
-        snprintf(condition, sizeof condition, "If-Match: *");
     }
     buf_init(&target, TARGET_MAX);
     percent_add(&target, "/v1/kv/", a->words[0]);
@@ -202,18 +198,9 @@ static int write_key(const struct args *a, struct client *client, const struct b
                     condition[0] != 0 ? condition : NULL},
         .policy = CLIENT_KEYED,
         .key = args_text(a, "idempotency-key"),
-        .repeats = plain,
     };
-    TRY(client_call(client, &request, &response, e));
-    int rv = 0;
-    if (plain && response.status == CONDITION_FAILED) {
-        printf("there is no key %s in namespace %s\n", a->words[1], a->words[0]);
-    } else {
-        rv = client_refusal(&response, e);
-        if (rv == 0) {
-            rv = print_version(a, &response, e);
-        }
-    }
+    TRY(client_ask(client, &request, &response, e));
+    int rv = print_version(a, &response, e);
     client_response_close(&response);
     return rv;
 }

@@ -90,8 +90,7 @@ static int take_key(struct listing *l, const json_t *item, struct error *e)
     return good ? 0 : error_set(e, Q_CORRUPT, "the answer lists a key without name, version or value");
 }
 
-/* Stores the number of keys from the response ROOT in L, capped at l->limit. Nodes of older releases send the
- * first page of keys instead of that number. */
+/* Stores the number of keys from the response ROOT in L, capped at l->limit. */
 static void take_count(struct listing *l, const json_t *root)
 {
     uint64_t count = answer_number(root, "count");

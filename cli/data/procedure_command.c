@@ -11,7 +11,7 @@
 #include "cli/net/answer.h"
 #include "env/text_file.h"
 
-enum { TARGET_MAX = 64 * 1024, BODY_MAX = 64 * 1024 * 1024, METHOD_NOT_ALLOWED = 405 };
+enum { TARGET_MAX = 64 * 1024, BODY_MAX = 64 * 1024 * 1024 };
 
 static const char sql_ending[] = ".sql";
 /* These options of a procedure are sent to the node under their own names, as URL parameters or JSON
@@ -45,7 +45,7 @@ static int list_procedures(const struct args *a, struct client *client, struct e
 }
 
 /* Fetches the procedure that the first argument names. QUERY is "", or a URL query that asks for its stored
- * versions. Release 0.2 ignores the query, which is reported as Q_MISMATCH. */
+ * versions. */
 static int fetch_procedure(const struct args *a, struct client *client, const char *query, json_t **ret_root,
                            struct error *e)
 {
@@ -59,7 +59,8 @@ static int fetch_procedure(const struct args *a, struct client *client, const ch
     if (rv == 0 && *query != '\0' &&
         json_object_get(json_array_get(json_object_get(*ret_root, "procedures"), 0), "put_at") == NULL) {
         json_decref(*ret_root);
-        return error_set(e, Q_MISMATCH, "the node keeps no versions of procedures: upgrade it");
+        /* Only 0.2.0 ignores the query, and sends the current version. */
+        return client_check_release(client->endpoints.url[client->current], "0.2.0", e);
     }
     return rv;
 }
@@ -112,18 +113,9 @@ static int change(const struct args *a, struct client *client, struct client_req
     /* Send the precondition as an HTTP header, unless the request has a JSON body, which contains it. */
     request.headers[0] = condition[0] != '\0' && request.json == NULL ? condition : NULL;
     request.policy = condition[0] != '\0' ? CLIENT_KEYED : CLIENT_REPEATABLE;
-    TRY(client_call(client, &request, &response, e));
-    int rv =
-        response.status == METHOD_NOT_ALLOWED
-            ? error_set(
-                  e, Q_MISMATCH,
-                  "%s knows only procedure put NAME FILE, without --at, --cron and --dry-run: upgrade it",
-                  response.endpoint)
-            : client_refusal(&response, e);
-    *ret_root = rv == 0 ? answer_read(&response) : NULL;
-    if (rv == 0 && *ret_root == NULL) {
-        rv = error_set(e, Q_CORRUPT, "%s: the answer is not JSON", response.endpoint);
-    }
+    TRY(client_ask(client, &request, &response, e));
+    *ret_root = answer_read(&response);
+    int rv = *ret_root != NULL ? 0 : error_set(e, Q_CORRUPT, "%s: the answer is not JSON", response.endpoint);
     client_response_close(&response);
     return rv;
 }
@@ -182,7 +174,7 @@ static int read_sql(const char *path, struct buf *text, struct error *e)
     return 0;
 }
 
-/* Stores one procedure with PUT /v1/procedures/NAME, which release 0.2 also supports. */
+/* Stores one procedure with PUT /v1/procedures/NAME. */
 static int put_named(const struct args *a, struct client *client, json_t **ret_root, struct error *e)
 {
     struct buf target = {.max = TARGET_MAX}, body = {.max = BODY_MAX};
@@ -293,8 +285,7 @@ static int put_together(const struct args *a, struct client *client, json_t **re
                   ret_root, e);
 }
 
-/* Runs `procedure put`. A plain NAME FILE is sent with PUT. With --at, --cron or --dry-run it is sent with
- * POST, so that release 0.2 refuses the request instead of ignoring those options. */
+/* Runs `procedure put`. A plain NAME FILE is sent with PUT. */
 static int put_procedures(const struct args *a, struct client *client, struct error *e)
 {
     bool named = has_name(a) && !args_given(a, "at") && !args_given(a, "cron") && !args_flag(a, "dry-run");

@@ -15,18 +15,18 @@
 #include "cli/data/audit_search.h"
 #include "cli/data/log_filler.h"
 #include "cli/net/answer.h"
-#include "storage/command/abilities.h"
 
 enum { PROBE_MS = 10000, LOOK_MS = 100 };
 
 /* ---- purging deleted data from the nodes ---- */
 
-/* Removes non-members from VIEW. Errors: Q_BUSY, which names each member that does not answer, or whose
- * release or command version does not support a purge. */
+/* Removes non-members from VIEW. Errors: Q_BUSY, which names each member that does not answer; those of
+ * client_check_release(). */
 static int check_members(struct cluster_view *view, struct error *e)
 {
     struct buf text = {.max = SIZE_MAX};
     unsigned count = 0;
+    int rv = 0;
 
     for (unsigned i = 0; i < view->count; i++) {
         const struct node_view *node = &view->nodes[i];
@@ -34,15 +34,14 @@ static int check_members(struct cluster_view *view, struct error *e)
         if (node->id == 0 || node->removed) {
             continue;
         }
-        if (!node->answered || answer_number(node->own, "segment_bytes") == 0 ||
-            !command_version_has((unsigned)answer_number(node->own, "rules_next"), ABILITY_STORE_ADDITIONS)) {
-            buf_printf(&text, "node %" PRIu64 " %s; ", node->id,
-                       node->answered ? "runs with an older release or its rules" : "is away");
+        if (!node->answered) {
+            buf_printf(&text, "node %" PRIu64 " is away; ", node->id);
+        } else if (rv == 0) {
+            rv = client_check_release(node->url, answer_text(node->own, "version"), e);
         }
         view->nodes[count++] = *node;
     }
     view->count = count;
-    int rv = 0;
     if (text.len > 0 || text.failed != Q_OK || count == 0) {
         rv = error_set(e, Q_BUSY, "%.*sall members must take part", (int)text.len,
                        text.len > 0 ? (const char *)text.data : "");

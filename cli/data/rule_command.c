@@ -131,8 +131,7 @@ static int show_rule(const struct args *a, struct client *client, const char *na
     return rv;
 }
 
-/* Reports the result of `rule add`. ADDED is the row that the procedure rule.add returned, or NULL if that
- * procedure is from an older release, and returns none. */
+/* Reports the result of `rule add`. ADDED is the row that the procedure rule.add returned. */
 static void tell_result(const struct args *a, const char *name, const json_t *added)
 {
     bool is_on = answer_number(added, "confirmed") != 0;
@@ -220,21 +219,6 @@ static const struct args_option forget_options[] = {
      "give up if a step takes this long; the command can be run again"},
 };
 
-/* True if ROOT, the response of /v1/forget, shows that any row matched the subject to forget, such as a
- * customer id. Nodes of older releases do not send "found", so the row counts are checked, too. */
-static bool has_found(const json_t *root)
-{
-    uint64_t rows = answer_number(root, "changes") + answer_flag(root, "found");
-    const json_t *rule;
-    size_t i;
-
-    json_array_foreach(json_object_get(root, "rules"), i, rule)
-    {
-        rows += answer_number(rule, "rows");
-    }
-    return rows > 0;
-}
-
 static void print_each(const json_t *rules, const char *would)
 {
     const json_t *rule;
@@ -259,7 +243,7 @@ static void print_forgotten(const struct args *a, const json_t *root)
     if (!dry || answer_number(root, "changes") > 0) {
         printf("recorded changes: %" PRIu64 " rows%s\n", answer_number(root, "changes"), would);
     }
-    if (!dry && !args_flag(a, "purge") && has_found(root)) {
+    if (!dry && !args_flag(a, "purge") && answer_flag(root, "found")) {
         puts("Files of the nodes, backups and the archived log still have copies: see --purge and "
              "docs/PRIVACY.md");
     }
@@ -306,7 +290,7 @@ static int check_found(const struct args *a, const json_t *root, struct error *e
             e, Q_NOT_FOUND,
             "no confirmed rule says whose rows they are (quorate rule add ... --subject COLUMN)");
     }
-    if (!has_found(root) && !args_flag(a, "dry-run") && !args_flag(a, "missing-ok")) {
+    if (!answer_flag(root, "found") && !args_flag(a, "dry-run") && !args_flag(a, "missing-ok")) {
         return error_set(e, Q_NOT_FOUND,
                          "no row of \"%.100s\" was found: the subject is misspelt, or was forgotten before "
                          "(--missing-ok accepts that)",

@@ -271,8 +271,8 @@ static int count_tables(const struct args *a, int64_t *ret_count, char ret_files
 }
 
 /* Refuses a load that would delete data, unless the user allowed it: --replace for tables, --replace-files
- * also for the files of `quorate file`. The nodes check for such files too, but only at the end of the load,
- * and only if the cluster uses version 4 or later of the rules for applying log entries. */
+ * also for the files of `quorate file`. The nodes check for such files too, but only at the end of the load.
+ */
 static int check_content(const struct args *a, int64_t *ret_tables, struct error *e)
 {
     char files[FILE_NAMES_MAX];

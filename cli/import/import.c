@@ -169,22 +169,6 @@ static int take_job(struct import *im, struct loader_job **ret_job, struct error
     return rv;
 }
 
-/* Tests whether the nodes accept rows in the packed binary form (insert.h), by sending such an INSERT without
- * rows. Nodes that run an older release refuse it. */
-static void ask_for_packing(struct import *im, const struct insert *like)
-{
-    struct insert none = *like;
-    struct buf body = {.max = INSERT_BODY_MAX};
-    struct error refused;
-
-    none.values = (struct buf){.max = 0};
-    insert_pack(&body);
-    im->asked_packs = true;
-    im->packs = insert_finish(&none, INSERT_ROWS, &body, &refused) == 0 &&
-                import_ask(im, &body, NULL, NULL, &refused) == 0;
-    buf_close(&body);
-}
-
 int import_flush(struct import *im, struct error *e)
 {
     struct loader_job *job;
@@ -227,9 +211,7 @@ int import_row(struct import *im, const struct insert *like, const struct insert
     row_batch_add(b, like, values, line);
     b->input_bytes += input_bytes;
     im->rows++;
-    if (b->count == BATCH_ROWS && !import_compares(im) && !im->asked_packs) {
-        ask_for_packing(im, like);
-    }
+    im->packs |= b->count == BATCH_ROWS && !import_compares(im) && like->kept == 0;
     return b->count == BATCH_ROWS || b->rows.len >= BATCH_BYTES ? import_flush(im, e) : keep_pace(im, e);
 }
 

@@ -54,9 +54,7 @@ struct import {
     /* True if the table's key column is unique. A row with an existing key is then written as an update, and
      * can be counted as replaced. */
     bool key_is_unique;
-    /* PACKS is true if the nodes accept rows in the packed binary form (insert.h). ASKED_PACKS is true once
-     * that has been tested. */
-    bool asked_packs, packs;
+    bool packs; /* true once a batch was full: rows are then sent in the packed binary form (insert.h) */
     unsigned since_turn;
     bool silent; /* True once the user has been warned that no node currently acknowledges writes. */
     /* LOOK_AT_US is the time at which to look up the leader again after a failure, or 0 if that is not

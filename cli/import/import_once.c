@@ -323,12 +323,10 @@ static int import_once_settle(struct once *x, const struct sending *s, bool *ret
         if (rv == 0 && !*ret_written) {
             rv = give_way(x, e);
         }
-    } else if (s->packed && (code == Q_INVALID || code == Q_SQL)) {
-        /* Retry the batch as one multi-row INSERT. Nodes of an older release refuse the packed binary form
-         * (insert.h). That form also inserts rows one by one, which fails if a row precedes its foreign key
-         * parent. */
-        bool unknown = code == Q_INVALID || s->failed.reason == REASON_MISSING_PARAMETER;
-        x->packs_from = unknown ? UINT64_MAX : b->end.print.records;
+    } else if (s->packed && code == Q_SQL) {
+        /* Retry the batch as one multi-row INSERT. The packed form (insert.h) inserts rows one by one, which
+         * fails if a row precedes its foreign key parent. */
+        x->packs_from = b->end.print.records;
     } else if (code == Q_SQL) {
         rv = look_for_bad_row(x, s, e);
     } else if (code != Q_OK) {

@@ -12,9 +12,7 @@
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/net/credentials.h"
-#include "cli/net/node_words.h"
 #include "cli/net/trust.h"
-#include "storage/command/abilities.h"
 #include "storage/command/command.h"
 #include "stores/json_tree.h"
 
@@ -501,16 +499,11 @@ static int client_judge(const struct client_request *request, const struct clien
     return unknown ? Q_UNKNOWN : Q_NO_LEADER;
 }
 
-int client_reason(void *curl, const struct buf *body)
+int client_reason(void *curl)
 {
     const char *name = curl_answer_header(curl, "X-Quorate-Reason");
-    char words[ERROR_TEXT_MAX];
 
-    if (name != NULL || status_of(curl) < 500) {
-        return name != NULL ? error_from_name(name) : 0;
-    }
-    client_words(body, words, sizeof words);
-    return node_words_in(words, WORDS_NO_LEADER) ? Q_NO_LEADER : 0;
+    return name != NULL ? error_from_name(name) : 0;
 }
 
 static void read_head(CURL *curl, struct client_response *response, uint64_t *ret_retry_after_ms)
@@ -521,7 +514,7 @@ static void read_head(CURL *curl, struct client_response *response, uint64_t *re
                *number = curl_answer_header(curl, "X-Quorate-Number");
 
     response->status = (int)status_of(curl);
-    response->reason = client_reason(curl, &response->body);
+    response->reason = client_reason(curl);
     response->number = number != NULL ? strtoull(number, NULL, 10) : 0;
     response->index = at != NULL ? strtoull(at, NULL, 10) : 0;
     response->expires_ms = expires != NULL ? strtoull(expires, NULL, 10) : 0;
@@ -833,14 +826,27 @@ static bool nobody_there(struct client *c, const struct client_request *request,
     return round->vacant >= SIGNS * count;
 }
 
-/* Reads the command version (the number that says how nodes apply log entries) from the route TARGET, and
- * sets c->knows_keys if that version supports idempotency keys. Errors: Q_NO_LEADER if ENDPOINT does not
- * answer. */
-static int ask_command_version(struct client *c, const struct client_request *request, const char *target,
-                               const char *endpoint, uint64_t timeout_ms, struct error *e)
+int client_check_release(const char *endpoint, const char *release, struct error *e)
+{
+    static const char oldest[] = "0.6.0";
+
+    if (strverscmp(release, oldest) >= 0) {
+        return 0;
+    }
+    return error_set(e, Q_MISMATCH,
+                     "%s runs a release before %s: use the program quorate of that release, or upgrade the "
+                     "cluster (docs/run/upgrade.md)",
+                     endpoint, oldest);
+}
+
+/* Checks that ENDPOINT answers, so that a write to a node that hangs does not get an unknown outcome. Errors:
+ * Q_NO_LEADER if it does not; Q_MISMATCH if it would ignore an idempotency key, and so apply a retry again.
+ */
+static int check_node(struct client *c, const struct client_request *request, const char *endpoint,
+                      uint64_t timeout_ms, struct error *e)
 {
     const struct client_request question = {.method = "GET",
-                                            .target = target,
+                                            .target = "/status?key=quorate.version",
                                             .policy = CLIENT_REPEATABLE,
                                             .own_time = true,
                                             .endpoint = request->endpoint};
@@ -849,59 +855,36 @@ static int ask_command_version(struct client *c, const struct client_request *re
 
     buf_init(&response.body, OUTCOME_BODY_MAX);
     int rv = attempt(c, &question, endpoint, timeout_ms, &response, &retry_after_ms, e);
-    /* If the node answers 401, assume that it supports idempotency keys, as every release with accounts does.
-     * That is safe: the node refuses a key if another member does not support keys. */
-    c->knows_keys = response.status == 401 ||
-                    (response.status == 200 && response.body.failed == Q_OK &&
-                     command_version_has((unsigned)strtoul((const char *)response.body.data, NULL, 10),
-                                         ABILITY_IDEMPOTENCY_KEYS));
-    client_response_close(&response);
     if (rv != 0) {
-        /* Only a preliminary query has failed, so return Q_NO_LEADER, which tells the caller that its own
-         * request was not executed. */
-        e->code = Q_NO_LEADER;
-        return Q_NO_LEADER;
-    }
-    return 0;
-}
+        /* The caller's own request was not sent. */
+        rv = e->code = Q_NO_LEADER;
+    } else if (request->policy == CLIENT_KEYED) {
+        /* Only 0.1.0 ignores keys, and only its status lacks the release. */
+        bool ignores_keys = response.status == 200 && response.body.failed == Q_OK &&
+                            strcmp((const char *)response.body.data, "{}") == 0;
 
-/* Asks ENDPOINT whether the cluster supports idempotency keys, or will enable them with its next log entry,
- * and sets c->knows_keys. A cluster never loses that support, so a yes holds for all later requests to any
- * node. */
-static int ask_for_keys(struct client *c, const struct client_request *request, const char *endpoint,
-                        uint64_t timeout_ms, struct error *e)
-{
-    TRY(ask_command_version(c, request, "/status?key=quorate.rules", endpoint, timeout_ms, e));
-    if (!c->knows_keys) {
-        return ask_command_version(c, request, "/status?key=quorate.rules_next", endpoint, timeout_ms, e);
+        rv = ignores_keys ? client_check_release(endpoint, "0.1.0", e) : 0;
+        c->has_checked_node = rv == 0;
     }
-    return 0;
+    client_response_close(&response);
+    return rv;
 }
 
 /* Copies REQUEST to RET_REQUEST, and decides its retry policy and idempotency key. KEY is a fresh key for a
- * request that has none. If REQUEST cannot be retried and there are other endpoints, first checks that
- * ENDPOINT answers. Errors: Q_NO_LEADER if it does not, or if REQUEST has a key and the cluster does not
- * support keys yet. */
+ * request that has none. Calls check_node() before the client's first keyed request, and before a request
+ * that cannot be retried if there are other endpoints. Errors: those of check_node(). */
 static int client_settle(struct client *c, const struct client_request *request, const char *endpoint,
                          uint64_t timeout_ms, char *key, struct client_request *ret_request, struct error *e)
 {
     bool keyed = request->policy == CLIENT_KEYED;
-    bool asks = keyed ? !c->knows_keys : request->policy == CLIENT_ONCE && has_choice(c, request);
-    int rv = asks ? ask_for_keys(c, request, endpoint, timeout_ms, e) : 0;
+    bool checks = keyed ? !c->has_checked_node : request->policy == CLIENT_ONCE && has_choice(c, request);
 
     *ret_request = *request;
-    if (!keyed) {
-        return rv;
+    if (keyed) {
+        ret_request->policy = CLIENT_REPEATABLE;
+        ret_request->key = request->key != NULL ? request->key : key;
     }
-    ret_request->policy = c->knows_keys || request->repeats ? CLIENT_REPEATABLE : CLIENT_ONCE;
-    if (request->key == NULL && c->knows_keys) {
-        ret_request->key = key;
-    }
-    if (rv == 0 && !c->knows_keys && request->key != NULL) {
-        return error_set(e, Q_NO_LEADER,
-                         "%s has had no leader yet, or not all members support idempotency keys", endpoint);
-    }
-    return rv;
+    return checks ? check_node(c, request, endpoint, timeout_ms, e) : 0;
 }
 
 void client_draw_key(char key[CLIENT_KEY_MAX])
@@ -933,6 +916,10 @@ static int call(struct client *c, const struct client_request *asked, struct cli
 
         response.status = 0;
         rv = client_settle(c, asked, endpoint, left, key, request, &last);
+        if (rv == Q_MISMATCH) {
+            client_response_close(&response);
+            return error_copy(e, &last);
+        }
         left = clock_ms() - now > ATTEMPT_LEAST_MS ? time_left(&round, clock_ms()) : left;
         if (request->wait_ms > 0) {
             request->wait_ms = wait_until_ms > now ? wait_until_ms - now : 1;

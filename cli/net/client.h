@@ -15,8 +15,7 @@
  * the client no longer waits for, and can still report the outcome of a write.
  *
  * A KEYED request is a write with an idempotency key. The cluster applies it only once, so it is treated as
- * REPEATABLE. If a member runs a release without such keys, the request is sent without a key and treated as
- * ONCE, unless its field REPEATS is set. The first KEYED call asks a node whether keys are supported.
+ * REPEATABLE.
  *
  * "next" means that the client tries the next endpoint, until the timeout. After each round of all endpoints
  * it pauses, longer each time. UNKNOWN is the error Q_UNKNOWN. A repeatable write also ends with it if time
@@ -71,9 +70,9 @@ struct client {
     bool is_late; /* true if the attempt was aborted because its deadline, `late_ms`, had passed */
     unsigned current;
     uint64_t timeout_ms;
-    bool answered;   /* true once any node has answered a request of this client */
-    bool knows_keys; /* true if all members are known to support idempotency keys */
-    int code;        /* libcurl's result code for the last attempt */
+    bool answered;         /* true once any node has answered a request of this client */
+    bool has_checked_node; /* true once a node has passed the check before a keyed request */
+    int code;              /* libcurl's result code for the last attempt */
     /* The number of HTTP requests that libcurl began to send in its last transfer, including resends. */
     long sends;
     bool resent; /* true if libcurl resent the last attempt because a reused connection broke */
@@ -97,11 +96,9 @@ struct client_request {
     json_t *json;
     const char *headers[CLIENT_HEADERS_MAX]; /* extra HTTP headers, each "Name: value"; NULL ends the list */
     enum client_policy policy;
-    /* The idempotency key of a CLIENT_KEYED request. If NULL, the client generates one, provided that the
-     * cluster supports such keys. */
+    /* The idempotency key of a CLIENT_KEYED request. If NULL, the client generates one. */
     const char *key;
-    bool repeats; /* True if this CLIENT_KEYED write is safe to retry even without an idempotency key. */
-    bool reads;   /* true if the request changes no data, which is always assumed for GET */
+    bool reads; /* true if the request changes no data, which is always assumed for GET */
     /* True if the response may be too large for memory. Read its body with client_response_file(). */
     bool large;
     bool statement; /* the request runs SQL of the user, which may take long */
@@ -155,7 +152,8 @@ void client_free(struct client *c);
 
 /* Sends REQUEST, with the retries that its policy allows. On success the caller closes the response. Errors:
  * Q_NO_LEADER (no node accepted the request in time, so nothing was done), Q_UNKNOWN, Q_TOO_BIG (the answer
- * is too large), Q_NO_SPACE and Q_IO (from the temporary file for the answer), Q_NOMEM. */
+ * is too large), Q_NO_SPACE and Q_IO (from the temporary file for the answer), Q_NOMEM; for a keyed request,
+ * those of client_check_release(). */
 [[nodiscard]] int client_call(struct client *c, const struct client_request *request,
                               struct client_response *ret_response, struct error *e);
 void client_response_close(struct client_response *response);
@@ -169,6 +167,10 @@ FILE *client_response_file(struct client_response *response);
 [[nodiscard]] int client_wait(struct client *c, const struct client_request *request, const char *tag,
                               uint64_t wait_ms, struct client_response *ret_response, struct error *e);
 
+/* Refuses a node for work that could do silent harm if it is too old. RELEASE is "version" in the status of
+ * the node at ENDPOINT, or "". Errors: Q_MISMATCH, with the way out, if that is before 0.6.0. */
+[[nodiscard]] int client_check_release(const char *endpoint, const char *release, struct error *e);
+
 /* Generates a random idempotency key. */
 void client_draw_key(char key[CLIENT_KEY_MAX]);
 
@@ -176,9 +178,8 @@ void client_draw_key(char key[CLIENT_KEY_MAX]);
  * to elect a leader. */
 int client_explain_majority(unsigned answering, unsigned voters, struct error *why);
 
-/* Returns the reason (base/error.h) of the last answer on the libcurl handle CURL, or 0. Older releases send
- * no reason: for them only Q_NO_LEADER is recognized, by rqlite's message in BODY. */
-int client_reason(void *curl, const struct buf *body);
+/* Returns the reason (base/error.h) of the last answer on the libcurl handle CURL, or 0. */
+int client_reason(void *curl);
 /* Copies the node's message into TO, truncated to MAX bytes: the JSON member "error", or else all of BODY. */
 void client_words(const struct buf *body, char *to, size_t max);
 /* Sets E to CODE for an HTTP error response that has no message. A 404 without a message means that the node

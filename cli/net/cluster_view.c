@@ -354,10 +354,6 @@ const char *cluster_view_disk(const json_t *own)
     const json_t *disk = json_object_get(own, "disk_encryption");
     const char *key = json_string_value(json_array_get(json_object_get(disk, "master_keys"), 0));
 
-    if (disk == NULL) {
-        /* A node that reports no encryption state runs an older release, which cannot encrypt its files. */
-        return own != NULL ? "plain" : "";
-    }
     return strcmp(answer_text(disk, "state"), "encrypted") == 0 && key != NULL ? key
                                                                                : answer_text(disk, "state");
 }

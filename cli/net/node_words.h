@@ -6,8 +6,6 @@
 #include <stddef.h>
 
 enum node_words {
-    /* The error phrase for a missing leader. Releases 0.1 and 0.2 report that condition in no other way. */
-    WORDS_NO_LEADER,
     /* Phrases in the plain text of /readyz. */
     WORDS_REMOVED,
     WORDS_ADVISES_MOVE,

@@ -175,8 +175,7 @@ static size_t on_read(char *p, size_t size, size_t most, void *ctx)
 
 static bool has_no_leader(const struct transfer *t)
 {
-    return client_reason(t->curl, &t->answer) == Q_NO_LEADER ||
-           client_reason(t->curl, &t->answer) == Q_NOT_LEADER;
+    return client_reason(t->curl) == Q_NO_LEADER || client_reason(t->curl) == Q_NOT_LEADER;
 }
 
 static int refused(struct transfer *t, const char *endpoint, struct error *e)
@@ -190,7 +189,7 @@ static int refused(struct transfer *t, const char *endpoint, struct error *e)
         error_set(e, Q_IO, "%s: %s%s", endpoint, words,
                   has_no_leader(t) ? " (quorate status shows which nodes answer)" : "");
     }
-    error_because(e, client_reason(t->curl, &t->answer), 0);
+    error_because(e, client_reason(t->curl), 0);
     return Q_IO;
 }
 

@@ -10,8 +10,7 @@
  * UTF-8. Such a text is sent as a blob and cast back to text.
  *
  * A packed body is a binary command (storage/command/command.h) instead of JSON. Its INSERT has placeholders
- * for one row, and runs once for each row. This is much faster for the node, but all members must run a
- * release that supports it (ABILITY_PACKED_ROWS). */
+ * for one row, and runs once for each row. This is much faster for the node. */
 #ifndef QUORATE_CLI_RECORDS_INSERT_H
 #define QUORATE_CLI_RECORDS_INSERT_H
 

@@ -421,13 +421,10 @@ static void put_target(const struct sql_session *s, const struct nature *nature,
 {
     bool reads = s->wait_ms != 0 || (s->may_only_read && nature->reads);
     bool exports = nature->reads && s->client->patient && s->timeout_ms == 0 && s->wait_ms == 0;
-    /* Send BEGIN ... COMMIT with the URL parameter `transaction`. Without it, a node of release 0.1 refuses
-     * the BEGIN but commits the statements after it. */
-    bool together = s->transaction || nature->shape == SHAPE_ENDED;
 
     snprintf(to, TARGET_MAX, "/db/%s?level=%s%s%s%s%s%s", reads ? "query" : "request", s->level,
-             together ? "&transaction" : "", s->format.times ? "&timings" : "", s->dry ? "&dry_run" : "",
-             s->json ? "" : "&exact&packed", exports ? "&export" : "");
+             s->transaction ? "&transaction" : "", s->format.times ? "&timings" : "",
+             s->dry ? "&dry_run" : "", s->json ? "" : "&exact&packed", exports ? "&export" : "");
 }
 
 static enum client_policy request_policy(const struct sql_session *s, const struct nature *nature)
@@ -610,14 +607,13 @@ static bool needs_stream(struct sql_session *s, const struct nature *nature)
     if (s->stream->settings != NULL) {
         return needs || nature->sets || (!nature->reads && !nature->vacuums);
     }
-    needs = needs || (is_typed(s) ? nature->sets : script_needs_its_keys(s, nature));
-    return needs && sql_stream_is_offered(s->stream);
+    return needs || (is_typed(s) ? nature->sets : script_needs_its_keys(s, nature));
 }
 
 bool sql_session_begins_at_once(struct sql_session *s)
 {
     return s->stream->phase != SQL_AUTOCOMMIT || s->stream->settings != NULL ||
-           (is_typed(s) && may_use_stream(s) && sql_stream_is_offered(s->stream));
+           (is_typed(s) && may_use_stream(s));
 }
 
 /* ---- running statements ---- */

@@ -8,7 +8,6 @@
 #include "cli/common/json_outline.h"
 #include "cli/common/memory.h"
 #include "cli/net/answer.h"
-#include "storage/command/abilities.h"
 #include "storage/command/result.h"
 #include "storage/command/statement_error.h"
 #include "storage/command/step_words.h"
@@ -16,7 +15,7 @@
 #include "storage/statement/sql_text.h"
 
 /* BRIEF_MS is a short timeout for auxiliary requests, whose failure does not fail the user's statement. */
-enum { BRIEF_MS = 2000, STATUS_OK = 200 };
+enum { BRIEF_MS = 2000 };
 
 enum sql_kind sql_stream_kind(const char *p, size_t n)
 {
@@ -31,45 +30,6 @@ enum sql_kind sql_stream_kind(const char *p, size_t n)
     /* Treat a malformed BEGIN as a BEGIN, because the statements after it were meant to run in a
      * transaction. */
     return kind == SQL_OTHER && sql_text_is(sql_text_of(p, n), VERB_BEGIN) ? SQL_BEGIN : kind;
-}
-
-/* GETs TARGET and returns the HTTP status, or 0 without an answer. RET_NUMBER, unless NULL, gets the body of
- * a 200 answer as a number. */
-static int sql_stream_ask(const struct sql_stream *s, const char *target, long *ret_number)
-{
-    const struct client_request request = {
-        .method = "GET", .target = target, .policy = CLIENT_REPEATABLE, .own_time = true};
-    struct client_response response;
-    struct error ignored;
-
-    if (client_call(s->client, &request, &response, &ignored) != 0) {
-        return 0;
-    }
-    if (ret_number != NULL && response.status == STATUS_OK) {
-        *ret_number = strtol((const char *)response.body.data, NULL, 10);
-    }
-    client_response_close(&response);
-    return response.status;
-}
-
-bool sql_stream_is_offered(struct sql_stream *s)
-{
-    /* The id of a member that runs an older release. It stays 0 if the account may not read /status. */
-    long old_member = 0;
-    long version = 0;
-    int status = s->offered ? 0 : sql_stream_ask(s, "/v3", NULL);
-
-    if (status == STATUS_OK) {
-        sql_stream_ask(s, "/status?key=quorate.rules_wait_for_member", &old_member);
-        if (old_member != 0) {
-            /* A member runs an older release, so check whether that release supports open transactions. */
-            sql_stream_ask(s, "/status?key=quorate.rules_next", &version);
-        }
-        s->offered = old_member == 0 || command_version_has((unsigned)version, ABILITY_STREAMS);
-    }
-    /* If no node answers, assume that the cluster supports open transactions. The statement then fails with
-     * the real connection error. */
-    return s->offered || status == 0;
 }
 
 /* ---- building and sending requests to /v3/pipeline ---- */

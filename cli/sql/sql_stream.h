@@ -40,15 +40,11 @@ struct sql_stream {
      * open. */
     char *baton;
     bool by_savepoint; /* true if SAVEPOINT opened the transaction, so that RELEASE may commit it */
-    bool offered;
 };
 
 /* Classifies the single statement in the N bytes at P. */
 enum sql_kind sql_stream_kind(const char *p, size_t n);
 
-/* True if all members support transactions that span several requests, or if that cannot be determined. Each
- * call asks a node, until one confirms the support. */
-bool sql_stream_is_offered(struct sql_stream *s);
 /* Runs STATEMENT, and appends its result item to RESULT (storage/command/result.h). READS means that the
  * statement changes nothing. Returns false if the item is an error. */
 struct command_sql;

@@ -1,6 +1,6 @@
 -- Files: SQLite databases of programs, as pages of 4096 bytes, whatever the page size of the database. Format 1.
 -- `quorate file` creates these tables, and for each file its own procedures, with its name in place of {name}. Times are ms since 1970.
--- {now} stands for now_ms(). A small commit uses neither that function, nor assert(), nor a loop: a leader of 0.4.0 would try it first.
+-- {now} stands for now_ms().
 --
 -- storage/stores/store_tables.c knows the tables by their first columns, so that text never changes.
 --

@@ -96,7 +96,7 @@ def _message(answer: Answer) -> str:
 
 def _leaves_doubt(answer: Answer) -> bool:
     """A node says if the outcome is unknown. A proxy that fails cannot know."""
-    return answer.json.get("outcome") == "unknown" if answer.reason or "message" in answer.json else answer.status < 300 or answer.status >= 500
+    return answer.json.get("outcome") == "unknown" if answer.reason else answer.status < 300 or answer.status >= 500
 
 
 class Transport:

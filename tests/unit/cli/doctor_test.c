@@ -92,8 +92,7 @@ SCENE_TEST(what_one_node_says_is_found_and_names_it)
          "no connection to node 3 at db3:7001"},
         {"another version of SQLite", 2, "{\"sqlite\":\"3.46.0\"}", "sqlite",
          "runs SQLite 3.46.0, and node 1 runs 3.40.1"},
-        {"the first release, which names no version", 2, "{\"version\":null}", "version",
-         "runs 0.1, and node 1 runs 1.0"},
+        {"another release", 2, "{\"version\":\"1.1\"}", "version", "runs 1.1, and node 1 runs 1.0"},
         {"files that were deleted", 0, "{\"files_missing\":true}", "files", "deleted"},
         {"a backup that fails, though an earlier one is fresh", 1,
          "{\"backup\":{\"turn\":true,\"error\":\"Read-only\"}}", "backup", "Read-only"},
@@ -387,7 +386,7 @@ SCENE_TEST(plain_files_beside_encrypted_ones_are_found)
     add_fields(s, 2, "backup", "{\"encrypted\":true}");
     expect_none(s);
 
-    json_object_del(s->own[0], "disk_encryption");
+    add_fields(s, 0, "disk_encryption", "{\"state\":\"plain\"}");
     expect_one(s, "encryption", 1, "plain files");
     add_fields(s, 0, "disk_encryption", "{\"state\":\"partly\",\"stale_files\":4}");
     expect_one(s, "encryption", 1, "still encrypted (4)");

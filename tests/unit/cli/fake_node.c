@@ -72,14 +72,14 @@ static size_t request_length(const struct connection *c)
 
 static const struct fake_step *take(struct fake_node *f, const char *request, size_t n)
 {
-    static const char about_keys[] = "GET /status?key=quorate.rules", alive[] = "GET /healthz ";
-    static const struct fake_step yes = {.body = "1"}, no = {.body = "0"};
+    static const char about_release[] = "GET /status?key=quorate.version", alive[] = "GET /healthz ";
+    static const struct fake_step yes = {.body = "1"}, release = {.body = "\"0.6.0\""};
 
     if (n > sizeof alive && memcmp(request, alive, sizeof alive - 1) == 0) {
         return &yes;
     }
-    if (n > sizeof about_keys && memcmp(request, about_keys, sizeof about_keys - 1) == 0) {
-        return &no;
+    if (n > sizeof about_release && memcmp(request, about_release, sizeof about_release - 1) == 0) {
+        return &release;
     }
     pthread_mutex_lock(&f->mutex);
     assert(f->taken < REQUESTS_MAX);

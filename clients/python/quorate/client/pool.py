@@ -27,7 +27,7 @@ def _messages(part: Json) -> Iterator[str]:
 
 def _refusal(answer: Answer) -> ClientError:
     message = next(_messages(answer.json), f"status {answer.status}")
-    reason = str(answer.reason or answer.json.get("code") or _REASON_OF_STATUS.get(answer.status, "io"))
+    reason = str(answer.reason or _REASON_OF_STATUS.get(answer.status, "io"))
     return ClientError(reason, message.removeprefix(f"{reason}: "), int(answer.header(b"x-quorate-number") or 0))
 
 
