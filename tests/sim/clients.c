@@ -178,15 +178,7 @@ static void ask(struct client *client, struct group_node *node, enum read_level 
     replica_submit(node->replica, &client->request);
 }
 
-static bool knows_calls(const struct client *client, const struct group_node *node)
-{
-    struct replica_role role;
-
-    replica_role(node->replica, &role);
-    return client->all->config.calls && role.command_version >= COMMAND_VERSION_1;
-}
-
-static void choose(struct client *client, const struct group_node *node, struct op *op)
+static void choose(struct client *client, struct op *op)
 {
     static const enum op_kind kinds[] = {OP_PUT,    OP_PUT,  OP_CAS,  OP_CAS,      OP_GET,      OP_GET,
                                          OP_APPEND, OP_LIST, OP_LIST, OP_TRANSFER, OP_TRANSFER, OP_ACCOUNTS};
@@ -202,8 +194,8 @@ static void choose(struct client *client, const struct group_node *node, struct 
     if (rng_between(&client->rng, 1, RUNAWAY_ONE_OF) == 1) {
         op->kind = OP_RUNAWAY;
     }
-    op->calls = op->kind == OP_TRANSFER && op->amount % 2 == 1 && knows_calls(client, node);
-    op->keyed = op_is_write(op) && op->kind != OP_RUNAWAY && op->amount % 3 != 0 && knows_calls(client, node);
+    op->calls = op->kind == OP_TRANSFER && op->amount % 2 == 1;
+    op->keyed = op_is_write(op) && op->kind != OP_RUNAWAY && op->amount % 3 != 0;
     op->key = op->kind == OP_APPEND || op->kind == OP_LIST ? op->key % HISTORY_LISTS : op->key;
     op->expected = op->kind == OP_CAS ? client->versions[op->key] : 0;
 }
@@ -221,7 +213,7 @@ static void ask_operation(struct client *client, struct group_node *node)
     struct op new, *op = op_of(client);
 
     if (!client->again) {
-        choose(client, node, &new);
+        choose(client, &new);
         client->op = (ssize_t)history_begin(history, &new);
         op = op_of(client);
         op->value = op_is_write(op) ? (uint64_t)client->op + 1 : 0;
@@ -242,7 +234,7 @@ static void ask_setup(struct client *client, struct group_node *node)
 {
     client->op = NOT_RECORDED;
     buf_clear(&client->command);
-    question_put_setup(&client->command, client->all->config.bulk, client->all->config.calls);
+    question_put_setup(&client->command, client->all->config.bulk);
     ask(client, node, READ_STRONG);
 }
 

@@ -20,7 +20,6 @@ struct clients_config {
     struct coverage *coverage;
     unsigned count;
     bool bulk;       /* the database is larger than what they ask about */
-    bool calls;      /* every member knows procedures, though not from the first moment on */
     bool has_rushes; /* rush.h */
     uint64_t think_us;
 };

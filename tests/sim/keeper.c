@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "tests/sim/peek.h"
-#include "tests/sim/question.h"
 
 enum { RESTART_US = 1000000, SOON_AFTER_US = 1000000, LATE_US = 5000000 };
 
@@ -322,10 +321,7 @@ static void on_checked(struct replica_check *check, const struct error *failed)
     struct group *g = kn->keeper->group;
 
     kn->scrubbing = false;
-    if (failed == NULL && !check->found.ok && strcmp(check->found.differing, QUESTION_MISCOUNTED) == 0 &&
-        (check->verdict != REPLICA_CONTENT_WRONG || kn->node->bad_pages /* a reason of its own */)) {
-        group_say(g, "the digest of node %" PRIu64 " is wrong, and its content right", kn->node->id);
-    } else if (failed == NULL && !check->found.ok) {
+    if (failed == NULL && !check->found.ok) {
         group_fail(g, "the content of node %" PRIu64 " is not what its digest says: %s", kn->node->id,
                    check->found.differing);
     } else if (failed == NULL) {

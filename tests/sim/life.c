@@ -282,9 +282,35 @@ static void measure_disk(void *ctx, struct disk_wait *ret_wait)
     *ret_wait = sim_node_disk_wait(((struct group_node *)ctx)->machine);
 }
 
+/* True if the last committed batch has the newest command version. */
+static bool has_version_risen(const struct life *life)
+{
+    struct batch last = {.commands = 0};
+
+    for (uint64_t index = life->ledger.commit; index > 0 && last.commands == 0; index--) {
+        last = ledger_batch(&life->ledger, index);
+    }
+    return last.commands > 0 && last.command_version == COMMAND_VERSION_MAX;
+}
+
+/* True if NODE starts with the command version of the previous release. */
+static bool holds_back(struct life *life, const struct group_node *node)
+{
+    uint64_t upgraded_at = 1 + node->id % 3;
+
+    if (!life->swarm.upgrade || !node->founder) {
+        return false;
+    }
+    if (life->swarm.goes_back && node->boots == upgraded_at + 1 && !has_version_risen(life)) {
+        coverage_path(&life->coverage, PATH_WENT_BACK);
+        return true;
+    }
+    return node->boots < upgraded_at;
+}
+
 static void tune(struct group_node *node, struct replica_config *config)
 {
-    const struct life *life = CONTAINER_OF(node->group, struct life, group);
+    struct life *life = CONTAINER_OF(node->group, struct life, group);
     config->disk_wait = measure_disk;
     config->election_ms = life->swarm.election_ms;
     config->heartbeat_ms = life->swarm.heartbeat_ms;
@@ -306,12 +332,7 @@ static void tune(struct group_node *node, struct replica_config *config)
     if (life->swarm.seed % 4 == 1) { /* on both sides of MEMBER_MEMORY_AMPLE, and another after each start */
         config->memory_bytes = (4 + (node->id + node->boots) % 3) << 28;
     }
-    bool is_old = node->founder && node->boots < 1 + node->id % 3;
-    config->versions_held_back = 0;
-    if (is_old && (life->swarm.upgrade || life->swarm.rules_2)) {
-        config->versions_held_back =
-            COMMAND_VERSION_MAX - (life->swarm.upgrade ? COMMAND_VERSION_0 : COMMAND_VERSION_2);
-    }
+    config->versions_held_back = holds_back(life, node) ? COMMAND_VERSION_MAX - COMMAND_VERSION_MIN : 0;
     config->sqlite_later = life->swarm.other_sqlite && life->ledger.commit > 1 && node->boots > node->id % 3;
     node->backup_role = life->swarm.ruthless ? BACKUP_ROLE_NONE : BACKUP_ROLE_FOLLOWER;
     config->voters = life->swarm.member_request_us > 0 ? life->swarm.voters : life->swarm.nodes;
@@ -414,7 +435,6 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
         .coverage = &life->coverage,
         .count = life->swarm.clients,
         .bulk = life->swarm.large,
-        .calls = !life->swarm.upgrade,
         .has_rushes = life->swarm.transactions,
         .think_us = life->swarm.think_us,
     });
@@ -447,6 +467,9 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     vacuums_start(&life->vacuums, &life->group, seed);
     live(life, limits);
     sizes_count(&life->group, &life->ledger, &life->coverage);
+    if (life->swarm.upgrade && has_version_risen(life)) {
+        coverage_path(&life->coverage, PATH_VERSION_RAISED);
+    }
     sum_up(life, ret_result);
     group_close(&life->group);
     disk_keys_close(&life->disk_keys);

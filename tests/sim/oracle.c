@@ -24,6 +24,7 @@ struct oracle {
     const struct history *history;
     const struct ledger *ledger;
     struct model model;
+    uint8_t command_version; /* of the last batch */
     uint64_t *found;         /* by operation: at which index its command is in the log */
     bool *took;              /* by operation: its command did something */
     const struct op **reads; /* by index */
@@ -100,12 +101,10 @@ static bool play_put(struct oracle *o, const struct op *op, uint64_t index)
     return true;
 }
 
-static bool play(struct oracle *o, const struct op *op, uint64_t index, uint8_t command_version)
+static bool play(struct oracle *o, const struct op *op, uint64_t index)
 {
     switch (op->kind) {
-    case OP_RUNAWAY: /* a leader of the first release does not know better */
-        return command_version < COMMAND_VERSION_1 ||
-               say(o, "entry %" PRIu64 " holds a write without an end", index);
+    case OP_RUNAWAY: return say(o, "entry %" PRIu64 " holds a write without an end", index);
     case OP_PUT:
     case OP_CAS: return play_put(o, op, index);
     case OP_APPEND: append(&o->model, op->key, op->value); return true;
@@ -122,8 +121,7 @@ static bool play(struct oracle *o, const struct op *op, uint64_t index, uint8_t 
     return say(o, "entry %" PRIu64 " holds a write of an operation that reads", index);
 }
 
-static bool play_write(struct oracle *o, uint64_t value, struct cursor command, uint64_t index,
-                       uint8_t command_version)
+static bool play_write(struct oracle *o, uint64_t value, struct cursor command, uint64_t index)
 {
     const struct op *op = value <= o->history->count ? &o->history->ops[value - 1] : NULL;
 
@@ -144,7 +142,7 @@ static bool play_write(struct oracle *o, uint64_t value, struct cursor command, 
     if (o->found[value - 1] == 0 || index == op->index) {
         o->found[value - 1] = index;
     }
-    bool right = play(o, op, index, command_version);
+    bool right = play(o, op, index);
     /* A compare-and-set whose condition does not hold does nothing, and leaves nothing under its key. */
     o->took[value - 1] = !op_is_put(op) || o->model.keys[op->key].value == op->value;
     return right;
@@ -178,10 +176,15 @@ static bool play_entry(struct oracle *o, uint64_t index)
     if (batch_decode(entry->data, entry->len, &batch, &e) != 0) {
         return say(o, "entry %" PRIu64 ": %s", index, e.text);
     }
+    if (batch.command_version < o->command_version) {
+        return say(o, "entry %" PRIu64 " has command version %u, below %u", index, batch.command_version,
+                   o->command_version);
+    }
+    o->command_version = batch.command_version;
     for (uint32_t i = 0; i < batch.commands; i++) {
         struct cursor command = cursor_blob(&batch.command);
         uint64_t value = question_value(command);
-        if (value != 0 && !play_write(o, value, command, index, batch.command_version)) {
+        if (value != 0 && !play_write(o, value, command, index)) {
             return false;
         }
         if (value == 0 && o->next_read < o->n_reads && o->reads[o->next_read]->index == index) {
@@ -261,7 +264,8 @@ static bool run(struct oracle *o)
 
 bool oracle_check(const struct history *h, const struct ledger *ledger, char *text, size_t n)
 {
-    struct oracle o = {.history = h, .ledger = ledger, .text = text, .n = n};
+    struct oracle o = {
+        .history = h, .ledger = ledger, .command_version = COMMAND_VERSION_MIN, .text = text, .n = n};
     bool ok = false;
 
     o.found = calloc(h->count + 1, sizeof *o.found);

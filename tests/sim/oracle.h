@@ -7,6 +7,7 @@
  *     outcome once or not at all; one that was refused not at all, however often it was tried.
  *   - One with an idempotency key may be in the log more often: only the first does something, and its answer
  *     is the one that the client got.
+ *   - The command version is at least COMMAND_VERSION_MIN, and never falls.
  *   - A write without an end is refused before it is in the log.
  *   - A compare-and-set at its place in the log has the outcome and the version that its client was told.
  *   - A read shows the model as it is after the index that it named.

@@ -24,9 +24,9 @@ static void put_statement(struct buf *b, const char *sql, uint32_t parameters)
     command_put_statement(b, sql, strlen(sql), parameters);
 }
 
-void question_put_setup(struct buf *b, bool bulk, bool calls)
+void question_put_setup(struct buf *b, bool bulk)
 {
-    command_put_sql(b, COMMAND_SQL_EXECUTE, COMMAND_TRANSACTION, (bulk ? 11U : 8U) + (calls ? 2U : 0U));
+    command_put_sql(b, COMMAND_SQL_EXECUTE, COMMAND_TRANSACTION, bulk ? 13 : 10);
     put_statement(
         b, "CREATE TABLE IF NOT EXISTS account (id INTEGER PRIMARY KEY, balance INTEGER, last INTEGER)", 0);
     put_statement(b,
@@ -35,10 +35,9 @@ void question_put_setup(struct buf *b, bool bulk, bool calls)
                   0);
     put_statement(b, "CREATE TABLE IF NOT EXISTS list (id INTEGER PRIMARY KEY, items TEXT NOT NULL)", 0);
     put_statement(b, "INSERT OR IGNORE INTO list VALUES (0, ''), (1, ''), (2, ''), (3, '')", 0);
-    /* The first release counts this table wrongly, so after an upgrade the kept digest is wrong on all nodes.
-     */
+    /* A key whose columns are in another order than the table's is hard to count for the digest. */
     put_statement(b,
-                  "CREATE TABLE IF NOT EXISTS " QUESTION_MISCOUNTED
+                  "CREATE TABLE IF NOT EXISTS sale"
                   " (id INTEGER, price REAL, day INTEGER, PRIMARY KEY (day, id)) WITHOUT ROWID",
                   0);
     /* The system's SQLite and the pinned one compute other rows and index entries for this table. */
@@ -46,19 +45,16 @@ void question_put_setup(struct buf *b, bool bulk, bool calls)
     put_statement(b, "CREATE INDEX IF NOT EXISTS computed_text ON computed (quote(x))", 0);
     put_statement(
         b,
-        "CREATE TRIGGER IF NOT EXISTS sell AFTER UPDATE ON list BEGIN REPLACE INTO " QUESTION_MISCOUNTED
+        "CREATE TRIGGER IF NOT EXISTS sell AFTER UPDATE ON list BEGIN REPLACE INTO sale"
         " VALUES (1790000000000000001 + new.id, length(new.items), new.id % 2);"
         " REPLACE INTO computed VALUES (length(new.items) % 50, new.id + 1.0 / 3, quote(1.0 / 3)); END",
         0);
-    if (calls) {
-        put_statement(b, PROCEDURES_TABLE_SQL, 0);
-        put_statement(
-            b,
-            "INSERT OR IGNORE INTO " PROCEDURES_TABLE
-            " (name, body, parameters) VALUES ('change', 'UPDATE account "
-            "SET balance = balance + :by, last = :value WHERE id = :account', 'by, value, account')",
-            0);
-    }
+    put_statement(b, PROCEDURES_TABLE_SQL, 0);
+    put_statement(b,
+                  "INSERT OR IGNORE INTO " PROCEDURES_TABLE
+                  " (name, body, parameters) VALUES ('change', 'UPDATE account "
+                  "SET balance = balance + :by, last = :value WHERE id = :account', 'by, value, account')",
+                  0);
     if (bulk) {
         put_statement(b, "CREATE TABLE IF NOT EXISTS bulk (id INTEGER PRIMARY KEY, v BLOB)", 0);
         put_statement(b,
@@ -333,7 +329,7 @@ bool question_answered(struct op *op, const struct replica_answer *answer, char 
     } else if (op->kind == OP_GET) {
         take_value(op, c);
     } else if (op->kind == OP_RUNAWAY) {
-        op->outcome = OP_UNKNOWN; /* a leader of the first release has put it into the log, others have not */
+        op->outcome = OP_UNKNOWN; /* the oracle checks that it is in no entry */
         op->logged = false;
         return take_sql(op, c, text, n);
     } else if (!take_sql(op, c, text, n)) {

@@ -8,13 +8,10 @@
 #include "cluster/requests/request.h"
 #include "tests/sim/history.h"
 
-/* A table whose digest may be wrong until rules 1 are in force, on all nodes alike. */
-#define QUESTION_MISCOUNTED "sale"
-
 void question_put(struct buf *b, const struct op *op);
-/* Makes the tables; it may be asked again and again. BULK: more than a megabyte of rows besides, of which
- * each append changes some, so that a snapshot of the database has several chunks. CALLS: procedures, too. */
-void question_put_setup(struct buf *b, bool bulk, bool calls);
+/* Makes the tables and a procedure; it may be asked again and again. BULK: more than a megabyte of rows
+ * besides, of which each append changes some, so that a snapshot of the database has several chunks. */
+void question_put_setup(struct buf *b, bool bulk);
 /* The value of the operation whose write this command is; 0 for reads and the setup. */
 uint64_t question_value(struct cursor command);
 

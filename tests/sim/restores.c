@@ -7,7 +7,6 @@
 
 #include "backup/restore_database.h"
 #include "cluster/directory/seed.h"
-#include "tests/sim/question.h"
 
 #define RESTORED "/node"
 
@@ -139,8 +138,7 @@ static int seed_node(struct restores *r, struct env *env, const struct restore_d
 
     memcpy(config.origin, d->manifest.hash, sizeof config.origin);
     TRY(seed_make(&config, &at, e));
-    if (notes.other_digest ||
-        (notes.differing[0] != '\0' && strcmp(notes.differing, QUESTION_MISCOUNTED) != 0)) {
+    if (notes.other_digest || notes.differing[0] != '\0') {
         return error_set(e, Q_CORRUPT, "the rows do not match their digest: %s", notes.differing);
     }
     if (at.index != d->at.index) {

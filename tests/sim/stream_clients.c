@@ -40,8 +40,7 @@ struct attempt {
     struct steps steps;
     struct transaction *transaction; /* NULL: it makes the tables */
     unsigned from, to;
-    bool hangs_up;         /* when the client waits no longer */
-    bool has_skip_records; /* false before command version 3 */
+    bool hangs_up; /* when the client waits no longer */
 };
 
 struct client {
@@ -298,10 +297,7 @@ static bool may_come_late(const struct attempt *a, const struct stream_answer *a
     bool is_unrecorded = false;
 
     while (answer->error.code == Q_OK && outcome_next(&outcomes, &outcome)) {
-        is_unrecorded =
-            is_unrecorded ||
-            (outcome.end == OUTCOME_FAILED &&
-             (outcome.code == SQLITE_FULL || (outcome.code == SQLITE_BUSY && !a->has_skip_records)));
+        is_unrecorded = is_unrecorded || (outcome.end == OUTCOME_FAILED && outcome.code == SQLITE_FULL);
     }
     return a->from <= 1 && may_commit(a->transaction, a->from, a->to) && is_unrecorded;
 }
@@ -370,9 +366,7 @@ static void send(struct client *c, struct group_node *node)
                           .transaction = c->transaction,
                           .from = c->from,
                           .to = c->to,
-                          .hangs_up = one_in(c, 2),
-                          .has_skip_records = command_version_has(replica_next_command_version(node->replica),
-                                                                  ABILITY_KEPT_FAILURES)};
+                          .hangs_up = one_in(c, 2)};
     list_push(&c->all->attempts, &a->link);
     buf_init(&a->steps.bytes, STEPS_BYTES);
     if (c->transaction == NULL) {

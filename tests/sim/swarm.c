@@ -13,6 +13,7 @@ enum {
     RUTHLESS_IN = 16,
     RESTLESS_IN = 4,
     UPGRADE_IN = 4,
+    GOES_BACK_IN = 2,
     STORES_IN = 3,
     ENCRYPTED_IN = 2,
     TRANSACTIONS_IN = 3,
@@ -81,7 +82,7 @@ static void draw_half_dead(struct swarm *s)
     if (one_in(&rng, GROWS_IN)) {
         s->nodes = 1;
         s->member_request_us = GROWTH_US;
-    } else if (one_in(&rng, 4) && !s->upgrade && !s->rules_2) {
+    } else if (one_in(&rng, 4)) {
         /* The other clocks are right. A connection that loses single frames, as TCP never does, could hide
          * them. */
         s->faults = (s->faults | bit_of(FAULT_FAR_CLOCK)) & ~(bit_of(FAULT_JUMP) | bit_of(FAULT_WEATHER));
@@ -124,13 +125,13 @@ void swarm_draw(struct swarm *s, uint64_t seed)
     s->member_request_us =
         rng_between(&rng, 1, RESTLESS_IN) == 1 && !s->ruthless ? scaled(&rng, 2000000, 3) : 0;
     s->upgrade = rng_between(&rng, 1, UPGRADE_IN) == 1;
-    s->stores = rng_between(&rng, 1, STORES_IN) == 1 && !s->upgrade;
+    s->stores = rng_between(&rng, 1, STORES_IN) == 1;
     s->other_sqlite = rng_between(&rng, 1, UPGRADE_IN) == 1;
     s->transactions = rng_between(&rng, 1, TRANSACTIONS_IN) == 1;
     s->lock_limit_ms = scaled(&rng, 200, 4);
     s->transaction_bytes = PICK(&rng, 0, 0, 1500);
     s->encrypted = rng_between(&rng, 1, ENCRYPTED_IN) == 1;
-    s->rules_2 = rng_between(&rng, 1, UPGRADE_IN) == 1 && s->transactions && !s->upgrade && !s->stores;
+    s->goes_back = one_in(&rng, GOES_BACK_IN) && s->upgrade;
     s->long_writes = one_in(&rng, LONG_WRITES_IN);
     s->deferred = !one_in(&rng, EXCLUSIVE_IN);
     s->leases = one_in(&rng, LEASES_IN);
@@ -148,7 +149,7 @@ void swarm_draw_long_writes(struct swarm *s)
     rng_init(&rng, s->seed ^ UINT64_C(0x4c4f4e47));
     s->has_default_lock_limit = !one_in(&rng, 3);
     s->lock_limit_ms = s->has_default_lock_limit ? DEFAULT_LOCK_LIMIT_MS : s->lock_limit_ms;
-    s->calm_us = s->member_request_us == 0 && !s->upgrade && !s->rules_2 ? CALM_US : 0;
+    s->calm_us = s->member_request_us == 0 && !s->upgrade ? CALM_US : 0;
 }
 
 void swarm_print(const struct swarm *s)
@@ -168,13 +169,14 @@ void swarm_print(const struct swarm *s)
         }
     }
     if (s->transactions) {
-        printf("; transactions with a turn of %" PRIu64 " ms%s", s->lock_limit_ms,
-               s->rules_2 ? ", at first by rules 2" : "");
+        printf("; transactions with a turn of %" PRIu64 " ms", s->lock_limit_ms);
     }
     if (s->long_writes) {
         printf("; long writes, with %s turn, and calm for %" PRIu64 " s",
                s->has_default_lock_limit ? "the default" : "a chosen", s->calm_us / 1000000);
     }
+    fputs(s->upgrade ? "; an upgrade" : "", stdout);
+    fputs(s->goes_back ? " in which nodes go back" : "", stdout);
     fputs(s->leases ? "; read leases" : "", stdout);
     if (s->preferred != 0) {
         printf("; %s prefer node %u", s->disagrees ? "most" : "all", s->preferred);

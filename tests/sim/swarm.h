@@ -19,8 +19,8 @@ struct swarm {
     uint64_t faults_us; /* how long there are faults */
     uint32_t faults;    /* which kinds: one bit each */
     bool other_sqlite;  /* after some starts a node has a later SQLite */
-    bool upgrade;       /* the founders begin with max-rules 0 */
-    bool rules_2;       /* or with the rules of the third, which has no concurrent transactions */
+    bool upgrade;       /* each founder holds the newest command version back for its first starts */
+    bool goes_back;     /* with UPGRADE: and once more afterwards, unless the version has risen by then */
     bool stores;        /* there are workers (workers.h) */
     bool transactions;  /* there are clients with streams (stream_clients.h) */
     uint64_t lock_limit_ms, transaction_bytes;

@@ -631,22 +631,22 @@ static void ended(struct replica_request *request, const struct replica_answer *
 
 /* ---- calls ---- */
 
-/* Some calls give way to those that rules 2 have added. */
-static enum action newer_step(const struct worker *k, enum action step, int64_t call, uint8_t command_version)
+/* Every other call uses a variant of its procedure, if there is one. */
+static enum action variant_of(const struct worker *k, enum action step, int64_t call)
 {
     bool odd = call % 2 != 0;
 
     if (step == ACK && k->all->message[k->message].kept) {
         return odd ? ACK_KEPT : ACK_EACH;
     }
-    if (!odd || !command_version_has(command_version, ABILITY_STORE_ADDITIONS)) {
+    if (!odd) {
         return step;
     }
     return step == PUT ? PUT_KEPT : step == FETCH ? LIST : step == LOOK && k->awaited != 0 ? RESULT : step;
 }
 
 /* What a program does next, that has, or has not, a message and the task. */
-static void choose(struct worker *k, uint8_t command_version)
+static void choose(struct worker *k)
 {
     static const enum action steps[] = {PUT,   PUT,  TAKE,   TAKE,   TAKE,  APPEND, APPEND, READ, COMMIT,
                                         CLAIM, LOAD, RECORD, UPLOAD, FETCH, KEEP,   LOOK,   LOOK};
@@ -661,7 +661,7 @@ static void choose(struct worker *k, uint8_t command_version)
     } else if (k->content != 0) {
         step = STORE;
     }
-    step = newer_step(k, step, call, command_version);
+    step = variant_of(k, step, call);
     k->step = step;
     k->argument[0] = call;
     k->argument[1] = 0;
@@ -725,14 +725,6 @@ static void send(struct worker *k, struct group_node *node)
     replica_submit(node->replica, &k->request);
 }
 
-static uint8_t version_of(const struct group_node *node)
-{
-    struct replica_role role;
-
-    replica_role(node->replica, &role);
-    return role.command_version;
-}
-
 static void act(void *ctx)
 {
     struct worker *k = ctx;
@@ -745,12 +737,12 @@ static void act(void *ctx)
         has_no_answer(k); /* it went down */
     }
     if (k->node != NULL || now_us(w) < k->next_us || w->stopped || node->replica == NULL || node->broken ||
-        version_of(node) < COMMAND_VERSION_1 || (!w->ready && k != w->worker) || w->calls == CALLS_MAX) {
+        (!w->ready && k != w->worker) || w->calls == CALLS_MAX) {
         return;
     }
     k->next_us = now_us(w) + rng_between(&k->rng, 1, 2 * (uint64_t)THINK_US);
     if (w->ready && (k->step == SET_UP || !k->again)) {
-        choose(k, version_of(node));
+        choose(k);
     }
     send(k, node);
 }

@@ -47,7 +47,8 @@ struct op *record_done(struct record *r, struct op op, uint64_t index)
 
 uint64_t record_entry(struct record *r, const size_t *ops, size_t count)
 {
-    struct batch head = {.term = 1, .index = r->last + 1, .commands = (uint32_t)count};
+    struct batch head = {
+        .term = 1, .index = r->last + 1, .command_version = COMMAND_VERSION_MIN, .commands = (uint32_t)count};
     struct log_entry entry = {.index = r->last + 1, .term = 1, .type = LOG_COMMANDS};
     struct buf b;
 
