@@ -3,7 +3,6 @@
 #include <xxhash.h>
 
 #include "cluster/attempts/skip_record.h"
-#include "cluster/context/command_version.h"
 #include "cluster/requests/requests.h"
 
 void attempt_init(struct attempt *a, struct context *context, const struct stream_request_body *body,
@@ -20,10 +19,6 @@ void attempt_init(struct attempt *a, struct context *context, const struct strea
     stream_run_init(&a->run, &body->stream, body->steps, body->has_rights ? &body->rights : NULL,
                     store_foreign_keys(context->store), max);
     a->run.begins = context->config->transactions;
-    a->run.knows_deferred = command_version_has(command_version_next(context), ABILITY_DEFERRED);
-    a->run.knows_concurrent = command_version_has(command_version_next(context), ABILITY_CHAIN);
-    a->run.knows_more_flags = command_version_has(command_version_next(context), ABILITY_MORE_FLAGS);
-    a->run.knows_unasked = command_version_has(command_version_next(context), ABILITY_TABLE_REBUILDS);
     a->run.rebuilds_tables = store_rebuilds_tables(context->store);
     a->run.unused_from = summary->unused_from;
     buf_init(&a->command, SIZE_MAX);
@@ -275,8 +270,7 @@ bool attempt_may_skip(const struct attempt *a)
 {
     const struct rights *rights = a->run.rights;
 
-    return (rights == NULL || rights_have(rights, RIGHT_EXECUTE) || cursor_left(&rights->calls) > 0) &&
-           command_version_has(command_version_next(a->context), ABILITY_KEPT_FAILURES);
+    return rights == NULL || rights_have(rights, RIGHT_EXECUTE) || cursor_left(&rights->calls) > 0;
 }
 
 void attempt_skip(struct attempt *a, uint32_t step, const struct stream_run_mark *since,

@@ -68,7 +68,7 @@ void attempt_recall(struct attempt *a, uint32_t step,
 void attempt_skip(struct attempt *a, uint32_t step, const struct stream_run_mark *since,
                   void (*recalled)(struct attempt *a, const struct cursor *result,
                                    const struct error *failed));
-/* Replaces attempt_skip() without ABILITY_KEPT_FAILURES, for a write that was refused with WHY. A failing
+/* Replaces attempt_skip() where no skip record can be made, for a write that was refused with WHY. A failing
  * statement takes its key. */
 void attempt_cancel(struct attempt *a, uint32_t step, const struct error *why,
                     void (*recalled)(struct attempt *a, const struct cursor *result,
@@ -78,7 +78,7 @@ void attempt_cancel(struct attempt *a, uint32_t step, const struct error *why,
 void attempt_confirm(struct attempt *a, void (*recalled)(struct attempt *a, const struct cursor *result,
                                                          const struct error *failed));
 
-/* True if attempt_skip() may be called: all members support skip records, and the account may write. */
+/* True if attempt_skip() may be called: the account may write. */
 bool attempt_may_skip(const struct attempt *a);
 /* RECORD is the skip record of another attempt, whose outcomes become those of A. Errors: Q_CONFLICT. */
 [[nodiscard]] int attempt_take_skip(struct attempt *a, struct cursor record, struct error *e);

@@ -2,7 +2,7 @@
  * other attempt can do the write, and it gives the other attempts the outcomes of this one.
  *
  * The record is the result of a command that selects it as a BLOB. That command has no COMMAND_STREAM, so no
- * step can have such a result. It needs ABILITY_KEPT_FAILURES: older nodes would mistake it for a done write.
+ * step can have such a result.
  *
  * Format, little-endian:
  *     u32 from            the first step with an outcome here: 0, unless the earlier outcomes are too long

@@ -3,8 +3,8 @@
  *
  * Format, little-endian.
  *     Request:  the stream (storage/command/stream.h), u64 account, u8 has_rights, u32 the permissions,
- *               blob the procedures, blob sender, u8 level, u64 timeout_ms, then the steps. With
- *               ABILITY_LONG_WRITES, 128 may be added to the level: a requester then precedes the steps
+ *               blob the procedures, blob sender, u8 level, u64 timeout_ms, then the steps. If 128 is added
+ *               to the level, a requester precedes the steps
  *     Response without an error:  the stream, then the outcomes */
 #ifndef QUORATE_CLUSTER_ATTEMPTS_STREAM_REQUEST_BODY_H
 #define QUORATE_CLUSTER_ATTEMPTS_STREAM_REQUEST_BODY_H

@@ -7,7 +7,8 @@
 #include "raft_glue/applier.h"
 
 enum {
-    CLOCK_FRAME_BYTES = 8, /* without the byte for a steady clock */
+    STEADY_AT = 8,
+    CLOCK_FRAME_BYTES = STEADY_AT + 1,
     CLOCK_JUMP_MS = 1000,  /* a larger step of this node's clock is reported at once */
     CLOCK_GRACE_MS = 1000, /* clocks that jump together have all reported that by then */
 };
@@ -130,11 +131,11 @@ bool clocks_is_wrong(const struct clocks *k)
 
 void clocks_report(const struct clocks *k, uint64_t id)
 {
-    uint8_t body[CLOCK_FRAME_BYTES + 1];
+    uint8_t body[CLOCK_FRAME_BYTES];
     uint64_t own_ms = env_wall_ms(k->context->env);
 
     put_le64(body, own_ms);
-    body[CLOCK_FRAME_BYTES] = read_own_clock(k, (int64_t)own_ms).is_steady;
+    body[STEADY_AT] = read_own_clock(k, (int64_t)own_ms).is_steady;
     context_send(k->context, id, PEERS_URGENT, FRAME_CLOCK, body, sizeof body);
 }
 
@@ -145,8 +146,7 @@ int clocks_received(struct clocks *k, uint64_t from, const uint8_t *body, size_t
     }
     unsigned i = member_slots_take(&k->slots, k->context->members, from);
     if (i < PEERS_MAX) {
-        k->members[i] = (struct member_clock){(int64_t)get_le64(body) - running_ms(k),
-                                              n > CLOCK_FRAME_BYTES && body[CLOCK_FRAME_BYTES] == 1};
+        k->members[i] = (struct member_clock){(int64_t)get_le64(body) - running_ms(k), body[STEADY_AT] == 1};
     }
     return 0;
 }
@@ -164,8 +164,7 @@ static void report_if_due(struct clocks *k, uint64_t now)
     for (unsigned i = 0; i < members_count(c->members); i++) {
         uint64_t id = members_at(c->members, i)->id;
 
-        if (id != c->id &&
-            fitness_announced(c->fitness, id) != NULL) { /* older releases would log the frame */
+        if (id != c->id) {
             clocks_report(k, id);
         }
     }

@@ -12,8 +12,7 @@
  * A node that is far from the reference uses the reference's time, and is unfit to lead (fitness.h). A sole
  * voter is its own reference.
  *
- * FRAME_CLOCK, little-endian: u64 Unix time in ms, then u8 1 if the clock is steady. A member of an older
- * release sends only the time, or no frame: then its clock does not count.
+ * FRAME_CLOCK, little-endian: u64 Unix time in ms, then u8 1 if the clock is steady.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_CLOCKS_H

@@ -7,7 +7,6 @@
 #include "raft_glue/applier.h"
 
 enum {
-    FITNESS_FRAME_BYTES = 5, /* without the optional fields */
     LAGS_AT = 5,
     MEMORY_AT = 6,
     TABLE_AT = 14,
@@ -93,20 +92,20 @@ static void announce_change(struct fitness *f)
     }
 }
 
-/* REST begins with the table of memory. */
-static void read_preference(struct member_fitness *m, struct cursor rest)
-{
-    member_memory_skip(&rest);
-    if (!rest.bad && cursor_left(&rest) >= PREFERENCE_BYTES) {
-        m->preferred_leader = cursor_u64(&rest);
-        m->candidacy.state = cursor_u8(&rest);
-        m->candidacy.connections = cursor_u8(&rest);
-    }
-}
-
 int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size_t n, struct error *e)
 {
-    if (n < FITNESS_FRAME_BYTES) {
+    struct cursor c = cursor_of(body, n);
+    struct member_fitness announced = {.reasons = cursor_u8(&c)};
+
+    announced.disk_wait_ms = cursor_u32(&c);
+    announced.lags = cursor_u8(&c) != 0;
+    uint64_t memory_bytes = cursor_u64(&c);
+    const struct cursor table = c;
+    member_memory_skip(&c);
+    announced.preferred_leader = cursor_u64(&c);
+    announced.candidacy.state = cursor_u8(&c);
+    announced.candidacy.connections = cursor_u8(&c);
+    if (c.bad) {
         return error_set(e, Q_CORRUPT, "a frame of %zu bytes about the fitness to lead is not understood", n);
     }
     if (member_slots_find(&f->slots, from) == PEERS_MAX) {
@@ -114,15 +113,9 @@ int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size
     }
     unsigned i = member_slots_take(&f->slots, f->context->members, from);
     if (i < PEERS_MAX) {
-        f->members[i] = (struct member_fitness){.reasons = body[0],
-                                                .disk_wait_ms = get_le32(body + 1),
-                                                .lags = n > LAGS_AT && body[LAGS_AT] != 0};
+        f->members[i] = announced;
     }
-    if (i < PEERS_MAX && n > TABLE_AT) {
-        read_preference(&f->members[i], cursor_of(body + TABLE_AT, n - TABLE_AT));
-    }
-    if (n >= TABLE_AT && member_memory_merge(&f->memory, from, get_le64(body + MEMORY_AT),
-                                             cursor_of(body + TABLE_AT, n - TABLE_AT))) {
+    if (member_memory_merge(&f->memory, from, memory_bytes, table)) {
         announce_change(f);
     }
     return 0;

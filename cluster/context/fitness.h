@@ -11,10 +11,10 @@
  * Without a fitter voter it leads as usual. Leadership only moves to a lower sum of reasons, so it never
  * moves in a circle.
  *
- * FRAME_FITNESS, little-endian: u8 reasons, u32 disk_wait_ms, optional u8 lags, optional u64 memory_bytes,
- * optional table of member_memory.h, optional u64 preferred_leader with u8 state and u8 connections of struct
- * candidacy; further bytes are ignored. A node sends it on each new connection, and after each change to the
- * members that have sent one. A member of an older release sends none, and counts as fit.
+ * FRAME_FITNESS, little-endian: u8 reasons, u32 disk_wait_ms, u8 lags, u64 memory_bytes, the table of
+ * member_memory.h, u64 preferred_leader, u8 state and u8 connections of struct candidacy; further bytes are
+ * ignored. A node sends it on each new connection, and after each change to the members that have sent one. A
+ * member counts as fit until its first frame arrives.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_FITNESS_H

@@ -1,6 +1,5 @@
 #include "cluster/context/lease_setting.h"
 
-#include "cluster/context/command_version.h"
 #include "raft_glue/applier.h"
 
 uint64_t lease_setting_logged_ms(void *ctx)
@@ -34,8 +33,7 @@ void lease_setting_tick(const struct context *c)
         return;
     }
     consensus_allow_lease(c->consensus, option < at->lease_ms ? option : at->lease_ms);
-    if (at->lease_ms < option && command_version_has(command_version_next(c), ABILITY_READ_LEASE) &&
-        !batcher_conditions(c->batcher).may_refuse && !context_is_stopping(c)) {
+    if (at->lease_ms < option && !batcher_conditions(c->batcher).may_refuse && !context_is_stopping(c)) {
         batcher_write_header(c->batcher);
     }
 }

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cluster/context/command_version.h"
 #include "cluster/requests/requests.h"
 #include "storage/command/abilities.h"
 #include "storage/sqlite/read_meter.h"
@@ -17,8 +16,6 @@ enum {
     COPY_SCAN_MS = 60 * 1000, /* after an install, the node first needs its disk to catch up */
     WAIT_SCANS = 20,          /* the timeout grows by this multiple of the duration of the last scan */
 };
-
-#define OLDER_MEMBER "a member is of an older release, or was not met yet: it may not know how to count anew"
 
 /* ---- the end ---- */
 
@@ -69,7 +66,7 @@ static void on_entry_done(struct replica_request *request, const struct replica_
     if (answer->error.code != Q_OK) {
         end_correction(c, REPLICA_CONTENT_OPEN, answer->error.text);
     } else {
-        c->step = c->step == CORRECTION_RAISING ? CORRECTION_RAISED : CORRECTION_COUNTED;
+        c->step = CORRECTION_COUNTED;
     }
 }
 
@@ -90,17 +87,11 @@ static void submit_command(struct content_check *c)
     requests_submit(c->context->requests, &c->request);
 }
 
-static void submit_entry(struct content_check *c, enum correction_step step)
+static void submit_recount(struct content_check *c)
 {
-    assert(step == CORRECTION_RAISING || step == CORRECTION_COUNTING);
-    c->step = step;
+    c->step = CORRECTION_COUNTING;
     begin_command(c);
-    if (step == CORRECTION_RAISING) {
-        command_put_sql(&c->command, COMMAND_SQL_EXECUTE, 0, 1);
-        command_put_statement(&c->command, "", 0, 0);
-    } else {
-        command_put_recount(&c->command, &c->recount);
-    }
+    command_put_recount(&c->command, &c->recount);
     submit_command(c);
 }
 
@@ -131,12 +122,8 @@ static void begin_correction(struct content_check *c)
 {
     if (c->is_submitted) {
         end_correction(c, REPLICA_CONTENT_OPEN, "the entry of an earlier check has no answer yet");
-    } else if (command_version_has(applier_position(c->context->applier)->command_version, ABILITY_RECOUNT)) {
-        submit_entry(c, CORRECTION_COUNTING);
-    } else if (command_version_has(command_version_next(c->context), ABILITY_RECOUNT)) {
-        submit_entry(c, CORRECTION_RAISING);
     } else {
-        end_correction(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);
+        submit_recount(c);
     }
 }
 
@@ -146,12 +133,6 @@ static void continue_correction(struct content_check *c)
 
     if (c->wrong != NULL) {
         end_correction(c, REPLICA_CONTENT_WRONG, c->wrong);
-    } else if (c->step == CORRECTION_RAISED && applied) {
-        if (command_version_has(applier_position(c->context->applier)->command_version, ABILITY_RECOUNT)) {
-            submit_entry(c, CORRECTION_COUNTING);
-        } else {
-            end_correction(c, REPLICA_CONTENT_OPEN, OLDER_MEMBER);
-        }
     } else if (c->step == CORRECTION_COUNTED && applied) {
         uint8_t digest[DIGEST_BYTES];
         bool known = applier_digest(c->context->applier, c->index, digest);
@@ -177,11 +158,17 @@ static void on_own_check_done(UNUSED struct replica_check *check, UNUSED const s
     /* The result is already in the node's log. */
 }
 
-static bool is_copy_scan_due(const struct content_check *c, uint64_t now)
+/* A snapshot from before an upgrade is scanned only after the leader has raised its command version, because
+ * that entry corrects the digests that an earlier release has miscounted. */
+static bool is_scan_due(const struct content_check *c, uint64_t now)
 {
     const struct divergence *d = c->context->divergence;
 
-    return d->copy == COPY_UNSCANNED && now >= d->copy_scan_ms && c->wrong == NULL;
+    if (d->copy != COPY_UNSCANNED) {
+        return c->wanted;
+    }
+    return applier_position(c->context->applier)->command_version >= COMMAND_VERSION_MIN &&
+           (c->wanted || (now >= d->copy_scan_ms && c->wrong == NULL));
 }
 
 /* Only this node knows that a recount has replaced its digest, so it does not wait to be asked. It asks about
@@ -216,8 +203,7 @@ void content_check_tick(struct content_check *c)
     bool is_free = !c->context->stopping && !c->busy;
     struct error ignored;
 
-    if (c->context->stopping && c->step != CORRECTION_IDLE && c->step != CORRECTION_RAISING &&
-        c->step != CORRECTION_COUNTING) {
+    if (c->context->stopping && c->step != CORRECTION_IDLE && c->step != CORRECTION_COUNTING) {
         end_correction(c, REPLICA_CONTENT_OPEN, "this node is stopping");
     } else if (c->step != CORRECTION_IDLE) {
         continue_correction(c);
@@ -226,8 +212,7 @@ void content_check_tick(struct content_check *c)
     } else if (is_free && needs_new_recount(c)) {
         c->recount = (struct recount_command){.count = 0}; /* all tables */
         begin_correction(c);
-    } else if (is_free && (c->wanted || is_copy_scan_due(c, now)) &&
-               consensus_leader(c->context->consensus) != 0) {
+    } else if (is_free && is_scan_due(c, now) && consensus_leader(c->context->consensus) != 0) {
         c->own.done = on_own_check_done;
         c->wanted = content_check_begin(c, &c->own, &ignored) != 0;
     }

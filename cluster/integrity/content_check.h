@@ -1,14 +1,13 @@
 /* content_check: scans the whole database. If the digest does not match the rows, it finds out which of the
  * two is wrong.
  *
- *     scan -- ok ------------------------------------------------------------------- done
- *       +-- differs -- [empty entry] -- recount entry -- compare digests --+-- done, corrected
- *                                                                          +-- done, fenced
+ *     scan -- ok --------------------------------------------- done
+ *       +-- differs -- recount entry -- compare digests --+--- done, corrected
+ *                                                         +--- done, fenced
  *
  * A scan shows that rows and digest differ, but not which of them is wrong. So this node continues to serve,
- * and submits a recount: a log entry at which all members compute the digests of these tables again. If the
- * command version in force has no recount, an empty entry raises the version first. If no majority answers,
- * or a member runs an older release, the check is repeated later.
+ * and submits a recount: a log entry at which all members compute the digests of these tables again. If no
+ * majority answers, the check is repeated later.
  *
  * If the rows are right and an SQL index differs from its table, this node submits a REINDEX. That helps
  * whether only this disk has lost a write, or SQL has broken the index on all members.
@@ -65,8 +64,6 @@ struct content_check {
     struct store_recount last_recount; /* the last recount that was applied and logged */
     enum correction_step {
         CORRECTION_IDLE,
-        CORRECTION_RAISING, /* an empty entry is submitted, to raise the command version */
-        CORRECTION_RAISED,
         CORRECTION_COUNTING, /* the recount entry is submitted */
         CORRECTION_COUNTED,
         CORRECTION_COMPARING,

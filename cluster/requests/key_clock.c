@@ -3,7 +3,6 @@
 #include <assert.h>
 
 #include "cluster/context/clocks.h"
-#include "cluster/context/command_version.h"
 #include "cluster/requests/requests.h"
 #include "raft_glue/applier.h"
 #include "storage/stores/due_times.h"
@@ -90,8 +89,7 @@ void key_clock_tick(struct key_clock *k, struct context *context)
         return;
     }
     k->due_ms = now + KEY_CLOCK_INTERVAL_MS;
-    if (started && consensus_leads(context->consensus) && !context_is_stopping(context) &&
-        command_version_has(command_version_next(context), ABILITY_KEY_AGE)) {
+    if (started && consensus_leads(context->consensus) && !context_is_stopping(context)) {
         struct buf command = key_clock_command(
             k, COMMAND_SQL_QUERY, "SELECT 1 FROM quorate_answers WHERE key > zeroblob(16) LIMIT 1");
 

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "cluster/context/command_version.h"
 #include "cluster/directory/members.h"
 #include "cluster/requests/write_lock.h"
 #include "storage/engine/store.h"
@@ -263,7 +262,7 @@ void long_writes_tick(struct long_writes *l)
 
     metric_set(&l->gauge, count);
     bool is_due = !list_empty(&l->own) ? now - l->sent_ms >= SEND_MS : l->sent_ms != 0;
-    if (is_due && command_version_has(command_version_next(l->context), ABILITY_LONG_WRITES)) {
+    if (is_due) {
         l->sent_ms = !list_empty(&l->own) ? now : 0;
         send_list(l, writes, count);
     }
@@ -340,8 +339,6 @@ static void serve_end(void *ctx, struct rpc_request *request)
 void long_writes_end(struct long_writes *l, uint64_t id, struct rpc_call *call)
 {
     static const struct error no_leader = {.code = Q_NO_LEADER, .text = "leader not found"};
-    static const struct error too_old = {
-        .code = Q_NOT_FOUND, .text = "a member runs an older release: end the write at the leader itself"};
     const struct context *c = l->context;
     uint64_t leader = consensus_leader(c->consensus);
     uint8_t body[sizeof id];
@@ -349,8 +346,6 @@ void long_writes_end(struct long_writes *l, uint64_t id, struct rpc_call *call)
     put_le64(body, id);
     if (leader == c->id) {
         rpc_end(c->rpc, call, end_own(l, id));
-    } else if (leader != 0 && !command_version_has(command_version_next(c), ABILITY_LONG_WRITES)) {
-        rpc_end(c->rpc, call, &too_old);
     } else if (leader == 0 || !rpc_send(c->rpc, leader, RPC_END_WRITE, body, sizeof body, call)) {
         rpc_end(c->rpc, call, &no_leader);
     }

@@ -4,7 +4,7 @@
  * While there are any, the leader sends the list to all members several times a second. A node that has
  * forwarded such a write learns in this way that it should continue to wait.
  *
- * FRAME_LONG_WRITES, little-endian, for nodes with ABILITY_LONG_WRITES. A u8 count, then for each write:
+ * FRAME_LONG_WRITES, little-endian. A u8 count, then for each write:
  * u64 id, u8 stage, u64 age_ms, u8 is_inherited, blob account, blob sql. Then, to the end of the frame, the
  * u64 numbers of the receiver's calls that are long writes or their retries.
  *

@@ -13,7 +13,6 @@
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/disk_watch.h"
 #include "raft_glue/applier.h"
-#include "storage/command/instruction_limit.h"
 #include "storage/execute/idempotency.h"
 #include "storage/execute/uninterruptible.h"
 #include "storage/row_ids/row_ids.h"
@@ -668,15 +667,6 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
     if (!consensus_leads(t->context->consensus)) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
-    if (command_is_sql(decoded->op) &&
-        !command_version_has(command_version_next(t->context), ABILITY_CHANGING_LIMIT) &&
-        instruction_setting_is_in(decoded)) { /* in the log, it must fail as on the older member */
-        error_set(e, Q_BUSY,
-                  "PRAGMA " INSTRUCTION_LIMIT_PRAGMA
-                  " needs all members of the cluster to run this release: nothing was done");
-        error_because(e, REASON_OLD_MEMBER, 0);
-        return Q_BUSY;
-    }
     return take_lock(t, c, decoded, e);
 }
 
@@ -897,7 +887,7 @@ static bool has_caught_up(struct trials *t)
     if (term != t->term) {
         t->term = term;
         t->from_index = consensus_last(t->context->consensus);
-        t->raised_version = COMMAND_VERSION_0;
+        t->raised_version = 0;
     }
     return applier_position(t->context->applier)->index >= t->from_index;
 }

@@ -158,19 +158,11 @@ static void swap_on_thread(struct env_work *work)
     i->verify_rv = i->rv == 0 && c->config->verify_installs ? store_verify(c->store, &i->error) : 0;
 }
 
-/* The digest of the first release can be wrong on all members. A node that is only behind must not lose a
- * source for that. */
+/* In a snapshot from before an upgrade, the digest can be wrong on all members. A node that is only behind
+ * must not lose a source for that. */
 static bool may_blame_sender(const struct installer *i)
 {
-    return !i->resets_log ||
-           command_version_has(applier_position(i->context->applier)->command_version, ABILITY_EXACT_DIGEST);
-}
-
-/* A scan proves nothing with the digest of the first release. */
-static bool needs_scan(const struct installer *i)
-{
-    return (!i->context->config->verify_installs || i->verify_rv != 0) &&
-           command_version_has(applier_position(i->context->applier)->command_version, ABILITY_EXACT_DIGEST);
+    return !i->resets_log || applier_position(i->context->applier)->command_version >= COMMAND_VERSION_MIN;
 }
 
 static void log_install(struct installer *i)
@@ -216,7 +208,7 @@ static void swap_done(struct env_work *work)
         return;
     }
     fence_lift(c->fence);
-    content_check_installed(c->check, !needs_scan(i));
+    content_check_installed(c->check, c->config->verify_installs && i->verify_rv == 0);
     c->repair->needs_snapshot = c->repair->logged = false;
     i->count++;
     log_install(i);

@@ -1,11 +1,9 @@
 #include "cluster/streams/streams.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/transitions.h"
-#include "cluster/context/command_version.h"
 #include "cluster/context/fitness.h"
 #include "cluster/disk/drain.h"
 #include "cluster/requests/requests.h"
@@ -196,9 +194,7 @@ static bool may_write(const struct routed_request *q)
 /* True if only the leader itself gives this error, and not the transport. */
 static bool is_of_leader(const struct routed_request *q, enum error_code code)
 {
-    return q->state == SERVED || code == Q_NOT_LEADER ||
-           (code == Q_BUSY &&
-            command_version_has(command_version_next(q->owner->context), ABILITY_LONG_WRITES));
+    return q->state == SERVED || code == Q_NOT_LEADER || code == Q_BUSY;
 }
 
 static void on_reply(struct routed_request *q, const struct rpc_reply *reply)
@@ -236,14 +232,10 @@ static void on_forwarded(struct rpc_call *call, const struct rpc_reply *reply)
 static void send_to_leader(struct routed_request *q, uint64_t leader)
 {
     struct context *c = q->owner->context;
-    struct stream_request_body body = q->request->body;
     struct error e;
 
-    if (leader != c->id && !command_version_has(command_version_next(c), ABILITY_LONG_WRITES)) {
-        body.requester = (struct requester){.is_patient = false};
-    }
     buf_clear(&q->bytes);
-    stream_request_body_put(&q->bytes, &body);
+    stream_request_body_put(&q->bytes, &q->request->body);
     if (buf_check(&q->bytes, "a request with an open transaction", &e)) {
         streams_fail(q, &e);
         return;
@@ -273,24 +265,6 @@ static bool frees_write_lock(const struct routed_request *q, uint64_t leader)
            q->seek_until_ms == 0;
 }
 
-/* A member that has not announced its command version may support streams, as after a restart. */
-static void wait_for_version(struct routed_request *q, uint64_t leader)
-{
-    const struct context *c = q->owner->context;
-    uint64_t member;
-    struct error e;
-
-    command_version_common(c, &member);
-    error_set(&e, Q_BUSY, "%s (member %" PRIu64 " is older or away, or has max-rules)", STREAM_NEEDS_RELEASE,
-              member);
-    error_because(&e, REASON_OLD_MEMBER, 0);
-    if (member == c->id || command_version_has_announced(c->versions, member)) {
-        streams_fail(q, &e);
-    } else {
-        wait_for_leader(q, leader != 0 ? &e : &not_found);
-    }
-}
-
 static void route(struct routed_request *q)
 {
     const struct context *c = q->owner->context;
@@ -301,14 +275,6 @@ static void route(struct routed_request *q)
     if (requests_check(c, &e)) {
         streams_fail(q, &e);
         return;
-    }
-    if (!command_version_has(command_version_next(c), ABILITY_STREAMS)) {
-        wait_for_version(q, leader);
-        return;
-    }
-    /* An older node would mistake these flags for a count. */
-    if (!command_version_has(command_version_next(c), ABILITY_MORE_FLAGS)) {
-        q->request->body.stream.settings.flags &= (uint16_t)~STREAM_MORE_FLAGS;
     }
     /* The answer to a lone OFF depends on a setting, whose last change only the leader surely has. */
     if (q->summary.opens || q->summary.is_lone_off || q->request->body.stream.phase == STREAM_OPEN ||

@@ -2,8 +2,6 @@
 
 #include <assert.h>
 
-#include "cluster/context/command_version.h"
-
 /* ---- holding the write lock ---- */
 
 void exclusive_upgrade(struct txn *t)
@@ -95,11 +93,8 @@ void exclusive_after_predecessors(struct txn *t)
     struct stream_run *run = &part->attempt.run;
 
     if (t->chain.is_orphan) {
-        bool is_known =
-            command_version_has(command_version_next(t->owner->context), ABILITY_FAILED_PREDECESSOR);
-
         stream_run_rewind(run, &t->first_step);
-        stream_fail(&run->stream, is_known ? STREAM_ORPHANED : STREAM_CHANGED);
+        stream_fail(&run->stream, STREAM_ORPHANED);
     } else if (t->chain.has_inherited) {
         /* T has seen the writes of its predecessors, which its snapshot lacks. */
         attempt_note_index(&part->attempt, txn_applied_index(t->owner));

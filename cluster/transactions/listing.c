@@ -1,7 +1,5 @@
 #include "cluster/transactions/listing.h"
 
-#include "cluster/context/command_version.h"
-
 enum { LISTED_MS = 200 }; /* a younger migration or COMMIT is not listed */
 
 /* The command that runs the COMMIT; NULL if there is none now. */
@@ -30,7 +28,6 @@ static enum long_write_stage stage_of(struct long_write *write)
 static bool end_for_operator(struct long_write *write)
 {
     struct listing *l = CONTAINER_OF(write, struct listing, write);
-    bool is_known = command_version_has(command_version_next(l->context), ABILITY_LONG_WRITES);
 
     if (commit_of(l) != NULL) {
         return trials_end(commit_of(l));
@@ -38,7 +35,7 @@ static bool end_for_operator(struct long_write *write)
     if (l->large != NULL && !large_commit_cancel(l->large)) {
         return false;
     }
-    l->stop(l, is_known ? STREAM_ENDED : STREAM_LOST);
+    l->stop(l, STREAM_ENDED);
     return true;
 }
 

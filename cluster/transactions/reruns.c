@@ -7,11 +7,11 @@ void reruns_poll(struct reruns *r, const struct context *c)
     uint64_t now = env_now_ms(c->env), term = consensus_term(c->consensus);
 
     if (term != r->term && consensus_leads(c->consensus)) {
-        bool had_streams =
-            command_version_has(applier_position(c->applier)->command_version, ABILITY_STREAMS);
+        /* A database that is new, or is being upgraded, has had no clients that could come back. */
+        bool has_served = applier_position(c->applier)->command_version >= COMMAND_VERSION_MIN;
 
-        *r = (struct reruns){
-            .term = term, .since_ms = now, .until_ms = had_streams ? now + RERUNS_WAIT_MS : 0};
+        *r =
+            (struct reruns){.term = term, .since_ms = now, .until_ms = has_served ? now + RERUNS_WAIT_MS : 0};
     }
 }
 

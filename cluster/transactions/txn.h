@@ -102,8 +102,7 @@ struct txn {
     uint64_t time_ms, disk_bytes; /* the inputs of WORK; END is its output */
     enum open_transaction_end end;
     struct queued_commit validation;
-    uint8_t commit_version; /* the input of encode_commit(); DECODED is its output */
-    struct command decoded;
+    struct command decoded; /* the output of encode_commit() */
     struct trials_command commit;
 };
 

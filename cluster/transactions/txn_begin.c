@@ -110,8 +110,7 @@ void txn_begin_refuse(struct transaction_part *part, const struct error *why)
     struct cursor left = run->left;
     struct step step;
 
-    if (command_version_has(command_version_next(part->attempt.context), ABILITY_KEPT_FAILURES) &&
-        steps_trust_begin(left, run->number) && steps_next(&left, &step)) {
+    if (steps_trust_begin(left, run->number) && steps_next(&left, &step)) {
         stream_run_fail_begin(&run->stream, &step);
     }
     stream_run_refuse(run, why);
@@ -120,33 +119,23 @@ void txn_begin_refuse(struct transaction_part *part, const struct error *why)
 
 /* ---- creating ---- */
 
-/* True if the account may only call procedures. Its transaction is concurrent, so that it cannot block the
- * accounts that write tables. */
-static bool only_calls(const struct transaction_part *part)
-{
-    return stream_run_only_calls(&part->attempt.run) &&
-           command_version_has(command_version_next(part->owner->context), ABILITY_CALLS_AT_COMMIT);
-}
-
-/* Exclusive is always correct. It is used while the command version lacks the requested kind, and for a
- * deferred transaction whose first request already writes. */
+/* Exclusive is always correct. It is used before the first entry of a new database, and for a deferred
+ * transaction whose first request already writes. The transaction of an account that may only call procedures
+ * is concurrent, so that it cannot block the accounts that write tables. */
 enum txn_kind txn_begin_kind(const struct transaction_part *part)
 {
     unsigned version = applier_position(part->owner->context->applier)->command_version;
     struct cursor left = part->attempt.run.left;
     struct step step;
 
-    if (!command_version_has(version, ABILITY_CHAIN) || !steps_next(&left, &step)) {
+    if (version < COMMAND_VERSION_MIN || !steps_next(&left, &step)) {
         return TXN_EXCLUSIVE;
     }
     enum stream_begins begins = stream_run_begins(&part->attempt.run, &step);
-    if (begins == STREAM_BEGINS_CONCURRENT || only_calls(part)) {
+    if (begins == STREAM_BEGINS_CONCURRENT || stream_run_only_calls(&part->attempt.run)) {
         return TXN_CONCURRENT;
     }
-    return begins == STREAM_BEGINS_DEFERRED && command_version_has(version, ABILITY_DEFERRED) &&
-                   !predictor_sees_write(left)
-               ? TXN_DEFERRED
-               : TXN_EXCLUSIVE;
+    return begins == STREAM_BEGINS_DEFERRED && !predictor_sees_write(left) ? TXN_DEFERRED : TXN_EXCLUSIVE;
 }
 
 /* Creates a WAITING transaction for PART. Errors: Q_NOMEM. */
@@ -157,7 +146,6 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     const struct stream_request_body *body = part->attempt.body;
     uint64_t entry = consensus_entry_max(c->consensus),
              entry_bytes = entry > ENTRY_EXTRA ? entry - ENTRY_EXTRA : 0;
-    uint64_t bytes = c->config->transaction_bytes > 0 ? c->config->transaction_bytes : BYTES_MAX;
     enum txn_kind kind = writes ? txn_begin_kind(part) : TXN_READ_ONLY;
     struct open_transaction_config config = {
         .writes = writes,
@@ -165,9 +153,7 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
         .deferred = kind == TXN_DEFERRED,
         .by_savepoint = transaction_part_next_step(part) == STEP_SAVEPOINT,
         .command_version = command_version_next(c),
-        .bytes_max = bytes < entry_bytes || command_version_has(command_version_next(c), ABILITY_BULK)
-                         ? bytes
-                         : entry_bytes,
+        .bytes_max = c->config->transaction_bytes > 0 ? c->config->transaction_bytes : BYTES_MAX,
         .entry_bytes = entry_bytes,
         .memory_max = write_memory_max(c, true),
     };
@@ -220,7 +206,7 @@ void txn_begin(struct transaction_part *part, bool is_confirmed)
 {
     struct transactions *ts = part->owner;
     bool writes = transaction_part_next_step(part) != STEP_BEGIN_READONLY &&
-                  (stream_run_may_write(&part->attempt.run) || only_calls(part));
+                  (stream_run_may_write(&part->attempt.run) || stream_run_only_calls(&part->attempt.run));
     struct error e;
 
     if (!writes && ts->open[TXN_READ_ONLY] >= TRANSACTIONS_READ_ONLY_MAX) {

@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <inttypes.h>
 
-#include "cluster/context/command_version.h"
 #include "cluster/requests/requests.h"
 #include "cluster/transactions/concurrent.h"
 #include "cluster/transactions/exclusive.h"
@@ -131,8 +130,7 @@ static int push_commit(struct txn *t, const struct command *decoded, struct erro
     struct context *c = t->owner->context;
 
     t->listing.commit = &t->commit;
-    if (t->kind == TXN_EXCLUSIVE && command_version_has(command_version_next(c), ABILITY_BULK) &&
-        requests_need_parts(c->requests, decoded, t->commit.len)) {
+    if (t->kind == TXN_EXCLUSIVE && requests_need_parts(c->requests, decoded, t->commit.len)) {
         return large_commit_send(c, &t->commit, txn_timeout_ms(c), &t->listing.large, e);
     }
     return trials_push(c->trials, &t->commit, decoded, e);
@@ -150,8 +148,7 @@ static int encode_commit(struct attempt *a, struct error *e)
     struct buf response = {.max = SIZE_MAX};
 
     transaction_part_put_response(t->part, &response);
-    open_transaction_put_commit(t->open, t->commit_version,
-                                cursor_of(response.data, response.failed == Q_OK ? response.len : 0),
+    open_transaction_put_commit(t->open, cursor_of(response.data, response.failed == Q_OK ? response.len : 0),
                                 &a->command);
     buf_close(&response);
     TRY(attempt_seal(a, true, t->part->key_step, e));
@@ -205,7 +202,6 @@ static void submit_commit(struct txn *t)
     size_t bytes = t->kind == TXN_EXCLUSIVE ? open_transaction_status(t->open).bytes : 0;
 
     assert(t->state == TXN_COMMITTING);
-    t->commit_version = command_version_next(t->owner->context);
     attempt_encode(&t->part->attempt, bytes, encode_commit, on_commit_encoded);
 }
 

@@ -26,7 +26,7 @@ enum vacuum_state {
     VACUUM_RUNNING,
     VACUUM_DONE,
     VACUUM_FAILED,  /* its file is unchanged */
-    VACUUM_SKIPPED, /* it was not asked, because it is unreachable or runs an older release */
+    VACUUM_SKIPPED, /* it was not asked, because it is unreachable */
     VACUUM_STATES
 };
 

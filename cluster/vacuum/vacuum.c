@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/context/command_version.h"
 #include "cluster/context/preference.h"
 #include "cluster/membership/membership.h"
 #include "cluster/requests/requests.h"
@@ -22,7 +21,6 @@ enum {
     TURN_MS = 5000,     /* duration of the lease */
     LEADER_MS = 5000,   /* limit of the wait for a leader, and for a leadership transfer */
     SILENCE_MS = 10000, /* a member that does not report for this long has failed */
-    ANNOUNCE_MS = 1000, /* time for a connected member to announce its command version */
     TRANSFERS_MAX = 3,
 };
 
@@ -311,22 +309,12 @@ static void start_next_member(struct vacuum *v, uint64_t now)
     }
 }
 
-/* True if member ID has announced no command version so far, and so seems to run the first release. */
-static bool is_first_release(const struct vacuum *v, uint64_t id)
-{
-    return id != v->context->id && !command_version_has_announced(v->context->versions, id);
-}
-
 static void poll_member(struct vacuum *v, uint64_t now)
 {
     uint64_t id = v->current->id;
 
     if (!v->has_begun && id != v->context->id && !peers_connected(v->context->peers, id)) {
         finish_member(v, VACUUM_SKIPPED, "it does not answer");
-    } else if (!v->has_begun && is_first_release(v, id)) {
-        if (now - v->since_ms >= ANNOUNCE_MS) {
-            finish_member(v, VACUUM_SKIPPED, "it runs an older release, which cannot do this");
-        }
     } else if (now - v->heard_ms >= SILENCE_MS) {
         finish_member(v, VACUUM_FAILED, "it does not answer any more");
     } else {
@@ -334,16 +322,12 @@ static void poll_member(struct vacuum *v, uint64_t now)
     }
 }
 
-/* Asks the leader for the turn, or renews it. A leader of the first release does not know turns, so this node
- * takes the turn without it. */
-static void ask_for_turn(struct vacuum *v, uint64_t now)
+/* Asks the leader for the turn, or renews it. */
+static void ask_for_turn(struct vacuum *v)
 {
     uint64_t leader = consensus_leader(v->context->consensus);
 
-    if (leader != 0 && is_first_release(v, leader) && peers_connected(v->context->peers, leader) &&
-        now - v->since_ms >= ANNOUNCE_MS) {
-        v->has_turn = true;
-    } else if (leader != 0) {
+    if (leader != 0) {
         send_frame(v, leader, VACUUM_ASK_TURN, v->view.run, NULL, 0);
     }
 }
@@ -362,7 +346,7 @@ static void on_tick(struct replica_part *part)
     }
     if (now >= v->ask_ms) {
         v->ask_ms = now + ASK_MS;
-        ask_for_turn(v, now);
+        ask_for_turn(v);
         if (v->view.running && v->current != NULL) {
             poll_member(v, now);
         }

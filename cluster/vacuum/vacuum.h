@@ -12,8 +12,6 @@
  *   u8 VACUUM_POLL,      u64 run                           requests a report
  *   u8 VACUUM_REPORT,    u64 run, u8 state, u64 before, u64 after, blob reason
  *
- * Members of the first release do not know these frames, and are skipped.
- *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_VACUUM_VACUUM_H
 #define QUORATE_CLUSTER_VACUUM_VACUUM_H

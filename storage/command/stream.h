@@ -20,6 +20,7 @@
 
 enum { STREAM_ID_BYTES = 16 };
 
+/* The result of a stream's command in an entry of a version without streams. */
 #define STREAM_NEEDS_RELEASE                                                                                 \
     "streams and open transactions need all members of the cluster to run this release: nothing was done"
 
@@ -36,12 +37,12 @@ enum stream_failure : uint8_t {
     STREAM_TOO_MANY_INSTRUCTIONS,
     STREAM_NO_ROOM,
     STREAM_CHANGED,   /* tables of clients have changed since its snapshot */
-    STREAM_NOT_BEGUN, /* its BEGIN or SAVEPOINT has failed. Nodes without ABILITY_KEPT_FAILURES refuse it */
+    STREAM_NOT_BEGUN, /* its BEGIN or SAVEPOINT has failed */
     /* Only of concurrent and deferred transactions. */
     STREAM_CONFLICT,     /* a statement has another answer now */
     STREAM_LOCK_TIMEOUT, /* it needed the write lock, and has waited for too long */
-    STREAM_ENDED,        /* by an operator. Nodes without ABILITY_LONG_WRITES refuse it */
-    STREAM_ORPHANED,     /* its predecessor has failed. Nodes without ABILITY_FAILED_PREDECESSOR refuse it */
+    STREAM_ENDED,        /* by an operator */
+    STREAM_ORPHANED,     /* its predecessor has failed */
     STREAM_FAILURES
 };
 
@@ -50,7 +51,7 @@ enum stream_begins {
     STREAM_BEGINS_AS_CLUSTER,
     STREAM_BEGINS_EXCLUSIVE,
     STREAM_BEGINS_CONCURRENT,
-    STREAM_BEGINS_DEFERRED, /* nodes without ABILITY_DEFERRED refuse it */
+    STREAM_BEGINS_DEFERRED,
     STREAM_BEGINS
 };
 
@@ -68,10 +69,10 @@ struct stream {
     struct command_stream settings;
     enum stream_begins begins;
     /* True if the open transaction has sent PRAGMA foreign_keys = OFF: the keys stay on, but count as not
-     * asked for. Nodes without ABILITY_TABLE_REBUILDS refuse it. */
+     * asked for. */
     bool withdraws_keys;
-    /* With STREAM_EXPECTS_FOREIGN_KEYS: true if an ON has asked for the keys. Before ABILITY_TABLE_REBUILDS,
-     * an ON that only restored the default left the same flags. Nodes without that ability refuse it, too. */
+    /* With STREAM_EXPECTS_FOREIGN_KEYS: true if an ON has asked for the keys. In the stream of an earlier
+     * release, an ON that only restored the default has left the same flags. */
     bool asks_keys;
 };
 

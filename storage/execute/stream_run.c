@@ -68,8 +68,7 @@ static bool hides_its_request_for_keys(const struct stream_run *run)
 {
     bool is_asking = (run->stream.settings.flags & STREAM_FOREIGN_KEYS_UNASKED) == STREAM_FOREIGN_KEYS_ON;
 
-    return run->stream.withdraws_keys ||
-           (run->knows_unasked && is_asking && expects_keys(run) && !run->stream.asks_keys);
+    return run->stream.withdraws_keys || (is_asking && expects_keys(run) && !run->stream.asks_keys);
 }
 
 struct command_stream stream_run_settings(const struct stream_run *run, const struct step *step)
@@ -376,9 +375,6 @@ static void change_begins(struct stream_run *run, enum stream_begins begins)
                         "PRAGMA transactions must be deferred, concurrent, exclusive or default");
     } else if (run->stream.phase != STREAM_AUTOCOMMIT) {
         stream_run_fail(run, SQLITE_ERROR, "PRAGMA transactions cannot be set inside a transaction");
-    } else if (!run->knows_concurrent || (begins == STREAM_BEGINS_DEFERRED && !run->knows_deferred)) {
-        stream_run_fail(run, SQLITE_ERROR,
-                        "PRAGMA transactions needs all members of the cluster to run this release");
     } else {
         run->stream.begins = begins;
         stream_run_succeed(run);
@@ -428,13 +424,13 @@ static void change_foreign_keys(struct stream_run *run, bool on)
     unsigned after = on ? STREAM_FOREIGN_KEYS_ON : STREAM_FOREIGN_KEYS_OFF;
 
     if (run->stream.phase != STREAM_AUTOCOMMIT) {
-        run->stream.withdraws_keys |= run->knows_unasked && !on && before == STREAM_FOREIGN_KEYS_ON;
+        run->stream.withdraws_keys |= !on && before == STREAM_FOREIGN_KEYS_ON;
         return;
     }
-    if (run->knows_unasked && on && before == STREAM_FOREIGN_KEYS_OFF && has_keys_by_default(run)) {
+    if (on && before == STREAM_FOREIGN_KEYS_OFF && has_keys_by_default(run)) {
         after = STREAM_FOREIGN_KEYS_UNASKED;
     }
-    run->stream.asks_keys = run->knows_unasked && expects_keys(run) && after == STREAM_FOREIGN_KEYS_ON;
+    run->stream.asks_keys = expects_keys(run) && after == STREAM_FOREIGN_KEYS_ON;
     *flags = (uint16_t)((*flags & ~(unsigned)STREAM_FOREIGN_KEYS_UNASKED) | after);
 }
 
@@ -444,11 +440,6 @@ static void change_setting(struct stream_run *run, const struct step_setting *se
 
     if (setting->flag == 0) {
         change_begins(run, setting->begins);
-        return;
-    }
-    if (setting->on && (setting->flag & STREAM_MORE_FLAGS) != 0 && !run->knows_more_flags) {
-        stream_run_fail(run, SQLITE_AUTH, "PRAGMA %s needs all members of the cluster to run this release",
-                        setting->name);
         return;
     }
     if (setting->on && setting->flag == STREAM_CASE_SENSITIVE_LIKE && !like_is_replaced()) {

@@ -18,10 +18,6 @@ struct stream_run {
     const struct rights *rights;    /* NULL for all permissions */
     enum foreign_keys_default keys; /* the cluster's default */
     enum stream_begins begins;      /* the cluster's option `transactions` */
-    bool knows_concurrent;          /* true if all members know that setting */
-    bool knows_deferred;            /* and its value deferred */
-    bool knows_more_flags;          /* true if all members know STREAM_MORE_FLAGS */
-    bool knows_unasked;             /* and STREAM_FOREIGN_KEYS_UNASKED */
     bool rebuilds_tables;           /* the cluster's setting (table_rebuilds.h) */
     uint32_t unused_from;           /* as in struct steps_summary */
     struct cursor left;             /* the next step and all later ones */

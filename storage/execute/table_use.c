@@ -108,8 +108,7 @@ static bool is_same(const struct table_use *a, const struct table_use *b)
 /* A table that does not exist counts too: its store may be created at any time. */
 static bool is_of_store(const struct store_names *names, const char *table)
 {
-    return stores_has_name(table) &&
-           !(names->base_covers_namesakes && digest_is_namesake(names->digest, table));
+    return stores_has_name(table) && !digest_is_namesake(names->digest, table);
 }
 
 /* Adds WORD to USE if it names a table of the stores, the schema or a header field. All such names have an
@@ -263,18 +262,17 @@ static int add_objects(struct store_names *names, sqlite3_stmt *objects, bool *r
 }
 
 int table_use_update_names(struct store_names *names, sqlite3 *db, const struct digest *digest,
-                           bool base_covers_namesakes, struct error *e)
+                           struct error *e)
 {
     uint64_t schema = digest_schema_sum(digest);
     sqlite3_stmt *objects = NULL;
 
-    if (names->known && names->schema == schema && names->base_covers_namesakes == base_covers_namesakes) {
+    if (names->known && names->schema == schema) {
         return 0;
     }
     table_use_close_names(names);
     names->digest = digest;
     names->has_commit_effects = has_redefined_feeds(digest);
-    names->base_covers_namesakes = base_covers_namesakes;
     int rv = statement_new(db,
                            "SELECT tbl_name, type = 'trigger', sql, rootpage FROM main.sqlite_schema"
                            " WHERE ifnull(rootpage, 0) = 0 OR instr(lower(sql), 'references')",

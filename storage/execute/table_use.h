@@ -41,17 +41,16 @@ struct store_names {
     /* Private. */
     struct store_name *name;
     size_t count, cap;
-    bool known, base_covers_namesakes;
+    bool known;
     uint64_t schema;
     const struct digest *digest;
 };
 
 void table_use_close_names(struct store_names *names);
-/* Reads the schema of DB, unless it is the same as in the last call. DIGEST is that of DB, and is kept. If
- * BASE_COVERS_NAMESAKES is false, a client's table with the name of a store's counts as the store's. Errors:
- * SQLite's; Q_NOMEM. */
+/* Reads the schema of DB, unless it is the same as in the last call. DIGEST is that of DB, and is kept.
+ * Errors: SQLite's; Q_NOMEM. */
 [[nodiscard]] int table_use_update_names(struct store_names *names, sqlite3 *db, const struct digest *digest,
-                                         bool base_covers_namesakes, struct error *e);
+                                         struct error *e);
 /* Returns what SQL may use, except the clients' tables. WRITES is true if it may fire triggers. */
 struct table_use table_use_bound(const struct store_names *names, struct cursor sql, bool writes);
 

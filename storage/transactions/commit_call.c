@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "storage/command/abilities.h"
 #include "storage/stores/call_statement.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
@@ -30,11 +29,6 @@ int commit_call_check(struct cursor sql, uint8_t command_version, struct error *
     struct stores_procedure procedure;
     struct call_statement call;
 
-    if (!command_version_has(command_version, ABILITY_CALLS_AT_COMMIT)) {
-        return error_set(
-            e, Q_SQL,
-            "CALL does not work in an open transaction until all members run this release: " ALTERNATIVES);
-    }
     if (!sql_text_next(&script, &statement) || !call_statement_read(statement, &call)) {
         return error_set(e, Q_SQL, "invalid: write CALL NAME or CALL NAME(ARGUMENT, ...)");
     }

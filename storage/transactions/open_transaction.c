@@ -40,13 +40,12 @@ constexpr uint64_t NEWEST_SNAPSHOT = UINT64_MAX;
  *     is_concurrent                                                                always
  *     is_deferred                                                                               always
  *     has_rw_set                                    may         may                always       may
- *     has_written, writes_use_stores                may         may                may
+ *     has_written                                   may         may                may
  *     is_long, is_interrupted           may                     may                may          may
  *     is_behind, has_results                                    may                may          may
  *     was_validated                                             may                may
  *
  *     is_interrupted      only with is_long
- *     writes_use_stores   only with has_written, and without base_covers
  *     may_hold            not while a concurrent transaction has was_validated, nor while one that has become
  *                         exclusive still has its results
  *     use_is_old          only if USE names the stores, the schema or the database header; the same holds
@@ -90,8 +89,7 @@ struct open_transaction {
     uint64_t inherited_bytes; /* the memory that this connection used when it was inherited */
     bool tracks_rw_set;       /* it records its read and write set since it got the write lock */
 
-    struct table_use use; /* by all its statements, including failed and rolled-back ones */
-    bool writes_use_stores;
+    struct table_use use;    /* by all its statements, including failed and rolled-back ones */
     bool has_commit_effects; /* as in struct store_names, at its last statement */
     bool base_covers;        /* while the base is unchanged, no result that is validated can change */
     bool use_is_old;         /* a table in USE has changed between USE_INDEX and its snapshot */
@@ -129,7 +127,6 @@ int open_transaction_new(struct private_pool *pool, const struct open_transactio
     t->is_concurrent = config->concurrent;
     t->is_deferred = config->deferred;
     t->statement_log.has_results = config->concurrent || config->deferred;
-    t->statement_log.shares_texts = command_version_has(config->command_version, ABILITY_BULK);
     t->base_covers = true;
     t->has_rw_set = config->concurrent || (config->writes && row_ids_watches(ids_of(t)));
     private_lease_init(&t->lease, pool);
@@ -209,12 +206,9 @@ struct open_transaction_status open_transaction_status(const struct open_transac
                                             .conflict = t->conflict};
 }
 
-void open_transaction_put_commit(struct open_transaction *t, uint8_t command_version, struct cursor response,
-                                 struct buf *command)
+void open_transaction_put_commit(struct open_transaction *t, struct cursor response, struct buf *command)
 {
-    bool checked = command_version_has(command_version, ABILITY_CHECKED_COMMIT);
-    struct command_recorded recorded = {
-        .answer = response, .base = checked ? t->base : t->index, .checked = checked};
+    struct command_recorded recorded = {.answer = response, .base = t->base, .checked = true};
 
     memcpy(recorded.seed, t->config.seed, sizeof recorded.seed);
     statement_log_put_commit(&t->statement_log, recorded, command);
@@ -505,9 +499,8 @@ static int log_statement(struct open_transaction *t, const struct statement_log_
                          struct cursor statement, struct error *e)
 {
     size_t bytes = t->statement_log.kept_bytes + cursor_left(&statement) + COMMAND_RECORD_BYTES;
-    bool fits_entry = t->statement_log.kept < COMMAND_STATEMENTS_ENTRY_MAX;
 
-    if (item->kept && (bytes > t->config.bytes_max || (!fits_entry && !t->statement_log.shares_texts))) {
+    if (item->kept && bytes > t->config.bytes_max) {
         open_transaction_stop(t, STREAM_TOO_LARGE);
         return 0;
     }
@@ -587,7 +580,6 @@ static int record_item(struct open_transaction *t, struct statement_log_item *it
         return 0;
     }
     TRY(describe_item(t, item, step, use, result, e));
-    t->writes_use_stores = t->writes_use_stores || (item->kept && use->stores);
     t->base_covers = t->base_covers && (item->is_unvalidated || !(use->stores || use->schema || use->header));
     if (first_id == 0) {
         return log_statement(t, item, step->bytes, e);
@@ -950,10 +942,6 @@ static int commit(struct open_transaction *t, enum open_transaction_end *ret_end
     }
     if (!t->is_concurrent && has_lost_ids(t)) {
         open_transaction_stop(t, STREAM_CONFLICT);
-    } else if (!command_version_has(t->lease.connection->command_version, ABILITY_CHECKED_COMMIT) &&
-               t->writes_use_stores &&
-               touched_since(&t->limits.shared->touched, &t->use.tables, t->use_index)) {
-        open_transaction_stop(t, STREAM_CHANGED); /* its entry would not detect the change */
     } else if (private_connection_has_violations(t->lease.connection)) {
         stream_run_fail(t->run, SQLITE_CONSTRAINT_FOREIGNKEY, FOREIGN_KEYS_FAILED);
     } else {
@@ -1152,8 +1140,7 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
  * or validated, so the transaction must be small. */
 static bool commits_at_once(struct open_transaction *t)
 {
-    return command_version_has(t->config.command_version, ABILITY_CHECKED_COMMIT) && !t->has_violations &&
-           t->memory <= concurrent_bytes(t) && t->spilled == 0 &&
+    return !t->has_violations && t->memory <= concurrent_bytes(t) && t->spilled == 0 &&
            (t->is_concurrent ? fits_validator(t) : !t->statement_log.has_results && !has_lost_ids(t));
 }
 
@@ -1213,10 +1200,9 @@ bool open_transaction_can_pass_on(const struct open_transaction *t)
     bool is_small = t->statement_log.cost.elapsed_ns <= CHEAP_NS && t->spilled == 0 &&
                     t->memory <= concurrent_bytes(t) && t->memory <= t->config.memory_max / INHERITED_SHARE;
 
-    return command_version_has(t->config.command_version, ABILITY_CHAIN) && !t->config.concurrent &&
-           is_small && t->base_covers && !t->is_interrupted && t->statement_log.savepoints == 0 &&
-           !t->defers_keys && !open_transaction_migrates(t) && !open_transaction_has_calls(t) &&
-           !t->has_commit_effects;
+    return !t->config.concurrent && is_small && t->base_covers && !t->is_interrupted &&
+           t->statement_log.savepoints == 0 && !t->defers_keys && !open_transaction_migrates(t) &&
+           !open_transaction_has_calls(t) && !t->has_commit_effects;
 }
 
 /* True if T can become a successor: a cheap replay would show whether the inherited connection gives it the
@@ -1352,9 +1338,6 @@ static const char *check_kind(const struct open_transaction *t)
 
 static const char *check_use(const struct open_transaction *t)
 {
-    if (t->writes_use_stores && (!t->has_written || t->base_covers)) {
-        return "open_transaction: the base does not cover a write that uses the stores";
-    }
     if ((t->use_is_old || !t->base_covers) && !(t->use.stores || t->use.schema || t->use.header)) {
         return "open_transaction: the base covers all but the stores, the schema and the header";
     }

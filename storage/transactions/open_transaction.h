@@ -69,7 +69,7 @@ struct private_pool;
 
 struct open_transaction_config {
     bool writes;                      /* if false, a statement that writes fails */
-    bool concurrent;                  /* true if it writes without the write lock; needs ABILITY_CHAIN */
+    bool concurrent;                  /* true if it writes without the write lock */
     bool deferred;                    /* true if it needs the write lock only to write */
     bool by_savepoint;                /* true if it began with SAVEPOINT, whose RELEASE commits it */
     uint8_t command_version;          /* that of the next log entry, which may raise the version */
@@ -191,10 +191,9 @@ bool open_transaction_needs_order(const struct open_transaction *t);
  * still valid. */
 bool open_transaction_is_current(struct open_transaction *t, uint64_t index);
 
-/* Encodes the COMMIT into COMMAND, for a log entry of COMMAND_VERSION. If the COMMIT succeeds, its result
+/* Encodes the COMMIT into COMMAND. If the COMMIT succeeds, its result
  * contains RESPONSE, so that a retry can return it. The command must be the caller's next write to the
  * log. */
-void open_transaction_put_commit(struct open_transaction *t, uint8_t command_version, struct cursor response,
-                                 struct buf *command);
+void open_transaction_put_commit(struct open_transaction *t, struct cursor response, struct buf *command);
 
 #endif

@@ -133,12 +133,10 @@ static int use_version(struct private_connection *c, struct error *e)
         return 0;
     }
     c->writes.command_version = c->command_version;
-    c->writes.ids = command_version_has(c->command_version, ABILITY_GIVEN_IDS) ? &c->ids : NULL;
+    c->writes.ids = &c->ids;
     procedures_use_version(&c->procedures, c->command_version);
     TRY(determinism_set_version(c->determinism, c->command_version, e));
-    if (c->writes.ids != NULL) {
-        TRY(given_ids_attach(&c->ids, c->db, c->digest, e));
-    }
+    TRY(given_ids_attach(&c->ids, c->db, c->digest, e));
     return digest_use_version(c->digest, c->command_version, NULL, e);
 }
 
@@ -173,11 +171,9 @@ static int begin_transaction(struct private_connection *c, struct error *e)
 
 int private_connection_begin(struct private_connection *c, uint8_t command_version, struct error *e)
 {
-    command_version = command_version > c->pin->command_version ? command_version : c->pin->command_version;
-    /* Older command versions have no transactions, and raising the version later would undo
-     * replace_functions(). */
+    assert(command_version >= COMMAND_VERSION_MIN);
     c->command_version =
-        command_version_has(command_version, ABILITY_STREAMS) ? command_version : (uint8_t)COMMAND_VERSION_2;
+        command_version > c->pin->command_version ? command_version : c->pin->command_version;
     c->index = c->pin->index;
     TRY(private_vfs_show(c->vfs, &c->pin->wal_index, e));
     return begin_transaction(c, e);
@@ -258,10 +254,7 @@ int private_connection_effect(struct private_connection *c, unsigned flags,
 
 int private_connection_update_names(struct private_connection *c, struct error *e)
 {
-    /* The entries after the snapshot may be older than the transaction's version, but not than the pin's. */
-    bool base_covers_namesakes = command_version_has(c->pin->command_version, ABILITY_STORE_IDENTITY);
-
-    return table_use_update_names(&c->names, c->db, c->digest, base_covers_namesakes, e);
+    return table_use_update_names(&c->names, c->db, c->digest, e);
 }
 
 int private_connection_find_use(struct private_connection *c, struct cursor sql, bool writes,

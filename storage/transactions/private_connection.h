@@ -55,9 +55,9 @@ struct private_connection {
 /* May be called in any state. Accepts NULL. */
 void private_connection_free(struct private_connection *c);
 
-/* Begins a transaction on the snapshot of the pin. Statements run under COMMAND_VERSION, or under the pin's
- * version if that is higher. Errors: also Q_MISMATCH if, with this SQLite, the connection does not see the
- * pin's snapshot. */
+/* Begins a transaction on the snapshot of the pin. Statements run under COMMAND_VERSION, which is at least
+ * COMMAND_VERSION_MIN, or under the pin's version if that is higher. Errors: also Q_MISMATCH if, with this
+ * SQLite, the connection does not see the pin's snapshot. */
 [[nodiscard]] int private_connection_begin(struct private_connection *c, uint8_t command_version,
                                            struct error *e);
 /* Rolls back, and begins again on the same snapshot. */

@@ -51,23 +51,13 @@ static void count_kept(struct statement_log *log, uint32_t i, uint64_t sign)
     log->cost.effect += sign * cost->effect;
 }
 
-static void put_statement(const struct statement_log *log, struct shared_texts *texts, struct buf *out,
-                          struct cursor statement)
-{
-    if (log->shares_texts) {
-        shared_texts_put(texts, out, statement);
-    } else {
-        buf_put_bytes(out, statement.p, cursor_left(&statement));
-    }
-}
-
 int statement_log_add(struct statement_log *log, const struct statement_log_item *item,
                       struct cursor statement, struct error *e)
 {
     size_t at = log->statements.len;
 
     log->statements.max = SIZE_MAX;
-    put_statement(log, &log->texts, &log->statements, statement);
+    shared_texts_put(&log->texts, &log->statements, statement);
     if (log->statements.failed != Q_OK || !array_grow(&log->item, log->count, &log->cap, sizeof *log->item)) {
         free(item->tables);
         log->statements.len = at;
@@ -152,7 +142,7 @@ static void put_kept(const struct statement_log *log, enum statement_log_kind ki
 
     for (uint32_t i = 0; i < log->count; i++) {
         if (log->item[i].kept && log->item[i].kind == kind) {
-            put_statement(log, &texts, command, statement_log_statement(log, i));
+            shared_texts_put(&texts, command, statement_log_statement(log, i));
             command_put_record(records, &log->item[i].record);
         }
     }

@@ -51,8 +51,7 @@ struct statement_log_savepoint {
 
 /* The caller provides the memory, which starts zeroed, and may read all fields. */
 struct statement_log {
-    bool has_results;  /* set by the caller at the start; it may clear it later */
-    bool shares_texts; /* set by the caller at the start: ABILITY_BULK */
+    bool has_results; /* set by the caller at the start; it may clear it later */
     struct statement_log_item *item;
     uint32_t count;
     struct statement_log_savepoint *savepoint; /* the open savepoints */

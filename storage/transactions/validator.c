@@ -39,7 +39,7 @@ bool validator_enter(struct validator *v, bool reset)
         v->commits = 0;
         private_lease_give_up(&v->lease, true);
     }
-    if (reset && private_lease_borrow(&v->lease, 0, &c, &ignored) == 0) {
+    if (reset && private_lease_borrow(&v->lease, COMMAND_VERSION_MIN, &c, &ignored) == 0) {
         private_lease_keep(&v->lease, c);
     }
     return v->lease.connection != NULL;

@@ -54,7 +54,7 @@ foreach(test clock member_memory membership membership_storm moving history sqli
 endforeach()
 quorate_test(cluster_bandwidth_test LABEL unit SOURCES cluster/bandwidth_test.c cluster/cluster.c LINKS quorate_group)
 quorate_test(cluster_begin_test LABEL unit SOURCES cluster/begin_test.c cluster/cluster.c LINKS quorate_group)
-foreach(test rules sqlite_versions vacuum)
+foreach(test rules sqlite_versions)
     quorate_test_helpers(cluster_${test}_test cluster/silent_member.c)
     target_link_options(cluster_${test}_test PRIVATE LINKER:--wrap=command_version_received,--wrap=sqlite_versions_received)
 endforeach()

@@ -308,30 +308,6 @@ CLUSTER_TEST(the_operator_may_keep_what_only_a_doubted_node_has, set_up)
     assert_int_equal(status_of(outvoted).installs, 0);
 }
 
-static void be_old(struct group_node *node, struct replica_config *config)
-{
-    config->versions_held_back = COMMAND_VERSION_MAX;
-}
-
-/* In an upgrade that is not finished nobody can count anew: a majority has to decide. */
-CLUSTER_TEST(under_the_first_command_version_the_third_member_decides, set_up)
-{
-    cluster.tune = be_old;
-    start(3);
-    struct group_node *outvoted = cluster_follower(0);
-    change_behind_its_back(outvoted, wrong_sql);
-    struct group_node *third = leave_two(outvoted);
-    touch_row();
-    CLUSTER_UNTIL(status_of(outvoted).dispute.open);
-    cluster_run_ms(40000);
-    assert_int_equal(status_of(outvoted).installs, 0);
-
-    group_boot(third);
-    CLUSTER_UNTIL(status_of(outvoted).installs == 1);
-    cluster_settled();
-    expect_read(outvoted, READ_NONE);
-}
-
 /* Each has a wrong row, and is sure of the table in which the other one has it. */
 CLUSTER_TEST(who_is_wrong_in_one_table_does_not_vouch_for_another, set_up)
 {

@@ -6,17 +6,13 @@
 enum { LEASE_MS = 150 };
 
 /* Of the next start of each node. */
-static struct {
-    uint16_t lease_ms;
-    unsigned versions_held_back;
-} options[GROUP_MAX];
+static uint16_t lease_option_ms[GROUP_MAX];
 
 static struct group_node *leader, *follower, *other;
 
 static void tune(struct group_node *node, struct replica_config *config)
 {
-    config->read_lease_ms = options[group_number(node)].lease_ms;
-    config->versions_held_back = options[group_number(node)].versions_held_back;
+    config->read_lease_ms = lease_option_ms[group_number(node)];
 }
 
 static void find_roles(void)
@@ -27,11 +23,10 @@ static void find_roles(void)
 }
 
 /* Starts three nodes, and reads once, so that the leader renews its lease. */
-static void start(uint16_t lease_ms, unsigned versions_held_back)
+static void start(uint16_t lease_ms)
 {
     for (unsigned i = 0; i < GROUP_MAX; i++) {
-        options[i].lease_ms = lease_ms;
-        options[i].versions_held_back = versions_held_back;
+        lease_option_ms[i] = lease_ms;
     }
     cluster_new(11);
     cluster.tune = tune;
@@ -45,7 +40,7 @@ static void start(uint16_t lease_ms, unsigned versions_held_back)
 
 static int set_up(void **state)
 {
-    start(LEASE_MS, 0);
+    start(LEASE_MS);
     return 0;
 }
 
@@ -106,34 +101,16 @@ CLUSTER_TEST(a_transaction_reads_by_the_lease_too, set_up)
 
 CLUSTER_TEST(without_the_option_a_leader_asks_for_each_read, NULL)
 {
-    start(0, 0);
+    start(0);
     cluster_cut(leader, true);
 
     expect_failed(ask_get(&client.a, leader, "key"), Q_NO_LEADER, NULL);
     assert_int_equal(lease_setting_logged_ms(context_of(follower)), 0);
 }
 
-CLUSTER_TEST(no_lease_is_used_while_a_member_runs_an_older_release, NULL)
-{
-    start(LEASE_MS, COMMAND_VERSION_MAX - COMMAND_VERSION_5);
-    assert_false(holds_lease(leader));
-
-    for (unsigned i = 0; i < cluster.count; i++) {
-        options[i].versions_held_back = 0;
-        restart(&cluster.nodes[i]);
-        cluster_settled();
-    }
-    cluster_run_ms(500);
-    find_roles();
-    expect_done(ask_get(&client.a, leader, "key"));
-
-    CLUSTER_UNTIL(holds_lease(leader));
-    assert_int_equal(lease_setting_logged_ms(context_of(follower)), LEASE_MS);
-}
-
 CLUSTER_TEST(a_successor_without_the_option_waits_out_the_lease_also_after_a_restart, set_up)
 {
-    options[group_number(follower)].lease_ms = options[group_number(other)].lease_ms = 0;
+    lease_option_ms[group_number(follower)] = lease_option_ms[group_number(other)] = 0;
     restart(follower);
     cluster_settled();
     restart(other);
@@ -170,8 +147,8 @@ CLUSTER_TEST(a_suspension_of_the_machine_ends_the_lease, set_up)
 
 CLUSTER_TEST(a_lease_that_is_logged_and_not_yet_applied_counts_for_a_candidate, NULL)
 {
-    start(0, 0);
-    options[group_number(follower)].lease_ms = LEASE_MS;
+    start(0);
+    lease_option_ms[group_number(follower)] = LEASE_MS;
     restart(follower);
     cluster_settled();
 

@@ -166,15 +166,14 @@ CLUSTER_TEST(a_node_without_the_option_is_not_made_the_leader, NULL)
     expect_to_wait_because("its own option");
 }
 
-CLUSTER_TEST(the_frame_of_an_older_release_states_no_preference, set_up)
+CLUSTER_TEST(a_frame_that_ends_before_the_preference_is_refused, set_up)
 {
     struct fitness *f = &cluster_leader()->replica->fitness;
-    const uint8_t of_release_0_5[14] = {0};
+    const uint8_t frame[25] = {0};
     struct error e;
 
-    assert_int_equal(fitness_received(f, PREFERRED_ID, of_release_0_5, sizeof of_release_0_5, &e), 0);
-
-    assert_int_equal(fitness_announced(f, PREFERRED_ID)->preferred_leader, 0);
+    assert_int_equal(fitness_received(f, PREFERRED_ID, frame, sizeof frame - 1, &e), Q_CORRUPT);
+    assert_int_equal(fitness_received(f, PREFERRED_ID, frame, sizeof frame, &e), 0);
 }
 
 CLUSTER_TEST(fitness_goes_before_the_preference, set_up_leading)

@@ -5,7 +5,6 @@
 
 #include "cluster/replica/replica_impl.h"
 #include "storage/command/result.h"
-#include "tests/unit/cluster/silent_member.h"
 #include "tests/unit/cluster/snapshot_scene.h"
 
 enum { ROWS = 4000, KEPT = 100 };
@@ -19,7 +18,6 @@ struct waiting {
 
 static int set_up(void **state)
 {
-    silent_member_reset();
     snapshot_set_up(state);
     scene.rows = ROWS;
     return 0;
@@ -166,26 +164,6 @@ CLUSTER_TEST(a_member_that_is_off_is_left_out_and_named, set_up)
             expect_shrunk(&view->nodes[i]);
         }
     }
-}
-
-static void (*scene_tune)(struct group_node *node, struct replica_config *config);
-
-static void tune_old(struct group_node *node, struct replica_config *config)
-{
-    scene_tune(node, config);
-    silent_member_tune(node, config, node->id == 3);
-}
-
-CLUSTER_TEST(a_member_of_the_first_release_is_left_out_and_named, set_up)
-{
-    scene_tune = cluster.tune;
-    cluster.tune = tune_old;
-    start(3);
-    const struct vacuum_view *view = vacuum(&cluster.nodes[0]);
-    expect_shrunk(&view->nodes[0]);
-    expect_shrunk(&view->nodes[1]);
-    assert_int_equal(view->nodes[2].state, VACUUM_SKIPPED);
-    assert_says(view->nodes[2].why, "older release");
 }
 
 CLUSTER_TEST(a_node_with_other_rows_keeps_its_file_until_it_gets_that_of_the_others, set_up)
@@ -554,6 +532,8 @@ CLUSTER_TEST(vacuum_may_stand_among_other_statements_of_an_account, set_up)
 {
     ask_among_others(&(struct rights){.bits = RIGHT_EXECUTE});
 }
+
+static void (*scene_tune)(struct group_node *node, struct replica_config *config);
 
 static void tune_keys(struct group_node *node, struct replica_config *config)
 {

@@ -343,7 +343,7 @@ GENERATED_TEST(no_table_that_the_program_opens_is_missed)
     struct error e;
 
     assert_int_equal(sqlite3_exec(w->db, "PRAGMA foreign_keys = ON", NULL, NULL, NULL), SQLITE_OK);
-    assert_int_equal(table_use_update_names(&names, w->db, w->digest, false, &e), 0);
+    assert_int_equal(table_use_update_names(&names, w->db, w->digest, &e), 0);
     while (next_statement(w)) {
         const struct cursor sql = cursor_of(w->sql, strlen(w->sql));
         struct table_use bound = table_use_bound(&names, sql, !sqlite3_stmt_readonly(w->statement)), asked;

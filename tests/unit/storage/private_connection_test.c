@@ -43,8 +43,10 @@ static void open_bank(struct kit *k)
 
 static struct client begin_within(struct store *s, bool writes, uint64_t memory_max)
 {
-    const struct open_transaction_config config = {
-        .writes = writes, .bytes_max = 65536, .memory_max = memory_max};
+    const struct open_transaction_config config = {.command_version = COMMAND_VERSION_MIN,
+                                                   .writes = writes,
+                                                   .bytes_max = 65536,
+                                                   .memory_max = memory_max};
     struct client c = {.stream.phase = STREAM_OPEN};
     struct error e;
 
@@ -87,7 +89,7 @@ static struct buf commit(struct client *c)
 
     ask(c, "COMMIT");
     CHECK(c->end == OPEN_COMMITS);
-    open_transaction_put_commit(c->transaction, COMMAND_VERSION_MAX, kit_cursor(""), &command);
+    open_transaction_put_commit(c->transaction, kit_cursor(""), &command);
     open_transaction_free(c->transaction);
     return command;
 }
@@ -127,7 +129,8 @@ KIT_TEST(a_snapshot_that_two_transactions_share_stays_until_the_last_has_ended_a
 
 KIT_TEST(a_concurrent_transaction_leaves_the_shared_thread_to_count_a_large_table, kit_open_ticking)
 {
-    const struct open_transaction_config config = {.writes = true, .concurrent = true, .memory_max = 1 << 30};
+    const struct open_transaction_config config = {
+        .command_version = COMMAND_VERSION_MIN, .writes = true, .concurrent = true, .memory_max = 1 << 30};
     struct client c = {.stream.phase = STREAM_OPEN};
     struct error e;
 

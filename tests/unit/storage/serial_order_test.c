@@ -157,7 +157,7 @@ static bool commit(struct kit *k, struct client *c)
         validator_free(validator);
     }
     if (check == VALIDATION_PASSED) {
-        open_transaction_put_commit(c->transaction, COMMAND_VERSION_MAX, kit_cursor(""), &command);
+        open_transaction_put_commit(c->transaction, kit_cursor(""), &command);
         assert_says(kit_answer(k, command), "write");
     }
     assert_true(check == VALIDATION_PASSED || check == VALIDATION_CONFLICT);
@@ -380,7 +380,7 @@ KIT_TEST(a_single_write_takes_no_reserved_id_that_its_later_row_gives, kit_open_
     expect_answer(k, command, "write 5/2");
 }
 
-/* An old leader may still send such an entry. */
+/* The log of an earlier release can contain such an entry. */
 KIT_TEST(a_before_trigger_takes_a_given_id_in_the_command_version_that_began_them, kit_open_file)
 {
     struct buf command = {.max = SIZE_MAX};

@@ -498,7 +498,8 @@ KIT_TEST(an_open_transaction_keeps_its_snapshot_and_its_sqlite_and_a_later_one_g
          kit_open_faulty)
 {
     static const char sql[] = "SELECT count(*) * 10 + (" JSON " = " NEW_JSON ") FROM t";
-    const struct open_transaction_config config = {.bytes_max = 65536, .memory_max = 1 << 30};
+    const struct open_transaction_config config = {
+        .command_version = COMMAND_VERSION_MIN, .bytes_max = 65536, .memory_max = 1 << 30};
     struct open_transaction *t[3];
     struct error e;
 

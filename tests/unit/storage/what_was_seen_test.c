@@ -21,27 +21,34 @@ struct client {
     enum open_transaction_end end;
 };
 
-static void open_shop(struct kit *k)
+static void open_shop_at(struct kit *k, uint8_t command_version)
 {
     kit_open_file(k);
+    k->command_version = command_version;
     RUN(k, "CREATE VIRTUAL TABLE f USING fts5(title, body)", "CREATE TABLE t (x UNIQUE)",
         "INSERT INTO f VALUES ('tea', 'x y z'), ('x', 'tea y z'), ('a', 'b'), ('c', 'd'), ('e', 'f')");
     kit_put(k, "test", "k", "10");
 }
 
+static void open_shop(struct kit *k)
+{
+    open_shop_at(k, COMMAND_VERSION_MAX);
+}
+
 static void open_at_version_2(struct kit *k)
 {
-    kit_open_file(k);
-    k->command_version = COMMAND_VERSION_2;
-    RUN(k, "CREATE VIRTUAL TABLE f USING fts5(title, body)", "CREATE TABLE t (x UNIQUE)",
-        "INSERT INTO f VALUES ('tea', 'x y z'), ('x', 'tea y z'), ('a', 'b'), ('c', 'd'), ('e', 'f')");
-    kit_put(k, "test", "k", "10");
+    open_shop_at(k, COMMAND_VERSION_2);
+}
+
+static void open_at_lowest_version(struct kit *k)
+{
+    open_shop_at(k, COMMAND_VERSION_MIN);
 }
 
 static struct client begin(struct kit *k, bool writes)
 {
     const struct open_transaction_config config = {
-        .writes = writes, .bytes_max = 65536, .memory_max = 1 << 30};
+        .command_version = COMMAND_VERSION_MIN, .writes = writes, .bytes_max = 65536, .memory_max = 1 << 30};
     struct client c = {.k = k, .stream.phase = STREAM_OPEN};
     struct error e;
 
@@ -79,7 +86,7 @@ static struct buf commit(struct client *c)
 
     ask(c, "COMMIT");
     assert_int_equal(c->end, OPEN_COMMITS);
-    open_transaction_put_commit(c->transaction, c->k->command_version, kit_cursor(""), &command);
+    open_transaction_put_commit(c->transaction, kit_cursor(""), &command);
     open_transaction_free(c->transaction);
     return command;
 }
@@ -190,33 +197,40 @@ KIT_TEST(a_commit_of_all_kinds_of_statements_succeeds, open_shop)
     expect_read(k, "SELECT x FROM t", "rows x | 7");
 }
 
-KIT_TEST(a_transaction_is_checked_if_the_command_version_is_raised_before_its_commit, open_at_version_2)
+/* A COMMIT as the leaders of command version 2 wrote it: its base is an index, and it has no effect. */
+static struct buf unchecked_commit(struct kit *k, const char *sql)
 {
-    struct client c = begin(k, true);
-    ask(&c, "INSERT INTO t VALUES (1)");
-    expect_answer(k, commit(&c), COMMITTED);
-    c = begin(k, true);
-    ask(&c, "INSERT INTO t VALUES (2)");
-    struct buf unchecked = commit(&c);
-    c = begin(k, true);
-    ask(&c, "INSERT INTO f VALUES ('Ada', 'asks'); INSERT INTO t VALUES (3)");
+    struct buf command = {.max = SIZE_MAX}, records = {.max = SIZE_MAX};
+
+    command_put_sql(&command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, 1);
+    command_put_statement(&command, sql, strlen(sql), 0);
+    command_put_record(&records, &(struct command_record){.time_ms = 1000000});
+    command_add_recorded(&command, &(struct command_recorded){.records = cursor_of(records.data, records.len),
+                                                              .base = kit_position(k).index});
+    buf_close(&records);
+    return command;
+}
+
+KIT_TEST(an_unchecked_commit_is_applied_only_under_its_own_command_version, open_at_version_2)
+{
+    expect_answer(k, unchecked_commit(k, "INSERT INTO t VALUES (1)"), COMMITTED);
 
     k->command_version = COMMAND_VERSION_3;
 
-    expect_answer(k, unchecked, "failed ...run it again");
-    expect_answer(k, commit(&c), COMMITTED);
-    expect_read(k, "SELECT x FROM t", "rows x | 1 | 3");
+    expect_answer(k, unchecked_commit(k, "INSERT INTO t VALUES (2)"), "failed ...run it again");
+    expect_read(k, "SELECT x FROM t", "rows x | 1");
 }
 
-KIT_TEST(under_an_older_version_the_leader_refuses_a_commit_whose_store_has_changed, open_at_version_2)
+KIT_TEST(a_transaction_commits_if_the_command_version_is_raised_meanwhile, open_at_lowest_version)
 {
     struct client c = begin(k, true);
-    assert_int_equal(ask(&c, "INSERT INTO t " KEY " RETURNING x"), 10);
+    ask(&c, "INSERT INTO f VALUES ('Ada', 'asks'); INSERT INTO t VALUES (3)");
 
-    kit_put(k, "test", "k", "99");
+    k->command_version = COMMAND_VERSION_MAX;
+    kit_put(k, "test", "k", "11");
 
-    assert_int_equal(ask(&c, "COMMIT"), ABORTED);
-    open_transaction_free(c.transaction);
+    expect_answer(k, commit(&c), COMMITTED);
+    expect_read(k, "SELECT x FROM t", "rows x | 3");
 }
 
 /* ---- one state ---- */
