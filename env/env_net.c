@@ -59,8 +59,6 @@ struct env_conn {
     /* The connection's TLS state; NULL if it does not use TLS, or if that is not known yet. */
     struct net_tls_conn *tls;
     struct buf sealed; /* the ciphertext of the write in progress */
-    bool heard;        /* true if a byte arrived during the TLS handshake */
-    bool without_tls;  /* true if the next attempt to connect must not use TLS */
 
     bool failed;
     struct error why;
@@ -418,7 +416,6 @@ static void on_stepped(void *owner, enum tls_result result, struct buf *out, con
 static void begin_tls(struct env_conn *c, enum tls_role role, const void *p, size_t n)
 {
     c->cover = COVER_SHAKING;
-    c->heard = false;
     c->tls = net_tls_begin(&c->net->tls, role, on_stepped, c);
     if (c->tls == NULL) {
         fail_uv(c, UV_ENOMEM, "cannot encrypt the connection to");
@@ -431,13 +428,8 @@ static void begin_tls(struct env_conn *c, enum tls_role role, const void *p, siz
 /* Decides from the first bytes of an incoming connection whether it uses TLS. */
 static void find_cover(struct env_conn *c, const uint8_t *p, size_t n)
 {
-    struct error e;
-
     if (p[0] == TLS_FIRST_BYTE) {
         begin_tls(c, TLS_SERVER, p, n);
-    } else if (c->net->must_encrypt) {
-        error_set(&e, Q_DENIED, "the connection from %s is not encrypted", c->peer);
-        env_net_fail(c, &e);
     } else {
         c->cover = COVER_PLAIN;
         env_net_flush(c);
@@ -468,21 +460,12 @@ static void try_next(struct env_conn *c)
     uv_close((uv_handle_t *)&c->tcp, on_attempt_closed);
 }
 
-/* True if the peer seems not to support TLS. Such a node mistakes the TLS handshake for a corrupt message,
- * and closes the connection. */
-static bool closes_on_tls(const struct env_conn *c, int status)
-{
-    return c->state == CONN_CONNECTING && !c->heard && !c->net->must_encrypt &&
-           (status == UV_EOF || status == UV_ECONNRESET || status == UV_EPIPE);
-}
-
 static void receive(struct env_conn *c, const uint8_t *p, size_t n)
 {
     switch (c->cover) {
     case COVER_PLAIN: c->callbacks.received(c->owner, p, n); break;
     case COVER_UNKNOWN: find_cover(c, p, n); break;
     case COVER_SHAKING:
-        c->heard = true;
         uv_read_stop((uv_stream_t *)&c->tcp);
         net_tls_shake(c->tls, p, n);
         break;
@@ -494,11 +477,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
     struct env_conn *c = CAST(struct env_conn, stream->data, CONN_MAGIC);
 
-    if (n < 0 && closes_on_tls(c, (int)n)) {
-        c->without_tls = true;
-        c->address_next--;
-        try_next(c);
-    } else if (n < 0) {
+    if (n < 0) {
         fail_uv(c, (int)n, "connection to");
     } else if (n > 0) {
         receive(c, (const uint8_t *)buf->base, (size_t)n);
@@ -595,11 +574,10 @@ static void on_connect(uv_connect_t *connect, int status)
         return;
     }
     tune(c);
-    if (c->net->encrypts && !c->without_tls) {
+    if (c->net->encrypts) {
         begin_tls(c, TLS_CLIENT, NULL, 0);
         return;
     }
-    c->without_tls = false;
     begin_read(c);
     if (c->state == CONN_CONNECTING) {
         on_connected(c);

@@ -14,9 +14,8 @@
  * close overrides a failure that was not reported yet, so WHY is then NULL.
  *
  * Connections may use TLS (net_tls.h). An outgoing connection does the handshake in CONNECTING. On an adopted
- * one, the first received byte tells TLS from plain, and sends are queued until then. A node without TLS
- * closes the connection when it sees a handshake; unless TLS is required, env_net then reconnects without
- * TLS.
+ * one, the first received byte tells TLS from plain, and sends are queued until then. The owner must refuse
+ * a plain one (env_net_protection()); it gets the bytes so that it can tell the sender why.
  *
  * Reads of all connections share one buffer of NET_READ_MAX bytes. A send on an idle connection goes to the
  * kernel at once; further sends in the same loop iteration go out together, after it. */
@@ -51,7 +50,7 @@ struct env_net {
      * thread. */
     struct env_disk *disk;
     unsigned connect_timeout_ms;
-    bool encrypts, must_encrypt;
+    bool encrypts;
     void (*settled)(void *owner); /* called on the loop whenever the last connection has closed */
     void *owner;
     struct list conns;

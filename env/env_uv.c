@@ -761,7 +761,6 @@ int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct e
     u->net.connect_timeout_ms =
         config->connect_timeout_ms != 0 ? config->connect_timeout_ms : ENV_UV_CONNECT_TIMEOUT_MS;
     u->net.encrypts = config->tls != ENV_UV_PLAIN;
-    u->net.must_encrypt = config->tls == ENV_UV_TLS;
     u->net.settled = on_settled;
     u->net.owner = u;
     list_init(&u->net.conns);

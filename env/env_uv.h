@@ -37,11 +37,7 @@ enum {
     ENV_UV_LEAVE_MS = 1000, /* how long env_uv_close() waits for the backup and archive threads */
 };
 
-enum env_uv_tls {
-    ENV_UV_PLAIN,
-    ENV_UV_TLS_OR_PLAIN, /* connections use TLS, except with nodes that do not support it */
-    ENV_UV_TLS
-};
+enum env_uv_tls { ENV_UV_PLAIN, ENV_UV_TLS };
 
 struct env_uv_config {
     uv_loop_t *loop;  /* The event loop must outlive the env. */

@@ -3,8 +3,7 @@
  * history in which it has applied writes.
  *
  * The node reuses the request for a member's report (replica_contact()), with LEADER_LATENCY_ASK in place of
- * an event id. The leader answers with metric_history_put_latencies(). A leader of an older release answers
- * with its normal report, which is ignored.
+ * an event id. The leader answers with metric_history_put_latencies().
  *
  * Threads: loop only. */
 #ifndef QUORATE_NODE_LEADER_LATENCY_H

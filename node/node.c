@@ -1069,8 +1069,7 @@ static int open_env(struct quorate *node, struct error *e)
         .loop = &node->loop,
         .readers = (unsigned)options_number(&node->options, OPTION_readers),
         .no_io_uring = options_number(&node->options, OPTION_io_uring) == 0,
-        .tls = strcmp(options_text(&node->options, OPTION_peer_security), "auto") == 0 ? ENV_UV_TLS_OR_PLAIN
-                                                                                       : ENV_UV_TLS,
+        .tls = ENV_UV_TLS,
         .descriptors_kept = PROCESS_WATCH_DESCRIPTORS_KEPT,
     };
     TRY(build_check_threads(e));

@@ -29,21 +29,6 @@ int command_version_received(struct member_versions *versions, uint64_t id, cons
     return 0;
 }
 
-bool command_version_has_announced(const struct member_versions *versions, uint64_t id)
-{
-    return member_slots_find(&versions->slots, id) < PEERS_MAX;
-}
-
-bool command_version_lacks(const struct context *c, uint64_t id, enum ability ability)
-{
-    unsigned slot = member_slots_find(&c->versions->slots, id);
-
-    if (id == c->id) {
-        return !command_version_has(c->versions->own, ability);
-    }
-    return slot < PEERS_MAX && !command_version_has(c->versions->max[slot], ability);
-}
-
 uint8_t command_version_common(const struct context *c, uint64_t *ret_waiting)
 {
     const struct member_versions *versions = c->versions;
@@ -77,11 +62,20 @@ uint8_t command_version_next(const struct context *c)
     return common > in_force ? common : in_force;
 }
 
-bool command_version_is_unknown(const struct context *c)
+/* A restored database has content, though it may have had no batch. */
+static bool has_content_below(const struct context *c, uint8_t command_version)
 {
-    uint64_t member;
+    const struct store_position *at = applier_position(c->applier);
 
-    command_version_common(c, &member);
-    return member != 0 && member != c->id && !command_version_has_announced(c->versions, member) &&
-           c->peers != NULL && !peers_connected(c->peers, member);
+    return at->command_version < command_version && (at->time_ms != 0 || at->history.began);
+}
+
+bool command_version_is_too_old(const struct context *c)
+{
+    return has_content_below(c, COMMAND_VERSION_MIN);
+}
+
+bool command_version_can_rise(const struct context *c)
+{
+    return has_content_below(c, command_version_next(c));
 }

@@ -1,10 +1,15 @@
 /* command_version: finds the highest command version (storage/command/abilities.h) that all members know.
  *
  * Each node announces its highest version in the first frame of a connection: FRAME_COMMAND_VERSION, whose
- * body is one byte. A node of the first release announces nothing, and logs the frame as unknown. A leader
- * writes entries with the highest version that every member has announced. So an upgrade takes effect when
- * the last member has been upgraded and has connected once. With the option max-rules a node announces a
- * lower version than it knows, so that the operator can still downgrade.
+ * body is one byte. The transport refuses a member below COMMAND_VERSION_MIN
+ * (cluster/transport/peer_version.h). A leader writes entries with the highest version that every member has
+ * announced. So an upgrade takes effect when the last member has been upgraded and has connected once. With
+ * the option max-rules a node announces a lower version than it knows, so that the operator can still
+ * downgrade.
+ *
+ * A database is too old if it has content and its version is below the minimum. Its node takes part in Raft
+ * and applies entries, but serves no client until an entry has raised the version
+ * (cluster/replica/version_raise.h).
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_COMMAND_VERSION_H
@@ -25,10 +30,6 @@ void command_version_init(struct member_versions *versions, unsigned held_back);
 /* Handles a FRAME_COMMAND_VERSION from member ID. Errors: Q_CORRUPT. */
 [[nodiscard]] int command_version_received(struct member_versions *versions, uint64_t id, const uint8_t *body,
                                            size_t n, struct error *e);
-/* True if member ID has announced a version. A node of the first release never does. */
-bool command_version_has_announced(const struct member_versions *versions, uint64_t id);
-/* True if member ID, which may be this node, has announced a version without ABILITY. */
-bool command_version_lacks(const struct context *c, uint64_t id, enum ability ability);
 /* Returns the highest version that all members know, at least COMMAND_VERSION_MIN. A member that has
  * announced nothing counts with that minimum. RET_WAITING, if not NULL, gets a member that counts with a
  * lower version than this node knows, or 0. */
@@ -36,8 +37,9 @@ uint8_t command_version_common(const struct context *c, uint64_t *ret_waiting);
 /* Returns the version of an entry that is written now, as far as this node knows. It is never below the
  * version in force. */
 uint8_t command_version_next(const struct context *c);
-/* True if command_version_next() may be lower than on the leader, because it waits for a member that is not
- * connected to this node and has announced nothing. */
-bool command_version_is_unknown(const struct context *c);
+/* True if this node's database is too old to be served. */
+bool command_version_is_too_old(const struct context *c);
+/* True if the database has content, and a lower version than command_version_next(). */
+bool command_version_can_rise(const struct context *c);
 
 #endif

@@ -45,8 +45,8 @@ struct context {
     bool dead; /* true after a fatal error: the node sends nothing, and writes nothing to disk */
     /* Reports that the disk or the database has failed, and sets DEAD. */
     void (*fatal)(void *ctx, const struct error *why);
-    /* True if this node knows no leader because it is new, and takes no part yet or never will. RET_WHY then
-     * gets "leader not found: ...", with the remedy. */
+    /* True if this node does not serve because it is new, and takes no part yet or never will; or because its
+     * database or a member is too old (command_version.h). RET_WHY then gets the cause and the remedy. */
     bool (*waits_to_begin)(void *ctx, struct error *ret_why);
 
     struct members *members;

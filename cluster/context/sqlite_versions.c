@@ -7,7 +7,6 @@
 
 #include "base/crc32c.h"
 #include "base/whole_file.h"
-#include "cluster/context/command_version.h"
 #include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
 #include "raft_glue/applier.h"
@@ -87,15 +86,12 @@ bool sqlite_versions_has_old_log(struct sqlite_versions *v)
     return v->first_batch == FIRST_BATCH_OTHER;
 }
 
-/* True if nothing is known of member ID yet. One of the first release stays silent. */
+/* True if nothing is known of member ID yet. */
 static bool is_unknown(const struct sqlite_versions *v, uint64_t id)
 {
-    const struct context *c = v->context;
-    bool is_silent =
-        c->peers != NULL && peers_connected(c->peers, id) && has_waited_since(v, v->connected_ms);
     struct member_version row = reported_by(v, id);
 
-    return !row.heard && !is_silent && build_id_compare(row.build, v->pinned) == 0;
+    return !row.heard && build_id_compare(row.build, v->pinned) == 0;
 }
 
 /* A new cluster does not wait for absent members: the systems of the others may have different SQLites. */
@@ -110,9 +106,6 @@ uint8_t sqlite_versions_pinned(const struct sqlite_versions *v)
     for (unsigned i = 0; i < members_count(c->members); i++) {
         uint64_t id = members_at(c->members, i)->id;
 
-        if (command_version_lacks(c, id, ABILITY_PINNED_SQLITE)) {
-            return 0;
-        }
         if (reported_by(v, id).has_pinned && !reported_by(v, id).has_room) {
             return 0;
         }
@@ -123,8 +116,7 @@ uint8_t sqlite_versions_pinned(const struct sqlite_versions *v)
             }
         }
     }
-    bool all_have = !has_unknown && command_version_has(command_version_next(c), ABILITY_PINNED_SQLITE);
-    return all_have || is_before_first_batch(v) ? build_pinned() : 0;
+    return !has_unknown || is_before_first_batch(v) ? build_pinned() : 0;
 }
 
 /* True if ROW's member and this node change to the pinned SQLite at the same entry, and one of them has. */
@@ -137,9 +129,8 @@ static bool changes_alike(const struct sqlite_versions *v, const struct member_v
     }
     const struct context *c = v->context;
     /* A follower may not have heard yet of all members that the leader has. */
-    bool is_decided =
-        is_pinned ? command_version_has(applier_position(c->applier)->command_version, ABILITY_PINNED_SQLITE)
-                  : consensus_leader(c->consensus) != c->id;
+    bool is_decided = is_pinned ? !sqlite_choice_is_open(applier_position(c->applier))
+                                : consensus_leader(c->consensus) != c->id;
 
     return is_decided || sqlite_versions_pinned(v) != 0;
 }
@@ -576,30 +567,8 @@ static void hand_over(struct sqlite_versions *v)
     }
 }
 
-static void ignore_reply(UNUSED struct rpc_call *call, UNUSED const struct rpc_reply *reply)
-{
-}
-
-/* A leader of an older release neither transfers leadership by itself, nor has its writes confirmed. */
-static void ask_for_leadership(struct sqlite_versions *v, uint64_t leader)
-{
-    struct context *c = v->context;
-    uint8_t body[8];
-
-    assert(leader != c->id);
-    if (rpc_is_pending(&v->request) || c->stopping || version_of(v, leader).heard ||
-        has_version(v, leader, v->own) || !consensus_is_voter(c->consensus, c->id) ||
-        consensus_meta(c->consensus)->fence != META_NO_FENCE) {
-        return;
-    }
-    put_le64(body, c->id);
-    v->transfer_ms = env_now_ms(c->env);
-    v->request = (struct rpc_call){.done = ignore_reply, .timeout_ms = c->config->election_ms};
-    rpc_send(c->rpc, leader, RPC_TRANSFER, body, sizeof body, &v->request);
-}
-
 /* Stops this node if the cluster runs on another architecture. join.c has not refused it if it is one of the
- * first members, or if it has asked a member of an older release. */
+ * first members. */
 static void check_architecture(const struct sqlite_versions *v, uint64_t leader)
 {
     struct context *c = v->context;
@@ -637,13 +606,8 @@ void sqlite_versions_tick(struct sqlite_versions *v)
     if (leader != 0) {
         check_architecture(v, leader);
     }
-    if (leader == 0 || !has_waited_since(v, v->transfer_ms)) {
-        return;
-    }
-    if (leader == c->id && claim != CONSENSUS_MAY_LEAD) {
+    if (leader == c->id && claim != CONSENSUS_MAY_LEAD && has_waited_since(v, v->transfer_ms)) {
         hand_over(v);
-    } else if (leader != c->id && claim == CONSENSUS_MAY_LEAD) {
-        ask_for_leadership(v, leader);
     }
 }
 
@@ -656,7 +620,7 @@ static void send_table(const struct sqlite_versions *v, uint64_t to)
     context_send(v->context, to, PEERS_URGENT, FRAME_SQLITE, table, encode(v, true, table));
 }
 
-/* Older releases would log the frame, so it goes only to members that have reported themselves. */
+/* A member that has not reported itself gets the table when it connects. */
 static void send_table_to_others(const struct sqlite_versions *v, uint64_t except)
 {
     for (unsigned i = 0; i < PEERS_MAX && v->context->peers != NULL; i++) {

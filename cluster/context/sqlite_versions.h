@@ -8,8 +8,6 @@
  *     its last known version.
  *   - If no such node is elected, because another node has entries that they lack, the other node campaigns.
  *     It accepts no writes, and transfers leadership when its log is replicated.
- *   - A leader of an older release does not follow these rules. A node with the leading version asks it to
- *     transfer leadership. If it chooses a node that may not lead, that node accepts, and transfers again.
  *   - A write is answered when a majority has the same content after it (cluster/replica/confirmations.h).
  *   - A new cluster elects no leader.
  *
@@ -22,15 +20,15 @@
  * nodes that disagree about an absent third node could each leave the leadership to the other. Of two reports
  * about a member, the report from the member's later start counts.
  *
- * The table is saved when it names another version than this node's. A member without a row, for example of a
- * release that sends no table, counts with this node's version. Before this node adopts a database of another
- * SQLite, such members get a row with that SQLite.
+ * The table is saved when it names another version than this node's. A member without a row counts with this
+ * node's version. Before this node adopts a database of another SQLite, such members get a row with that
+ * SQLite.
  *
  * Table, little-endian: u8 version 1, then for each member u64 id, u64 number of its start (0: the version is
- * assumed, not reported), u32 and u64 of its struct build_id. The table is the body of FRAME_SQLITE;
- * there, a row with id 0, which older releases skip, has the sender's pinned SQLite, and in place of the
- * number of a start 1 if its disk has room for the change. The file DIR/sqlite-versions has the table and its
- * u32 CRC32C; a damaged file is treated as missing.
+ * assumed, not reported), u32 and u64 of its struct build_id. The table is the body of FRAME_SQLITE; there, a
+ * row with id 0 has the sender's pinned SQLite, and in place of the number of a start 1 if its disk has room
+ * for the change. The file DIR/sqlite-versions has the table and its u32 CRC32C; a damaged file is treated as
+ * missing.
  *
  * Threads: loop only. A change of a version blocks for a small write. */
 #ifndef QUORATE_CLUSTER_CONTEXT_SQLITE_VERSIONS_H
@@ -39,7 +37,6 @@
 #include "base/metrics.h"
 #include "cluster/context/context.h"
 #include "cluster/context/member_slots.h"
-#include "cluster/context/rpc.h"
 #include "storage/sql/build.h"
 
 enum { SQLITE_GAUGE_DIFFERS, SQLITE_GAUGE_PINNED, SQLITE_GAUGE_KEPT, SQLITE_GAUGES };
@@ -66,11 +63,10 @@ struct sqlite_versions {
     bool may_change; /* true if the first batch may give each member the SQLite of its system, unreported */
     enum { FIRST_BATCH_UNSEEN, FIRST_BATCH_PINNED, FIRST_BATCH_OTHER } first_batch; /* its SQLite */
     bool unsaved, has_file;
-    uint64_t connected_ms;   /* when the last member was connected */
-    uint64_t leaderless_ms;  /* since when this node knows no leader; 0: it knows one */
-    uint64_t transfer_ms;    /* when this node last began or requested a leadership transfer */
-    struct rpc_call request; /* asks the leader for leadership */
-    uint32_t logged;         /* checksum of the last description in the log */
+    uint64_t connected_ms;  /* when the last member was connected */
+    uint64_t leaderless_ms; /* since when this node knows no leader; 0: it knows one */
+    uint64_t transfer_ms;   /* when this node last began a leadership transfer */
+    uint32_t logged;        /* checksum of the last description in the log */
 };
 
 /* Blocking: reads the file. Call when the members are known, before the database is opened. Errors: Q_NOMEM,
@@ -82,7 +78,7 @@ struct sqlite_versions {
  * open, and before the conditions of writes are computed. ROOM: the bytes that writes may take on the disk.
  */
 void sqlite_versions_follow_store(struct sqlite_versions *v, uint64_t room);
-/* Decides whether this node may lead, and begins or requests a transfer. Call it about every 50 ms. */
+/* Decides whether this node may lead, and begins a transfer. Call it about every 50 ms. */
 void sqlite_versions_tick(struct sqlite_versions *v);
 
 /* Sends the table to member ID, whose connection has come up. */

@@ -23,6 +23,9 @@ enum {
     APPLY_MS = 2000,  /* further wait, until this node's member list has the new member */
 };
 
+/* Part of the refusal of a node whose command version is below the cluster's, also in release 0.6.0. */
+#define HAS_BEEN_UPGRADED "this cluster has been upgraded"
+
 struct join {
     OBJECT_MAGIC;
     struct join_config config;
@@ -33,6 +36,8 @@ struct join {
     struct env_timer *timer; /* with a session: the deadline; without: dials or finishes */
     unsigned next;           /* counts attempts, and so selects the next address */
     bool is_over;            /* true if only the call of done() remains */
+    bool tests_version;      /* true if the current attempt is the version test (join.h) */
+    bool has_passed_test;
     struct join_answer answer;
     struct error attempt;      /* the result of the current attempt, if it ended now */
     struct error last_error;   /* the error to report; Q_OK: none yet, or the node has joined */
@@ -57,12 +62,37 @@ static void start_timer(struct join *j, uint64_t at_ms)
 static void on_ready(void *owner)
 {
     struct join *j = CAST(struct join, owner, JOIN_MAGIC);
+    struct join_ask ask = j->ask;
     struct buf body;
 
+    j->tests_version = ask.incarnation != 0 && !j->has_passed_test &&
+                       hello_command_version(&j->session.handshake.other) < COMMAND_VERSION_MIN;
+    if (j->tests_version) {
+        join_ask_set_command_version(&ask, COMMAND_VERSION_MIN - 1);
+        ask.replaces = UINT64_MAX;
+    }
     error_set(&j->attempt, Q_CLOSED, "%s: the connection ended before an answer came", j->session.address);
     buf_init(&body, JOIN_ASK_BYTES_MAX);
-    join_ask_put(&body, &j->ask);
+    join_ask_put(&body, &ask);
     session_send_control(&j->session, SESSION_JOIN, &body, false);
+}
+
+/* Replaces the answer to the version test with its meaning. Another mismatch, and an error that may pass, say
+ * nothing about the version, and stay. */
+static void judge_version_test(struct join *j)
+{
+    enum error_code code = j->attempt.code;
+
+    if (code == Q_MISMATCH && strstr(j->attempt.text, HAS_BEEN_UPGRADED) != NULL) {
+        j->has_passed_test = true;
+        error_set(&j->attempt, Q_BUSY, "%s has not been asked yet", j->session.address);
+    } else if (code == Q_OK || (code != Q_MISMATCH && is_final(code))) {
+        error_set(&j->attempt, Q_MISMATCH,
+                  "a member of the cluster at %s" HANDSHAKE_TOO_OLD
+                  ", or has max-rules below 6, and this node cannot run beside it: stop all nodes, install "
+                  "this release on each, and start them without max-rules (docs/run/upgrade.md)",
+                  j->session.address);
+    }
 }
 
 static void on_frame(void *owner, const struct frame *f)
@@ -75,6 +105,9 @@ static void on_frame(void *owner, const struct frame *f)
     }
     if (join_answer_get(f->body, f->len, &j->answer, &j->attempt) == 0) {
         j->attempt = j->answer.error;
+        if (j->tests_version) {
+            judge_version_test(j);
+        }
     }
     session_close(&j->session);
 }
@@ -104,10 +137,14 @@ static void record_error(struct join *j)
 static void on_ended(void *owner, UNUSED bool was_ready)
 {
     struct join *j = CAST(struct join, owner, JOIN_MAGIC);
+    bool asks_now = j->tests_version && j->has_passed_test;
 
     record_error(j);
+    j->tests_version = false;
+    j->next -= asks_now; /* the same member */
     j->is_over = j->attempt.code == Q_OK || j->config.once || is_final(j->attempt.code);
-    start_timer(j, j->is_over || j->closed != NULL ? 0 : env_now_ms(j->peers.env) + JOIN_AGAIN_MS);
+    start_timer(j,
+                j->is_over || asks_now || j->closed != NULL ? 0 : env_now_ms(j->peers.env) + JOIN_AGAIN_MS);
 }
 
 static const struct session_callbacks session_callbacks = {
@@ -320,6 +357,13 @@ void join_server_poll(struct join_server *s)
 
 static int check_fits(const struct join_server *s, const struct join_ask *ask, struct error *e)
 {
+    if (join_ask_command_version(ask) < command_version_next(s->context)) {
+        return error_set(e, Q_MISMATCH,
+                         HAS_BEEN_UPGRADED ", and the node that wants to join%s, which cannot read its log: "
+                                           "install the release of the members there",
+                         join_ask_command_version(ask) < COMMAND_VERSION_MIN ? HANDSHAKE_TOO_OLD
+                                                                             : " runs an older release");
+    }
     if (strcmp(ask->cluster_name, s->context->info.name) != 0) {
         return error_set(e, Q_MISMATCH, "this is cluster \"%s\", not \"%s\"", s->context->info.name,
                          ask->cluster_name);
@@ -332,18 +376,12 @@ static int check_fits(const struct join_server *s, const struct join_ask *ask, s
             s->context->info.semantics, ask->semantics);
     }
     const char *architecture = join_ask_architecture(ask);
-    if (architecture != NULL && strcmp(architecture, build_own_architecture()) != 0) {
+    if (strcmp(architecture, build_own_architecture()) != 0) {
         return error_set(
             e, Q_MISMATCH,
             "this cluster runs on %s, and the node that wants to join on %.40s: SQLite reads some "
             "decimals differently there, so all members need processors of one architecture",
             build_own_architecture(), architecture);
-    }
-    if (join_ask_command_version(ask) < command_version_next(s->context)) {
-        return error_set(
-            e, Q_MISMATCH,
-            "this cluster has been upgraded, and the node that wants to join runs an older release, "
-            "which cannot read its log: install the release of the members there");
     }
     return 0;
 }

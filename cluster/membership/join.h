@@ -11,6 +11,11 @@
  * Final answers are success and the errors Q_CONFLICT, Q_MISMATCH, Q_INVALID, Q_DENIED and Q_TOO_BIG, also
  * from the handshake. A node that has joined and asks again gets the same answer.
  *
+ * A member that states no command version (peer_version.h) runs release 0.6.0 or an older one, which would
+ * admit this node too. So the first JOIN is a version test, which changes nothing: it names a version below
+ * COMMAND_VERSION_MIN, and asks to replace a member that cannot exist. A cluster that has reached the minimum
+ * refuses the version. An older one refuses the replacement, and the join fails with Q_MISMATCH.
+ *
  * The member that it asks (struct join_server) checks that the node fits the cluster, asks the leader for the
  * change (changes.h), and answers when its own member list has the new member.
  *

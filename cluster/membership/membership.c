@@ -84,7 +84,7 @@ static uint64_t incarnation_of(const struct membership *m, const struct member *
     return member->id == m->context->id ? own.incarnation : seen.incarnation;
 }
 
-/* A member of an older release announces only a full disk. */
+/* A member reports a full disk as a reason only if a majority has free space. */
 static unsigned unfit_reasons(const struct context *c, uint64_t id)
 {
     bool is_full = capacity_member_is_full(c->capacity, id);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "cluster/context/command_version.h"
 #include "cluster/context/sqlite_versions.h"
 #include "cluster/directory/members.h"
 #include "cluster/membership/membership.h"
@@ -71,9 +72,8 @@ static void explain_foreign(const struct context *c, uint64_t other, struct erro
               other, address_of(c, other), other);
 }
 
-bool operator_log_waits_to_begin(void *ctx, struct error *ret_why)
+static bool explain_bootstrap(const struct context *c, struct error *ret_why)
 {
-    const struct context *c = ctx;
     const struct bootstrap *b = consensus_bootstrap(c->consensus);
     uint64_t now = env_now_ms(c->env);
     bool restored = consensus_compacted_index(c->consensus) > 0; /* a new log begins with entry 1 */
@@ -107,6 +107,48 @@ bool operator_log_waits_to_begin(void *ctx, struct error *ret_why)
     return true;
 }
 
+/* The database is too old to be served. OLD_MEMBER is that of peers_old_member(). */
+static void explain_old_database(const struct context *c, const char *old_member, struct error *ret_why)
+{
+    static const char waits[] =
+        "this node serves its data, which a release before 0.6.0 has written, when a leader has raised the "
+        "command version";
+    uint64_t leader = consensus_leader(c->consensus);
+
+    if (leader == 0) {
+        error_set(ret_why, Q_NO_LEADER,
+                  "leader not found: %s. Start a majority of the members with this release. If a majority of "
+                  "the disks is lost, stop this node, and run quorate recover",
+                  waits);
+    } else if (!peers_is_previous_release(c->peers, leader)) {
+        error_set(ret_why, Q_BUSY, "%s: try again", waits);
+    } else if (old_member != NULL) {
+        error_set(ret_why, Q_BUSY, "%s, but %s", waits, old_member);
+    } else {
+        error_set(ret_why, Q_BUSY, "%s: if this lasts, start all members, or upgrade node %" PRIu64, waits,
+                  leader);
+    }
+}
+
+bool operator_log_waits_to_begin(void *ctx, struct error *ret_why)
+{
+    const struct context *c = ctx;
+    const char *old_member = peers_old_member(c->peers);
+
+    if (old_member != NULL && consensus_leader(c->consensus) == 0 && !consensus_superseded(c->consensus)) {
+        error_set(ret_why, Q_NO_LEADER, "leader not found: %s", old_member);
+        return true;
+    }
+    if (explain_bootstrap(c, ret_why)) {
+        return true;
+    }
+    if (!command_version_is_too_old(c)) {
+        return false;
+    }
+    explain_old_database(c, old_member, ret_why);
+    return true;
+}
+
 static enum bootstrap_reason bootstrap_reason_of(const struct context *c)
 {
     if (!consensus_superseded(c->consensus)) {
@@ -122,8 +164,7 @@ void operator_log_bootstrap(struct bootstrap_log *l, struct context *c)
     uint64_t now = env_now_ms(c->env);
     struct error why;
 
-    if (!operator_log_waits_to_begin(c, &why) || c->stopping ||
-        (superseded && !c->membership->id_holder.asked)) {
+    if (!explain_bootstrap(c, &why) || c->stopping || (superseded && !c->membership->id_holder.asked)) {
         return;
     }
     if (l->next_ms == 0) { /* a normal start of all nodes takes less than a second, and is not logged */

@@ -339,12 +339,7 @@ static void report_living(struct replica *r)
     const struct context *c = &r->context;
 
     for (unsigned i = 0; c->peers != NULL && !c->dead && i < members_count(c->members); i++) {
-        uint64_t id = members_at(c->members, i)->id;
-
-        if (command_version_has_announced(c->versions, id) &&
-            !command_version_lacks(c, id, ABILITY_LIVING_REPORTS)) {
-            rivals_report(c->peers, id, FRAME_LIVING);
-        }
+        rivals_report(c->peers, members_at(c->members, i)->id, FRAME_LIVING);
     }
 }
 
@@ -501,6 +496,7 @@ int replica_start(struct replica *r, struct error *e)
                  .api_address = api,
                  .address = r->config.advertise,
                  .certificates = r->config.certificates,
+                 .command_version = r->versions.own,
                  .secrets = &r->secrets,
                  .admit = on_peer_admit,
                  .describe = describe_peer,
@@ -515,6 +511,7 @@ int replica_start(struct replica *r, struct error *e)
         .count = membership_peers(&r->membership, members),
         .elsewhere = r->config.elsewhere,
         .elsewhere_count = r->config.elsewhere_count,
+        .version_frame_type = FRAME_COMMAND_VERSION,
         .received = replica_on_received,
         .arriving = on_frame_arriving,
         .moved = on_peer_moved,
@@ -790,6 +787,7 @@ void replica_on_tick(void *owner)
     membership_tick(&r->membership);
     sqlite_versions_tick(&r->sqlite_versions);
     replica_update_writes(r);
+    version_raise_tick(&r->version_raise, &r->context);
     report_foreign_founder(&r->context);
     operator_log_bootstrap(&r->bootstrap_log, &r->context);
     repair_poll(&r->repair);
@@ -932,7 +930,8 @@ void replica_permit_reads(struct replica *r)
     struct error ignored;
 
     atomic_store(&r->readable, requests_check(&r->context, &ignored) == 0 && fence_may_answer(r, &ignored) &&
-                                   !fitness_disk_hangs(&r->fitness));
+                                   !fitness_disk_hangs(&r->fitness) &&
+                                   !command_version_is_too_old(&r->context));
 }
 
 static bool is_read_only(enum command_op op)

@@ -30,6 +30,7 @@
 #include "cluster/replica/entry_watch.h"
 #include "cluster/replica/operator_log.h"
 #include "cluster/replica/replica.h"
+#include "cluster/replica/version_raise.h"
 #include "cluster/requests/key_clock.h"
 #include "cluster/requests/long_entries.h"
 #include "cluster/requests/requests.h"
@@ -63,6 +64,7 @@ struct replica {
     struct key_clock key_clock;
     struct membership membership;
     struct member_versions versions;
+    struct version_raise version_raise;
     uint8_t logged_version; /* the command version that was logged last */
     struct sqlite_versions sqlite_versions;
     struct fitness fitness;

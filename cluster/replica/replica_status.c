@@ -36,10 +36,13 @@ static void member_status(struct replica *r, const struct member *member, struct
     snprintf(to->encryption, sizeof to->encryption, "%s", now.encryption);
     snprintf(to->proof, sizeof to->proof, "%s", now.proof);
     snprintf(to->refusal, sizeof to->refusal, "%s", now.refusal);
-    /* A member of an older release reports 0.0.0.0 if it listens on that address. */
-    api_address_reachable(self ? r->api : peers_api_address(r->context.peers, member->id),
-                          self && r->config.advertise != NULL ? r->config.advertise : member->address,
-                          to->api_address);
+    if (self) {
+        api_address_reachable(r->api, r->config.advertise != NULL ? r->config.advertise : member->address,
+                              to->api_address);
+    } else {
+        snprintf(to->api_address, sizeof to->api_address, "%s",
+                 peers_api_address(r->context.peers, member->id));
+    }
 }
 
 static struct replica_snapshot_transfer snapshot_transfer(const struct replica *r)
@@ -147,7 +150,8 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     /* A node that receives a snapshot is not ready: the log cannot bring it up to date. */
     s->ready = s->leader != 0 && s->behind == NULL && at->term == s->term && !r->fence.raised &&
                !r->divergence.suspect && !r->context.stopping && !s->disk_hangs &&
-               (s->stuck.index == 0 || s->stuck.may_end) && strcmp(s->snapshot_transfer.role, "target") != 0;
+               !command_version_is_too_old(&r->context) && (s->stuck.index == 0 || s->stuck.may_end) &&
+               strcmp(s->snapshot_transfer.role, "target") != 0;
     s->term_changes = r->role_log.term_changes;
     s->leader_changes = r->role_log.leader_changes;
     s->fenced = r->fence.raised;

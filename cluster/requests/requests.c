@@ -1,4 +1,5 @@
 #include "cluster/requests/requests.h"
+#include "cluster/context/command_version.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -230,6 +231,10 @@ static void start_reading(struct replica_request *q)
     struct requests *rs = q->owner;
     struct error why;
 
+    if (command_version_is_too_old(rs->context)) { /* the database was empty when Q was routed */
+        route(q);
+        return;
+    }
     if (disk_hangs(rs) && send_to_leader(q)) {
         return;
     }
@@ -442,6 +447,16 @@ static void wait_for_leader(struct replica_request *q)
     q->phase = REQUEST_SEEKING;
     list_remove(&q->link);
     list_push(&rs->seeking, &q->link);
+}
+
+/* The entry that raises the command version may take long. So Q waits until its deadline while a leader is
+ * known. */
+static void wait_for_raised_version(struct replica_request *q)
+{
+    if (consensus_leader(q->owner->context->consensus) != 0) {
+        q->seek_until_ms = 0;
+    }
+    wait_for_leader(q);
 }
 
 /* Node ASKED did nothing because it is not the leader. Routes Q again if another leader is known. */
@@ -886,7 +901,8 @@ bool requests_may_read(const struct requests *rs)
 {
     struct error ignored;
 
-    return requests_check(rs->context, &ignored) == 0 && may_answer(rs, &ignored);
+    return requests_check(rs->context, &ignored) == 0 && may_answer(rs, &ignored) &&
+           !command_version_is_too_old(rs->context);
 }
 
 int requests_check(const struct context *c, struct error *e)
@@ -911,6 +927,8 @@ static void route(struct replica_request *q)
 
     if (requests_check(q->owner->context, &why) != 0) {
         finish_error(q, &why);
+    } else if (command_version_is_too_old(q->owner->context)) {
+        wait_for_raised_version(q);
     } else if (q->reads && (q->level == READ_NONE || !q->owner->leader_reads(q->owner->context))) {
         route_read(q);
     } else {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/transitions.h"
+#include "cluster/context/command_version.h"
 #include "cluster/context/fitness.h"
 #include "cluster/disk/drain.h"
 #include "cluster/requests/requests.h"
@@ -274,6 +275,10 @@ static void route(struct routed_request *q)
     assert(q->state == SEEKING);
     if (requests_check(c, &e)) {
         streams_fail(q, &e);
+        return;
+    }
+    if (command_version_is_too_old(c) && c->waits_to_begin(q->owner->context, &e)) {
+        wait_for_leader(q, &e);
         return;
     }
     /* The answer to a lone OFF depends on a setting, whose last change only the leader surely has. */

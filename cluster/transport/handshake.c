@@ -39,6 +39,9 @@ void handshake_init(struct handshake *h, const struct peers_self *self, enum han
     h->expected = role == HANDSHAKE_DIALLER ? HANDSHAKE_ANSWER : HANDSHAKE_HELLO;
     h->guest = self->guest;
     memcpy(h->nonce, nonce, sizeof h->nonce);
+    if (self->command_version != 0) {
+        hello_state_command_version(h->nonce, self->command_version);
+    }
 }
 
 /* Returns the node id in the other side's certificate, or 0 if the certificate is not accepted. One CA may
@@ -69,11 +72,23 @@ void handshake_protect(struct handshake *h, const struct env_protection *protect
 {
     h->protection = *protection;
     h->certified = read_certificate(&h->protection);
-    if (protection->possible && !protection->encrypted) {
-        put_le64(h->nonce + HANDSHAKE_NONCE_BYTES - 8, HANDSHAKE_COULD_ENCRYPT);
-    } else if (h->certified != 0) {
+    if (h->certified != 0) {
         put_le64(h->nonce + HANDSHAKE_NONCE_BYTES - 8, HANDSHAKE_ACCEPTED);
     }
+}
+
+bool handshake_lacks_tls(const struct handshake *h)
+{
+    return h->protection.possible && !h->protection.encrypted;
+}
+
+int handshake_explain_old(uint64_t own, uint64_t old, struct error *e)
+{
+    return error_set(e, Q_MISMATCH,
+                     "node %" PRIu64 HANDSHAKE_TOO_OLD ", or has max-rules below 6, and node %" PRIu64
+                     " cannot run beside it: stop all nodes, install the release of node %" PRIu64
+                     " on each, and start them without max-rules (docs/run/upgrade.md)",
+                     old, own, own);
 }
 
 /* Appends a message of TYPE with BODY, which is closed. */
@@ -307,7 +322,6 @@ static int take_hello(struct handshake *h, enum handshake_type type, struct curs
     }
     h->guest = hello_is_guest(&hello);
     h->other = hello;
-    h->could_encrypt = get_le64(hello.nonce + HANDSHAKE_NONCE_BYTES - 8) == HANDSHAKE_COULD_ENCRYPT;
     h->mutual = h->certified != 0 && get_le64(hello.nonce + HANDSHAKE_NONCE_BYTES - 8) == HANDSHAKE_ACCEPTED;
     memcpy(h->hello[other], in.p, len);
     h->hello_len[other] = len;
@@ -367,6 +381,9 @@ static int admit(struct handshake *h, struct buf *out, struct error *e)
         return (int)e->code;
     }
     TRY(check_wanted(h, e));
+    if (self->refuse_old != NULL) {
+        TRY(self->refuse_old(self->peers, &h->other, e));
+    }
     if (self->admit(self->ctx, h->other.id, h->other.life.incarnation, e) != 0) {
         /* A PROOF before the REFUSED lets the acceptor believe the hello. A node that began alone dials no
          * other, so it cannot learn in another way that it has lost its directory. */
@@ -465,16 +482,26 @@ static int authenticate(struct handshake *h, enum handshake_role role, const uin
                          ": they do not have the same secret",
                          h->self->id, h->other.id);
     }
-    if (h->could_encrypt && h->protection.possible && !h->protection.encrypted) {
-        return error_set(e, Q_MISMATCH,
-                         "the connection is not encrypted though both nodes know TLS: it was disturbed, or "
-                         "something between them prevents TLS");
-    }
     if (h->probes) {
         h->is_probed = true;
         return error_set(e, Q_CLOSED, "node %" PRIu64 HANDSHAKE_ONLY_PROBES, h->self->id);
     }
     return h->guest ? 0 : admit(h, out, e);
+}
+
+static int refuse_plain(const struct handshake *h, struct error *e)
+{
+    if (get_le64(h->other.nonce + HANDSHAKE_NONCE_BYTES - 8) == HANDSHAKE_TRIED_TLS) {
+        return error_set(e, Q_MISMATCH,
+                         "the connection is not encrypted though both nodes know TLS: it was disturbed, or "
+                         "something between them prevents TLS");
+    }
+    if (h->guest) {
+        return error_set(e, Q_MISMATCH,
+                         "the node that wants to join" HANDSHAKE_TOO_OLD
+                         ", and its connection is not encrypted: install the release of the members there");
+    }
+    return handshake_explain_old(h->self->id, h->other.id, e);
 }
 
 static int on_hello(struct handshake *h, struct cursor in, struct buf *out, struct error *e)
@@ -484,6 +511,9 @@ static int on_hello(struct handshake *h, struct cursor in, struct buf *out, stru
 
     assert(h->role == HANDSHAKE_ACCEPTOR);
     TRY(take_hello(h, HANDSHAKE_HELLO, in, e));
+    if (handshake_lacks_tls(h)) {
+        return refuse_plain(h, e);
+    }
     make_hello(h, h->other.id);
     if (next_secret(h) != NULL) {
         h->secret = *next_secret(h) % h->self->secrets->count;

@@ -45,8 +45,8 @@
  * Two secrets. While the secret of a cluster is changed, a node knows the old one and the new one. It accepts
  * a proof with either. An acceptor proves its secret first, so it cannot know which one the dialler has: it
  * begins with its first one, and when the dialler refuses that, it takes the next one at the next attempt. A
- * dialler answers with the secret that the acceptor has proved. So a node that knows only one of the secrets,
- * even with an older release, connects after a few attempts.
+ * dialler answers with the secret that the acceptor has proved. So a node that knows only one of the secrets
+ * connects after a few attempts.
  *
  * A node that finds another version in a hello reads no further, and refuses with an error that names its own
  * version.
@@ -59,9 +59,8 @@
  * HMAC-SHA256(secret, binding) instead of the secret, so a man in the middle, whose two connections have
  * different bindings, cannot pass on what either side proves.
  *
- * A node that can encrypt, on a connection that is plain, ends its nonce with HANDSHAKE_COULD_ENCRYPT. If
- * both do, TLS was prevented, by an accident or by an attacker: the connection is refused, and the next one
- * begins with TLS again. So only connections to older releases stay plain.
+ * Where the env can encrypt, a HELLO on a plain connection is refused. It is read only to name the cause to
+ * both sides: the sender runs release 0.1.0, or its TLS handshake was disturbed (HANDSHAKE_TRIED_TLS).
  *
  * Certificates. On an encrypted connection whose certificates are those of a CA, each side compares the other
  * one's (node_identity.h) with its own, for the cluster, and with the hello, for the id. A node that accepts
@@ -70,8 +69,7 @@
  * demands certificates refuses those that it does not accept. An acceptor answers in any case, so that a
  * command can ask which nodes run; if it can prove nothing, its MAC is all zeros.
  *
- * Limits: without encryption the MAC proves which node opened the connection, not which node wrote the later
- * bytes. Any process that reaches the port can obtain an acceptor's MAC, so the secret must be random, not a
+ * Limits: any process that reaches the port can obtain an acceptor's MAC, so the secret must be random, not a
  * word. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_HANDSHAKE_H
 #define QUORATE_CLUSTER_TRANSPORT_HANDSHAKE_H
@@ -87,9 +85,9 @@ enum {
     HANDSHAKE_READ_MAX = 1536, /* bytes that one side may send before the handshake is done */
 };
 
-/* The last 8 bytes of the nonce of a node that could encrypt a plain connection: "can TLS\n". A random nonce
- * has this ending once in 2^64 times. */
-constexpr uint64_t HANDSHAKE_COULD_ENCRYPT = 0x0a534c54206e6163;
+/* The last 8 bytes of the nonce of a node of release 0.6.0 that dials again without TLS, because its first
+ * connection was closed: "can TLS\n". After the refusal it begins with TLS again. */
+constexpr uint64_t HANDSHAKE_TRIED_TLS = 0x0a534c54206e6163;
 
 /* The last 8 bytes of the nonce of a node that accepts the other side's certificate: "cert ok\n". */
 constexpr uint64_t HANDSHAKE_ACCEPTED = 0x0a6b6f2074726563;
@@ -120,6 +118,8 @@ enum handshake_state {
 #define HANDSHAKE_ONLY_PROBES " only checks which process answers"
 /* Part of the error text with which a node of any release refuses another cluster id. */
 #define HANDSHAKE_OTHER_CLUSTER " belongs to cluster "
+/* Part of the error text with which a node refuses a peer whose command version is too old. */
+#define HANDSHAKE_TOO_OLD " runs a release before 0.6.0"
 
 struct handshake {
     const struct peers_self *self;
@@ -132,7 +132,6 @@ struct handshake {
     uint8_t hello[2][HELLO_MAX]; /* by enum handshake_role */
     size_t hello_len[2];
     struct env_protection protection; /* of the connection */
-    bool could_encrypt;               /* true if the other side could encrypt this plain connection */
     uint64_t certified;               /* node id in the other side's certificate; 0: not accepted */
     bool mutual;                      /* true if both accept the other's certificate: no secret is needed */
     bool guest;                       /* true if either side is a guest */
@@ -151,6 +150,12 @@ void handshake_init(struct handshake *h, const struct peers_self *self, enum han
 /* Call it once, before the first message is sent or received. Without this call the connection counts as
  * plain, and as unable to encrypt. */
 void handshake_protect(struct handshake *h, const struct env_protection *protection);
+
+/* True if the connection is plain, though this node can encrypt. */
+bool handshake_lacks_tls(const struct handshake *h);
+
+/* Sets E to the refusal of member OLD by node OWN, with the remedy. Returns Q_MISMATCH. */
+int handshake_explain_old(uint64_t own, uint64_t old, struct error *e);
 
 /* Dialler: appends the first message to OUT. Failure is sticky in OUT. */
 void handshake_start(struct handshake *h, struct buf *out);

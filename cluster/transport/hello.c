@@ -3,6 +3,10 @@
 #include <assert.h>
 #include <string.h>
 
+static const char version_label[] = "version";
+
+enum { LABEL_BYTES = sizeof version_label - 1, AT_LABEL = 16, AT_COMMAND_VERSION = AT_LABEL + LABEL_BYTES };
+
 bool hello_address_ok(const char *address, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -16,6 +20,17 @@ bool hello_address_ok(const char *address, size_t n)
 bool hello_is_guest(const struct hello *h)
 {
     return h->id == 0 && h->wanted == 0 && is_all_zero(h->cluster_id, CLUSTER_ID_BYTES);
+}
+
+void hello_state_command_version(uint8_t nonce[HELLO_NONCE_BYTES], uint8_t command_version)
+{
+    memcpy(nonce + AT_LABEL, version_label, LABEL_BYTES);
+    nonce[AT_COMMAND_VERSION] = command_version;
+}
+
+uint8_t hello_command_version(const struct hello *h)
+{
+    return memcmp(h->nonce + AT_LABEL, version_label, LABEL_BYTES) == 0 ? h->nonce[AT_COMMAND_VERSION] : 0;
 }
 
 static uint8_t *put_life(uint8_t *p, const struct meta_peer *life)

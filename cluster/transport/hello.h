@@ -12,10 +12,12 @@
  *
  * The receiver's boots are META_SECOND_PROCESS if it is a copy that runs beside its original (rivals.h).
  *
+ * Bytes 16 to 23 of the nonce are "version" and u8 the sender's command version (peer_version.h). Release
+ * 0.6.0 has random bytes there.
+ *
  * In a guest's hello, and in the answer to it, all fields except magic, version and nonce are zero or empty.
  *
- * Magic and version keep their place in all versions; a node that finds another version reads no further.
- * Version 1 had no node states, version 2 no peer address and no guests. */
+ * Magic and version keep their place in all versions; a node that finds another version reads no further. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_HELLO_H
 #define QUORATE_CLUSTER_TRANSPORT_HELLO_H
 
@@ -48,6 +50,11 @@ void hello_get_address(struct cursor *in, char ret_address[PEERS_ADDRESS_MAX + 1
 
 /* True for the hello of a guest, of which only the secret is checked. */
 bool hello_is_guest(const struct hello *h);
+
+/* Writes COMMAND_VERSION into a nonce of random bytes. */
+void hello_state_command_version(uint8_t nonce[HELLO_NONCE_BYTES], uint8_t command_version);
+/* Returns the command version that H states, or 0. */
+uint8_t hello_command_version(const struct hello *h);
 
 /* Encodes H, whose two addresses must pass hello_address_ok(). Returns the length. */
 size_t hello_write(const struct hello *h, uint8_t ret_bytes[HELLO_MAX]);

@@ -6,6 +6,7 @@
 
 #include "cluster/transport/join_message.h"
 #include "cluster/transport/peer.h"
+#include "cluster/transport/peer_version.h"
 #include "cluster/transport/session.h"
 
 enum { INBOUND_MAGIC = 0x1b0a0d01 };
@@ -21,6 +22,7 @@ struct inbound {
     uint64_t guest;      /* the guest's number until it is answered; else 0 */
     bool has_asked;      /* true if the guest has sent its JOIN */
     bool has_received;   /* true if a frame from the member has arrived */
+    bool is_accepted;    /* true if the member's command version is known, and high enough */
     uint64_t pong_ms;    /* when the last PONG was sent */
     struct session session;
 };
@@ -131,6 +133,7 @@ static void on_ready(void *owner)
         return;
     }
     close_connections_of(i->member, i);
+    i->is_accepted = peer_version_is_known(i->member, &i->session.handshake.other);
     i->member->report.len = 0;
     i->pong_ms = env_now_ms(peers->env);
     bool has_moved = peer_record_handshake(i->member, &i->session.handshake);
@@ -143,6 +146,33 @@ static void on_ready(void *owner)
     peer_notify_moved(i->member);
 }
 
+static bool is_ping(const struct frame *f)
+{
+    return f->flags == FRAME_CONTROL && f->type == SESSION_PING && f->len == 0;
+}
+
+/* Takes a frame of a member whose command version is not known. True if the frame is to be delivered. */
+static bool accept_member(struct inbound *i, const struct frame *f)
+{
+    struct peer *member = i->member;
+    struct error e;
+
+    if (is_ping(f)) {
+        pong(i);
+    } else if (f->flags != 0) {
+        session_stray_frame(&i->session, f);
+    } else if (peer_version_take(member, &i->session.handshake.other, f, &e) != 0) {
+        inbounds_leave(member);
+        peer_redial(member, true); /* the next handshake tells the member why */
+        transport_refused(i->peers, HANDSHAKE_ACCEPTOR, TRANSPORT_REFUSED_HERE, i->session.address,
+                          member->id, &e);
+    } else {
+        i->is_accepted = true;
+        peer_come_up(member);
+    }
+    return i->is_accepted && i->member != NULL && !i->peers->self.closing;
+}
+
 static void on_frame(void *owner, const struct frame *f)
 {
     struct inbound *i = CAST(struct inbound, owner, INBOUND_MAGIC);
@@ -150,6 +180,9 @@ static void on_frame(void *owner, const struct frame *f)
 
     if (i->session.handshake.guest) {
         on_guest_frame(i, f);
+        return;
+    }
+    if (!i->is_accepted && !accept_member(i, f)) {
         return;
     }
     if (!i->has_received) {
@@ -163,7 +196,7 @@ static void on_frame(void *owner, const struct frame *f)
     if (f->flags == 0) {
         transport_count(peers, TRANSPORT_FRAMES_RECEIVED, 1);
         peers->config.received(peers->self.ctx, i->member->id, f->type, f->body, f->len);
-    } else if (f->type == SESSION_PING && f->len == 0) {
+    } else if (is_ping(f)) {
         pong(i);
     } else {
         session_stray_frame(&i->session, f);
@@ -178,7 +211,7 @@ static void on_progress(void *owner)
     if (!i->session.handshake.guest && env_now_ms(i->peers->env) - i->pong_ms >= INBOUND_PONG_MS) {
         pong(i);
     }
-    if (i->member == NULL || !frame_is_partial(&i->session.decoder)) {
+    if (i->member == NULL || !i->is_accepted || !frame_is_partial(&i->session.decoder)) {
         return;
     }
     i->member->last_received_ms = env_now_ms(i->peers->env);

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "cluster/transport/hello.h"
-#include "storage/command/batch.h"
 #include "storage/sql/build.h"
 
 enum { JOIN_VERSION = 1 };
@@ -27,18 +26,18 @@ const char *join_ask_architecture(const struct join_ask *ask)
 {
     const char *at = strstr(ask->command_version, ARCHITECTURE);
 
-    return at != NULL ? at + strlen(ARCHITECTURE) : NULL;
+    return at != NULL ? at + strlen(ARCHITECTURE) : "";
 }
 
 uint8_t join_ask_command_version(const struct join_ask *ask)
 {
     static const char name[] = "rules=";
-    unsigned long command_version = COMMAND_VERSION_0;
+    unsigned long command_version = 0;
 
     if (strncmp(ask->command_version, name, sizeof name - 1) == 0) {
         command_version = strtoul(ask->command_version + sizeof name - 1, NULL, 10);
     }
-    return command_version <= UINT8_MAX ? (uint8_t)command_version : COMMAND_VERSION_0;
+    return command_version <= UINT8_MAX ? (uint8_t)command_version : 0;
 }
 
 void join_ask_put(struct buf *out, const struct join_ask *ask)

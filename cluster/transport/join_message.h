@@ -5,7 +5,7 @@
  *
  *   JOIN     u8 version (1), u64 id, u64 incarnation, u64 id of the member that it replaces, string address,
  *            string "rules=N,architecture=NAME" with the highest command version that it knows
- *            (storage/command/batch.h); older releases send and read only "rules=N";
+ *            (storage/command/abilities.h),
  *            string cluster's name, string semantics
  *   JOINED   u8 version (1), u16 error code, string text of the error, u64 id, 16 bytes cluster id,
  *            string cluster's name, u32 number of members, and of each
@@ -13,10 +13,7 @@
  *
  * A JOIN with incarnation 0 only asks which cluster this is, and needs no address. It is refused, and every
  * refusal names the cluster. If it names a member to replace, it also asks whether that member answers. The
- * id in the refusal is then that member's id if it answers, and otherwise 0. Older releases always send 0.
- *
- * Instead of its command version, a node of the first release sends the URL of its HTTP port, which no
- * release reads.
+ * id in the refusal is then that member's id if it answers, and otherwise 0.
  *
  * Every length is checked; another version is an error. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_JOIN_MESSAGE_H
@@ -55,9 +52,9 @@ struct join_answer {
 
 /* Also names the architecture of this program. */
 void join_ask_set_command_version(struct join_ask *ask, uint8_t command_version);
-/* Returns COMMAND_VERSION_0 for a node of the first release. */
+/* Returns 0 if ASK names none. */
 uint8_t join_ask_command_version(const struct join_ask *ask);
-/* Borrowed from ASK. Returns NULL for a node of an older release. */
+/* Borrowed from ASK. Returns "" if ASK names none. */
 const char *join_ask_architecture(const struct join_ask *ask);
 
 /* Append a body to OUT. Failure is sticky in OUT. */

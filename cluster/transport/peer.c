@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/transport/peer_version.h"
+
 enum { PEER_MAGIC = 0x9ee90001 };
 
 static void start_timer(struct peer *p, uint64_t us)
@@ -26,7 +28,7 @@ static void dial_later(struct peer *p)
 
 bool peer_up(const struct peer *p)
 {
-    return p->session.state == SESSION_READY;
+    return p->session.state == SESSION_READY && p->has_come_up;
 }
 
 bool peer_is_foreign(const struct peers *peers, uint64_t id)
@@ -109,20 +111,35 @@ static void count_connected(struct peer *p, int n)
     metric_add(&metrics[TRANSPORT_CERTIFIED], p->session.handshake.mutual ? n : 0);
 }
 
-static void on_ready(void *owner)
+void peer_come_up(struct peer *p)
 {
-    struct peer *p = CAST(struct peer, owner, PEER_MAGIC);
-
+    if (p->session.state != SESSION_READY || p->has_come_up ||
+        !peer_version_is_known(p, &p->session.handshake.other)) {
+        return;
+    }
+    p->has_come_up = true;
     p->delay_ms = PEER_DELAY_MIN_MS;
     p->told.len = 0;
     peer_record_handshake(p, &p->session.handshake); /* connected, so a new address needs no redial */
     transport_count(p->peers, TRANSPORT_UP_DIALLED, 1);
     count_connected(p, 1);
-    ping(p); /* the first frame makes the other side call reconnected() */
     p->peers->config.up(p->peers->self.ctx, p->id);
     if (peer_up(p)) {
         peer_notify_moved(p);
     }
+}
+
+static void on_ready(void *owner)
+{
+    struct peer *p = CAST(struct peer, owner, PEER_MAGIC);
+    struct error e;
+
+    if (peer_version_refuse(p->peers, &p->session.handshake.other, &e) != 0) {
+        session_close(&p->session); /* it has announced its version since its ANSWER */
+        return;
+    }
+    ping(p); /* the first frame makes the other side call reconnected() */
+    peer_come_up(p);
 }
 
 /* On an outgoing connection, only PONG frames may arrive. They just keep the session open. */
@@ -141,7 +158,7 @@ static void on_drained(void *owner)
 }
 
 /* Frees a former member after its last connection has ended. */
-static void peer_end(struct peer *p, bool was_ready)
+static void peer_end(struct peer *p, bool was_up)
 {
     struct peers *peers = p->peers;
     uint64_t id = p->id;
@@ -149,36 +166,38 @@ static void peer_end(struct peer *p, bool was_ready)
 
     assert(p->gone);
     peer_free(p);
-    if (was_ready && (readded == NULL || !peer_up(readded))) {
+    if (was_up && (readded == NULL || !peer_up(readded))) {
         peers->config.down(peers->self.ctx, id);
     }
 }
 
-static void on_ended(void *owner, bool was_ready)
+static void on_ended(void *owner, UNUSED bool was_ready)
 {
     struct peer *p = CAST(struct peer, owner, PEER_MAGIC);
     struct peers *peers = p->peers;
+    bool was_up = p->has_come_up;
 
+    p->has_come_up = false;
     send_queue_clear(&p->send_queue[PEERS_URGENT]);
     send_queue_clear(&p->send_queue[PEERS_BULK]);
-    if (was_ready) {
+    if (was_up) {
         count_connected(p, -1);
     }
     if (peers->self.closing) {
         return;
     }
     if (p->gone) {
-        peer_end(p, was_ready);
+        peer_end(p, was_up);
         return;
     }
     if (p->redial) {
         p->redial = false;
         peer_dial(p);
     } else {
-        p->place = was_ready ? first_place(p) : next_place(p);
+        p->place = was_up ? first_place(p) : next_place(p);
         dial_later(p);
     }
-    if (was_ready) {
+    if (was_up) {
         transport_count(peers, TRANSPORT_LOST, 1);
         peers->config.down(peers->self.ctx, p->id);
     }
@@ -229,7 +248,7 @@ static void on_timer(void *owner)
 {
     struct peer *p = CAST(struct peer, owner, PEER_MAGIC);
 
-    if (peer_up(p)) {
+    if (p->session.state == SESSION_READY) {
         ping(p);
     } else {
         peer_dial(p);

@@ -5,6 +5,8 @@
  *      ^                                          |                                  |
  *      +----- the delay doubles, up to 1 s -------+---- the delay is 50 ms again ----+
  *
+ * After the handshake, the connection is up only when the member's command version is known (peer_version.h).
+ *
  * If a member reports a new address in a handshake, it is dialled there. If that fails, the reported and the
  * known address are tried in turn. While no member at all is connected, the addresses in
  * peers_config.elsewhere are tried too. Queued frames are dropped when the connection breaks.
@@ -45,6 +47,13 @@ struct peer_rival {
     uint64_t first_ms, last_ms; /* of its refusals */
 };
 
+/* The command version that a process of a member has announced; see peer_version.h. */
+struct peer_announcement {
+    bool exists;
+    uint32_t mark;
+    uint8_t command_version;
+};
+
 /* Another member, or a former member whose last connection has not ended yet. */
 struct peer {
     OBJECT_MAGIC;
@@ -61,7 +70,9 @@ struct peer {
     struct peer_report report, told; /* the last that came from the member, and that went to it */
     uint64_t told_us;                /* when TOLD was sent */
     struct peer_rival rival, copy;   /* the last one, and the last one that a probe has proved to be a copy */
+    struct peer_announcement announcement;
     bool gone;
+    bool has_come_up;        /* true if up() was called for SESSION */
     struct session session;  /* the outgoing connection */
     struct env_timer *timer; /* WAITING: dial; up: ping */
     unsigned delay_ms;
@@ -95,6 +106,9 @@ bool peer_close(struct peer *p);
 bool peer_record_handshake(struct peer *p, const struct handshake *h);
 /* Calls moved() if the member has reported an address that differs from the member list. */
 void peer_notify_moved(const struct peer *p);
+
+/* Brings the connection up, if it only waits for the member's command version, and that is known now. */
+void peer_come_up(struct peer *p);
 
 bool peer_up(const struct peer *p);
 /* Returns the address of the current or the next attempt. */

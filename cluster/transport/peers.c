@@ -10,6 +10,7 @@
 #include "base/crc32c.h"
 #include "cluster/transport/inbound.h"
 #include "cluster/transport/peer.h"
+#include "cluster/transport/peer_version.h"
 #include "cluster/transport/rivals.h"
 #include "cluster/transport/transport.h"
 
@@ -143,6 +144,7 @@ static int configure(struct peers *p, const struct peers_config *c, struct error
     p->self.member = is_member;
     p->self.refuse_rival = rivals_refuse;
     p->self.is_copy = rivals_is_copy;
+    p->self.refuse_old = peer_version_refuse;
     p->self.peers = p;
     take_secrets(p, c->self.secrets);
     return 0;
@@ -460,13 +462,35 @@ struct peers_protection peers_protection(const struct peers *p, uint64_t id)
     if (peer != NULL && peer_up(peer)) {
         const struct handshake *h = &peer->session.handshake;
 
-        if (h->protection.possible) {
-            now.encryption = h->protection.encrypted ? "tls" : "none";
-        }
+        now.encryption = h->protection.encrypted ? "tls" : "";
         now.proof = h->mutual ? "certificate" : "secret";
         now.refusal = h->protection.refusal;
+    } else if (peer != NULL && peer->session.state == SESSION_READY) {
+        now.refusal =
+            "the member answers, but has not connected to this node to announce its command version";
     }
     return now;
+}
+
+const char *peers_old_member(const struct peers *p)
+{
+    if (p == NULL) {
+        return NULL;
+    }
+    LIST_EACH (&p->members, item) {
+        const struct peer *peer = CONTAINER_OF(item, struct peer, link);
+
+        if (!peer_up(peer) && strstr(peer->refusal, HANDSHAKE_TOO_OLD) != NULL) {
+            return peer->refusal;
+        }
+    }
+    return NULL;
+}
+
+bool peers_is_previous_release(const struct peers *p, uint64_t id)
+{
+    const struct peer *peer = peer_of(p, id);
+    return peer != NULL && peer_up(peer) && hello_command_version(&peer->session.handshake.other) == 0;
 }
 
 const char *peers_api_address(const struct peers *p, uint64_t id)

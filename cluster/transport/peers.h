@@ -56,13 +56,18 @@ bool peers_connected(const struct peers *p, uint64_t id);
 bool peers_can_hear(const struct peers *p, uint64_t id);
 /* How the connection to a member is protected; "" without a connection. Borrowed until the next callback. */
 struct peers_protection {
-    const char *encryption; /* "tls", or "none"; "" where the env never encrypts */
+    const char *encryption; /* "tls"; "" where the env never encrypts */
     const char *proof;      /* how both ends have proved their identity: "certificate" or "secret" */
     /* Why the member's certificate is not accepted; without a connection, why the last connection was
      * refused. "" if there was no refusal. */
     const char *refusal;
 };
 struct peers_protection peers_protection(const struct peers *p, uint64_t id);
+/* Returns the refusal of a member whose command version is too old, with the remedy; NULL if there is none.
+ * Borrowed until the next callback. */
+const char *peers_old_member(const struct peers *p);
+/* True if member ID is connected, and runs release 0.6.0. */
+bool peers_is_previous_release(const struct peers *p, uint64_t id);
 /* The member's HTTP URL from its last handshake; "" before the first. Borrowed until the next callback. */
 const char *peers_api_address(const struct peers *p, uint64_t id);
 /* When a frame, or a part of one, last arrived on the connection that the member dialled (env_now_ms); 0 if

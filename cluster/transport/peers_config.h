@@ -45,6 +45,7 @@ struct peers_self {
     const char *api_address; /* URL of its HTTP port */
     const char *address;     /* its peer address; in struct peers_config, NULL: the one in MEMBERS */
     bool certificates;       /* true if peers need an accepted certificate; see handshake.h */
+    uint8_t command_version; /* stated in its hellos; 0: none is, as in release 0.6.0 */
     const struct peers_secrets *secrets; /* each has PEERS_SECRET_MIN to PEERS_SECRET_MAX bytes */
     /* The authenticated peer ID reports INCARNATION. Return 0 to admit it, after making that durable. An
      * error refuses it (another directory already has this id), and both sides get its text. Called in every
@@ -81,6 +82,8 @@ struct peers_self {
      * a living member. The second is true if that process is proved to be a copy. See rivals.h. */
     int (*refuse_rival)(const void *peers, const struct hello *other, struct error *e);
     bool (*is_copy)(const void *peers, const struct hello *other);
+    /* May be NULL. Returns Q_MISMATCH if the sender of OTHER is known to be too old; see peer_version.h. */
+    int (*refuse_old)(const void *peers, const struct hello *other, struct error *e);
     const void *peers;
 };
 
@@ -94,6 +97,7 @@ struct peers_config {
      * connected to no member. */
     const char (*elsewhere)[PEERS_ADDRESS_MAX + 1];
     unsigned elsewhere_count;
+    uint8_t version_frame_type; /* of the frame whose one byte announces a member's command version */
     void (*received)(void *ctx, uint64_t from, uint8_t type, const uint8_t *body, size_t n); /* borrowed */
     /* Optional. The bytes that have arrived from member FROM end inside a frame. */
     void (*arriving)(void *ctx, uint64_t from);

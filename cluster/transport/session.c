@@ -254,6 +254,11 @@ static void on_received(void *owner, const uint8_t *bytes, size_t n)
             s->callbacks->frame(s->owner, &f);
         }
     }
+    if (s->state == SESSION_HANDSHAKE && handshake_lacks_tls(&s->handshake)) {
+        /* A node sends its HELLO in one piece, and the handshake has refused that. */
+        error_set(&e, Q_DENIED, "the connection from %s is not encrypted", s->address);
+        session_refuse(s, &e);
+    }
     if (s->state == SESSION_READY && s->callbacks->progress != NULL) {
         s->callbacks->progress(s->owner);
     }
@@ -267,8 +272,7 @@ static void on_drained(void *owner)
     }
 }
 
-/* True if the connection ended before the first message because of the other side's TLS, or its lack of
- * TLS. */
+/* True if the connection ended before the first message because of the other side's TLS. */
 static bool is_tls_failure(const struct session *s, const struct error *why)
 {
     return why != NULL && (why->code == Q_DENIED || why->code == Q_MISMATCH ||
@@ -291,11 +295,18 @@ static void on_closed(void *owner, const struct error *why)
     struct session *s = CAST(struct session, owner, SESSION_MAGIC);
     struct peers *peers = s->peers;
     bool early = ended_early(s, why);
+    bool is_closed_on_tls = s->state == SESSION_CONNECTING && why != NULL && why->code == Q_CLOSED;
     bool damaged = s->state == SESSION_READY && why != NULL && why->code == Q_CORRUPT;
     struct error e;
 
     s->state = SESSION_CLOSING; /* the callback may want to close it */
-    if (early) {
+    if (s->handshake.guest && is_closed_on_tls) {
+        error_set(
+            &e, Q_CLOSED,
+            "it has closed the connection in the TLS handshake. If this lasts, it is no peer port, or the "
+            "member" HANDSHAKE_TOO_OLD ": stop all nodes, install this release on each, and start them");
+        session_report(s, TRANSPORT_REFUSED_THERE, &e);
+    } else if (early) {
         error_set(&e, Q_CLOSED, "the connection ended before the handshake did: %s",
                   why != NULL ? why->text : "closed");
         session_report(s, TRANSPORT_REFUSED_THERE, &e);

@@ -62,10 +62,9 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "Set it to be able to [change the secret](../run/node-security.md) without a restart.")                \
     X(secret, "secret", OPTION_TEXT, "", 16, 1024,                                                           \
       "the secret itself; only in the environment or the INI file", "")                                      \
-    X(peer_security, "peer-security", OPTION_TEXT, "auto", 1, 16,                                            \
-      "how connections between nodes are protected: auto, tls, or certificate",                              \
-      "`auto` uses TLS, except with old releases that lack it. `tls` always requires TLS. `certificate`"     \
-      " also refuses nodes without a [certificate](../run/node-security.md).")                               \
+    X(peer_security, "peer-security", OPTION_TEXT, "tls", 1, 16,                                             \
+      "how connections between nodes are protected: tls or certificate",                                     \
+      "`certificate` refuses nodes without a [certificate](../run/node-security.md). `auto` means `tls`.")   \
     X(node_cert, "node-cert", OPTION_TEXT, "", 0, 4000,                                                      \
       "PEM file with the certificate chain that this node presents to other nodes",                          \
       "Requires `node-key` and `node-ca-cert`. See [certificates of nodes](../run/node-security.md).")       \

@@ -55,11 +55,10 @@ def strangers_that_say_nothing_on_the_peer_port_keep_no_member_out(nodes):
 
 
 @scene
-def nodes_that_must_encrypt_meet_and_refuse_plain_connections(nodes):
-    nodes.start("--peer-security=tls")
+def nodes_encrypt_and_refuse_plain_connections_also_with_peer_security_auto(nodes):
+    nodes.start("--peer-security=auto")
     for node in nodes:
         node.wait_said("encryption=tls")
-        assert not node.said("encryption=none")
 
     opened(nodes[0], b"QF\1\1").wait_closed()
 

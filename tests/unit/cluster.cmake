@@ -15,6 +15,8 @@ quorate_test(cluster_peers_test LABEL unit
     SOURCES cluster/peers_test.c cluster/station.c LINKS quorate_cluster quorate_testlib)
 quorate_test(cluster_peers_refusal_test LABEL unit
     SOURCES cluster/peers_refusal_test.c cluster/station.c LINKS quorate_cluster quorate_testlib)
+quorate_test(cluster_peers_version_test LABEL unit
+    SOURCES cluster/peers_version_test.c cluster/station.c LINKS quorate_cluster quorate_testlib)
 quorate_test(cluster_peers_fault_test LABEL unit
     SOURCES cluster/peers_fault_test.c cluster/station.c LINKS quorate_cluster quorate_testlib)
 quorate_test(cluster_peers_intruder_test LABEL unit
@@ -54,7 +56,5 @@ foreach(test clock member_memory membership membership_storm moving history sqli
 endforeach()
 quorate_test(cluster_bandwidth_test LABEL unit SOURCES cluster/bandwidth_test.c cluster/cluster.c LINKS quorate_group)
 quorate_test(cluster_begin_test LABEL unit SOURCES cluster/begin_test.c cluster/cluster.c LINKS quorate_group)
-foreach(test rules sqlite_versions)
-    quorate_test_helpers(cluster_${test}_test cluster/silent_member.c)
-    target_link_options(cluster_${test}_test PRIVATE LINKER:--wrap=command_version_received,--wrap=sqlite_versions_received)
-endforeach()
+target_link_options(cluster_rules_test PRIVATE LINKER:--wrap=batch_put_header,--wrap=command_version_received
+    LINKER:--wrap=peers_open,--wrap=peer_version_is_known,--wrap=version_raise_tick)

@@ -303,26 +303,26 @@ TEST_CASE(a_man_in_the_middle_of_two_encrypted_connections_cannot_pass_on_proofs
     assert_int_equal(two.admitted_id, 0);
 }
 
-TEST_CASE(a_plain_connection_of_two_nodes_that_know_tls_is_refused)
+TEST_CASE(a_node_without_tls_is_refused_and_both_sides_say_what_to_do)
+{
+    struct side old = side_of(1), two = side_of(2);
+    two.protection.possible = true;
+
+    side_converse(&old, &two, 2);
+
+    assert_int_equal(two.h.state, HANDSHAKE_REFUSED_HERE);
+    assert_says(two.why.text, "node 1 runs a release before 0.6.0");
+    assert_says(old.why.text, "stop all nodes");
+    assert_int_equal(two.admitted_id, 0);
+}
+
+TEST_CASE(a_node_whose_tls_handshake_was_disturbed_is_refused_but_not_called_old)
 {
     struct side one = side_of(1), two = side_of(2);
-    one.protection.possible = two.protection.possible = true;
+    one.has_tried_tls = two.protection.possible = true;
 
     side_converse(&one, &two, 2);
 
-    assert_int_equal(one.h.state, HANDSHAKE_REFUSED_HERE);
-    assert_int_equal(one.why.code, Q_MISMATCH);
-    assert_says(one.why.text, "not encrypted");
-    assert_int_equal(one.admitted_id, 0);
-}
-
-TEST_CASE(a_node_that_knows_tls_meets_an_older_one_in_both_directions)
-{
-    struct side one = side_of(1), old = side_of(2);
-    one.protection.possible = true;
-
-    side_converse(&one, &old, 2);
-    assert_int_equal(one.h.state, HANDSHAKE_DONE);
-    side_converse(&old, &one, 1);
-    assert_int_equal(one.h.state, HANDSHAKE_DONE);
+    assert_int_equal(two.h.state, HANDSHAKE_REFUSED_HERE);
+    assert_says(two.why.text, "both nodes know TLS");
 }

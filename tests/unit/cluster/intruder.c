@@ -47,6 +47,7 @@ void intruder_init(struct intruder *i, struct env *env, uint64_t id)
                                   .cluster_id = {0xc1},
                                   .api_address = "",
                                   .address = "n2:9000",
+                                  .command_version = COMMAND_VERSION_MAX,
                                   .secrets = &i->secrets,
                                   .member = member,
                                   .removed = removed,

@@ -78,6 +78,15 @@ static void begin(uint64_t seed)
     station_start(&s[1]);
 }
 
+/* The member states no command version in its hello, as the releases up to 0.6.0. */
+static void begin_without_version(void)
+{
+    stations_new(1);
+    memset(a, 0, sizeof a);
+    s[1].config.self.command_version = 0;
+    station_start(&s[1]);
+}
+
 static int end(void **state)
 {
     if (sim != NULL && sim_node_env(s[3].node) != NULL) {
@@ -124,6 +133,36 @@ TEST_CASE_WITH(a_node_is_let_in_and_told_who_the_others_are, NULL, end)
     assert_int_equal(s[1].asked, 1);
     assert_int_equal(s[1].n_heard, 0);
     assert_int_equal(a[0].done, 1);
+}
+
+TEST_CASE_WITH(a_cluster_of_the_previous_release_is_joined_after_it_has_refused_an_older_version, NULL, end)
+{
+    begin_without_version();
+    error_set(&s[1].answer.error, Q_MISMATCH,
+              "this cluster has been upgraded, and the node that wants to join");
+
+    ask_one(&a[0]);
+    RUN_UNTIL(s[1].asked == 1);
+    assert_int_equal(join_ask_command_version(&s[1].ask), COMMAND_VERSION_MIN - 1);
+    s[1].answer = two_members();
+    RUN_UNTIL(a[0].done == 1);
+
+    assert_int_equal(a[0].failed.code, Q_OK);
+    assert_memory_equal(&s[1].ask, &question, sizeof question);
+}
+
+TEST_CASE_WITH(a_cluster_of_an_older_release_is_not_joined, NULL, end)
+{
+    begin_without_version();
+    error_set(&s[1].answer.error, Q_CONFLICT, "there is no such member");
+
+    ask_one(&a[0]);
+    RUN_UNTIL(a[0].done == 1);
+
+    assert_int_equal(a[0].failed.code, Q_MISMATCH);
+    assert_says(a[0].failed.text, "stop all nodes");
+    assert_int_equal(s[1].asked, 1);
+    assert_int_equal(s[1].ask.replaces, UINT64_MAX);
 }
 
 TEST_CASE_WITH(an_answer_may_come_later, NULL, end)

@@ -403,14 +403,14 @@ NEWCOMERS_TEST(a_node_of_another_architecture_is_refused)
     expect_refused(machine(4), Q_MISMATCH, "the node that wants to join on vax");
 }
 
-NEWCOMERS_TEST(a_node_of_the_first_release_is_refused_by_an_upgraded_cluster)
+NEWCOMERS_TEST(a_node_of_a_release_before_the_previous_one_is_refused)
 {
     newcomers_start(10, 3);
-    CLUSTER_UNTIL(status_of(machine(1)).command_version >= COMMAND_VERSION_1);
 
-    snprintf(joining_of(machine(4))->ask.command_version, PEERS_ADDRESS_MAX, "http://simulated");
+    join_ask_set_command_version(&joining_of(machine(4))->ask, COMMAND_VERSION_MIN - 1);
     machine_join(machine(4), machine(1), 0, 0);
-    expect_refused(machine(4), Q_MISMATCH, "runs an older release");
+
+    expect_refused(machine(4), Q_MISMATCH, "runs a release before 0.6.0");
     assert_int_equal(status_of(cluster_leader()).count, 3);
 }
 

@@ -97,6 +97,9 @@ void side_begin(struct side *s, enum handshake_role role, uint64_t wanted)
     uint8_t nonce[HANDSHAKE_NONCE_BYTES];
 
     rng_fill(&rng, nonce, sizeof nonce);
+    if (s->has_tried_tls) {
+        put_le64(nonce + sizeof nonce - 8, HANDSHAKE_TRIED_TLS);
+    }
     s->self.ctx = s;
     s->self.peers = s;
     s->self.secrets = &s->secrets;

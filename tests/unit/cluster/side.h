@@ -8,6 +8,7 @@
 /* One node's side: what it knows of itself, and whom it admitted. */
 struct side {
     struct peers_self self;
+    bool has_tried_tls; /* its nonce says so */
     struct peers_secrets secrets;
     uint64_t members[4];
     uint64_t admitted_id, admitted_incarnation;

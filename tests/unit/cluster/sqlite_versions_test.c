@@ -2,18 +2,15 @@
 #include "cluster/replica/replica_impl.h"
 #include "cluster/replica/replica_status.h"
 #include "tests/unit/cluster/newcomers.h"
-#include "tests/unit/cluster/silent_member.h"
 #include "tests/unit/storage/behind.h"
 
 enum { OLD, NEW, NEWEST };
 
 static unsigned version[GROUP_MAX + 1]; /* by id */
-static unsigned of_first_release;       /* an id; 0: none */
 
 static void tune(struct group_node *node, struct replica_config *config)
 {
     config->sqlite_later = version[node->id];
-    silent_member_tune(node, config, node->id == of_first_release);
 }
 
 static struct group_node *node(unsigned id)
@@ -24,8 +21,6 @@ static struct group_node *node(unsigned id)
 static int set_up(void **state)
 {
     memset(version, 0, sizeof version);
-    of_first_release = 0;
-    silent_member_reset();
     cluster_new(33);
     cluster.tune = tune;
     return 0;
@@ -174,20 +169,18 @@ CLUSTER_TEST(a_node_that_may_not_lead_passes_on_entries_that_only_it_has, set_up
     expect_shown(ask_sql(&client.a, node(2), COMMAND_SQL_QUERY, "SELECT count(*) FROM t"), "rows 2");
 }
 
-/* That leader does not know which node may lead, and chooses the same one each time. */
-CLUSTER_TEST(a_node_that_may_not_lead_passes_on_the_leadership_of_an_older_release, set_up)
+/* The leader may have chosen it before it learned of its SQLite. */
+CLUSTER_TEST(a_node_that_may_not_lead_accepts_a_transfer_and_passes_it_on, set_up)
 {
-    of_first_release = 1;
-    start(5);
+    start(3);
     lead(1);
     upgrade(2, NEW);
     cluster_forget_said();
 
-    assert_string_equal(members_change(node(1), REPLICA_DEMOTE, 1), "done");
+    assert_int_equal(consensus_transfer(node(1)->replica->context.consensus, 2, NULL), 0);
 
-    CLUSTER_UNTIL(status_of(node(3)).members[0].role == ROLE_STANDBY);
-    assert_in_range(leader(), 3, 5);
-    assert_int_equal(cluster_said(node(2), "role state=leader", NULL), 1);
+    CLUSTER_UNTIL(cluster_said(node(2), "role state=leader", NULL) == 1);
+    CLUSTER_UNTIL(cluster_leader() == node(1) || cluster_leader() == node(3));
 }
 
 CLUSTER_TEST(a_write_is_acknowledged_when_a_majority_has_applied_it, set_up)

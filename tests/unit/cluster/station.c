@@ -71,7 +71,7 @@ static void on_asked(void *ctx, uint64_t guest, const struct join_ask *ask)
 
 static void describe(void *ctx, uint64_t id, struct meta_peer *ret_own, struct meta_peer *ret_seen)
 {
-    *ret_own = (struct meta_peer){.boots = id};
+    *ret_own = (struct meta_peer){.boots = id, .mark = ((struct station *)ctx)->mark};
     *ret_seen = (struct meta_peer){.boots = 0};
 }
 
@@ -178,6 +178,7 @@ void stations_new(uint64_t seed)
                      .incarnation = 100 + id,
                      .cluster_id = {0xc1},
                      .api_address = s->api_address,
+                     .command_version = COMMAND_VERSION_MAX,
                      .secrets = &s->secrets,
                      .admit = on_admit,
                      .describe = describe,
@@ -190,6 +191,7 @@ void stations_new(uint64_t seed)
             .listen = s->listen,
             .members = s->members,
             .count = STATIONS,
+            .version_frame_type = STATION_VERSION_FRAME,
             .received = on_received,
             .moved = on_moved,
             .asked_to_join = on_asked,

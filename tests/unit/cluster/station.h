@@ -5,10 +5,17 @@
 
 #include "cluster/transport/join_message.h"
 #include "cluster/transport/peers.h"
+#include "storage/command/abilities.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/test.h"
 
-enum { SECOND = 1000000, STATIONS = 3, STATION_MEMBERS = 9, STATION_FRAMES_MAX = 8000 };
+enum {
+    SECOND = 1000000,
+    STATIONS = 3,
+    STATION_MEMBERS = 9,
+    STATION_FRAMES_MAX = 8000,
+    STATION_VERSION_FRAME = 10
+};
 
 enum station_callback {
     STATION_NOWHERE,
@@ -38,6 +45,7 @@ struct station {
     struct peers_secrets secrets;
     struct peers_member members[STATION_MEMBERS];
     char listen[32], api_address[32];
+    uint32_t mark;       /* of its process */
     struct error refuse; /* code not Q_OK: admit refuses with it */
     enum station_callback close_in;
     bool closing; /* peers_close() was called: no callback may come but the last */

@@ -1,8 +1,6 @@
 #include "tests/unit/node/net_world.h"
 
-/* Where TLS is a must, and where it is not. */
-#define TLS_TEST(name)    NET_TEST_WITH(name, .tls = ENV_UV_TLS)
-#define EITHER_TEST(name) NET_TEST_WITH(name, .tls = ENV_UV_TLS_OR_PLAIN)
+#define TLS_TEST(name) NET_TEST_WITH(name, .tls = ENV_UV_TLS)
 
 /* Carries bytes between a client and a server, through an env without TLS. */
 struct relay {
@@ -119,7 +117,7 @@ TLS_TEST(bytes_are_encrypted_and_come_back_as_they_were_sent)
     assert_memory_equal(here.binding, there.binding, ENV_BINDING_BYTES);
 }
 
-EITHER_TEST(each_connection_has_a_binding_of_its_own)
+TLS_TEST(each_connection_has_a_binding_of_its_own)
 {
     struct end clients[2] = {{0}, {0}};
 
@@ -143,28 +141,7 @@ TLS_TEST(what_is_sent_by_the_accepting_side_waits_for_the_handshake)
     assert_true(protection_of(w, client).encrypted);
 }
 
-/* It takes the first message for damage, as nodes of the first release do. */
-EITHER_TEST(a_node_that_closes_on_tls_is_connected_to_without_it)
-{
-    struct world old; /* of a release that does not know TLS */
-    struct server old_s = {0};
-    server_listen(&old_s, open_second_env(&old, w, ENV_UV_PLAIN));
-    old_s.ends[0].close_when_received = true;
-
-    end_connect(client, w, old_s.address);
-    send_pattern(client, STEP);
-    run_until(w, &old_s.accepted, 2);
-    run_until(w, &old_s.ends[1].got, 1);
-
-    assert_int_equal(client->opened, 1);
-    assert_int_equal(old_s.ends[1].received, STEP);
-    struct env_protection p = protection_of(w, client);
-    assert_true(p.possible && !p.encrypted);
-    env_conn_close(w->env, client->conn);
-    close_second_env(&old, w);
-}
-
-EITHER_TEST(a_connection_from_a_node_without_tls_is_accepted)
+TLS_TEST(a_plain_connection_is_reported_as_such)
 {
     struct world old; /* of a release that does not know TLS */
     s->ends[0].echo = true;
@@ -173,15 +150,15 @@ EITHER_TEST(a_connection_from_a_node_without_tls_is_accepted)
     send_pattern(client, STEP);
     run_until(w, &client->got, 1);
 
-    assert_false(protection_of(w, &s->ends[0]).encrypted);
+    struct env_protection p = protection_of(w, &s->ends[0]);
+    assert_true(p.possible && !p.encrypted);
     close_second_env(&old, w);
 }
 
-TLS_TEST(where_tls_is_a_must_no_plain_byte_passes)
+TLS_TEST(a_node_that_closes_on_tls_gets_no_plain_byte)
 {
     struct world old; /* of a release that does not know TLS */
     struct server old_s = {0};
-    struct end old_client = {0};
     server_listen(&old_s, open_second_env(&old, w, ENV_UV_PLAIN));
     old_s.ends[0].close_when_received = true;
 
@@ -190,18 +167,10 @@ TLS_TEST(where_tls_is_a_must_no_plain_byte_passes)
     run_until(w, &client->closed, 1);
     assert_int_equal(client->opened, 0);
     assert_int_equal(old_s.accepted, 1);
-
-    end_connect(&old_client, &old, s->address);
-    send_pattern(&old_client, STEP);
-    run_until(w, &s->accepted, 1);
-    run_until(w, &s->ends[0].closed, 1);
-    assert_int_equal(s->ends[0].received, 0);
-    assert_int_equal(s->ends[0].why, Q_DENIED);
-    assert_says(s->ends[0].text, "not encrypted");
     close_second_env(&old, w);
 }
 
-NET_TEST_WITH(a_node_that_never_answers_the_handshake_is_given_up, .tls = ENV_UV_TLS_OR_PLAIN,
+NET_TEST_WITH(a_node_that_never_answers_the_handshake_is_given_up, .tls = ENV_UV_TLS,
               .connect_timeout_ms = 100)
 {
     struct world old; /* of a release that does not know TLS */
@@ -216,7 +185,7 @@ NET_TEST_WITH(a_node_that_never_answers_the_handshake_is_given_up, .tls = ENV_UV
     close_second_env(&old, w);
 }
 
-EITHER_TEST(garbage_after_the_first_byte_of_tls_ends_the_connection)
+TLS_TEST(garbage_after_the_first_byte_of_tls_ends_the_connection)
 {
     static const uint8_t garbage[600] = {TLS_FIRST_BYTE, 'g', 'a', 'r', 'b', 'a', 'g', 'e'};
     int fd = raw_socket();
