@@ -110,15 +110,16 @@ static bool explain_bootstrap(const struct context *c, struct error *ret_why)
 /* The database is too old to be served. OLD_MEMBER is that of peers_old_member(). */
 static void explain_old_database(const struct context *c, const char *old_member, struct error *ret_why)
 {
-    static const char waits[] =
-        "this node serves its data, which a release before 0.6.0 has written, when a leader has raised the "
-        "command version";
+    static const char waits[] = "the database of this node is below command version 6, as after a release "
+                                "before 0.6.0, and is served "
+                                "only after a leader has raised the command version";
     uint64_t leader = consensus_leader(c->consensus);
 
     if (leader == 0) {
         error_set(ret_why, Q_NO_LEADER,
                   "leader not found: %s. Start a majority of the members with this release. If a majority of "
-                  "the disks is lost, stop this node, and run quorate recover",
+                  "the disks is lost, stop this node, and run quorate recover. quorate dump --local copies "
+                  "the data now",
                   waits);
     } else if (!peers_is_previous_release(c->peers, leader)) {
         error_set(ret_why, Q_BUSY, "%s: try again", waits);

@@ -129,8 +129,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
                                         .index = at->index,
                                         .time_ms = at->time_ms,
                                         .first_ms = applier_first_ms(r->context.applier),
-                                        .past_version_0 =
-                                            command_version_has(at->command_version, ABILITY_ARCHITECTURE)};
+                                        .past_version_0 = at->command_version >= COMMAND_VERSION_MIN};
     memcpy(s->position.cluster_id, r->context.cluster_id, sizeof s->position.cluster_id);
     memcpy(s->digest, at->digest, DIGEST_BYTES);
     s->snapshot_index = consensus_compacted_index(r->context.consensus);
