@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "storage/command/refusals.h"
 
 enum { BATCHER_MAGIC = 0x51c0de02, MS = 1000000 };
 
@@ -66,7 +67,8 @@ struct batcher {
     struct env_timer *grace_timer, *poll_timer;
     struct batcher_batch *running; /* NULL if there is no run, or if it was stopped */
     bool is_on_thread;             /* true until batcher_ran(); the thread reads the next three */
-    struct buf payload;
+    size_t entry_max;              /* bytes, without the refusals */
+    struct buf payload, refusals;
     uint64_t command_ns[BATCH_COMMANDS_MAX];
     atomic_bool ends;
     uint64_t allowed_ms[BATCH_COMMANDS_MAX];
@@ -273,7 +275,9 @@ int batcher_new(const struct batcher_config *config, struct batcher **ret_batche
     b->counters[H_LATENCY].histogram = &b->latency;
     b->count_max = BATCH_COMMANDS_MAX;
     buf_init(&b->header.bytes, BATCH_BYTES_MAX);
-    buf_init(&b->payload, consensus_entry_max(config->consensus));
+    b->entry_max = consensus_entry_max(config->consensus);
+    buf_init(&b->payload, b->entry_max + sizeof(uint32_t) + REFUSALS_BYTES_MAX);
+    buf_init(&b->refusals, SIZE_MAX);
     b->grace_timer = env_timer_new(config->env, on_grace_timer, b);
     b->poll_timer = env_timer_new(config->env, on_poll_timer, b);
     if (b->grace_timer == NULL || b->poll_timer == NULL) {
@@ -301,6 +305,7 @@ void batcher_free(struct batcher *b)
     free(b->running);
     buf_close(&b->header.bytes);
     buf_close(&b->payload);
+    buf_close(&b->refusals);
     b->magic = 0;
     free(b);
 }
@@ -329,7 +334,7 @@ void batcher_halt(struct batcher *b)
 
 int batcher_check(struct batcher *b, const struct batcher_command *command, struct error *e)
 {
-    uint64_t max = b->payload.max - BATCH_HEADER_MAX - 4;
+    uint64_t max = b->entry_max - BATCH_HEADER_MAX - 4;
 
     if (!consensus_leads(b->config.consensus)) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
@@ -441,7 +446,7 @@ int batcher_cancel(struct batcher *b, struct batcher_command *command, struct er
  * has its own entry, whose run tells its cost. */
 static uint32_t next_batch_size(const struct batcher *b)
 {
-    size_t max = b->payload.max < BATCH_BYTES_MAX ? b->payload.max : BATCH_BYTES_MAX;
+    size_t max = b->entry_max < BATCH_BYTES_MAX ? b->entry_max : BATCH_BYTES_MAX;
     struct error ignored;
     uint32_t count = 0, count_max = is_refused(b, NULL, &ignored) ? 1 : b->count_max;
     size_t bytes = BATCH_HEADER_MAX;
@@ -517,6 +522,7 @@ static void encode_batch(struct batcher *b, const struct batcher_batch *sent)
     memcpy(batch.digest, position->digest, sizeof batch.digest);
     env_random(b->config.env, batch.seed, sizeof batch.seed);
     buf_clear(&b->payload);
+    buf_clear_keeping(&b->refusals, BATCH_BYTES_MAX);
     batch_put_header(&b->payload, &batch);
     LIST_EACH (&b->queue, item) {
         const struct batcher_command *command = CONTAINER_OF(item, struct batcher_command, link);
@@ -592,6 +598,7 @@ static bool start_run(struct batcher *b)
                                         .ignores_options = sent->commands[0]->ignores_options,
                                         .has_no_client = sent->commands[0] == &b->header.command,
                                         .command_ns = b->command_ns,
+                                        .refusals = &b->refusals,
                                         .ends = &b->ends});
     return true;
 }
@@ -653,6 +660,14 @@ static bool runs_at_end_of_log(const struct batcher *b)
            b->running->index == consensus_last(consensus) + 1;
 }
 
+static int submit_with_refusals(struct batcher *b, struct error *e)
+{
+    buf_put_bytes(&b->payload, b->refusals.data, b->refusals.len);
+    TRY(buf_check(&b->refusals, "the messages of failed statements", e));
+    TRY(buf_check(&b->payload, "a batch with the messages of its failed statements", e));
+    return consensus_submit(b->config.consensus, LOG_COMMANDS, b->payload.data, (uint32_t)b->payload.len, e);
+}
+
 /* The entry has passed its run. Returns true if it was appended. */
 static bool append_running(struct batcher *b, const struct speculative_outcome *outcome)
 {
@@ -675,8 +690,7 @@ static bool append_running(struct batcher *b, const struct speculative_outcome *
     b->pending_index = outcome->end == SPECULATIVE_PENDING ? sent->index : 0;
     b->pending_term = sent->term;
     b->is_on_thread = true; /* a callback must not begin the next run in the payload */
-    int rv = consensus_submit(b->config.consensus, LOG_COMMANDS, b->payload.data, (uint32_t)b->payload.len,
-                              &refused.error);
+    int rv = submit_with_refusals(b, &refused.error);
     b->is_on_thread = false;
     if (rv != 0) {
         b->pending_index = 0;

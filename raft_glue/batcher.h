@@ -1,11 +1,13 @@
 /* batcher: puts all waiting commands into one log entry, and returns each command's result.
  *
- * It is the only way of a command into the log, and it appends an entry only if exactly these bytes have run
- * on exactly the state before them:
+ * It is the only way of a command into the log, and it appends an entry only if exactly these commands have
+ * run on exactly the state before them:
  *
  *     queue ──> one batch runs at the head ──> is appended ──> is applied ──> DONE
  *       ^          |    `── a command passes a limit ──> its DONE
  *       `──────────'  the other commands; all, if another entry has taken the index
+ *
+ * The run adds one field to the entry: its refusals (storage/command/refusals.h).
  *
  * A batch runs behind this leader's pending entries. It waits until any other entry is applied.
  *
@@ -78,6 +80,7 @@ struct batcher_run {
     /* As in struct speculative_limits. */
     bool has_no_client;
     const uint64_t *command_ns;
+    struct buf *refusals;
     const atomic_bool *ends;
 };
 

@@ -162,7 +162,7 @@ static bool is_failure(struct cursor result)
     return kind == RESULT_ERROR;
 }
 
-/* The log does not say whether the write has failed in the cluster, too. */
+/* The write may have failed in the cluster, too. */
 static int note_failure(const struct replayer *r, const struct store_entry *entry, struct error *e)
 {
     struct cursor results = cursor_of(r->results.data + entry->results, entry->results_len);
@@ -228,6 +228,15 @@ int replay_finish(struct replayer *r, struct error *e)
     return store_wal_bytes(r->store) >= WAL_BYTES ? store_checkpoint(r->store, &durable, e) : 0;
 }
 
+/* After an entry that is left out, the database is not the one that the leader has checked. Returns the
+ * length of the entry at P without its refusals, so that the checks run here. */
+static size_t without_refusals(const uint8_t *p, size_t n)
+{
+    struct batch batch;
+
+    return batch_decode(p, n, &batch, NULL) == 0 ? (size_t)(batch.command.end - p) : n;
+}
+
 int replay_add(struct replayer *r, uint64_t index, uint64_t term, const void *p, size_t n, struct error *e)
 {
     assert(r->count < RUN_ENTRIES);
@@ -242,6 +251,7 @@ int replay_add(struct replayer *r, uint64_t index, uint64_t term, const void *p,
         n = 0;
     }
     if (n > 0) {
+        n = has_left_out(r, index) ? without_refusals(p, n) : n;
         buf_put_bytes(&r->payloads, p, n);
     }
     TRY(buf_check(&r->payloads, "a log entry", e));

@@ -72,7 +72,8 @@ void speculative_runs_start(void *ctx, const struct batcher_run *run)
                                     .command_ns = run->command_ns,
                                     .free_bytes = capacity_room(c),
                                     .has_no_client = run->has_no_client,
-                                    .position = &s->position};
+                                    .position = &s->position,
+                                    .refusals = run->refusals};
     s->seen_position = SPECULATIVE_NO_COMMAND;
     s->seen_ms = env_now_ms(c->env);
     atomic_store(&s->position, SPECULATIVE_NO_COMMAND);

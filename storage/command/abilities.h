@@ -123,6 +123,9 @@ enum ability {
     ABILITY_READ_LEASE,         /* a batch names its leader's read lease */
     ABILITY_COPY_ADVICE,        /* a refused table rebuild says to drop the copy */
     ABILITY_ADDED_COUNTERS,     /* a load that adds tables keeps only the source's counters */
+
+    /* the leader appends its refusals to an entry (refusals.h) */
+    ABILITY_REFUSALS = COMMAND_VERSION_7 * ABILITIES_PER_VERSION,
 };
 
 bool command_version_has(unsigned command_version, enum ability ability);

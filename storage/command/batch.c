@@ -3,6 +3,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "storage/command/refusals.h"
+
 enum { FLAG_KEYS_BY_CLIENT = 1, PINNED_SQLITE_SHIFT = 1 };
 
 /* Returns UINT64_MAX for a batch without a budget. */
@@ -98,7 +100,12 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
     for (uint32_t i = 0; i < batch.commands; i++) {
         cursor_blob(&c);
     }
-    if (c.bad || cursor_left(&c) > 0) {
+    batch.command.end = c.p;
+    batch.has_refusals = cursor_left(&c) > 0 && command_version_has(batch.command_version, ABILITY_REFUSALS);
+    if (batch.has_refusals) {
+        batch.refusals = cursor_blob(&c);
+    }
+    if (c.bad || cursor_left(&c) > 0 || !refusals_are_valid(batch.refusals, batch.commands)) {
         return corrupt(e);
     }
     *ret_batch = batch;

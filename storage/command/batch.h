@@ -31,7 +31,9 @@
  *     16 bytes digest
  *     u64 limit           only with BATCH_AT_LIMIT, which a leader writes unless the budget is below its
  *                         limit (instruction_limit.h): a command that needs more instructions fails
- *     then each command: blob (command.h) */
+ *     then each command: blob (command.h)
+ *     blob refusals       with ABILITY_REFUSALS, once the leader has run the entry (refusals.h). Without
+ *                         this field, each node checks the statements itself */
 #ifndef QUORATE_STORAGE_COMMAND_BATCH_H
 #define QUORATE_STORAGE_COMMAND_BATCH_H
 
@@ -67,7 +69,9 @@ struct batch {
     uint8_t digest[DIGEST_BYTES];
     uint64_t instructions_max; /* the leader's limit; after decoding, 0 without BATCH_AT_LIMIT */
     uint32_t commands;
-    struct cursor command; /* the first of them; borrowed. Walk with cursor_blob() */
+    struct cursor command;  /* the first of them; borrowed. Walk with cursor_blob() */
+    bool has_refusals;      /* true if the leader has appended them, even if there are none */
+    struct cursor refusals; /* borrowed */
 };
 
 /* Appends the header. The caller then appends each command with buf_put_blob(). */

@@ -116,6 +116,7 @@ void result_put_key(struct buf *b, const struct result_key *key);
  * ret_error. The readers below set the cursor's bad flag on bytes that do not follow the format. */
 [[nodiscard]] int result_decode(struct cursor *c, enum result_kind *ret_kind, struct error *ret_error,
                                 struct error *e);
+bool result_is_error(struct cursor result); /* true for a RESULT_ERROR */
 /* As result_decode(), for N bytes that must be of KIND. A RESULT_ERROR is returned as the error that it
  * holds; another kind is Q_CORRUPT. */
 [[nodiscard]] int result_open(const void *p, size_t n, enum result_kind kind, struct cursor *ret_body,

@@ -180,6 +180,7 @@ struct speculative_limits {
     uint64_t free_bytes;        /* bytes that the disk has for the entry's pages, in all copies */
     bool has_no_client;         /* true if its commands do nothing, and only its header matters */
     atomic_uint *position;      /* gets that of each command when it begins; may be NULL */
+    struct buf *refusals; /* gets the field that must be appended to an entry that has passed (batch.h) */
 };
 
 enum speculative_end {

@@ -11,6 +11,7 @@
 
 struct pending {
     struct list link;
+    size_t payload_bytes; /* without the refusals, which the leader appends after the run */
     XXH128_hash_t payload;
     struct page_layer *layer;
     struct buf results;
@@ -131,6 +132,7 @@ static bool keep(struct speculative_state *s, struct pending *p, const struct st
         (p->layer->spilled_bytes > 0 && p->layer->spilled_bytes + cost->bytes > limits->free_bytes)) {
         return false;
     }
+    p->payload_bytes = entry->n;
     p->payload = XXH3_128bits(entry->p, entry->n);
     p->news = *writer_news(s->writer);
     p->elapsed_ns = cost->elapsed_ns;
@@ -202,7 +204,8 @@ static bool is_run_of(const struct speculative_state *s, const struct pending *p
                       const struct store_entry *entry)
 {
     return p->news.position.index == entry->index && p->news.position.term == entry->term &&
-           XXH128_isEqual(p->payload, XXH3_128bits(entry->p, entry->n)) &&
+           entry->n >= p->payload_bytes &&
+           XXH128_isEqual(p->payload, XXH3_128bits(entry->p, p->payload_bytes)) &&
            !(p->news.writes_clients_tables && row_ids_may_have_missed(s->shared->row_ids, &p->ids));
 }
 

@@ -75,8 +75,10 @@ struct writer {
     struct buf refused; /* of one entry: see apply_command() */
     struct buf
         undone; /* of one long entry: the result of its command if that was taken back; see run_or_recall() */
-    struct buf recounted;      /* of one entry: tables whose kept sum was wrong */
-    bool has_recounted, asked; /* tables were recounted; a command asked for that */
+    struct refusals_writer noted;  /* of the entry that the leader runs */
+    struct refusals_reader copied; /* of the entry that is applied */
+    struct buf recounted;          /* of one entry: tables whose kept sum was wrong */
+    bool has_recounted, asked;     /* tables were recounted; a command asked for that */
     struct commit_news news;
     int64_t schema_of_news; /* digest_schema_version() when the news were collected */
     struct clients_mark clients_of_news;
@@ -243,6 +245,7 @@ static int new_writer(const struct store_config *config, const struct connection
     buf_init(&w->sums, SIZE_MAX);
     buf_init(&w->refused, SIZE_MAX);
     buf_init(&w->undone, SIZE_MAX);
+    buf_init(&w->noted.bytes, REFUSALS_BYTES_MAX);
     buf_init(&w->recounted, SIZE_MAX);
     if (open_writer(w, config, place, other, e)) {
         return give_up(w, e);
@@ -315,6 +318,7 @@ void writer_free(struct writer *w)
     buf_close(&w->sums);
     buf_close(&w->refused);
     buf_close(&w->undone);
+    buf_close(&w->noted.bytes);
     buf_close(&w->recounted);
     w->magic = 0;
     free(w);
@@ -669,7 +673,7 @@ static int run_idempotent(struct writer *w, const struct command *command, struc
         return 0;
     }
     TRY(idempotency_find(&w->idempotency, &command->key, &w->result, &found, &changed, e));
-    if (changed && !sql_permits(&w->sql, command)) {
+    if (changed && sql_checks(&w->sql) && !sql_permits(&w->sql, command)) {
         result_refuse(&w->result, Q_DENIED,
                       "this request was done already, and this account may not see its answer");
     }
@@ -923,7 +927,7 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
 
     assert(w->transaction.depth > 0);
     assert(position < entry->batch.commands);
-    if (was_refused(entry, position, &refused)) {
+    if (was_refused(entry, position, &refused) || refusals_get_command(entry->batch.refusals, &refused)) {
         append_result(entry, refused);
         return audit(w, bytes, &refused, e);
     }
@@ -931,6 +935,7 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
     budget_begin(&w->budget);
     determinism_begin(w->determinism, entry->state.time_ms, entry->batch.seed, position);
     w->sql.needs_restart = false;
+    w->sql.position = position;
     TRY(run_keeping_base(w, entry, bytes, e));
     TRY(check_running(entry, e));
     if (budget_exceeded(&w->budget) && batch_instructions(&entry->batch, w->instructions_max).is_estimate) {
@@ -941,6 +946,10 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
         transaction_doom(&w->transaction);
     } else if (w->sql.needs_restart) {
         return 0;
+    }
+    if (w->sql.noted != NULL && result_is_error(cursor_of(w->result.data, w->result.len))) {
+        refusals_put_command(w->sql.noted, cursor_of(w->result.data, w->result.len));
+        transaction_doom(&w->transaction); /* no other node runs it, so it must leave no trace here */
     }
     if (transaction_lost(&w->transaction)) {
         /* The command is recorded as u32 position, blob result. The entry restarts without it, and the
@@ -995,7 +1004,7 @@ static int read_settings(struct writer *w, struct entry *entry, struct error *e)
 static bool needs_own_entry(const struct writer *w, const struct entry *entry, uint32_t next)
 {
     return entry->batch.commands > 1 &&
-           (transaction_lost(&w->transaction) ||
+           (transaction_lost(&w->transaction) || w->noted.bytes.failed != Q_OK ||
             (next != SPECULATIVE_NO_COMMAND && entry->results->len > STORE_BUFFERED_RESULTS_MAX));
 }
 
@@ -1013,6 +1022,11 @@ static int watch_next(const struct writer *w, const struct entry *entry, uint32_
         early->is_not_alone = true;
         return error_set(e, Q_CONFLICT, "the write needs an entry of its own");
     }
+    if (w->noted.bytes.failed == Q_TOO_BIG) {
+        return error_set(e, Q_TOO_BIG, "the messages of the statements that failed have more than %d MiB",
+                         REFUSALS_BYTES_MAX >> 20);
+    }
+    TRY(buf_check(&w->noted.bytes, "the messages of failed statements", e));
     const struct speculative_limits *limits = early->limits;
     bool has_own_time = position != SPECULATIVE_NO_COMMAND && limits->command_ns != NULL;
     write_watch_next(&early->watch, has_own_time ? limits->command_ns[position] : limits->write.elapsed_ns,
@@ -1043,6 +1057,9 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
     }
     w->sql.index = entry->state.index;
     w->sql.time_ms = entry->state.time_ms;
+    w->copied = refusals_reader_of(entry->batch.refusals);
+    w->sql.copied = entry->batch.has_refusals ? &w->copied : NULL;
+    w->authorizer->follows_leader = entry->batch.has_refusals;
     use_keys_of(w, &entry->state);
     TRY(cover_side_effects(w, entry, e));
     for (uint32_t i = 0; i < entry->batch.commands && !transaction_lost(&w->transaction); i++) {
@@ -1227,6 +1244,9 @@ static int run_entry(struct writer *w, struct entry *entry, struct error *e)
             *entry = before;
             w->refused.len = refused;
             w->undone.len = undone;
+            if (refused == 0 && undone == 0) { /* otherwise an earlier attempt ran the only command */
+                buf_clear(&w->noted.bytes);
+            }
             rv = 0;
         }
         if (rv == 0) {
@@ -1635,6 +1655,23 @@ static void forget_run(struct writer *w, bool was_stopped)
     }
 }
 
+/* As run_entry(), and appends what has failed to REFUSALS if the entry's command version has that field. */
+static int run_noting(struct writer *w, struct entry *entry, struct buf *refusals, struct error *e)
+{
+    assert(!entry->batch.has_refusals);
+    if (!command_version_has(entry->batch.command_version, ABILITY_REFUSALS)) {
+        return run_entry(w, entry, e);
+    }
+    w->sql.noted = &w->noted;
+    int rv = run_entry(w, entry, e);
+    w->sql.noted = NULL;
+    if (rv == 0) {
+        buf_put_blob(refusals, w->noted.bytes.data, w->noted.bytes.len);
+    }
+    buf_clear_keeping(&w->noted.bytes, RESULT_KEPT_BYTES);
+    return rv;
+}
+
 int writer_run_speculatively(struct writer *w, const struct store_entry *from,
                              const struct speculative_limits *limits, struct buf *results,
                              struct speculative_outcome *ret_outcome, struct error *e)
@@ -1650,7 +1687,7 @@ int writer_run_speculatively(struct writer *w, const struct store_entry *from,
     bool raises_version = entry.state.command_version > w->state.command_version;
     w->takes_back = w->role == WRITER_APPLIES;
     w->is_before_log = true;
-    int rv = run_entry(w, &entry, e);
+    int rv = run_noting(w, &entry, limits->refusals, e);
     if (rv != 0 || w->takes_back) {
         forget_run(w, rv != 0);
         w->is_spoiled = w->is_spoiled || raises_version || early.has_tried_commit;

@@ -18,6 +18,7 @@
  * and so are the next ones, until the wasted time is an eighth of theirs.
  *
  * The leader takes the same steps within limits, before the entry is in the log (writer_run_speculatively()).
+ * It notes what fails, and other nodes copy that from the entry (refusals.h).
  * A trial (writer_try()) runs one command within limits, and always rolls back.
  *
  * Threads: one at a time. */

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "storage/command/instruction_limit.h"
 #include "storage/sqlite/foreign_keys.h"
@@ -26,6 +27,49 @@ void run_put_write(const struct run *run)
         counters = determinism_counters(run->s->determinism);
     }
     result_put_write(run->result, run_elapsed_ns(run), counters.last_rowid, (uint64_t)counters.changes);
+}
+
+void run_begin_string(struct run *run, uint32_t position)
+{
+    struct sql *s = run->s;
+
+    run->string = position;
+    run->steps = 0;
+    run->refusal = s->copied != NULL ? refusals_find(s->copied, s->position, position) : NULL;
+}
+
+static int copy_refusal(struct run *run, struct error *e)
+{
+    const struct refusal *refusal = run->refusal;
+
+    run->writes = refusal->writes;
+    return run_fail(run_with_code(run, (int)refusal->code), e, "%.*s", (int)cursor_left(&refusal->text),
+                    (const char *)refusal->text.p);
+}
+
+int run_end_string(struct run *run, int rv, struct error *e)
+{
+    if (rv == RUN_FAILED && run->s->noted != NULL) {
+        refusals_put_string(run->s->noted, &(struct refusal){.command = run->s->position,
+                                                             .string = run->string,
+                                                             .steps = run->steps,
+                                                             .code = (uint32_t)run->code,
+                                                             .writes = run->writes,
+                                                             .text = cursor_of(run->why, strlen(run->why))});
+    }
+    return rv <= 0 && run->refusal != NULL ? copy_refusal(run, e) : rv;
+}
+
+int run_follow_leader(struct run *run, struct error *e)
+{
+    return run->refusal != NULL && run->steps == run->refusal->steps ? copy_refusal(run, e) : 0;
+}
+
+int run_begin_step(struct run *run, struct error *e)
+{
+    TRY(run_follow_leader(run, e));
+    run->steps++;
+    return 0;
 }
 
 int run_fail(struct run *run, struct error *e, const char *format, ...)

@@ -1,5 +1,11 @@
 /* run: the state of one SQL command while it runs, and the failure of its statements.
  *
+ * A *step* is a piece of a string's work that may change the database or the connection, even if the string
+ * is undone later: a statement draws random numbers and sets counters, for example. Checks and compilation
+ * occur between steps, and leave no trace. So a node that takes as many steps as the leader has the leader's
+ * state, whichever checks it runs (storage/command/refusals.h). What counts as a step is a part of that
+ * format.
+ *
  * Functions that take a struct run return 0, RUN_FAILED, or an error of this node. */
 #ifndef QUORATE_STORAGE_EXECUTE_RUN_H
 #define QUORATE_STORAGE_EXECUTE_RUN_H
@@ -40,6 +46,10 @@ struct run {
     char *why;                   /* the message of RUN_FAILED; owned */
     bool has_advice;             /* True if a nested string has already added advice to WHY. */
 
+    uint32_t string;               /* position of the current string in the command */
+    uint64_t steps;                /* that it has begun */
+    const struct refusal *refusal; /* how it has failed at the leader; NULL: it has not, or that is unknown */
+
     bool streams, describes;     /* COMMAND_STREAM or COMMAND_RECORDED; STREAM_DESCRIBES */
     int code;                    /* SQLite's code for RUN_FAILED */
     bool writes;                 /* True if the string is not a read. */
@@ -61,6 +71,15 @@ uint64_t run_elapsed_ns(const struct run *run);
 void run_cut_result(const struct run *run, size_t at);
 /* Appends a WRITE item with the connection's counters. */
 void run_put_write(const struct run *run);
+
+/* Call these two around the string at POSITION of the command. RV is its outcome. The second notes a failure
+ * for the entry, or replaces it by the leader's, and returns the outcome that holds. */
+void run_begin_string(struct run *run, uint32_t position);
+[[nodiscard]] int run_end_string(struct run *run, int rv, struct error *e);
+/* Fails if the leader took no further step of this string. */
+[[nodiscard]] int run_follow_leader(struct run *run, struct error *e);
+/* Call it before each step, after the checks that the step needs. Fails as run_follow_leader(). */
+[[nodiscard]] int run_begin_step(struct run *run, struct error *e);
 
 /* Records the message of a failed statement. Returns RUN_FAILED, or Q_NOMEM. */
 __attribute__((format(printf, 3, 4))) int run_fail(struct run *run, struct error *e, const char *format, ...);

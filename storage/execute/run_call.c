@@ -180,6 +180,7 @@ static int add_call_id(struct run *run, const struct procedure_statement *statem
         return 0;
     }
     if (run->t != NULL) {
+        TRY(run_begin_step(run, e));
         id.type = VALUE_INTEGER;
         int rc = determinism_next_id(run->s->determinism, &id.integer);
         if (rc != SQLITE_OK) {
@@ -327,7 +328,10 @@ static int read_arguments(struct run *run, const struct call_statement *call, st
         return rv;
     }
     sql_trust(s, false);
-    rv = run_statement_bind(run, given, a.select, e);
+    rv = run_begin_step(run, e);
+    if (rv == 0) {
+        rv = run_statement_bind(run, given, a.select, e);
+    }
     if (rv == 0) {
         int step = sql_step(s, a.select);
 
@@ -443,7 +447,8 @@ static int find_procedure(struct run *run, const struct call_statement *call,
             rv = procedures_find(all, call->name, call->name_len, settings, ret_procedure, e);
         }
     }
-    if (rv == 0 && sql_can(run->s, ABILITY_STORE_IDENTITY) && would_write_namesakes(run, *ret_procedure)) {
+    if (rv == 0 && sql_checks(run->s) && sql_can(run->s, ABILITY_STORE_IDENTITY) &&
+        would_write_namesakes(run, *ret_procedure)) {
         return run_fail(run, e, "conflict: the store of %s cannot be made: table %s already exists",
                         (*ret_procedure)->name, (*ret_procedure)->tables[0]);
     }
@@ -567,6 +572,8 @@ static int try_rule(struct run *run, const struct buf *values, struct error *e)
     const struct command_sql nothing = {.parameters = 0};
     struct sql_bind given = sql_bind_of(&nothing);
     size_t at = run->result->len;
+
+    TRY(run_begin_step(run, e));
     char *sql = retention_trial(cursor_of(values->data, values->len), run->s->command_version);
 
     if (sql == NULL) {

@@ -78,6 +78,9 @@ int run_rights_check_call(struct run *run, const struct call_statement *call, st
     const struct rights *rights = run->rights;
     uint32_t special = rights_of_procedure(call->name, call->name_len);
 
+    if (!sql_checks(run->s)) {
+        return 0;
+    }
     if (rights != NULL && run->called != NULL) {
         return special == 0 || rights_of_body(run->called) == RIGHT_ALL
                    ? 0

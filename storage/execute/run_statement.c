@@ -26,6 +26,9 @@ int run_statement_check_text(const struct run *run, const struct cursor *sql, bo
     size_t n = cursor_left(sql);
 
     TRY(command_check_text(sql, e));
+    if (!sql_checks(run->s)) {
+        return 0;
+    }
     if (sql_can(run->s, ABILITY_WIDER_GUARDS) && sql_values_has_hiding_parameter(p, n)) {
         return error_set(e, Q_INVALID,
                          "punctuation is not allowed in the parentheses of a parameter such as $name(key)");
@@ -35,6 +38,9 @@ int run_statement_check_text(const struct run *run, const struct cursor *sql, bo
 
 int run_statement_check_size(struct run *run, const char *sql, const char *end, struct error *e)
 {
+    if (!sql_checks(run->s)) {
+        return run_follow_leader(run, e); /* what the leader has refused may be too large to compile */
+    }
     if (expansion_check(run->s->db, sql, end, sql_command_version(run->s), e) == 0) {
         return 0;
     }
@@ -332,6 +338,13 @@ static int check_write(struct run *run, sqlite3_stmt *statement, struct error *e
                                                             : run_hazards_check(run, statement, e);
 }
 
+/* Checks what STATEMENT has written. The update of the digest, which follows, is a step of its own. */
+static int check_written(struct run *run, sqlite3_stmt *statement, bool reads, struct error *e)
+{
+    TRY(!reads && sql_checks(run->s) ? run_hazards_check_result(run, statement, e) : 0);
+    return run_begin_step(run, e);
+}
+
 /* Calls a function of the digest while a client's statement has the authorizer. */
 static int tell_digest(struct run *run, int (*tell)(struct digest *d, struct error *e), struct error *e)
 {
@@ -373,9 +386,10 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
     if (s->budget != NULL && budget_exceeded(s->budget)) {
         return run_fail_budget(run, e);
     }
-    if (!reads) {
+    if (!reads && sql_checks(s)) {
         TRY(check_write(run, statement, e));
     }
+    TRY(run_begin_step(run, e));
     struct cursor values;
     if (!reads && sql_can(s, ABILITY_PACKED_ROWS) && sqlite3_column_count(statement) == 0) {
         bool many =
@@ -383,7 +397,7 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
 
         if (many || command_has_rows(&given->given, COMMAND_ROWS_PARAMETER, &values)) {
             TRY(run_for_rows(run, statement, values, many, e));
-            return run_hazards_check_result(run, statement, e);
+            return check_written(run, statement, reads, e);
         }
     }
     TRY(run_statement_bind(run, given, statement, e));
@@ -397,7 +411,7 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
     } else if (!done) {
         TRY(step(run, statement, rows, e));
     }
-    TRY(reads ? 0 : run_hazards_check_result(run, statement, e));
+    TRY(check_written(run, statement, reads, e));
     if (s->counts_rows && !reads) {
         count_rows(run, statement, (uint64_t)sqlite3_changes64(s->db));
     }

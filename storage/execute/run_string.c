@@ -32,6 +32,7 @@ static int analyze_all(struct run *run, struct error *e)
     if (budget_exceeded(s->budget)) {
         return run_fail_budget(run, e);
     }
+    TRY(run_begin_step(run, e));
     run->writes = true;
     int rc = statistics_run(s, false);
     if (rc != SQLITE_OK) {
@@ -103,10 +104,11 @@ static bool find_key(const struct run *run, struct cursor sql, struct kept_key *
 }
 
 /* Compiles the statement with given ids. If that fails, *RET_STATEMENT stays NULL, and the client's original
- * text produces the error. Errors: failures of this node. */
+ * text produces the error. The authorizer's refusal is final if other nodes will not see it. */
 static int compile_with_ids(struct run *run, sqlite3_stmt **ret_statement, struct error *e)
 {
     struct buf text = {.max = SIZE_MAX};
+    const char *reason = NULL;
     int rv = 0;
 
     if (given_ids_rewrite(run->s->ids, &text)) {
@@ -115,10 +117,15 @@ static int compile_with_ids(struct run *run, sqlite3_stmt **ret_statement, struc
                        ? run_statement_prepare(run, (const char *)text.data, -1, ret_statement, NULL)
                        : SQLITE_NOMEM;
         rv = code != SQLITE_OK ? sql_error(run->s->db, code, "statement", e) : 0;
-        authorizer_take_reason(run->s->authorizer);
+        reason = authorizer_take_reason(run->s->authorizer);
     }
     buf_close(&text);
-    return rv != 0 && sql_error_is_node_failure((enum error_code)rv) ? rv : 0;
+    if (rv == 0 || sql_error_is_node_failure((enum error_code)rv)) {
+        return rv;
+    }
+    return reason != NULL && run->s->noted != NULL
+               ? run_fail(run_with_code(run, SQLITE_AUTH), e, "%s", reason)
+               : 0;
 }
 
 /* Compiles the first statement at SQL, and moves SQL past it. *RET_STATEMENT stays NULL if there is none. */

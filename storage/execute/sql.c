@@ -113,7 +113,7 @@ static int check_all_foreign_keys(struct run *run, struct error *e)
     if (run->is_atomic) {
         TRY(run_check_foreign_keys(run, e));
     }
-    if (run->had_keys_off && run->enforces_keys && run->t != NULL &&
+    if (run->had_keys_off && run->enforces_keys && run->t != NULL && sql_checks(run->s) &&
         foreign_keys_check(run->s->db, sql_can(run->s, ABILITY_TABLE_FUNCTIONS), e) != 0) {
         return e->code == Q_SQL ? run_fail_with(run, e) : (int)e->code;
     }
@@ -123,6 +123,7 @@ static int check_all_foreign_keys(struct run *run, struct error *e)
 /* If the check fails, changes() becomes 0, as after SQLite's own commit of a statement. */
 static int check_deferred_keys(struct run *run, struct error *e)
 {
+    TRY(run_begin_step(run, e));
     int rv = run_check_foreign_keys(run, e);
 
     if (rv != RUN_FAILED || run->s->determinism == NULL || !sql_can(run->s, ABILITY_SETTLED_STATEMENTS)) {
@@ -166,6 +167,7 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
     struct transaction *t = run->t;
     size_t at = run->result->len;
     int64_t total = counters_of(run->s).total_changes;
+    bool statistics = run->s->authorizer->statistics;
 
     assert(!savepoint || t != NULL);
     assert(run->called == NULL);
@@ -183,10 +185,14 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
     } else if (rv == 0 && !deferred) {
         rv = check_deferred_keys(run, e);
     }
+    rv = run_end_string(run, rv, e);
     if (rv > 0) {
         return rv;
     }
     *ret_failed = rv == RUN_FAILED;
+    if (rv == RUN_FAILED && (run->s->noted != NULL || run->s->copied != NULL)) {
+        run->s->authorizer->statistics = statistics; /* only the leader compiles a refused statement */
+    }
     if (rv == RUN_FAILED && t != NULL && run->writes && run->s->tracker != NULL) {
         rw_tracker_failed(run->s->tracker, run->code);
     }
@@ -238,6 +244,7 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
             result_put_write(run->result, 0, 0, 0);
             continue;
         }
+        run_begin_string(run, i);
         TRY(run_item(run, &text, timeout_ms, savepoints, is_atomic, &item_failed, e));
         if (t != NULL && transaction_lost(t)) {
             if (savepoints) {
@@ -256,9 +263,11 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
     }
     bool refused = false;
     if (!run->is_rolled_back && (savepoints || !any_failed)) {
+        run_begin_string(run, command->statements);
         int rv = effect != command->recorded.effect
                      ? run_fail(run_with_code(run, SQLITE_ABORT), e, COMMIT_DIFFERS)
                      : check_all_foreign_keys(run, e);
+        rv = run_end_string(run, rv, e);
         if (rv > 0) {
             return rv;
         }

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 
 #include "storage/command/abilities.h"
+#include "storage/command/refusals.h"
 #include "storage/command/store_types.h"
 #include "storage/execute/kept_statements.h"
 #include "storage/execute/reads.h"
@@ -38,6 +39,9 @@ struct sql {
     struct procedures *procedures;     /* of this connection */
     struct changes *changes;           /* of the writer; NULL on a reader */
     uint64_t index, time_ms;           /* of the entry that the writer applies */
+    uint32_t position;                 /* of the running command in that entry */
+    struct refusals_writer *noted;     /* NULL unless the leader runs an entry that gets its refusals */
+    struct refusals_reader *copied;    /* NULL unless the entry has its leader's refusals */
     const atomic_bool *ends; /* On a reader: interrupts every statement while it is true. May be NULL. */
     struct reading *reading; /* On a reader: if this read is stopped, the command ends with IS_LONG. */
     atomic_uint *running;    /* As in struct write_limits. */
@@ -92,6 +96,13 @@ static inline bool sql_can(const struct sql *s, enum ability ability)
     return s->transaction == NULL || command_version_has(s->command_version, ability);
 }
 
+/* False if the entry says what its leader has refused. Ask this before each check that only refuses: such a
+ * check may then change without a command version (docs/internals/frozen.md). */
+static inline bool sql_checks(const struct sql *s)
+{
+    return s->copied == NULL;
+}
+
 /* Returns the command version by which sql_can() decides. */
 static inline uint8_t sql_command_version(const struct sql *s)
 {
@@ -104,7 +115,10 @@ static inline int sql_step(const struct sql *s, sqlite3_stmt *statement)
     if (s->tracker != NULL && !sqlite3_stmt_busy(statement)) {
         rw_tracker_statement(s->tracker, statement);
     }
-    return s->budget != NULL ? budget_step(s->budget, statement) : sqlite3_step(statement);
+    s->authorizer->running = statement;
+    int rc = s->budget != NULL ? budget_step(s->budget, statement) : sqlite3_step(statement);
+    s->authorizer->running = NULL;
+    return rc;
 }
 
 #endif

@@ -124,11 +124,17 @@ static bool is_refused(const struct restricted_names *restricted_names, const ch
            (!reads && is_one_of(restricted_names->readers, name));
 }
 
-static int authorizer_refuse(struct authorizer *a, const char *before, const char *name, const char *after)
+static int deny(struct authorizer *a, const char *before, const char *name, const char *after)
 {
     a->refused = true;
     snprintf(a->reason, sizeof a->reason, "%s%s%s", before, name != NULL ? name : "", after);
     return SQLITE_DENY;
+}
+
+/* A statement is not busy while sqlite3_step() compiles it again. */
+static int authorizer_refuse(struct authorizer *a, const char *before, const char *name, const char *after)
+{
+    return a->follows_leader && !sqlite3_stmt_busy(a->running) ? SQLITE_OK : deny(a, before, name, after);
 }
 
 static bool is_own(const char *name)
@@ -434,7 +440,7 @@ static int check_stack(struct authorizer *a, size_t reserve, const char *refusal
         return SQLITE_OK;
     }
     a->stack_refusal = refusal;
-    return authorizer_refuse(a, refusal, NULL, "");
+    return deny(a, refusal, NULL, "");
 }
 
 /* SQLite compiles a trigger, or the action of a foreign key, within the statement that fires it, recursively
@@ -574,7 +580,7 @@ static int on_authorize(void *context, int action, const char *third, const char
         return authorize_trusted(a, action, inside);
     }
     if (authorizer_must_stop(a)) {
-        return authorizer_refuse(a, "compiling this statement", NULL, " takes too long");
+        return deny(a, "compiling this statement", NULL, " takes too long");
     }
     const char *barred = a->bars != NULL ? a->bars(a->bars_ctx, action, third) : NULL;
     if (barred != NULL) {
@@ -677,7 +683,7 @@ static bool allows_unreported(void *context, const struct unreported_read *read)
 
 int authorizer_check_compiled(struct authorizer *a, sqlite3_stmt **statement)
 {
-    if (a->trusted || *statement == NULL ||
+    if (a->trusted || a->follows_leader || *statement == NULL ||
         unreported_reads_check(sqlite3_sql(*statement), allows_unreported, a)) {
         return SQLITE_OK;
     }

@@ -74,6 +74,10 @@ struct authorizer {
     /* On the writer, while a client's PRAGMA statement is compiled: receives its effects. Otherwise NULL. The
      * pragma_... tables in other statements are checked as usual. */
     struct authorizer_pragma *pragma;
+    /* True if the entry's leader has allowed the statements (refusals.h). Only those that SQLite compiles for
+     * itself while RUNNING runs are checked then, because SQLite may ignore their refusal. */
+    bool follows_leader;
+    sqlite3_stmt *running; /* the client's statement during its sqlite3_step(); otherwise NULL */
 
     /* Private. */
     unsigned magic;

@@ -416,7 +416,9 @@ static int run_schema(struct stream *s, struct cursor *c, struct error *e)
     if (!is_create(sql, n)) {
         return malformed(e);
     }
-    TRY(check_words(s, sql, n, command_version_has(s->w->command_version, ABILITY_TOKENIZER_CHECK), e));
+    if (sql_checks(s->w)) {
+        TRY(check_words(s, sql, n, command_version_has(s->w->command_version, ABILITY_TOKENIZER_CHECK), e));
+    }
     authorizer_trust(s->w->authorizer, false);
     int rc = sqlite3_prepare_v2(s->w->db, sql, (int)n, &statement, &tail);
     if (rc == SQLITE_OK && command_version_has(s->w->command_version, ABILITY_WIDER_GUARDS)) {
@@ -1000,17 +1002,18 @@ static int install_content(struct sql *w, bool adds, bool staged, bool foreign_k
         TRY(drop_all(w, e));
     }
     TRY(run_kept_records(w, adds, e));
-    if (sql_can(w, ABILITY_WIDER_GUARDS)) {
+    bool has_guards = sql_checks(w) && sql_can(w, ABILITY_WIDER_GUARDS);
+    if (has_guards) {
         TRY(shadow_tables_check(w->db, e));
     }
-    if (adds && sql_can(w, ABILITY_WIDER_GUARDS)) { /* the file's views may name those of the database */
+    if (adds && has_guards) { /* the file's views may name those of the database */
         TRY(expansion_check_views(w->db, w->command_version, e));
     }
     TRY(digest_follow(w->digest, e));
     if (staged) {
         TRY(swap_twins(w, e));
     }
-    if (!foreign_keys) {
+    if (!foreign_keys || !sql_checks(w)) {
         return 0;
     }
     return adds ? foreign_keys_check(w->db, sql_can(w, ABILITY_TABLE_FUNCTIONS), e)
@@ -1067,7 +1070,7 @@ static int run_step(struct sql *w, const struct load_command *command, bool fore
         return put_piece(w, command->number, &command->bytes, e);
     }
     TRY(check_pieces(w, command->number, &staged, e));
-    if (command->step == LOAD_FINISH && sql_can(w, ABILITY_PROTECTED_FILES)) {
+    if (command->step == LOAD_FINISH && sql_checks(w) && sql_can(w, ABILITY_PROTECTED_FILES)) {
         TRY(check_files(w, e));
     }
     TRY(load_finish(w, command->step == LOAD_ADD, staged, foreign_keys, e));

@@ -66,12 +66,13 @@ int __wrap_store_run_speculatively(struct store *s, const struct store_entry *en
                    entry->index);
     }
     const struct passed_run *before = last_run_at(s, entry->index - 1);
-    const struct passed_run run = {.store = s,
-                                   .index = entry->index,
-                                   .term = entry->term,
-                                   .sum = crc32c(0, entry->p, entry->n),
-                                   .ran_on_applied = applied.index == entry->index - 1,
-                                   .sum_before = before != NULL ? before->sum : 0};
+    const struct passed_run run = {
+        .store = s,
+        .index = entry->index,
+        .term = entry->term,
+        .sum = crc32c(crc32c(0, entry->p, entry->n), limits->refusals->data, limits->refusals->len),
+        .ran_on_applied = applied.index == entry->index - 1,
+        .sum_before = before != NULL ? before->sum : 0};
     paths->paths[PATH_SPECULATIVE_BEHIND_PENDING] += !run.ran_on_applied;
     runs[count++ % RUNS] = run;
     return 0;

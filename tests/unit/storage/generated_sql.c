@@ -153,6 +153,17 @@ static const char *const stateful[] = {
     "DROP TABLE c; CALL child",
     "DROP TABLE r; CREATE VIRTUAL TABLE r USING rtree(id, low, high)",
     "ALTER TABLE c RENAME TO c2; ALTER TABLE c2 RENAME TO c",
+    /* Only a leader runs the checks that refuse these. */
+    "INSERT INTO log VALUES (random()); DELETE FROM quorate_state",
+    "INSERT INTO f VALUES ('tea ' || random()); ATTACH 'x' AS x",
+    "INSERT INTO f VALUES ('tea'); CREATE INDEX i ON f_data (block)",
+    "INSERT INTO log SELECT random() FROM pragma_cache_size",
+    "CALL child; CALL queue.put('q', sqlite_source_id())",
+    "CALL queue.put('q', hex(randomblob(2))); DROP TABLE queue_messages",
+    "CALL queue.put(random(), 1, 2, 3, 4, 5, 6, 7, 8, 9)",
+    "ANALYZE p; ANALYZE quorate_state",
+    "DELETE FROM sqlite_stat1 WHERE load_extension('x')",
+    "CREATE TABLE copy AS SELECT * FROM p; DROP TABLE p; VACUUM",
 };
 
 struct buf generated_stateful_command(struct rng *r)

@@ -330,17 +330,22 @@ struct speculative_outcome kit_run_speculatively(struct kit *k, unsigned pending
 {
     struct store_entry run = {.index = kit_position(k).index + pending + 1, .term = k->term};
     struct buf bytes = new_buf();
+    struct buf refusals = new_buf();
+    struct speculative_limits own = *limits;
     struct speculative_outcome outcome;
     struct error e;
 
+    own.refusals = &refusals;
     kit_build(k, run.index, &bytes);
     kit_begin(k);
     run.p = bytes.data;
     run.n = bytes.len;
-    must(store_run_speculatively(k->s, &run, limits, &outcome, &e), &e);
+    must(store_run_speculatively(k->s, &run, &own, &outcome, &e), &e);
     if (entry != NULL) {
         buf_put_bytes(entry, bytes.data, bytes.len);
+        buf_put_bytes(entry, refusals.data, refusals.len);
     }
+    buf_close(&refusals);
     buf_close(&bytes);
     return outcome;
 }

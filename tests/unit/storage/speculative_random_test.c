@@ -30,7 +30,7 @@ static const char *const large[] = {
 };
 
 struct totals {
-    unsigned pending, refused, discarded, grouped;
+    unsigned pending, refused, discarded, grouped, with_refusals;
 };
 
 struct scene {
@@ -100,8 +100,10 @@ static void run_entry(struct scene *s)
 {
     struct speculative_limits limits = kit_wide_limits();
     struct speculative_outcome outcome;
+    struct buf refusals = {.max = SIZE_MAX}, *bytes = &s->bytes[s->count];
     struct error e;
 
+    limits.refusals = &refusals;
     if (one_in(s, 6)) {
         limits.write.elapsed_ns = rng_between(&s->r, 1, 60) * MS;
     } else if (one_in(s, 8)) {
@@ -110,6 +112,11 @@ static void run_entry(struct scene *s)
         limits.free_bytes = 0;
     }
     must(store_run_speculatively(s->leader.s, form_entry(s), &limits, &outcome, &e), &e);
+    buf_put_bytes(bytes, refusals.data, refusals.len);
+    s->flight[s->count].p = bytes->data;
+    s->flight[s->count].n = bytes->len;
+    s->totals->with_refusals += refusals.len > sizeof(uint32_t);
+    buf_close(&refusals);
     assert_in_range(outcome.end, SPECULATIVE_PENDING, SPECULATIVE_NOT_ALONE);
     s->totals->pending += outcome.end == SPECULATIVE_PENDING;
     s->totals->refused += outcome.end == SPECULATIVE_REFUSED;
@@ -251,7 +258,7 @@ static void a_leader_that_runs_speculatively_equals_a_follower_and_a_node_that_h
     for (uint64_t seed = first_seed; seed < first_seed + seeds; seed++) {
         run_seed(seed, COMMAND_VERSION_MAX, &totals);
     }
-    assert_true(totals.refused > 0);
+    assert_true(totals.refused > 0 && totals.with_refusals > 0);
     assert_true(build_pinned() == 0 || (totals.pending > 0 && totals.discarded > 0 && totals.grouped > 0));
 }
 
