@@ -25,8 +25,7 @@ enum rpc_kind : uint8_t {
     /* Writes a command into the log. Body: the command. Reply: its result. Release 0.6.0 sends this form
      * while its database is empty; all others send RPC_COMMAND_OF_REQUESTER. */
     RPC_COMMAND = 1,
-    /* Body: u64 the client's term, or empty. Reply: the index of a leader
-     * that a majority has confirmed. */
+    /* Body: u64 the client's term, or empty. Reply: the index of a leader that a majority has confirmed. */
     RPC_READ_LINEARIZABLE = 2,
     /* Body: empty. Reply: the commit index of a node that believes it leads. */
     RPC_READ_WEAK = 3,
@@ -41,14 +40,14 @@ enum rpc_kind : uint8_t {
      * that request may get a reply. */
     RPC_WITHDRAW = 7,
     /* 8 and 9 were used by earlier releases. */
-    /* Body: u8 level (enum read_level), u64 milliseconds that the client
-     * waits, u64 milliseconds for each statement or 0, then a read-only command. Reply: its result. */
+    /* Body: u8 level (enum read_level), u64 milliseconds that the client waits, u64 milliseconds for each
+     * statement or 0, then a read-only command. Reply: its result. */
     RPC_QUERY = 10,
     /* A request with an open transaction. Body and reply are described in
      * cluster/attempts/stream_request_body.h. */
     RPC_STREAM = 11,
     /* Only in frames; the handler sees an RPC_COMMAND. Body: u64 milliseconds that the client waits, the
-       requester (requester.h), then the command. */
+     * requester (requester.h), then the command. */
     RPC_COMMAND_OF_REQUESTER = 12,
     /* Ends a long write (cluster/requests/long_writes.h). Body: u64 its id. */
     RPC_END_WRITE = 13,

@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cluster/context/command_version.h"
 #include "cluster/requests/requests.h"
-#include "storage/command/abilities.h"
 #include "storage/sqlite/read_meter.h"
 
 enum {
@@ -167,7 +167,7 @@ static bool is_scan_due(const struct content_check *c, uint64_t now)
     if (d->copy != COPY_UNSCANNED) {
         return c->wanted;
     }
-    return applier_position(c->context->applier)->command_version >= COMMAND_VERSION_MIN &&
+    return !command_version_is_too_old(c->context) &&
            (c->wanted || (now >= d->copy_scan_ms && c->wrong == NULL));
 }
 

@@ -1,5 +1,4 @@
 #include "cluster/requests/requests.h"
-#include "cluster/context/command_version.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -7,6 +6,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "cluster/context/command_version.h"
 #include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
 #include "cluster/disk/capacity.h"

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cluster/context/command_version.h"
 #include "cluster/disk/compactor.h"
 #include "cluster/integrity/fence.h"
 #include "cluster/integrity/repair.h"
@@ -162,7 +163,7 @@ static void swap_on_thread(struct env_work *work)
  * must not lose a source for that. */
 static bool may_blame_sender(const struct installer *i)
 {
-    return !i->resets_log || applier_position(i->context->applier)->command_version >= COMMAND_VERSION_MIN;
+    return !i->resets_log || !command_version_is_too_old(i->context);
 }
 
 static void log_install(struct installer *i)

@@ -191,9 +191,8 @@ bool open_transaction_needs_order(const struct open_transaction *t);
  * still valid. */
 bool open_transaction_is_current(struct open_transaction *t, uint64_t index);
 
-/* Encodes the COMMIT into COMMAND. If the COMMIT succeeds, its result
- * contains RESPONSE, so that a retry can return it. The command must be the caller's next write to the
- * log. */
+/* Encodes the COMMIT into COMMAND. If the COMMIT succeeds, its result contains RESPONSE, so that a retry can
+ * return it. The command must be the caller's next write to the log. */
 void open_transaction_put_commit(struct open_transaction *t, struct cursor response, struct buf *command);
 
 #endif

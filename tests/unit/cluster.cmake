@@ -33,7 +33,7 @@ foreach(test chain lease listing preference streams)
     quorate_test(cluster_${test}_test LABEL unit
         SOURCES cluster/${test}_test.c cluster/streamer.c cluster/cluster.c LINKS quorate_group storage_kit)
 endforeach()
-foreach(test dump speculative_steps snapshot snapshot_crash snapshot_damage vacuum)
+foreach(test dump old_snapshot speculative_steps snapshot snapshot_crash snapshot_damage vacuum)
     quorate_test(cluster_${test}_test LABEL unit
         SOURCES cluster/${test}_test.c cluster/snapshot_scene.c cluster/cluster.c cluster/log_damage.c LINKS quorate_group)
 endforeach()
@@ -58,3 +58,5 @@ quorate_test(cluster_bandwidth_test LABEL unit SOURCES cluster/bandwidth_test.c 
 quorate_test(cluster_begin_test LABEL unit SOURCES cluster/begin_test.c cluster/cluster.c LINKS quorate_group)
 target_link_options(cluster_rules_test PRIVATE LINKER:--wrap=batch_put_header,--wrap=command_version_received
     LINKER:--wrap=peers_open,--wrap=peer_version_is_known,--wrap=version_raise_tick)
+target_link_options(cluster_old_snapshot_test PRIVATE
+    LINKER:--wrap=batch_put_header,--wrap=command_version_is_too_old,--wrap=batcher_write_header)
