@@ -312,7 +312,7 @@ static const char *flag_value(const struct args *a, const char *name)
 }
 
 /* True if the nodes of a new cluster should get --transactions=deferred. They do not if that could override
- * the user's configuration, or if --quorated names an executable, which may be too old for the flag. */
+ * the user's configuration. */
 static bool chooses_deferred(const struct args *a)
 {
     /* Leave room for the flags that this command may add to the nodes' command line: --transactions,
@@ -321,7 +321,7 @@ static bool chooses_deferred(const struct args *a)
 
     return flag_value(a, "--transactions") == NULL && getenv("QUORATE_TRANSACTIONS") == NULL &&
            flag_value(a, "--config") == NULL && getenv("QUORATE_CONFIG") == NULL &&
-           !args_given(a, "quorated") && a->word_count + ADDED_FLAGS <= LOCAL_FLAGS_MAX;
+           a->word_count + ADDED_FLAGS <= LOCAL_FLAGS_MAX;
 }
 
 /* Adapts PLAN for a database that is created with --database NAME. The new database inherits HTTPS from the

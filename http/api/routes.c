@@ -265,8 +265,7 @@ static const struct http_route routes[] = {
              "and recent digests",
      "after" OF_ALL, NULL,
      "`{\"id\":N,\"leader\":N,\"nodes\":[{\"id\":N,\"api_address\":URL,\"reachable\":true,\"report\":{"
-     "\"status\":{...},\"metrics\":{NAME:N}}}]}`; `report` is null if the member does not respond, or runs "
-     "release 0.1"},
+     "\"status\":{...},\"metrics\":{NAME:N}}}]}`; `report` is null if the member does not respond"},
     {"/ui", GET, RIGHT_UI, ui_api_handle,
      .help = "[status page](../run/monitoring.md#the-status-page) for a browser", NULL, NULL, "HTML",
      .prefix = true},

@@ -80,7 +80,7 @@ int import_ask(struct import *im, const struct buf *body, json_t **ret_results, 
                struct error *e)
 {
     if (insert_is_packed(body)) {
-        return error_set(e, Q_INVALID, "invalid JSON body"); /* as an older node */
+        return error_set(e, Q_SQL, "FOREIGN KEY constraint failed"); /* the import then sends JSON */
     }
     json_t *root = json_loadb((const char *)body->data, body->len, JSON_ALLOW_NUL, NULL);
     json_t *results = json_array();
