@@ -1,4 +1,4 @@
-"""The C library, as a program sees it that was compiled with the header of a release. The structs here never change."""
+"""The C library, as a program sees it that was compiled with the header of the last release."""
 import ctypes as c
 import os
 import re
@@ -23,20 +23,16 @@ class MemberChange(c.Structure):
     _fields_ = [("verb", c.c_int), ("id", c.c_uint64), ("other", c.c_uint64), ("address", c.c_char_p)]
 
 
-class Status(c.Structure):
-    _fields_ = [*((name, c.c_uint64) for name in ("id", "leader", "term", "applied", "committed")), ("state", c.c_char_p), ("cluster", c.c_char_p),
-                ("ready", c.c_int), ("fenced", c.c_int), ("disk_full", c.c_int), ("disk_free", c.c_uint64), ("disk_needed", c.c_uint64), ("count", c.c_size_t)]
-
-
 class Condition(c.Structure):
     _fields_ = [*((name, c.c_char_p) for name in ("name", "severity", "cause", "cure")), ("since_ms", c.c_uint64)]
 
 
-class StatusWithConditions(c.Structure):
-    """The struct of 0.5.0."""
-    _fields_ = [("start", Status), ("members", c.c_void_p), ("disputed", c.c_int), ("start_ready_ms", c.c_uint64), ("start_replayed_entries", c.c_uint64),
+class Status(c.Structure):
+    _fields_ = [*((name, c.c_uint64) for name in ("id", "leader", "term", "applied", "committed")), ("state", c.c_char_p), ("cluster", c.c_char_p),
+                ("ready", c.c_int), ("fenced", c.c_int), ("disk_full", c.c_int), ("disk_free", c.c_uint64), ("disk_needed", c.c_uint64), ("count", c.c_size_t),
+                ("members", c.c_void_p), ("disputed", c.c_int), ("start_ready_ms", c.c_uint64), ("start_replayed_entries", c.c_uint64),
                 *((name, c.c_int) for name in ("start_after_crash", "disk_hangs", "disk_slow")), ("long_write_count", c.c_size_t), ("long_writes", c.c_void_p),
-                ("condition_count", c.c_size_t), ("conditions", c.POINTER(c.POINTER(Condition)))]
+                ("condition_count", c.c_size_t), ("conditions", c.POINTER(c.POINTER(Condition))), ("preferred_leader", c.c_uint64), ("preferred_leader_waits", c.c_char_p)]
 
 
 class Change(c.Structure):
@@ -67,7 +63,7 @@ def checked(name: str, *arguments: Any) -> dict[str, Any]:
     answer = {"code": plain(name, *arguments, c.byref(error))}
     if answer["code"] != 0:
         answer |= {"text": error.text.decode()}
-        answer |= {detail: plain(detail, c.byref(error)) for detail in ("sqlite_code", "reason") if hasattr(lib, "quorate_" + detail)}
+        answer |= {detail: plain(detail, c.byref(error)) for detail in ("sqlite_code", "reason")}
     return answer
 
 
@@ -111,7 +107,7 @@ def query(sql: str, *values: Any, level: int = 2) -> dict[str, Any]:
 
 
 def call(procedure: str, json: str | None = None) -> dict[str, Any]:
-    """The rows are objects, because the last release may have added columns."""
+    """The rows are objects, because a release may have added columns."""
     answer = with_result("call", node, procedure, json)
     return answer | {"rows": [dict(zip(answer["columns"], row)) for row in answer["rows"]], "columns": None} if answer["code"] == 0 else answer
 
@@ -137,13 +133,14 @@ def kv_get(namespace: str, key: str) -> dict[str, Any]:
 def status() -> dict[str, Any]:
     found = c.POINTER(Status)()
     answer = checked("get_status", node, c.byref(found))
-    return answer | {name: getattr(found.contents, name) for name in ("id", "leader", "state", "cluster", "ready", "fenced", "disk_full", "count")}
+    names = ("id", "leader", "state", "cluster", "ready", "fenced", "disk_full", "count", "preferred_leader", "preferred_leader_waits")
+    return answer | {name: getattr(found.contents, name) for name in names}
 
 
 def condition(name: str) -> dict[str, Any] | None:
     """Waits until the node has this condition."""
     for _ in range(1200):
-        found = c.POINTER(StatusWithConditions)()
+        found = c.POINTER(Status)()
         checked("get_status", node, c.byref(found))
         for each in (found.contents.conditions[i].contents for i in range(found.contents.condition_count)):
             if each.name.decode() == name:

@@ -2,66 +2,48 @@
 import json
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).parent
-RELEASES = ["0ca60b5", "fc6d3a2", "5aa4fa1", "4be7cd9", "3b0024c", "d6dd540"]  # the oldest first
+RELEASE = "6aa1e7d"  # 0.6.0
 ANY_NUMBER = "<number>"
 # Numbers that depend on the moment, on chance, or on how many log entries the node has written for itself.
 VARYING = {"index", "raft_index", "log_index", "sequence_number", "term", "time", "query_duration_ms", "lease", "token", "duration_ms", "ms"}
 BY_THE_CLOCK = r"[1-9]\d{12,15}"  # Unix times in ms, and ids of messages
 VARYING_TEXT = re.compile(rf"(?<=index )\d+|(?<=entry )\d+|\d+(?= ms\b)|\b{BY_THE_CLOCK}\b|\b[0-9a-f]{{32}}\b")
 OF_THE_MACHINE = {"conditions"}  # lists whose length depends on the machine, such as on its free space
-MESSAGES = {"error", "message", "text"}
 
 Answers = dict[str, Any]
 
 
-@dataclass
-class Correction:
-    releases: list[str] = field(default_factory=list)
-    answer: Any = None
-
-
 def lines_of(path: Path) -> list[str]:
-    return [line for line in path.read_text().split("\n") if line and not line.startswith("# ")] if path.exists() else []
+    return [line for line in path.read_text().split("\n") if line and not line.startswith("# ")]
 
 
-def read_calls(interface: str, release: str) -> list[str]:
-    """The calls that RELEASE has, in their order."""
-    calls = []
-    for line in lines_of(HERE / "calls" / interface):
-        if not line.startswith("## since "):
-            assert line not in calls, f"a comment must tell the second call from the first: {line}"
-            calls.append(line)
-        elif RELEASES.index(line.split()[-1]) > RELEASES.index(release):
-            break
+def read_calls(interface: str) -> list[str]:
+    calls = lines_of(HERE / "calls" / interface)
+    for line in calls:
+        assert calls.count(line) == 1, f"a comment must tell the second call from the first: {line}"
     return calls
 
 
-def read_answers(interface: str, release: str) -> Answers:
-    lines = lines_of(HERE / "answers" / f"{interface}.{release}")
+def read_pairs(path: Path) -> Answers:
+    lines = lines_of(path)
     return {call: json.loads(answer) for call, answer in zip(lines[::2], lines[1::2], strict=True)}
 
 
-def write_answers(interface: str, release: str, answers: Answers) -> None:
-    if answers:
-        (HERE / "answers" / f"{interface}.{release}").write_text("".join(f"{call}\n    {json.dumps(answer)}\n" for call, answer in answers.items()))
+def read_answers(interface: str) -> Answers:
+    return read_pairs(HERE / "answers" / f"{interface}.{RELEASE}")
 
 
-def read_corrections(interface: str) -> dict[str, Correction]:
-    corrections: dict[str, dict[str, Correction]] = {}
-    correction = Correction()
-    for line in lines_of(HERE / "corrected"):
-        if line.startswith(" "):
-            correction.answer = json.loads(line)
-            continue
-        head, call = line.split(": ", 1)
-        its_interface, *releases = head.split()
-        correction = corrections.setdefault(its_interface, {})[call] = Correction(releases)
-    return corrections.get(interface, {})
+def write_answers(interface: str, answers: Answers) -> None:
+    (HERE / "answers" / f"{interface}.{RELEASE}").write_text("".join(f"{call}\n    {json.dumps(answer)}\n" for call, answer in answers.items()))
+
+
+def read_corrections(interface: str) -> Answers:
+    prefix = f"{interface}: "
+    return {head.removeprefix(prefix): answer for head, answer in read_pairs(HERE / "corrected").items() if head.startswith(prefix)}
 
 
 def steady(answer: Any, folder: str, port: int, name: str = "") -> Any:
@@ -86,13 +68,6 @@ def shape(answer: Any) -> Any:
     if isinstance(answer, list):
         return [shape(value) for value in answer[:1]]
     return {str: "<text>", bool: "<boolean>", int: ANY_NUMBER, float: ANY_NUMBER}.get(type(answer))
-
-
-def without_wording(answer: Any) -> Any:
-    """ANSWER, with True for each message of an error."""
-    if isinstance(answer, dict):
-        return {key: bool(value) if key in MESSAGES and not isinstance(value, dict) else without_wording(value) for key, value in answer.items()}
-    return [without_wording(value) for value in answer] if isinstance(answer, list) else answer
 
 
 def differences(old: Any, new: Any, place: str = "") -> Iterator[str]:
