@@ -108,6 +108,23 @@ CLUSTER_TEST(without_the_option_a_leader_asks_for_each_read, NULL)
     assert_int_equal(lease_setting_logged_ms(context_of(follower)), 0);
 }
 
+CLUSTER_TEST(a_leader_uses_no_lease_that_no_entry_names, NULL)
+{
+    start(0);
+    lease_option_ms[group_number(follower)] = LEASE_MS;
+    restart(follower);
+    cluster_settled();
+    batcher_halt(context_of(follower)->batcher);
+
+    assert_int_equal(cluster_transfer(leader, follower->id).code, Q_OK);
+    CLUSTER_UNTIL(leads(follower));
+    cluster_run_ms(500);
+    expect_shown(ask_get(&client.a, follower, "key"), "v1 old");
+    cluster_run_ms(500);
+
+    assert_false(holds_lease(follower));
+}
+
 CLUSTER_TEST(a_successor_without_the_option_waits_out_the_lease_also_after_a_restart, set_up)
 {
     lease_option_ms[group_number(follower)] = lease_option_ms[group_number(other)] = 0;
