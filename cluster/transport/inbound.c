@@ -133,7 +133,7 @@ static void on_ready(void *owner)
         return;
     }
     close_connections_of(i->member, i);
-    i->is_accepted = peer_version_is_known(i->member, &i->session.handshake.other);
+    i->is_accepted = peer_version_is_known(&i->member->announcement, &i->session.handshake.other);
     i->member->report.len = 0;
     i->pong_ms = env_now_ms(peers->env);
     bool has_moved = peer_record_handshake(i->member, &i->session.handshake);
@@ -154,23 +154,31 @@ static bool is_ping(const struct frame *f)
 /* Takes a frame of a member whose command version is not known. True if the frame is to be delivered. */
 static bool accept_member(struct inbound *i, const struct frame *f)
 {
+    const struct hello *other = &i->session.handshake.other;
+    struct peers *peers = i->peers;
     struct peer *member = i->member;
     struct error e;
 
     if (is_ping(f)) {
         pong(i);
-    } else if (f->flags != 0) {
+        return false;
+    }
+    if (f->flags != 0) {
         session_stray_frame(&i->session, f);
-    } else if (peer_version_take(member, &i->session.handshake.other, f, &e) != 0) {
+        return false;
+    }
+    peer_version_take(&member->announcement, other, f, peers->config.version_frame_type);
+    if (peer_version_is_too_old(&member->announcement, other)) {
         inbounds_leave(member);
         peer_redial(member, true); /* the next handshake tells the member why */
-        transport_refused(i->peers, HANDSHAKE_ACCEPTOR, TRANSPORT_REFUSED_HERE, i->session.address,
-                          member->id, &e);
-    } else {
-        i->is_accepted = true;
-        peer_come_up(member);
+        handshake_explain_old(peers->self.id, member->id, &e);
+        transport_refused(peers, HANDSHAKE_ACCEPTOR, TRANSPORT_REFUSED_HERE, i->session.address, member->id,
+                          &e);
+        return false;
     }
-    return i->is_accepted && i->member != NULL && !i->peers->self.closing;
+    i->is_accepted = true;
+    peer_come_up(member);
+    return i->member != NULL && !peers->self.closing;
 }
 
 static void on_frame(void *owner, const struct frame *f)

@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/transport/peer_version.h"
-
 enum { PEER_MAGIC = 0x9ee90001 };
 
 static void start_timer(struct peer *p, uint64_t us)
@@ -114,7 +112,7 @@ static void count_connected(struct peer *p, int n)
 void peer_come_up(struct peer *p)
 {
     if (p->session.state != SESSION_READY || p->has_come_up ||
-        !peer_version_is_known(p, &p->session.handshake.other)) {
+        !peer_version_is_known(&p->announcement, &p->session.handshake.other)) {
         return;
     }
     p->has_come_up = true;
@@ -132,9 +130,8 @@ void peer_come_up(struct peer *p)
 static void on_ready(void *owner)
 {
     struct peer *p = CAST(struct peer, owner, PEER_MAGIC);
-    struct error e;
 
-    if (peer_version_refuse(p->peers, &p->session.handshake.other, &e) != 0) {
+    if (peer_version_is_too_old(&p->announcement, &p->session.handshake.other)) {
         session_close(&p->session); /* it has announced its version since its ANSWER */
         return;
     }

@@ -20,6 +20,7 @@
 #ifndef QUORATE_CLUSTER_TRANSPORT_PEER_H
 #define QUORATE_CLUSTER_TRANSPORT_PEER_H
 
+#include "cluster/transport/peer_version.h"
 #include "cluster/transport/send_queue.h"
 #include "cluster/transport/session.h"
 #include "cluster/transport/transport.h"
@@ -45,13 +46,6 @@ struct peer_rival {
     bool exists;
     uint32_t mark;
     uint64_t first_ms, last_ms; /* of its refusals */
-};
-
-/* The command version that a process of a member has announced; see peer_version.h. */
-struct peer_announcement {
-    bool exists;
-    uint32_t mark;
-    uint8_t command_version;
 };
 
 /* Another member, or a former member whose last connection has not ended yet. */

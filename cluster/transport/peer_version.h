@@ -16,14 +16,22 @@
 #ifndef QUORATE_CLUSTER_TRANSPORT_PEER_VERSION_H
 #define QUORATE_CLUSTER_TRANSPORT_PEER_VERSION_H
 
-#include "cluster/transport/peer.h"
+#include "cluster/transport/frame.h"
+#include "cluster/transport/hello.h"
 
-/* True if the version of the process of M that has sent OTHER is known. */
-bool peer_version_is_known(const struct peer *m, const struct hello *other);
-/* Takes the first data frame F of such a process. Errors: those of peer_version_refuse(). */
-[[nodiscard]] int peer_version_take(struct peer *m, const struct hello *other, const struct frame *f,
-                                    struct error *e);
-/* The callback refuse_old() of struct peers_self. Errors: Q_MISMATCH. */
-[[nodiscard]] int peer_version_refuse(const void *peers, const struct hello *other, struct error *e);
+/* What the last process of one member has announced. Zeros at first. */
+struct peer_announcement {
+    bool exists;
+    uint32_t mark;
+    uint8_t command_version;
+};
+
+/* True if the version of the process that has sent OTHER is known. */
+bool peer_version_is_known(const struct peer_announcement *a, const struct hello *other);
+/* True if it is known, and below the minimum. */
+bool peer_version_is_too_old(const struct peer_announcement *a, const struct hello *other);
+/* Records the first data frame F of that process. An announcement has the type VERSION_FRAME_TYPE. */
+void peer_version_take(struct peer_announcement *a, const struct hello *other, const struct frame *f,
+                       uint8_t version_frame_type);
 
 #endif

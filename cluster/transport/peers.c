@@ -40,6 +40,15 @@ static bool is_member(const void *peers, uint64_t id)
     return transport_member(peers, id) != NULL;
 }
 
+static int refuse_old(const void *peers, const struct hello *other, struct error *e)
+{
+    const struct peer *m = transport_member(peers, other->id);
+
+    return m != NULL && peer_version_is_too_old(&m->announcement, other)
+               ? handshake_explain_old(m->peers->self.id, m->id, e)
+               : 0;
+}
+
 /* ---- this node's identity ---- */
 
 /* Checks that the COUNT members form a valid list. Errors: Q_INVALID. */
@@ -144,7 +153,7 @@ static int configure(struct peers *p, const struct peers_config *c, struct error
     p->self.member = is_member;
     p->self.refuse_rival = rivals_refuse;
     p->self.is_copy = rivals_is_copy;
-    p->self.refuse_old = peer_version_refuse;
+    p->self.refuse_old = refuse_old;
     p->self.peers = p;
     take_secrets(p, c->self.secrets);
     return 0;

@@ -52,9 +52,9 @@ int __wrap_peers_open(const struct peers_config *config, struct peers **ret_peer
     return __real_peers_open(&changed, ret_peers, e);
 }
 
-bool __wrap_peer_version_is_known(const struct peer *m, const struct hello *other)
+bool __wrap_peer_version_is_known(const struct peer_announcement *a, const struct hello *other)
 {
-    return options[m->peers->self.id].is_previous || __real_peer_version_is_known(m, other);
+    return options[other->wanted].is_previous || __real_peer_version_is_known(a, other);
 }
 
 void __wrap_version_raise_tick(struct version_raise *v, struct context *c)
