@@ -1,5 +1,7 @@
 # shellcheck shell=bash
 # For sessions, behind stores.sh and releases.sh: today's programs open an archive of make_archive. README.md describes its files.
+# shellcheck source=tests/formats/seventh.sh
+. "$SOURCE/tests/formats/seventh.sh"
 
 # unpack COMMIT [GOES_ON...]: unpacks the data of that release. The command GOES_ON continues what the release has added to the stores.
 unpack() {
@@ -44,8 +46,9 @@ open_restored() {
 
 same_content() { content | diff before -; }
 
-# same_tables: the content after a load, which brings no keys.
-same_tables() { diff <(without_feeds before | tail -n +3) <(content | without_feeds | tail -n +3); }
+# same_tables: the content after a load, which brings no keys, and from an SQLite file no statistics.
+same_tables() { diff <(loaded_part before) <(content | loaded_part); }
+loaded_part() { without_feeds "$@" | tail -n +3 | grep -vF '"columns":["tbl","idx","stat"]'; }
 
 # all_goes_on: each store continues, a request with an old idempotency key is not done again, and the audit has old and new writes.
 all_goes_on() {
