@@ -7,7 +7,7 @@ function(session_test name file)
 endfunction()
 
 # Sessions that need the programs of an earlier release than the last run at night, as session_NAME_earlier_releases. These files have no others.
-set(only_earlier built_in_sqlite formats formats_third_release formats_fourth_release upgrade upgrade_third_release upgrade_fourth_release
+set(only_earlier built_in_sqlite upgrade upgrade_third_release upgrade_fourth_release
     upgrade_fifth_release upgrade_sixth_release)
 
 # Each NAME.session is the test session_NAME. Those in nightly/ take long, and run only with ctest -C nightly.
@@ -69,6 +69,7 @@ long_session(log "the log is compacted while clients write")
 long_session(object_store "though requests fail")
 long_session(patient_clients "outlasts its timeout, each node shows it")
 long_session(permissions "on a leader and a follower")
+long_session(power_cut "0.3.0: all nodes return")
 long_session(restore_table "tables of each kind")
 long_session(restore_test "fires the alert")
 long_session(sqlite_versions "one machine after another")
@@ -76,7 +77,8 @@ long_session(sqlite_versions "one machine after another")
 # The short run of scripts/test.
 session_test(python_client python "the client has SQL")
 session_test(python_failures python "no write is lost")
-quorate_short(session_formats_first_release session_log_sample session_python_client session_python_failures session_stored_data)
+quorate_short(session_formats_first_release session_log_sample session_power_cut_sample session_python_client session_python_failures
+    session_stored_data)
 
 # These two files begin with 4be7cd9, the last release with the system's SQLite. The nightly also plays them with each earlier one.
 foreach(session built_in_sqlite.session nightly/built_in_sqlite_more.session)
