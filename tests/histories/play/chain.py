@@ -14,7 +14,7 @@ from kit.process import WAIT_SECONDS, within
 from script import Step
 
 from .cluster import LIVE, Request, is_settled
-from .concurrent import SERIAL, difference, is_upgraded, note_commit
+from .concurrent import SERIAL, difference, note_commit
 from .judge import require
 from .plain import Plain, Result
 from .streams import ABORT, end_turn, executes, pipeline, results
@@ -120,7 +120,7 @@ def chain(world: World, step: Step) -> None:
     """Each two lines are a transaction. The first has the turn, and commits when the others wait. With `deferred`, those begin with a plain BEGIN.
 
     With `lost`, that COMMIT reaches no follower."""
-    if len(step.lines) < 4 or not world.plain.keeper.definition("journal") or not is_upgraded(world):
+    if len(step.lines) < 4 or not world.plain.keeper.definition("journal"):
         return
     end_turn(world)
     if (is_lost := "lost" in step.words) or step.option("kill"):

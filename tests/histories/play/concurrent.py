@@ -23,7 +23,6 @@ NEEDED = "a conflict has a cause"
 AS_A_FILE = "a deferred transaction has no conflict after its first write"
 CONFLICT = "SQLITE_BUSY_SNAPSHOT"
 INSERT = re.compile(r"((?:INSERT|REPLACE) .*?INTO \w+ )\(([^)]*)\) VALUES \(")
-CONCURRENT_RULES = 4  # below this command version, as beside a node of 4be7cd9, a history has only exclusive transactions
 LESSONS = 16  # reading transactions, after which the leader lets their reads run without the turn
 REORDERED_MAX = 7  # commits
 SCHEMA = ("ALTER", "CREATE", "ANALYZE")
@@ -178,13 +177,9 @@ def exchange(world: World, step: Step, transaction: Concurrent) -> list[Seen]:
     return [Seen(sql, result or Result(), rowid, not transaction.is_deferred) for sql, result, rowid in zip(step.lines, came, rowids, strict=True)]
 
 
-def is_upgraded(world: World) -> bool:
-    return bool(world.nodes.leader().status()["rules"] >= CONCURRENT_RULES)
-
-
 def new_transaction(world: World, opening: str = "") -> Concurrent:
     baton = world.cluster.insist(pipeline(None, [{"type": "get_autocommit"}]), world.nodes.other()).json["baton"]
-    return Concurrent(baton, world.term, world.leader, is_exclusive=opening == "BEGIN" or not is_upgraded(world))
+    return Concurrent(baton, world.term, world.leader, is_exclusive=opening == "BEGIN")
 
 
 def new_deferred(world: World, step: Step) -> Concurrent:
@@ -200,7 +195,7 @@ def new_deferred(world: World, step: Step) -> Concurrent:
 def make_way(world: World, name: str, lines: tuple[str, ...]) -> None:
     """Ends the transactions that these lines would wait for."""
     mine = world.concurrent.get(name)
-    if not name or "COMMIT" in lines or (mine.is_exclusive or mine.is_deferred if mine else not is_upgraded(world) or lines[0] != "BEGIN CONCURRENT"):
+    if not name or "COMMIT" in lines or (mine.is_exclusive or mine.is_deferred if mine else lines[0] != "BEGIN CONCURRENT"):
         end_exclusive(world)
     for other, transaction in list(world.concurrent.items()):
         if other != name and (transaction.is_exclusive or transaction.has_turn):
@@ -238,7 +233,7 @@ def beside(world: World, step: Step) -> None:
         return
     make_way(world, name, step.lines)
     opening = step.lines[0]
-    transaction = world.concurrent.get(name) or (new_deferred(world, step) if opening == "BEGIN DEFERRED" and is_upgraded(world) else new_transaction(world, opening))
+    transaction = world.concurrent.get(name) or (new_deferred(world, step) if opening == "BEGIN DEFERRED" else new_transaction(world, opening))
     world.concurrent[name] = transaction
     if (version := world.plain.keeper.value("PRAGMA data_version")) != transaction.version:
         transaction.version = version

@@ -16,7 +16,6 @@ from .world import VERBS, Sent, Stream, Transaction, World, verb
 
 SAME = "a statement gives what plain SQLite gives"
 ABORT, BUSY = "SQLITE_ABORT", "SQLITE_BUSY"
-REBUILD_RULES = 5
 PADDING = 70_000
 COUNT = {"queue": "SELECT count(*) FROM queue_messages", "keys": "SELECT count(*) FROM quorate_kv"}
 
@@ -172,7 +171,7 @@ def default_keys(world: World, step: Step) -> None:
 
 @verb
 def table_rebuilds(world: World, step: Step) -> None:
-    if world.nodes.leader().status()["rules"] >= REBUILD_RULES and change_setting(world, step, "cluster_table_rebuilds"):
+    if change_setting(world, step, "cluster_table_rebuilds"):
         world.plain.rebuilds_tables = step.words[0] == "on"
 
 

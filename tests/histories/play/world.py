@@ -72,7 +72,7 @@ class Concurrent:
     baton: str
     term: int  # before its BEGIN was sent
     leader: Leader  # then
-    is_exclusive: bool  # it began with a plain BEGIN, or below CONCURRENT_RULES
+    is_exclusive: bool  # it began with a plain BEGIN
     is_deferred: bool = False
     has_turn: bool = False  # it is deferred, and others would wait for it
     trail: list[Seen] = field(default_factory=list)
