@@ -4,10 +4,6 @@ foreach(scene ${scenes})
     cmake_path(GET scene STEM name)
     add_test(NAME scene_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/play $<TARGET_FILE_DIR:quorate> ${scene})
     set_tests_properties(scene_${name} PROPERTIES LABELS cluster COST 240 SKIP_RETURN_CODE 77)
-    file(STRINGS ${scene} needs_release REGEX "nodes[.]release[(]")
-    if(needs_release)
-        set_tests_properties(scene_${name} PROPERTIES FIXTURES_REQUIRED releases COST 600)
-    endif()
 endforeach()
 
 # Leaves the file NAME to scripts/nightly. scripts/test --full runs only its scene that has WORDS, as scene_NAME_sample.
@@ -23,7 +19,6 @@ long_scene(full "a full tmpfs refuses writes")
 long_scene(grow "after the log was dropped")
 long_scene(heal "a page that was flipped")
 long_scene(long_work "gives up on a large write")
-quorate_move_to_nightly(scene_upgrade) # it begins with the first release
 # No mutant needs these, and the simulator and the histories have their faults.
 quorate_move_to_nightly(scene_minority scene_pause scene_restart scene_storm scene_vacuum)
 quorate_move_to_nightly(scene_away) # session_log_sample has a node that catches up, too

@@ -7,8 +7,7 @@ function(session_test name file)
 endfunction()
 
 # Sessions that need the programs of an earlier release than the last run at night, as session_NAME_earlier_releases. These files have no others.
-set(only_earlier built_in_sqlite upgrade upgrade_third_release upgrade_fourth_release
-    upgrade_fifth_release upgrade_sixth_release)
+set(only_earlier built_in_sqlite)
 
 # Each NAME.session is the test session_NAME. Those in nightly/ take long, and run only with ctest -C nightly.
 file(GLOB sessions CONFIGURE_DEPENDS *.session nightly/*.session)
@@ -43,7 +42,7 @@ set_property(TEST session_restore session_route_kv session_small session_sql_com
 set_tests_properties(session_files_large PROPERTIES TIMEOUT 3600)
 # These take longest, and begin first.
 set_tests_properties(session_accounts session_bad_disk session_damage session_python session_setup_disks session_slow_work session_stored_data
-    session_upgrade_sixth_release PROPERTIES COST 700)
+    session_upgrade PROPERTIES COST 700)
 
 # Leaves the file NAME to scripts/nightly. scripts/test --full runs only its session that has WORDS, as session_NAME_sample.
 function(long_session name words)

@@ -14,13 +14,7 @@ two_sqlites() {
 }
 
 # old_release: as release, for the commit in $SESSION_RELEASE or else 4be7cd9, the last one with the system's SQLite.
-# $OLD_RULES is its command version.
-old_release() {
-    local -A rules=([0ca60b5]=0 [fc6d3a2]=1 [5aa4fa1]=2 [4be7cd9]=3)
-    # shellcheck disable=SC2034 # the sessions use it
-    OLD_RULES=${rules[${SESSION_RELEASE:=4be7cd9}]}
-    release "$SESSION_RELEASE"
-}
+old_release() { release "${SESSION_RELEASE:=4be7cd9}"; }
 
 # old COMMAND...: runs it with the programs of that release.
 old() { PATH=$OLD:$PATH "$@"; }

@@ -3,39 +3,11 @@
 # shellcheck source=tests/files/files.sh
 . "$SOURCE/tests/files/files.sh"
 
-# ---- its data
-
-# store FILL FLAG...: a node of that release makes a backup, archives the writes of fill and of FILL behind it, and is killed. ./before has its content.
-store() {
-    PATH=$OLD:$PATH cluster 1 -- --backup-dir "$HOME/backups" --backup-every 1h --backup-log-every 1s "${@:2}" && fill && "$1" &&
-        old sql "INSERT INTO word VALUES ('the last write', 0)" && list_tables && content >before &&
-        eventually "old backup log backups --find 'the last write' | grep INSERT" && old local kill 1 --dir c
-}
-
-# start DIR FLAG...: one node of today on that directory. stop ends it.
-start() {
-    quorated --dir "$1" --http "127.0.0.1:$PORT" --secret-file c/secret --ballast-bytes 0 "${@:2}" 2>>node1.log &
-    started_node=$!
-    eventually "curl -sf $(url 1)/readyz"
-}
-stop() { kill "$started_node" && wait "$started_node"; }
-restore() { quorate restore --from backups --dir restored --id 1 --members "1=127.0.0.1:$((PORT + 10))"; }
-
-# ---- its nodes beside today's
-
-lead() { eventually "quorate member transfer $1 && curl -s $(url "$1")/status | grep -qE '\"state\": ?\"Leader\"'" && more_rounds; }
-
-# statements NAME: sends each line of NAME.sql as a write, and NAME_transactions.sql through a connection. They may fail.
-statements() {
-    python3 -c 'import json, sys; print(json.dumps(sys.stdin.read().splitlines()))' <"$SOURCE/tests/upgrade/$1.sql" >statements.json &&
-        answers 1 200 /db/execute -d @statements.json >answer && { quorate sql --interactive <"$SOURCE/tests/upgrade/$1_transactions.sql" || true; }
-}
+# ---- acknowledged writes
 
 # has_once FILE: the input has each line of FILE, and none twice. Prints the others.
 has_once() { sort >found && [ -s "$1" ] && ! { sort "$1" | comm -13 found -; uniq -d found; } | grep ''; }
 has_rounds_once() { value "SELECT body FROM log_records WHERE log = 'rounds'" | has_once acknowledged; }
-
-never_differed() { quorate verify && ! grep -E 'digests_differ|diverged|fenced' c/node?.log; }
 
 # ---- what 4be7cd9 has added
 
@@ -169,14 +141,6 @@ execute_each() {
 frozen_results() {
     execute_each "$1" "$2" "${BYTE_ORDER_MARK}PRAGMA user_version = 6" "${BYTE_ORDER_MARK}ANALYZE" "$(mixed_values 1000)" "$(mixed_values 20000)" |
         grep -oP '"rows_affected":1},{(\K"error":".*?(?= quorate_|[:"])|.*\K"rows_affected":\d+|\K})'
-}
-
-# frozen_under_new_leader NODE KEY: the results are those in ./frozen, but the leader keeps the request with the deep statement out of the log.
-# For SQLite 3.40, that statement is not deep.
-frozen_under_new_leader() {
-    grep -q 'nested too deeply' frozen || { frozen_results "$1" "$2" | diff frozen -; return; }
-    frozen_results "$1" "$2" | diff <(head -n 3 frozen) - &&
-        execute_each "$1" "$2-deep" "$(mixed_values 20000)" | grep -q '^{"results":\[{"error":"this statement is nested too deeply.*nothing was done'
 }
 
 # marked_control NODE KEY: a byte order mark before BEGIN and CREATE TRIGGER. The release of that node decides which of these enter the log, so the results

@@ -1,8 +1,9 @@
 # shellcheck shell=bash
 # For sessions: content in all stores, and clients that write to them. All of it works with the release fc6d3a2, whose command line is in $OLD.
 
-# shellcheck disable=SC2034 # the sessions use it
-NEWEST_RULES=6
+# The command versions of the last release and of today.
+# shellcheck disable=SC2034 # the sessions use them
+OLD_VERSION=6 NEW_VERSION=7
 
 old() { "$OLD/quorate" "$@"; }
 
@@ -128,6 +129,3 @@ write_rounds() {
 
 # more_rounds: waits until write_rounds has five more.
 more_rounds() { touch acknowledged && eventually "[ \$(wc -l <acknowledged) -ge $(($(wc -l <acknowledged) + 5)) ]"; }
-
-# rules N: all three nodes apply their entries by these rules.
-rules() { for node in 1 2 3; do eventually "curl -s $(url $node)/status | grep -oE '\"rules\": ?$1\b'" >/dev/null || return; done; }

@@ -8,10 +8,9 @@ from .faults import BadLink, HeldLink, SmallDisk, damage_text
 from .load import Clients, Load
 from .nodes import Node, Nodes
 from .process import Skipped, within
-from .rows import Rows
 from .stream import Stream, outcomes
 
-__all__ = ["SCENES", "Answer", "Application", "BadLink", "Clients", "Connection", "HeldLink", "Load", "Node", "Nodes", "Rows", "Skipped", "SmallDisk",
+__all__ = ["SCENES", "Answer", "Application", "BadLink", "Clients", "Connection", "HeldLink", "Load", "Node", "Nodes", "Skipped", "SmallDisk",
            "Stream", "damage_text", "outcomes", "scene", "within"]
 
 SCENES: list[Callable[[Nodes], None]] = []

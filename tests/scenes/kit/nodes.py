@@ -109,7 +109,7 @@ class Node(Process):
         return self.must("GET", f"/v1/kv/{key}?level={level}").text
 
     def post(self, target: str, body: Body) -> Answer:
-        """A write with an idempotency key, so it is repeated after an unknown outcome. The first release ignores the key, and may do it twice."""
+        """A write with an idempotency key, so it is repeated after an unknown outcome."""
         answer = self.must("POST", target, body, {"Idempotency-Key": uuid.uuid4().hex})
         assert not answer.outcome_unknown, answer
         return answer
