@@ -32,10 +32,6 @@ def rows(db: sqlite3.Connection, last: int) -> list[str]:
     return sorted(f"{table}: {', '.join(map(shown, row))}\n" for table, query in queries.items() for row in db.execute(query))
 
 
-def opened(directory: Path) -> closing[sqlite3.Connection]:
-    return closing(sqlite3.connect(f"{(directory / 'db.sqlite').resolve().as_uri()}?mode=ro", uri=True))
-
-
 if __name__ == "__main__":
-    with opened(Path(sys.argv[1])) as database:
+    with closing(sqlite3.connect(f"{Path(sys.argv[1], 'db.sqlite').resolve().as_uri()}?mode=ro", uri=True)) as database:
         sys.stdout.writelines(rows(database, int(sys.argv[2])))
