@@ -27,43 +27,32 @@ enum { ABILITIES_PER_VERSION = 100 };
 enum ability {
     /* text that is not UTF-8 fails only its statement */
     ABILITY_ANY_TEXT = COMMAND_VERSION_1 * ABILITIES_PER_VERSION,
-    ABILITY_ARCHITECTURE,      /* the description of SQLite's build names the CPU */
-    ABILITY_BUDGET,            /* an entry limits instructions, and has BATCH_SAVES */
-    ABILITY_CHANGE_FEED,       /* writes are recorded in the change feed */
-    ABILITY_ERROR_PLACES,      /* a failure names its line, statement and parameter */
-    ABILITY_EXACT_DIGEST,      /* the digest counts all tables correctly */
-    ABILITY_EXPANSION_LIMIT,   /* a statement that expands too much fails */
-    ABILITY_FALLING_TIME,      /* an entry's time may be before that of the last */
-    ABILITY_HIDDEN_TABLES,     /* lists of the schema leave out quorate_* */
-    ABILITY_IDEMPOTENCY_KEYS,  /* a command with a key is done once */
-    ABILITY_OWN_STATEMENTS,    /* CALL, ANALYZE of all tables, ROLLBACK at the end */
-    ABILITY_PARTS,             /* a command larger than an entry (parts.h) */
-    ABILITY_PERMISSIONS,       /* a command carries its sender's permissions */
-    ABILITY_PRAGMAS,           /* foreign_keys, optimize and others work in a write */
-    ABILITY_PROCEDURES,        /* procedures, jobs, their functions, a trusted schema */
-    ABILITY_QUALIFIED_COLUMNS, /* COMMAND_QUALIFY */
-    ABILITY_RECOUNT,           /* COMMAND_RECOUNT */
-    ABILITY_STAGED_LOAD,       /* a load fills twin tables piece by piece */
-    ABILITY_STATISTICS,        /* readers learn the results of ANALYZE */
-    ABILITY_TOKENIZER_CHECK,   /* only tokenizers that are equal on all nodes */
+    ABILITY_ARCHITECTURE,    /* the description of SQLite's build names the CPU */
+    ABILITY_CHANGE_FEED,     /* writes are recorded in the change feed */
+    ABILITY_EXACT_DIGEST,    /* the digest counts all tables correctly */
+    ABILITY_EXPANSION_LIMIT, /* a statement that expands too much fails */
+    ABILITY_FALLING_TIME,    /* an entry's time may be before that of the last */
+    ABILITY_HIDDEN_TABLES,   /* lists of the schema leave out quorate_* */
+    ABILITY_OWN_STATEMENTS,  /* CALL, ANALYZE of all tables, ROLLBACK at the end */
+    ABILITY_PERMISSIONS,     /* a command carries its sender's permissions */
+    ABILITY_PRAGMAS,         /* foreign_keys, optimize and others work in a write */
+    ABILITY_PROCEDURES,      /* procedures, jobs, their functions, a trusted schema */
+    ABILITY_STAGED_LOAD,     /* a load fills twin tables piece by piece */
+    ABILITY_TOKENIZER_CHECK, /* only tokenizers that are equal on all nodes */
 
     /* a procedure may use no unlisted parameter */
     ABILITY_BODY_CHECKS = COMMAND_VERSION_2 * ABILITIES_PER_VERSION,
     ABILITY_CALL_KEEPS_COUNTERS,  /* last_insert_rowid() and changes() stay */
     ABILITY_CORRECTED_STORES,     /* newer store procedures than rules_1/ */
-    ABILITY_DEPLOYMENTS,          /* procedures have versions, and jobs a time of day */
     ABILITY_DEPTH_LIMIT,          /* a statement that is nested too deeply fails */
     ABILITY_FIRST_STATEMENT_LINE, /* a script's first statement names its line, too */
     ABILITY_FLAG_PRAGMAS,         /* legacy_alter_table and recursive_triggers */
-    ABILITY_KEPT_PARAMETERS,      /* a replaced procedure can keep its parameters */
     ABILITY_KEY_CHANGES,          /* writes of keys are recorded in the change feed */
     ABILITY_NAMED_ARGUMENTS,      /* CALL NAME(PARAMETER => VALUE) */
     ABILITY_NAMED_RIGHTS,         /* rights name procedures, tables and keys */
     ABILITY_NESTED_CALLS,         /* a procedure may CALL others */
     ABILITY_NEWER_FUNCTIONS,      /* unistr(), REGEXP, those of Django and others */
     ABILITY_PACKED_ROWS,          /* COMMAND_ROWS_PARAMETER */
-    ABILITY_READ_HELP,            /* members answer reads for each other, with their term */
-    ABILITY_SCRIPT_IN_PARTS,      /* script_parts.h */
     ABILITY_STORE_ADDITIONS,      /* the additions to the tables of stores */
     ABILITY_STREAMS,              /* streams, open transactions and their base */
     ABILITY_TUNING_PRAGMAS,       /* PRAGMAs that succeed without effect */
@@ -71,17 +60,14 @@ enum ability {
     /* an error names the SQLite that a statement needs */
     ABILITY_ADVICE = COMMAND_VERSION_3 * ABILITIES_PER_VERSION,
     ABILITY_BULK,               /* COMMAND_MANY_PARAMETER; a COMMIT in parts, with shared texts */
-    ABILITY_CALLS_AT_COMMIT,    /* a COMMIT may end with calls of the stores' procedures */
     ABILITY_CHAIN,              /* a COMMIT names the change that it follows */
     ABILITY_CHECKED_COMMIT,     /* a COMMIT whose effect differs does nothing */
     ABILITY_FOLLOWED_TABLES,    /* a change of the schema cannot end a feed unnoticed */
     ABILITY_GIVEN_IDS,          /* an INSERT can use reserved row ids (given_ids.h) */
     ABILITY_HAZARDS,            /* run_hazards.h; schema tools cannot drop the stores' tables */
     ABILITY_HISTORY,            /* the database has the random identity of its history */
-    ABILITY_KEPT_FAILURES,      /* a repeated request gets its first failure or skip */
     ABILITY_KEY_AGE,            /* no wrong clock ends an idempotency key early */
     ABILITY_KEYS_DEFAULT,       /* foreign_keys_default.h */
-    ABILITY_MORE_FLAGS,         /* STREAM_MORE_FLAGS */
     ABILITY_NEWER_ARGUMENTS,    /* 'subsec' and JSON paths of a later SQLite */
     ABILITY_PROTECTED_STORES,   /* schema tools do not see the stores' tables */
     ABILITY_REVISED_STORES,     /* newer store procedures than rules_2/ */
@@ -90,39 +76,33 @@ enum ability {
 
     /* no commit leaves unsigned frames (wal_chain.h) */
     ABILITY_SIGNED_WAL = COMMAND_VERSION_4 * ABILITIES_PER_VERSION,
-    ABILITY_AUDITED_RETURNING,  /* the audit counts the rows of a write with RETURNING */
-    ABILITY_IDS_AS_SQLITE,      /* given ids suit BEFORE triggers, FTS5 and R-tree */
-    ABILITY_PROTECTED_FILES,    /* schema tools and loads spare the stored files */
-    ABILITY_STORE_IDENTITY,     /* a store's table is known by its definition */
-    ABILITY_ATTEMPT_REPORTS,    /* members say whether a client's request runs */
-    ABILITY_DUE_TIMES,          /* they move back when the time falls (due_times.h) */
-    ABILITY_TWINS_BY_PIECE,     /* the digest checks new tables of a load once a piece */
-    ABILITY_LARGE_RECORDS,      /* newer log.take than rules_3/; a call names its limit */
-    ABILITY_TABLE_FUNCTIONS,    /* no client's table hides one (table_function.h) */
-    ABILITY_PINNED_SQLITE,      /* an entry can change the SQLite (sqlite_choice.h) */
-    ABILITY_WIDER_GUARDS,       /* they see past rare spaces (token.h), and FROM (WITH */
-    ABILITY_STABLE_SUMS,        /* a new column or name keeps the sum of a table */
-    ABILITY_CHANGING_LIMIT,     /* an entry carries its limit of instructions */
-    ABILITY_LONG_WRITES,        /* the leader applies a long entry first (batch.h) */
-    ABILITY_BACKUP_DIFFERENCES, /* all members can read backups with differences */
-    ABILITY_DEFERRED,           /* a stream can have STREAM_BEGINS_DEFERRED */
-    ABILITY_KNOWN_STATE,        /* no stale deferral, count or cookie of FTS5 is used */
-    ABILITY_ROW_WEIGHTS,        /* large rows count against an estimate (budget.h) */
+    ABILITY_AUDITED_RETURNING, /* the audit counts the rows of a write with RETURNING */
+    ABILITY_IDS_AS_SQLITE,     /* given ids suit BEFORE triggers, FTS5 and R-tree */
+    ABILITY_PROTECTED_FILES,   /* schema tools and loads spare the stored files */
+    ABILITY_STORE_IDENTITY,    /* a store's table is known by its definition */
+    ABILITY_DUE_TIMES,         /* they move back when the time falls (due_times.h) */
+    ABILITY_TWINS_BY_PIECE,    /* the digest checks new tables of a load once a piece */
+    ABILITY_LARGE_RECORDS,     /* newer log.take than rules_3/; a call names its limit */
+    ABILITY_TABLE_FUNCTIONS,   /* no client's table hides one (table_function.h) */
+    ABILITY_PINNED_SQLITE,     /* an entry can change the SQLite (sqlite_choice.h) */
+    ABILITY_WIDER_GUARDS,      /* they see past rare spaces (token.h), and FROM (WITH */
+    ABILITY_STABLE_SUMS,       /* a new column or name keeps the sum of a table */
+    ABILITY_CHANGING_LIMIT,    /* an entry carries its limit of instructions */
+    ABILITY_LONG_WRITES,       /* the leader applies a long entry first (batch.h) */
+    ABILITY_KNOWN_STATE,       /* no stale deferral, count or cookie of FTS5 is used */
+    ABILITY_ROW_WEIGHTS,       /* large rows count against an estimate (budget.h) */
 
     /* the refusal of an extension names quorate run */
     ABILITY_EXTENSION_ADVICE = COMMAND_VERSION_5 * ABILITIES_PER_VERSION,
-    ABILITY_LIVING_REPORTS, /* members report which processes live (rivals.h) */
     ABILITY_TABLE_REBUILDS, /* table_rebuilds.h; STREAM_FOREIGN_KEYS_UNASKED */
 
     /* the side effects of the node's own writes move the base */
     ABILITY_COMPLETE_BASE = COMMAND_VERSION_6 * ABILITIES_PER_VERSION,
-    ABILITY_FAILED_PREDECESSOR, /* a stream can have STREAM_ORPHANED */
-    ABILITY_SKIPPED_MARKS,      /* a byte order mark hides no statement from the checks */
-    ABILITY_CHECKED_STACK,      /* the leader has checked the depth; no result depends on it */
-    ABILITY_UNICODE_17,         /* REGEXP refuses the letters that Unicode 17 has added */
-    ABILITY_READ_LEASE,         /* a batch names its leader's read lease */
-    ABILITY_COPY_ADVICE,        /* a refused table rebuild says to drop the copy */
-    ABILITY_ADDED_COUNTERS,     /* a load that adds tables keeps only the source's counters */
+    ABILITY_SKIPPED_MARKS,  /* a byte order mark hides no statement from the checks */
+    ABILITY_CHECKED_STACK,  /* the leader has checked the depth; no result depends on it */
+    ABILITY_UNICODE_17,     /* REGEXP refuses the letters that Unicode 17 has added */
+    ABILITY_COPY_ADVICE,    /* a refused table rebuild says to drop the copy */
+    ABILITY_ADDED_COUNTERS, /* a load that adds tables keeps only the source's counters */
 
     /* the leader appends its refusals to an entry (refusals.h) */
     ABILITY_REFUSALS = COMMAND_VERSION_7 * ABILITIES_PER_VERSION,

@@ -18,18 +18,12 @@ void batch_put_header(struct buf *b, const struct batch *batch)
     assert(batch->commands >= 1 && batch->commands <= BATCH_COMMANDS_MAX);
     buf_put_u8(b, BATCH_VERSION);
     buf_put_u8(b, batch->command_version);
-    uint8_t budget = command_version_has(batch->command_version, ABILITY_BUDGET) ? batch->budget : 0;
-    bool has_limit = command_version_has(batch->command_version, ABILITY_CHANGING_LIMIT) &&
-                     batch->instructions_max > 0 && budget_instructions(batch) >= batch->instructions_max;
-    if (has_limit) {
-        budget = (budget & BATCH_SAVES) | BATCH_AT_LIMIT;
-    }
-    bool is_long = command_version_has(batch->command_version, ABILITY_LONG_WRITES) && batch->is_long;
-    buf_put_u8(b, is_long ? budget | BATCH_LONG : budget);
-    bool keys = command_version_has(batch->command_version, ABILITY_KEYS_DEFAULT) && batch->keys_by_client;
-    buf_put_u8(b, (uint8_t)(batch->pinned_sqlite << PINNED_SQLITE_SHIFT | keys));
+    bool has_limit = batch->instructions_max > 0 && budget_instructions(batch) >= batch->instructions_max;
+    uint8_t budget = has_limit ? (batch->budget & BATCH_SAVES) | BATCH_AT_LIMIT : batch->budget;
+    buf_put_u8(b, batch->is_long ? budget | BATCH_LONG : budget);
+    buf_put_u8(b, (uint8_t)(batch->pinned_sqlite << PINNED_SQLITE_SHIFT | batch->keys_by_client));
     buf_put_u16(b, (uint16_t)batch->commands);
-    buf_put_u16(b, command_version_has(batch->command_version, ABILITY_READ_LEASE) ? batch->lease_ms : 0);
+    buf_put_u16(b, batch->lease_ms);
     buf_put_u64(b, batch->term);
     buf_put_u64(b, batch->index);
     buf_put_u64(b, batch->time_ms);
@@ -61,20 +55,12 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
     }
     batch.command_version = cursor_u8(&c);
     batch.budget = cursor_u8(&c);
-    if (command_version_has(batch.command_version, ABILITY_LONG_WRITES)) {
-        batch.is_long = (batch.budget & BATCH_LONG) != 0;
-        batch.budget &= (uint8_t)~BATCH_LONG;
-    }
-    bool has_limit = command_version_has(batch.command_version, ABILITY_CHANGING_LIMIT) &&
-                     batch.budget % BATCH_SAVES == BATCH_AT_LIMIT;
+    batch.is_long = (batch.budget & BATCH_LONG) != 0;
+    batch.budget &= (uint8_t)~BATCH_LONG;
+    bool has_limit = batch.budget % BATCH_SAVES == BATCH_AT_LIMIT;
     uint8_t flags = cursor_u8(&c);
     batch.keys_by_client = (flags & FLAG_KEYS_BY_CLIENT) != 0;
     batch.pinned_sqlite = flags >> PINNED_SQLITE_SHIFT;
-    if ((batch.keys_by_client && !command_version_has(batch.command_version, ABILITY_KEYS_DEFAULT)) ||
-        (batch.budget % BATCH_SAVES > BATCH_BUDGET_MAX && !has_limit) ||
-        (batch.budget > 0 && !command_version_has(batch.command_version, ABILITY_BUDGET))) {
-        return error_set(e, Q_MISMATCH, "unknown flags in the header of a batch");
-    }
     if (batch.command_version > COMMAND_VERSION_MAX) {
         return error_set(e, Q_MISMATCH,
                          "the entry needs a newer release of quorated (rules %u, this one knows up to %u)",
@@ -91,9 +77,7 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
     memcpy(batch.digest, cursor_bytes(&c, sizeof batch.digest), sizeof batch.digest);
     batch.instructions_max = has_limit ? cursor_u64(&c) : 0;
     batch.command = c;
-    unsigned lease_max =
-        command_version_has(batch.command_version, ABILITY_READ_LEASE) ? BATCH_LEASE_MAX_MS : 0;
-    if (batch.commands < 1 || batch.commands > BATCH_COMMANDS_MAX || batch.lease_ms > lease_max ||
+    if (batch.commands < 1 || batch.commands > BATCH_COMMANDS_MAX || batch.lease_ms > BATCH_LEASE_MAX_MS ||
         (has_limit && (batch.instructions_max == 0 || batch.instructions_max > INT64_MAX))) {
         return corrupt(e);
     }

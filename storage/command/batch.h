@@ -4,22 +4,19 @@
  *     u8  version         1; a reader refuses any other with Q_MISMATCH
  *     u8  command_version under which the commands run (abilities.h); a reader refuses an unknown one
  *                         with Q_MISMATCH
- *     u8  budget          0, or with ABILITY_BUDGET: a command may take 2^budget instructions (budget.h);
- *                         one that needs more is not done, and its result is a Q_BUSY error. With
- *                         BATCH_SAVES added, the pages that it frees are not overwritten. BATCH_LONG,
- *                         with ABILITY_LONG_WRITES, is added if applying the entry may take long: other
- *                         nodes then apply it only after its leader (cluster/requests/long_entries.h).
- *                         With ABILITY_CHANGING_LIMIT, BATCH_AT_LIMIT in place of the exponent means that
- *                         the field `limit` follows. Without that ability, and with 0, the option
- *                         sql-instructions is the limit
- *     u8  flags           bit 0, with ABILITY_KEYS_DEFAULT: if this is the first entry with that ability,
- *                         the default of foreign keys becomes KEYS_BY_CLIENT. Without it, the bit is refused
- *                         with Q_MISMATCH. Bits 1 to 7: 0, or N if the database changes to the pinned SQLite
- *                         3.N before this entry (storage/engine/sqlite_choice.h). Releases before 0.4.0
- *                         refuse these bits
+ *     u8  budget          0: the option sql-instructions is the limit. N: a command may take 2^N instructions
+ *                         (budget.h); one that needs more is not done, and its result is a Q_BUSY error.
+ *                         BATCH_AT_LIMIT: the field `limit` follows. With BATCH_SAVES added, the pages that
+ *                         it frees are not overwritten. BATCH_LONG is added if applying the entry may take
+ *                         long: other nodes then apply it only after its leader
+ *                         (cluster/requests/long_entries.h). Without ABILITY_CHANGING_LIMIT, the option also
+ *                         limits N
+ *     u8  flags           bit 0: the default of foreign keys becomes KEYS_BY_CLIENT, unless an earlier entry
+ *                         had ABILITY_STREAMS. Bits 1 to 7: 0, or N if the database changes to the pinned
+ *                         SQLite 3.N before this entry (storage/engine/sqlite_choice.h)
  *     u16 commands        1 to BATCH_COMMANDS_MAX
- *     u16 lease_ms        0, or with ABILITY_READ_LEASE the leader's option read-lease, at most
- *                         BATCH_LEASE_MAX_MS (cluster/context/lease_setting.h)
+ *     u16 lease_ms        0, or the leader's option read-lease, at most BATCH_LEASE_MAX_MS
+ *                         (cluster/context/lease_setting.h)
  *     u64 term            of the entry; must equal what the log says
  *     u64 index           of the entry; must equal what the log says
  *     u64 time_ms         the leader's clock, Unix time, at which the commands run. It may decrease from

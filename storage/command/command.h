@@ -49,8 +49,7 @@
  *   or with COMMAND_STREAM (COMMAND_VERSION_2): the settings:
  *     u8  flags           enum stream_flags; unknown ones are ignored
  *     u64 last_rowid, u64 changes
- *     u64 total_changes   in 62 bits; the two highest are STREAM_MORE_FLAGS, which older command versions
- *                         ignore
+ *     u64 total_changes   in 62 bits; the two highest are STREAM_MORE_FLAGS
  *   then with COMMAND_RIGHTS (COMMAND_VERSION_1): its sender's permissions (rights.h):
  *     text                the names of procedures, at most RIGHTS_CALLS_MAX bytes
  *     u16                 its length
@@ -87,7 +86,7 @@ enum command_op : uint8_t {
 enum command_flags {
     COMMAND_TRANSACTION = 1, /* SQL: all statements or none; results stop at the first that fails */
 
-    /* These need COMMAND_VERSION_1; the first release refuses them. */
+    /* From COMMAND_VERSION_1 on. */
     COMMAND_QUALIFY = 2, /* SQL, except COMMAND_SQL_EXECUTE: columns are named "table.column" */
     COMMAND_KEYED = 4,   /* a client's write that has an idempotency key */
     COMMAND_SENT = 8,    /* a client's write that names its sender */
@@ -173,7 +172,7 @@ enum load_step : uint8_t {
     LOAD_FINISH = 3,
     LOAD_ABORT = 4,
     LOAD_ADD = 5, /* from COMMAND_VERSION_2 on */
-    /* Not known to the first release. */
+    /* From COMMAND_VERSION_1 on. */
     LOAD_PART = 16,
     LOAD_RUN = 17,
     LOAD_DROP = 18,

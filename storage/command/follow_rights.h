@@ -1,7 +1,7 @@
 /* follow_rights: the permissions to follow the changes of one table, or of the keys below one prefix.
  *
  * They are entries of `calls` in struct rights, spelled as in the accounts file, after a double quote. The
- * name of a procedure has no such quote, so a node of an older release ignores them. Threads: any. */
+ * name of a procedure has no such quote, so the two never mix. Threads: any. */
 #ifndef QUORATE_STORAGE_COMMAND_FOLLOW_RIGHTS_H
 #define QUORATE_STORAGE_COMMAND_FOLLOW_RIGHTS_H
 

@@ -6,15 +6,13 @@
  *            that it never runs twice
  *     DROP   deletes the parts
  *
- * With ABILITY_SCRIPT_IN_PARTS the parts may hold a script, which is never whole in memory (script_parts.h).
+ * The parts may hold a script, which is never whole in memory (script_parts.h).
  *
  * Any number of commands may be in progress at once. The parts of a sender that died are deleted when a first
  * part arrives an hour later, or when the clock of a leader is an hour behind theirs.
  *
  *     quorate_parts (place INTEGER PRIMARY KEY, made INTEGER, data BLOB): PLACE is the low 42 bits of the
- *         command's number, then 20 bits of the part's; MADE is the time of its entry in seconds
- *
- * Nodes of the first release do not know these steps: no node sends them before all members do. */
+ *         command's number, then 20 bits of the part's; MADE is the time of its entry in seconds */
 #ifndef QUORATE_STORAGE_COMMAND_PARTS_H
 #define QUORATE_STORAGE_COMMAND_PARTS_H
 

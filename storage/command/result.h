@@ -22,7 +22,7 @@
  *   RESULT_KV_PUT, RESULT_KV_DELETE:
  *     u8  done            1; 0 if the condition did not hold
  *     u64 version         of the key now: new one after a put; 0 if there is no such key
- *     u8  existed         of a delete: 1 if there was such a key. The first release has nothing here
+ *     u8  existed         of a delete: 1 if there was such a key.
  *   RESULT_KV_GET:
  *     u8  found; u64 version; blob value; u64 Unix time in ms, only if the key expires then
  *   RESULT_KV_LIST:

@@ -1,7 +1,7 @@
 /* statement_error: the error of a statement that failed, with its reason.
  *
- * A result has only the message of such an error (result.h): results are stored, and members of earlier
- * releases send them. SQLite itself distinguishes a missing table from wrong syntax only by its message. So
+ * A result has only the message of such an error (result.h): results are
+ * stored in that form. SQLite itself distinguishes a missing table from wrong syntax only by its message. So
  * this module parses messages, and no other does (docs/internals/decisions/0025-reasons.md). */
 #ifndef QUORATE_STORAGE_COMMAND_STATEMENT_ERROR_H
 #define QUORATE_STORAGE_COMMAND_STATEMENT_ERROR_H

@@ -206,7 +206,7 @@ struct trial_limits {
     uint64_t instructions; /* store_instructions_max(); 0: the limit of an entry that carries none */
     bool may_skip;         /* do not run a plain change of the schema (plain_change.h) */
     bool exact;            /* count also what would only be written at the commit */
-    bool saves;            /* run it with BATCH_SAVES, if the command version has that */
+    bool saves;            /* run it with BATCH_SAVES */
     struct buf *results;   /* gets the command's result; may be NULL */
 };
 

@@ -21,8 +21,6 @@
 enum { STREAM_ID_BYTES = 16 };
 
 /* The result of a stream's command in an entry of a version without streams. */
-#define STREAM_NEEDS_RELEASE                                                                                 \
-    "streams and open transactions need all members of the cluster to run this release: nothing was done"
 
 enum stream_phase : uint8_t { STREAM_AUTOCOMMIT, STREAM_OPEN, STREAM_FAILED, STREAM_PHASES };
 

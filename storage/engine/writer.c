@@ -586,11 +586,6 @@ static int run_sql(struct writer *w, const struct command *command, struct error
 {
     int64_t base = 0;
 
-    if ((command->flags & (COMMAND_STREAM | COMMAND_RECORDED)) != 0 &&
-        !command_version_has(w->sql.command_version, ABILITY_STREAMS)) {
-        result_refuse(&w->result, Q_MISMATCH, STREAM_NEEDS_RELEASE);
-        return 0;
-    }
     if ((command->flags & COMMAND_RECORDED) != 0) {
         TRY(statement_integer(w->read_base, &base, e));
     }
@@ -655,11 +650,7 @@ static int run_op(struct writer *w, const struct command *command, struct error 
     case COMMAND_LOAD: return run_load(w, &command->load, e);
     case COMMAND_RECOUNT: break;
     }
-    if (command_version_has(w->sql.command_version, ABILITY_RECOUNT)) {
-        return recount(w, &command->recount, e);
-    }
-    result_refuse(&w->result, Q_INVALID, SQL_WRITE_REFUSED);
-    return 0;
+    return recount(w, &command->recount, e);
 }
 
 /* Runs a command that has an idempotency key. Its result is saved in the same transaction as its write, so
@@ -668,10 +659,6 @@ static int run_idempotent(struct writer *w, const struct command *command, struc
 {
     bool found = false, changed = false;
 
-    if (!command_version_has(w->sql.command_version, ABILITY_IDEMPOTENCY_KEYS)) {
-        result_refuse(&w->result, Q_INVALID, SQL_WRITE_REFUSED);
-        return 0;
-    }
     TRY(idempotency_find(&w->idempotency, &command->key, &w->result, &found, &changed, e));
     if (changed && sql_checks(&w->sql) && !sql_permits(&w->sql, command)) {
         result_refuse(&w->result, Q_DENIED,
@@ -1724,15 +1711,14 @@ static int run_trial(struct writer *w, const struct trial_limits *limits, const 
                      bool *ret_skipped, struct error *e)
 {
     static const uint8_t seed[BATCH_SEED_BYTES];
-    uint8_t version = w->state.command_version;
     struct command command;
 
     TRY(command_decode(bytes->p, cursor_left(bytes), &command, e));
     w->sql.index = w->state.index + 1;
     w->sql.time_ms = limits->time_ms;
-    w->is_long = command_version_has(version, ABILITY_LONG_WRITES);
+    w->is_long = true;
     use_keys_of(w, &w->state);
-    TRY(prepare_transaction(w, version, limits->saves && command_version_has(version, ABILITY_BUDGET), e));
+    TRY(prepare_transaction(w, w->state.command_version, limits->saves, e));
     /* With MAY_SKIP, no limit needs the true time of the write. A COMMIT, which may also come in parts,
      * compares the hashes of its rows. */
     if (limits->may_skip && command_is_sql(command.op) && (command.flags & COMMAND_RECORDED) == 0) {

@@ -127,12 +127,11 @@ int run_statement_bind(struct run *run, struct sql_bind *given, sqlite3_stmt *st
     if (rc == SQLITE_RANGE) {
         char which[40] = "";
 
-        if (run->statement == 1 || !sql_can(run->s, ABILITY_ERROR_PLACES)) {
+        if (run->statement == 1) {
             got = (int)given->given.parameters; /* rqlite's message, which clients recognize */
         } else {
             snprintf(which, sizeof which, " (statement %u)", run->statement);
         }
-        name = sql_can(run->s, ABILITY_ERROR_PLACES) ? name : NULL;
         return run_fail(run_with_code(run, rc), e,
                         "not enough args to execute query: want %d got %d%s%s%.100s", wanted, got, which,
                         name != NULL ? ": no value for " : "", name != NULL ? name : "");

@@ -229,9 +229,8 @@ static int add_line_number(struct run *run, const char *sql, const char *at, con
 {
     const char *first = sql_text_start(sql_text_frozen(at, end));
 
-    if (!sql_can(run->s, ABILITY_ERROR_PLACES) || first == end ||
-        (at == sql && run->script == NULL &&
-         !(sql_can(run->s, ABILITY_FIRST_STATEMENT_LINE) && is_script(sql, end)))) {
+    if (first == end || (at == sql && run->script == NULL &&
+                         !(sql_can(run->s, ABILITY_FIRST_STATEMENT_LINE) && is_script(sql, end)))) {
         return RUN_FAILED;
     }
     uint64_t line = 1 + run->lines + text_line_ends(sql, first);

@@ -33,10 +33,8 @@ static int use_stream(struct run *run, const struct command_stream *stream, stru
         sqlite3_set_last_insert_rowid(s->db, stream->counters.last_rowid);
         return 0;
     }
-    unsigned flags =
-        sql_can(s, ABILITY_MORE_FLAGS) ? stream->flags : stream->flags & ~(unsigned)STREAM_MORE_FLAGS;
     if (run->t != NULL) {
-        TRY(stream_settings_use(&s->settings, flags, e));
+        TRY(stream_settings_use(&s->settings, stream->flags, e));
     }
     int rc = determinism_set_counters(s->determinism, &stream->counters);
     return rc == SQLITE_OK ? 0 : sql_error(s->db, rc, "setting the counters", e);
@@ -48,8 +46,7 @@ static int use_stream(struct run *run, const struct command_stream *stream, stru
 static int use_record(struct run *run, const struct command_recorded *recorded, struct command_record record,
                       struct cursor sql, struct error *e)
 {
-    if (!run->has_called && sql_can(run->s, ABILITY_CALLS_AT_COMMIT) &&
-        sql_text_is(sql_text_frozen(sql.p, sql.end), VERB_CALL)) {
+    if (!run->has_called && sql_text_is(sql_text_frozen(sql.p, sql.end), VERB_CALL)) {
         run->has_called = true;
         run->before_calls = digest_mark_clients(run->s->digest);
     }
@@ -392,8 +389,7 @@ static int run_command(struct sql *s, const struct command *command, const struc
     if (refused) {
         return undo_command(&run, e);
     }
-    bool publishes = s->authorizer->statistics && sql_can(s, ABILITY_STATISTICS);
-    if (publishes) {
+    if (s->authorizer->statistics) {
         TRY(statement_once(s->db, STATISTICS_PUBLISH_SQL, e));
     }
     TRY(digest_settle(s->digest, e));

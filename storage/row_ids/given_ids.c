@@ -391,8 +391,8 @@ static bool is_safe(const struct insert_form *form, const struct id_table *t, co
            (form->is_plain && !may_set_ids && !insert_form_gives_id(form, &t->target));
 }
 
-/* True if the statement must use the given ids: a client has seen them, or a node of an older release would
- * use them. */
+/* True if the statement must use the given ids: a client has seen them, or the release that wrote the
+ * entry used them. */
 static bool is_decided(const struct given_ids *ids)
 {
     return ids->how == IDS_EXACT || (ids->how == IDS_AT_LEAST && !has_ids_as_sqlite(ids->digest));

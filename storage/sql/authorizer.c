@@ -260,12 +260,14 @@ static bool take_setting(const struct authorizer *a, const char *name, const cha
 
 static const char *why_unknown(const struct authorizer *a, const char *pragma)
 {
-    if (sqlite3_stricmp(pragma, FOREIGN_KEYS_DEFAULT_PRAGMA) == 0 ||
-        (sqlite3_stricmp(pragma, TABLE_REBUILDS_PRAGMA) == 0 && !a->writer)) {
-        return " can be set only by a write, and when all members of the cluster run this release";
-    }
-    if (sqlite3_stricmp(pragma, INSTRUCTION_LIMIT_PRAGMA) == 0 && !a->writer) {
+    static const char *const settings[] = {FOREIGN_KEYS_DEFAULT_PRAGMA, TABLE_REBUILDS_PRAGMA,
+                                           INSTRUCTION_LIMIT_PRAGMA, NULL};
+
+    if (!a->writer && is_one_of(settings, pragma)) {
         return " can be set only by a write";
+    }
+    if (sqlite3_stricmp(pragma, FOREIGN_KEYS_DEFAULT_PRAGMA) == 0) { /* stored entries have this text */
+        return " can be set only by a write, and when all members of the cluster run this release";
     }
     if (sqlite3_stricmp(pragma, "transactions") == 0 && (a->sets_keys || !a->writer)) {
         return " belongs to a connection, and this request has none: write BEGIN CONCURRENT";

@@ -88,9 +88,7 @@ int script_parts_run(struct sql *w, const struct load_command *step, bool *ret_i
     const struct sql_script script = {.next = next_blob, .ctx = &r};
     struct buf kept = {.max = SIZE_MAX};
     struct command command;
-    int rv = command_version_has(w->command_version, ABILITY_SCRIPT_IN_PARTS) && step->number > 0
-                 ? read_at_least(&r, 1, e)
-                 : 0;
+    int rv = step->number > 0 ? read_at_least(&r, 1, e) : 0;
 
     *ret_is_script = rv == 0 && r.bytes.len > 0 && r.bytes.data[r.at++] == MARK;
     if (*ret_is_script) {

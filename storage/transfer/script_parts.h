@@ -1,5 +1,5 @@
 /* script_parts: a script of any size as a command in parts (parts.h), which the writer reads and runs piece
- * by piece, in one transaction. Needs ABILITY_SCRIPT_IN_PARTS. The parts, one after the other, hold:
+ * by piece, in one transaction. The parts, one after the other, hold:
  *
  *     u8   0        no command has this version
  *     blob command  COMMAND_SQL_EXECUTE with COMMAND_TRANSACTION and the rights of its sender; the pieces
