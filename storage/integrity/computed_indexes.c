@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "storage/older/trigram_indexes.h"
+#include "storage/integrity/trigram_indexes.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
 #include "storage/statement/token.h"

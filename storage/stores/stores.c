@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "storage/command/batch.h"
-#include "storage/older/older_stores.h"
 #include "storage/sql/authorizer.h"
 #include "storage/sql/kv_sql.h"
 #include "storage/stores/named_texts.h"
+#include "storage/stores/older_stores.h"
 
 static const char audit_sql[] = {
 #embed "storage/stores/audit.sql" suffix(, 0)

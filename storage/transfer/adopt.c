@@ -6,7 +6,7 @@
 #include "storage/integrity/computed_indexes.h"
 #include "storage/integrity/state.h"
 #include "storage/integrity/state_sum.h"
-#include "storage/older/trigram_indexes.h"
+#include "storage/integrity/trigram_indexes.h"
 #include "storage/sql/shadow_tables.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/page_sum.h"

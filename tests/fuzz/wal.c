@@ -1,8 +1,8 @@
-/* wal: storage/integrity/wal_rescue.h and storage/sqlite/wal_chain.h. The input chooses the frames of a WAL
+/* wal: storage/older/wal_rescue.h and storage/sqlite/wal_chain.h. The input chooses the frames of a WAL
  * that lose their checksums, and further damage. Without damage no commit is lost. With damage the rescue
  * succeeds, or reports corruption. */
 #include "storage/integrity/state.h"
-#include "storage/integrity/wal_rescue.h"
+#include "storage/older/wal_rescue.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/wal_chain.h"
 #include "tests/fuzz/machine.h"

@@ -1,4 +1,4 @@
-#include "storage/older/trigram_indexes.h"
+#include "storage/integrity/trigram_indexes.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "storage/integrity/convert.h"
+#include "storage/older/convert.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -13,8 +13,8 @@
  *      whose content is right (page_check.h).
  *   3. That view is copied into the database file, and the WAL is emptied. The WAL does not change before
  *      that, so a crash only repeats these steps. */
-#ifndef QUORATE_STORAGE_INTEGRITY_WAL_RESCUE_H
-#define QUORATE_STORAGE_INTEGRITY_WAL_RESCUE_H
+#ifndef QUORATE_STORAGE_OLDER_WAL_RESCUE_H
+#define QUORATE_STORAGE_OLDER_WAL_RESCUE_H
 
 #include "storage/command/store_types.h"
 #include "storage/sqlite/connection.h"

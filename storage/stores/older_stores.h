@@ -1,8 +1,8 @@
 /* older_stores: the texts that the procedures of the stores (storage/stores/stores.h) had under earlier
  * command versions. rules_N/ has those that version N + 1 changed. A heading without a body there means that
  * the version has no such procedure. */
-#ifndef QUORATE_STORAGE_OLDER_OLDER_STORES_H
-#define QUORATE_STORAGE_OLDER_OLDER_STORES_H
+#ifndef QUORATE_STORAGE_STORES_OLDER_STORES_H
+#define QUORATE_STORAGE_STORES_OLDER_STORES_H
 
 #include <stdint.h>
 

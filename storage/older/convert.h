@@ -7,8 +7,8 @@
  * crash the database is either the old one or the new one. The pages get their checksums when the next
  * checkpoint on a page_vfs moves them from the WAL into the file. Until then the file is the old one, and a
  * start finds the new database in the WAL. */
-#ifndef QUORATE_STORAGE_INTEGRITY_CONVERT_H
-#define QUORATE_STORAGE_INTEGRITY_CONVERT_H
+#ifndef QUORATE_STORAGE_OLDER_CONVERT_H
+#define QUORATE_STORAGE_OLDER_CONVERT_H
 
 #include "storage/sqlite/connection.h"
 

@@ -1,4 +1,4 @@
-#include "storage/integrity/wal_rescue.h"
+#include "storage/older/wal_rescue.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "storage/older/older_stores.h"
+#include "storage/stores/older_stores.h"
 
 #include <stddef.h>
 

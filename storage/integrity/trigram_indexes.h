@@ -2,8 +2,8 @@
  * SQLite 3.40 stops at a NUL in a text. That of 3.53 goes on, and takes the old index for damage.
  *
  * Each function reads the texts of all trigram tables. Threads: that of the connection. */
-#ifndef QUORATE_STORAGE_OLDER_TRIGRAM_INDEXES_H
-#define QUORATE_STORAGE_OLDER_TRIGRAM_INDEXES_H
+#ifndef QUORATE_STORAGE_INTEGRITY_TRIGRAM_INDEXES_H
+#define QUORATE_STORAGE_INTEGRITY_TRIGRAM_INDEXES_H
 
 #include <sqlite3.h>
 
