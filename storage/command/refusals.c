@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include "storage/command/result.h"
-
 enum refusal_kind : uint8_t { KIND_COMMAND = 1, KIND_STRING = 2, KIND_AGAIN = 3 };
 
 /* Reads the record of a string into REFUSAL, which has the previous one. Returns false for any other. */
@@ -79,7 +77,7 @@ bool refusals_are_valid(struct cursor records, uint32_t commands)
     struct cursor result;
 
     if (refusals_get_command(records, &result)) {
-        return commands == 1 && result_is_error(result);
+        return commands == 1;
     }
     for (bool is_first = true; cursor_left(&records) > 0; is_first = false) {
         const struct refusal last = next;

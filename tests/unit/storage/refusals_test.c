@@ -360,6 +360,7 @@ SCENE_TEST(refusals_that_do_not_follow_the_format_are_corrupt)
     buf_put_bytes(&s->by_hand.bytes, "\3\0\0\0\0", 5); /* like the previous one, but there is none */
     expect_corrupt(s);
 
-    refusals_put_command(&s->by_hand, kit_cursor("no result"));
+    refusals_put_command(&s->by_hand, kit_cursor("the entry has another command"));
+    kit_add(&s->follower, EXECUTE("SELECT 0"));
     expect_corrupt(s);
 }
