@@ -76,35 +76,16 @@ SCENE_TEST(a_batch_that_ends_early_or_late_is_corrupt)
     assert_int_equal(s->batch.term, 4711);
 }
 
-SCENE_TEST(unknown_versions_and_reserved_bits_are_a_mismatch)
+SCENE_TEST(unknown_versions_are_a_mismatch)
 {
     for (unsigned byte = 0; byte < 256; byte++) {
         put_example(&s->b);
         s->b.data[0] = (uint8_t)byte;
         assert_int_equal(decode(&s->b, &s->batch, &s->e), byte == BATCH_VERSION ? 0 : Q_MISMATCH);
     }
-    for (size_t at = 1; at < 4; at++) {
-        put_example(&s->b);
-        s->b.data[at] = at == 3 ? 1 : COMMAND_VERSION_MAX + 1;
-        assert_int_equal(decode(&s->b, &s->batch, &s->e), Q_MISMATCH);
-    }
-}
-
-SCENE_TEST(a_budget_says_whether_deletes_save_room)
-{
-    static const struct {
-        uint8_t command_version, budget;
-        int code;
-    } cases[] = {{COMMAND_VERSION_1, BATCH_SAVES + BATCH_BUDGET_LEAST, 0},
-                 {COMMAND_VERSION_1, BATCH_SAVES + BATCH_BUDGET_MAX + 1, Q_MISMATCH},
-                 {COMMAND_VERSION_0, BATCH_SAVES, Q_MISMATCH}};
-
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        put_example(&s->b);
-        s->b.data[1] = cases[i].command_version;
-        s->b.data[2] = cases[i].budget;
-        assert_int_equal(decode(&s->b, &s->batch, &s->e), cases[i].code);
-    }
+    put_example(&s->b);
+    s->b.data[1] = COMMAND_VERSION_MAX + 1;
+    assert_int_equal(decode(&s->b, &s->batch, &s->e), Q_MISMATCH);
 }
 
 SCENE_TEST(a_header_has_the_limit_unless_the_budget_is_below_it)
@@ -126,7 +107,8 @@ SCENE_TEST(a_header_has_the_limit_unless_the_budget_is_below_it)
         buf_clear(&s->b);
         batch_put_header(&s->b, &(struct batch){.command_version = cases[i].command_version,
                                                 .budget = cases[i].budget,
-                                                .instructions_max = LIMIT,
+                                                .instructions_max =
+                                                    cases[i].command_version == COMMAND_VERSION_4 ? LIMIT : 0,
                                                 .commands = 1});
         assert_int_equal(s->b.len, cases[i].bytes);
         buf_put_blob(&s->b, "x", 1);

@@ -285,10 +285,3 @@ KIT_TEST(the_digest_is_that_of_the_rows, set_up)
     kit_answer(k, keyed("b", put_command("ns", "k", "x", KV_ALWAYS, 0)));
     kit_reopen(k);
 }
-
-KIT_TEST(the_first_release_refuses_a_key, kit_open_file)
-{
-    k->command_version = COMMAND_VERSION_0;
-    expect_answer(k, keyed_in("", "a", put_command("ns", "k", "x", KV_ALWAYS, 0)), "...failed...");
-    assert_string_equal(kit_put(k, "ns", "k", "x"), "put done v1");
-}

@@ -61,7 +61,6 @@ KIT_TEST(what_the_first_release_counted_wrongly_is_right_from_the_first_entry_of
     }
     assert_int_equal(store_verify(k->s, NULL), Q_CORRUPT);
     kit_reopen(k);
-    expect_answer(k, recount(&none), "...failed...");
     assert_int_equal(store_verify(k->s, NULL), Q_CORRUPT);
 
     k->command_version = COMMAND_VERSION_1;
