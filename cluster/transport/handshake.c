@@ -84,11 +84,13 @@ bool handshake_lacks_tls(const struct handshake *h)
 
 int handshake_explain_old(uint64_t own, uint64_t old, struct error *e)
 {
-    return error_set(e, Q_MISMATCH,
-                     "node %" PRIu64 HANDSHAKE_TOO_OLD ", or has max-rules below 6, and node %" PRIu64
-                     " cannot run beside it: stop all nodes, install the release of node %" PRIu64
-                     " on each, and start them without max-rules (docs/run/upgrade.md)",
-                     old, own, own);
+    error_set(e, Q_MISMATCH,
+              "node %" PRIu64 HANDSHAKE_TOO_OLD ", or has max-rules below 6, and node %" PRIu64
+              " cannot run beside it: stop all nodes, install the release of node %" PRIu64
+              " on each, and start them without max-rules (docs/run/upgrade.md)",
+              old, own, own);
+    error_because(e, REASON_OLD_MEMBER, 0);
+    return Q_MISMATCH;
 }
 
 /* Appends a message of TYPE with BODY, which is closed. */

@@ -154,7 +154,8 @@ void handshake_protect(struct handshake *h, const struct env_protection *protect
 /* True if the connection is plain, though this node can encrypt. */
 bool handshake_lacks_tls(const struct handshake *h);
 
-/* Sets E to the refusal of member OLD by node OWN, with the remedy. Returns Q_MISMATCH. */
+/* Sets E to the refusal of member OLD by node OWN, with the remedy and REASON_OLD_MEMBER. Returns Q_MISMATCH.
+ */
 int handshake_explain_old(uint64_t own, uint64_t old, struct error *e);
 
 /* Dialler: appends the first message to OUT. Failure is sticky in OUT. */

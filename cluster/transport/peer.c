@@ -44,6 +44,7 @@ bool peer_record_handshake(struct peer *p, const struct handshake *h)
     memcpy(p->api_address, h->other.api_address, sizeof p->api_address);
     snprintf(p->reported_address, sizeof p->reported_address, "%s", address);
     p->refusal[0] = '\0';
+    p->was_too_old = false;
     p->foreign_until_ms = 0;
     return is_new;
 }

@@ -58,6 +58,7 @@ struct peer {
     char reported_address[PEERS_ADDRESS_MAX + 1]; /* from its handshake if it differs from ADDRESS; else "" */
     char api_address[PEERS_ADDRESS_MAX + 1];      /* from its last handshake */
     char refusal[ERROR_TEXT_MAX];                 /* why the last connection was refused; "": it was not */
+    bool was_too_old;                             /* true if the reason was its command version */
     uint64_t last_received_ms;
     uint64_t foreign_until_ms; /* see peer_is_foreign() */
     struct transport_reports reports;

@@ -416,6 +416,7 @@ void transport_refused(struct peers *p, enum handshake_role role, enum transport
     transport_count(p, by, 1);
     if (member != NULL) {
         snprintf(member->refusal, sizeof member->refusal, "%s", why->text);
+        member->was_too_old = why->reason == REASON_OLD_MEMBER;
     }
     last->times++;
     if (p->self.closing ||
@@ -489,7 +490,7 @@ const char *peers_old_member(const struct peers *p)
     LIST_EACH (&p->members, item) {
         const struct peer *peer = CONTAINER_OF(item, struct peer, link);
 
-        if (!peer_up(peer) && strstr(peer->refusal, HANDSHAKE_TOO_OLD) != NULL) {
+        if (!peer_up(peer) && peer->was_too_old) {
             return peer->refusal;
         }
     }
