@@ -90,11 +90,7 @@ int error_of_status(int status)
 /* Maps an internal reason to the more general public one, if there is one. */
 static int generalize(int reason)
 {
-    switch (reason) {
-    case REASON_UNKNOWN_CALL: return REASON_SYNTAX;
-    case REASON_WRONG_ROWID: return REASON_WRONG_TYPE;
-    default: return reason;
-    }
+    return reason == REASON_WRONG_ROWID ? REASON_WRONG_TYPE : reason;
 }
 
 int error_reason(const struct error *e)

@@ -54,7 +54,6 @@ enum error_reason {
     /* Internal reasons. Users get a more general one from error_reason(). */
     REASON_ERRNO = 100,     /* the number is errno */
     REASON_BAD_PAGE,        /* the text names a page that fails its checksum */
-    REASON_UNKNOWN_CALL,    /* a syntax error at CALL, as older command versions have it */
     REASON_NO_UNIQUE_INDEX, /* no unique index matches an ON CONFLICT clause */
     REASON_UNSAFE_USE,      /* unsafe use of a function in the schema */
     REASON_WRONG_ROWID,     /* a rowid is not an integer */
@@ -116,12 +115,10 @@ static inline bool error_lacks_leader(enum error_code code)
     return code == Q_NO_LEADER || code == Q_NOT_LEADER;
 }
 
-/* True if nothing was done, and the same request may succeed a moment later. A member with an old release is
- * not upgraded in a moment. */
+/* True if nothing was done, and the same request may succeed a moment later. */
 static inline bool error_is_retryable(const struct error *e)
 {
-    return error_lacks_leader(e->code) || e->code == Q_TIMEOUT ||
-           (e->code == Q_BUSY && e->reason != REASON_OLD_MEMBER);
+    return error_lacks_leader(e->code) || e->code == Q_TIMEOUT || e->code == Q_BUSY;
 }
 
 /* As error_is_retryable(), for a request that has the same effect however often it is sent. Such a request

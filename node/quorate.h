@@ -89,7 +89,7 @@ enum quorate_reason {
     QUORATE_KEY_REUSED = 34,        /* another request used this idempotency key; number: its log index */
     QUORATE_ALREADY_DONE = 35,      /* the write already ran; its result is gone; number: its log index */
     QUORATE_STALE_READ = 36,        /* the node's data is older than the read allows */
-    QUORATE_OLD_MEMBER = 37,        /* a member runs an older release, or is down during an upgrade */
+    QUORATE_OLD_MEMBER = 37,        /* only from nodes of 0.6.0: a member runs an older release */
     QUORATE_ROLLED_BACK = 38,       /* the open transaction was rolled back: run it again */
     QUORATE_SYNTAX = 39,            /* the statement is not valid SQL */
     QUORATE_NO_SUCH_TABLE = 40,     /* the statement names a table that does not exist */
@@ -155,7 +155,7 @@ void quorate_free(void *memory);
  *   http         "127.0.0.1:4001" by default. Set it to "" if only this program is to reach the database
  *   small        "true" on small hosts: 1 MB of disk instead of 112 MB, and less memory. It is set per node.
  *                While a small node leads, the statements that write in an open transaction may total 8 MiB
- *                (option transaction-bytes), or 256 KB until all members run this release
+ *                (option transaction-bytes)
  *   temporary    "true", for tests, instead of dir, secret, id and members: a single node in a directory in
  *                TMPDIR, which quorate_stop() deletes
  *
@@ -245,8 +245,7 @@ void quorate_limit_calls(uint64_t timeout_ms, const volatile int *cancel);
  * with the same KEY, on any node, after QUORATE_UNKNOWN or a restart, it changes nothing and returns the
  * first result. KEY has 1 to 255 bytes, and is copied; NULL clears the key. A failed call also consumes the
  * key, so set it before each retry. A call with a key fails with QUORATE_CONFLICT if a different call has
- * used the key, or if the first result was too long to keep; the error text says which. It fails with
- * QUORATE_BUSY until all members run this release. */
+ * used the key, or if the first result was too long to keep; the error text says which. */
 int quorate_idempotency_key(const char *key, struct quorate_error *error);
 /* Returns the port that the HTTP server listens on; 0 if HTTP is off. */
 int quorate_http_port(struct quorate *node);
@@ -489,8 +488,7 @@ enum quorate_transaction_state {
 };
 
 /* Begins a transaction; free it with quorate_transaction_free(). FLAGS is 0, or a combination of enum
- * quorate_begin_flags. QUORATE_BUSY: the call timed out while it waited for other transactions, or not all
- * members run this release. */
+ * quorate_begin_flags. QUORATE_BUSY: the call timed out while it waited for other transactions. */
 int quorate_begin(struct quorate *node, unsigned flags, struct quorate_transaction **ret_transaction,
                   struct quorate_error *error);
 /* Runs SQL that reads or writes, with the parameters, result and errors of quorate_execute(). As in SQLite, a
@@ -540,8 +538,8 @@ int quorate_kv_get(struct quorate *node, enum quorate_level level, const char *n
                    size_t key_len, void **ret_value, size_t *ret_len, uint64_t *ret_version,
                    struct quorate_error *error);
 /* Makes the key expire TTL_MS from now; its version stays the same. Unless RET_VALUE is NULL, it also reads
- * the value atomically, as quorate_kv_get() does. QUORATE_NOT_FOUND: there is no such key, or a member runs
- * release 0.2. QUORATE_CONFLICT: the key's version is not IF_VERSION. */
+ * the value atomically, as quorate_kv_get() does. QUORATE_NOT_FOUND: there is no such key.
+ * QUORATE_CONFLICT: the key's version is not IF_VERSION. */
 int quorate_kv_touch(struct quorate *node, const char *ns, const void *key, size_t key_len, uint64_t ttl_ms,
                      uint64_t if_version, void **ret_value, size_t *ret_len, uint64_t *ret_version,
                      struct quorate_error *error);
@@ -757,7 +755,7 @@ int quorate_submit_kv_list(struct quorate_queue *queue, const struct quorate_cal
  * as the next statement of the connection; nothing is applied twice. A ROLLBACK after such a COMMIT ends the
  * transaction, and fails with the same codes.
  *
- * All members must run this release; otherwise calls fail with QUORATE_DB_BUSY. Writes refuse SQL whose
+ * Writes refuse SQL whose
  * result could differ between nodes. ATTACH, TEMP tables and your own SQL functions are not available. */
 enum quorate_db_code {
     QUORATE_DB_OK = 0,

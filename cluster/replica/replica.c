@@ -106,11 +106,6 @@ bool replica_clock_is_wrong(const struct replica *r)
     return clocks_is_wrong(&r->clocks);
 }
 
-uint8_t replica_next_command_version(const struct replica *r)
-{
-    return command_version_next(&r->context);
-}
-
 enum which_sqlite replica_sqlite(const struct replica *r)
 {
     return store_sqlite(r->context.store);

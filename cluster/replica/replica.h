@@ -154,9 +154,6 @@ struct replica_role {
     const char *missing_file; /* the path of one, with FILES_MISSING; valid until the loop continues */
 };
 void replica_role(struct replica *r, struct replica_role *ret_role);
-/* The command version (storage/command/batch.h) of an entry that is written now, as far as this node knows.
- */
-uint8_t replica_next_command_version(const struct replica *r);
 /* The SQLite that runs the database now. Any thread. */
 enum which_sqlite replica_sqlite(const struct replica *r);
 /* True if this node's clock is far from the majority's. Nothing may then be deleted by its age. */

@@ -75,7 +75,7 @@ struct replica_status {
     char log_damage[ERROR_TEXT_MAX];
     struct history_mark position;        /* of the last applied entry */
     uint8_t command_version;             /* the version in force (storage/command/batch.h) */
-    uint8_t command_version_next;        /* as replica_next_command_version() */
+    uint8_t command_version_next;        /* as command_version_next() */
     uint64_t version_waits_for;          /* a member that holds back the newest version; 0: none */
     enum which_sqlite sqlite;            /* as replica_sqlite() */
     char sqlite_differs[ERROR_TEXT_MAX]; /* which member has which SQLite; "" if all have the same */

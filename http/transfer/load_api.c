@@ -660,7 +660,7 @@ static int read_script(void *x, struct error *e)
     TRY(whole_file_read(r->x.api->config.env, r->spool->path, &r->script, e));
     TRY(script_check_commits(&r->script, e));
     TRY(script_keep_counters(&r->script, e));
-    script_clean((char *)r->script.data, r->script.len, true);
+    script_clean((char *)r->script.data, r->script.len);
     return 0;
 }
 

@@ -45,18 +45,3 @@ uint64_t instruction_setting_read(const char *text)
     bool is_valid = *text == '\0' && limit >= STORE_INSTRUCTIONS_MIN && limit <= INSTRUCTION_LIMIT_MAX;
     return is_valid ? limit : INSTRUCTIONS_AS_OPTION;
 }
-
-bool instruction_setting_is_in(const struct command *command)
-{
-    struct cursor next = command->statement;
-
-    for (uint32_t i = 0; i < command->statements; i++) {
-        struct sql_pragma p;
-
-        if (sql_text_pragma(sql_text_in(command_statement(&next).sql), &p) && p.opens != 0 &&
-            text_is(p.name, INSTRUCTION_LIMIT_PRAGMA)) {
-            return true;
-        }
-    }
-    return false;
-}

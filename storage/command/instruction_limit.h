@@ -34,7 +34,4 @@ void instruction_setting_format(uint64_t setting, char ret_text[INSTRUCTION_SETT
 /* Returns INSTRUCTIONS_AS_OPTION unless TEXT is "default" or a limit within the range. */
 uint64_t instruction_setting_read(const char *text);
 
-/* True if a statement of COMMAND, which is SQL, gives the PRAGMA a value. */
-bool instruction_setting_is_in(const struct command *command);
-
 #endif

@@ -31,7 +31,6 @@ static const struct {
     {"cannot store ", NULL, REASON_WRONG_TYPE},
     {"datatype mismatch", NULL, REASON_WRONG_ROWID},
     {"string or blob too big", NULL, Q_TOO_BIG},
-    {NEAR_CALL, NULL, REASON_UNKNOWN_CALL},
     {"near \"", "syntax error", REASON_SYNTAX},
     {"incomplete input", NULL, REASON_SYNTAX},
     {"unrecognized token", NULL, REASON_SYNTAX},

@@ -255,7 +255,7 @@ static bool is_on(const struct token_statement *s)
 }
 
 /* Returns the PRAGMA foreign_keys = OFF that no statement follows, if there is one. */
-static struct token_statement clean(char *sql, size_t n, bool turns_off, bool *was_off)
+static struct token_statement clean(char *sql, size_t n, bool *was_off)
 {
     const char *at = sql, *end = n > 0 ? sql + n : sql; /* an empty script may be NULL */
     struct token_statement s, off = {.words = 0};
@@ -264,7 +264,7 @@ static struct token_statement clean(char *sql, size_t n, bool turns_off, bool *w
         enum control control = control_of(&s);
 
         if (control == CONTROL_BEGIN || control == CONTROL_COMMIT ||
-            (is_foreign_keys(&s) && (!turns_off || (is_on(&s) && !*was_off)))) {
+            (is_foreign_keys(&s) && is_on(&s) && !*was_off)) {
             blank(sql + (s.from - sql), s.to);
         } else {
             off = is_foreign_keys(&s) && !is_on(&s) ? s : (struct token_statement){.words = 0};
@@ -274,10 +274,10 @@ static struct token_statement clean(char *sql, size_t n, bool turns_off, bool *w
     return off;
 }
 
-void script_clean(char *sql, size_t n, bool turns_off)
+void script_clean(char *sql, size_t n)
 {
     bool was_off = false;
-    struct token_statement off = clean(sql, n, turns_off, &was_off);
+    struct token_statement off = clean(sql, n, &was_off);
 
     if (off.words > 0) {
         blank(sql + (off.from - sql), off.to);
@@ -286,5 +286,5 @@ void script_clean(char *sql, size_t n, bool turns_off)
 
 void script_clean_piece(char *sql, size_t n, bool *was_off)
 {
-    clean(sql, n, true, was_off);
+    clean(sql, n, was_off);
 }

@@ -31,11 +31,11 @@ enum control {
 enum control transaction_control_of(struct sql_text statement);
 
 /* For a script such as a dump: blanks out the statements in the N bytes of SQL that begin or end a
- * transaction, because the script runs as one transaction anyway. With TURNS_OFF, PRAGMA foreign_keys = OFF
- * stays, because the store handles it (sql.h), and so does a later ON. Otherwise PRAGMA foreign_keys is
+ * transaction, because the script runs as one transaction anyway. PRAGMA foreign_keys = OFF
+ * stays, because the store handles it (sql.h), and so does a later ON. Any other PRAGMA foreign_keys is
  * blanked out. A statement with further words, as after a missing semicolon, stays for SQLite to refuse. */
-void script_clean(char *sql, size_t n, bool turns_off);
-/* The same with TURNS_OFF for one piece of a script. *WAS_OFF is false before the first one. */
+void script_clean(char *sql, size_t n);
+/* The same for one piece of a script. *WAS_OFF is false before the first one. */
 void script_clean_piece(char *sql, size_t n, bool *was_off);
 
 #endif

@@ -275,11 +275,6 @@ enum which_sqlite replica_sqlite(UNUSED const struct replica *r)
     return LINKED_SQLITE;
 }
 
-uint8_t replica_next_command_version(const struct replica *r)
-{
-    return COMMAND_VERSION_MAX;
-}
-
 void replica_role(struct replica *r, struct replica_role *ret_role)
 {
     *ret_role = (struct replica_role){.leads = true, .term = 3, .leader = 1};

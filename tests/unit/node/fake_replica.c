@@ -210,10 +210,8 @@ static void apply(struct job *job)
 {
     struct replica *r = job->replica;
     struct store_position at;
-    struct batch batch = {.term = 1,
-                          .command_version = r->first_release ? COMMAND_VERSION_0 : COMMAND_VERSION_MAX,
-                          .commands = 1,
-                          .time_ms = wall_ms(&r->env)};
+    struct batch batch = {
+        .term = 1, .command_version = COMMAND_VERSION_MAX, .commands = 1, .time_ms = wall_ms(&r->env)};
     struct buf entry, results;
     struct cursor c;
     struct error e;
@@ -583,11 +581,6 @@ void replica_role(struct replica *r, struct replica_role *ret_role)
 enum which_sqlite replica_sqlite(UNUSED const struct replica *r)
 {
     return LINKED_SQLITE;
-}
-
-uint8_t replica_next_command_version(const struct replica *r)
-{
-    return r->first_release ? COMMAND_VERSION_0 : COMMAND_VERSION_MAX;
 }
 
 bool replica_member(struct replica *r, uint64_t id, struct replica_member *ret_member)

@@ -23,7 +23,6 @@ struct replica {
     struct replica_status status; /* what replica_status() says; applied follows the store */
     /* What the test sets. */
     uint64_t clock_goes_from_us;    /* of env_now_us(); 0: the wall clock stands still */
-    bool first_release;             /* entries are executed by COMMAND_VERSION_0 */
     struct error fail;              /* the next requests get this error, if its code is not Q_OK */
     uint64_t served_by;             /* 0: this node */
     struct error transfer_fails;    /* leadership is not handed over, if its code is not Q_OK */

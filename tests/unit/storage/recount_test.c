@@ -51,7 +51,6 @@ KIT_TEST(a_wrong_digest_becomes_that_of_the_rows, kit_open_file)
 /* SQLite showed the id rounded, and the first release believed it. */
 KIT_TEST(what_the_first_release_counted_wrongly_is_right_from_the_first_entry_of_newer_rules, kit_open_file)
 {
-    const struct recount_command none = {.count = 0};
     k->command_version = COMMAND_VERSION_0;
     RUN(k, "CREATE TABLE m (id INTEGER, price REAL, day TEXT, PRIMARY KEY (day, id)) WITHOUT ROWID",
         "CREATE TABLE t (a)", "INSERT INTO m VALUES (1790000000000000001, 9.99, 1)",
@@ -61,7 +60,6 @@ KIT_TEST(what_the_first_release_counted_wrongly_is_right_from_the_first_entry_of
     }
     assert_int_equal(store_verify(k->s, NULL), Q_CORRUPT);
     kit_reopen(k);
-    assert_int_equal(store_verify(k->s, NULL), Q_CORRUPT);
 
     k->command_version = COMMAND_VERSION_1;
     kit_execute(k, "INSERT INTO t VALUES (1)");

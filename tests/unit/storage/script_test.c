@@ -5,26 +5,21 @@
 #include "tests/unit/storage/plain.h"
 #include "tests/unit/test.h"
 
-static void expect_with(bool turns_off, const char *sql, const char *cleaned)
+static void expect(const char *sql, const char *cleaned)
 {
     char *text = strdup(sql);
 
-    script_clean(text, strlen(text), turns_off);
+    script_clean(text, strlen(text));
     assert_string_equal(text, cleaned);
     free(text);
 }
 
-static void expect(const char *sql, const char *cleaned)
-{
-    expect_with(false, sql, cleaned);
-}
-
 TEST_CASE(foreign_keys_stay_off_for_what_follows)
 {
-    expect_with(true, "PRAGMA foreign_keys=OFF; SELECT 1; PRAGMA foreign_keys=ON;",
-                "PRAGMA foreign_keys=OFF; SELECT 1; PRAGMA foreign_keys=ON;");
-    expect_with(true, "PRAGMA foreign_keys=1; SELECT 1;", "                       SELECT 1;");
-    expect_with(true, "PRAGMA foreign_keys(no); BEGIN; COMMIT;", "                                       ");
+    expect("PRAGMA foreign_keys=OFF; SELECT 1; PRAGMA foreign_keys=ON;",
+           "PRAGMA foreign_keys=OFF; SELECT 1; PRAGMA foreign_keys=ON;");
+    expect("PRAGMA foreign_keys=1; SELECT 1;", "                       SELECT 1;");
+    expect("PRAGMA foreign_keys(no); BEGIN; COMMIT;", "                                       ");
 }
 
 TEST_CASE(what_begins_and_ends_a_transaction_goes)
@@ -32,7 +27,6 @@ TEST_CASE(what_begins_and_ends_a_transaction_goes)
     expect("BEGIN TRANSACTION; INSERT INTO t VALUES (1); COMMIT;",
            "                   INSERT INTO t VALUES (1);        ");
     expect("begin;\nSELECT 1;\nend", "      \nSELECT 1;\n   ");
-    expect("PRAGMA foreign_keys=OFF;SELECT 1", "                        SELECT 1");
     expect("/* BEGIN; */ BEGIN; -- x", "/* BEGIN; */        -- x");
 }
 
@@ -68,8 +62,7 @@ TEST_CASE(a_missing_semicolon_removes_no_statement)
     };
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        expect_with(false, texts[i], texts[i]);
-        expect_with(true, texts[i], texts[i]);
+        expect(texts[i], texts[i]);
     }
 }
 
