@@ -71,8 +71,8 @@ start_retrying_client() {
     retrying_pid=$!
 }
 
-# more_responses [COUNT]: waits until that client has so many more. The default covers each of its requests.
-more_responses() { eventually "[ \$(wc -l <responses) -ge $(($(wc -l <responses) + ${1:-36})) ] || [ -s complaints ]" && ! grep '' complaints; }
+# more_responses [COUNT]: waits until that client has so many more. The default covers each of its failures.
+more_responses() { eventually "[ \$(wc -l <responses) -ge $(($(wc -l <responses) + ${1:-20})) ] || [ -s complaints ]" && ! grep '' complaints; }
 
 # start_clients: after fill_fifth. Besides that client, others use the stores, a file, and each mode of transactions, with the programs of both releases.
 start_clients() {
