@@ -907,6 +907,18 @@ static void append_result(const struct entry *entry, struct cursor result)
     }
 }
 
+/* A command that came in parts and does not run still deletes them (parts.h). */
+static int drop_parts_of(struct writer *w, const struct cursor *bytes, struct error *e)
+{
+    struct command command;
+    bool ignored;
+
+    return command_decode(bytes->p, cursor_left(bytes), &command, NULL) == 0 && command.op == COMMAND_LOAD &&
+                   command.load.step == LOAD_RUN
+               ? run_step(w, &command.load, NULL, &ignored, e)
+               : 0;
+}
+
 static int apply_command(struct writer *w, struct entry *entry, uint32_t position, const struct cursor *bytes,
                          struct error *e)
 {
@@ -915,6 +927,7 @@ static int apply_command(struct writer *w, struct entry *entry, uint32_t positio
     assert(w->transaction.depth > 0);
     assert(position < entry->batch.commands);
     if (was_refused(entry, position, &refused) || refusals_get_command(entry->batch.refusals, &refused)) {
+        TRY(sql_has_refusals(&w->sql) ? drop_parts_of(w, bytes, e) : 0);
         append_result(entry, refused);
         return audit(w, bytes, &refused, e);
     }

@@ -187,7 +187,7 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
         return rv;
     }
     *ret_failed = rv == RUN_FAILED;
-    if (rv == RUN_FAILED && (run->s->noted != NULL || run->s->copied != NULL)) {
+    if (rv == RUN_FAILED && sql_has_refusals(run->s)) {
         run->s->authorizer->statistics = statistics; /* only the leader compiles a refused statement */
     }
     if (rv == RUN_FAILED && t != NULL && run->writes && run->s->tracker != NULL) {

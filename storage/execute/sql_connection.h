@@ -96,6 +96,12 @@ static inline bool sql_can(const struct sql *s, enum ability ability)
     return s->transaction == NULL || command_version_has(s->command_version, ability);
 }
 
+/* True if the entry has its leader's refusals, or is about to get them. */
+static inline bool sql_has_refusals(const struct sql *s)
+{
+    return s->noted != NULL || s->copied != NULL;
+}
+
 /* False if the entry says what its leader has refused. Ask this before each check that only refuses: such a
  * check may then change without a command version (docs/internals/frozen.md). */
 static inline bool sql_checks(const struct sql *s)

@@ -253,6 +253,17 @@ SCENE_TEST(a_command_that_fails_as_a_whole_fails_on_all_nodes)
     expect_read(&s->follower, "SELECT count(*) AS n FROM child", "rows n | 1");
 }
 
+SCENE_TEST(a_command_in_parts_that_fails_as_a_whole_leaves_no_parts)
+{
+    struct buf whole = EXECUTE("PRAGMA foreign_keys = OFF", "INSERT INTO child VALUES (7)");
+
+    replicate(s, step_command(LOAD_PART, 9, 1, whole.data, whole.len));
+    buf_close(&whole);
+
+    assert_says(replicate(s, step_command(LOAD_RUN, 9, 1, NULL, 0)), "FOREIGN KEY");
+    assert_says(replicate(s, step_command(LOAD_RUN, 9, 1, NULL, 0)), "missing");
+}
+
 SCENE_TEST(a_command_that_fails_as_a_whole_needs_an_entry_of_its_own)
 {
     kit_add(&s->leader, EXECUTE("INSERT INTO t (a) VALUES (2)"));
