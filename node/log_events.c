@@ -282,8 +282,7 @@ static const struct log_event events[] = {
     {"take_failed", "warn", LOG_BY_REASON, "a snapshot could not be taken", NULL},
     {"temporary", "info", LOG_ALWAYS, "this node's directory is deleted when the node stops", NULL},
     {"transaction_differs", "warn", LOG_ALWAYS,
-     "a COMMIT was refused because it would store different rows than its client saw. Under command version "
-     "2 it commits anyway, and changes `rows` rows instead of `client_saw`",
+     "a COMMIT was refused because it would store different rows than its client saw",
      "[Check whether it reads a store's tables](../use/transactions.md#stores-and-procedures)"},
     {"transaction_failed", "warn", LOG_BY_REASON, "the leader has rolled back an open transaction",
      "[See its limits](../use/transactions.md#limits)"},

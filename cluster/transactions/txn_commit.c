@@ -34,11 +34,6 @@ static bool report_result(struct txn *t, const struct batcher_answer *response, 
         stream_run_take(run, &result);
         return false;
     }
-    if (result.status.rows_affected != open_transaction_status(t->open).rows_affected) {
-        context_log(
-            t->owner->context, "transaction_differs index=%" PRIu64 " rows=%" PRIu64 " client_saw=%" PRIu64,
-            response->index, result.status.rows_affected, open_transaction_status(t->open).rows_affected);
-    }
     stream_run_succeed(run);
     return true;
 }
