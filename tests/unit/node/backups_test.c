@@ -682,7 +682,9 @@ static void damage_a_shared_chunk(struct scene *s)
 
     run_ms(s, EVERY_MS / 2);
     s->replica.applied += 10;
-    snapshot_change(&s->snapshot, 20 * CHUNK_PAGES + 1, 7);
+    for (size_t page = 1; page <= CHUNK_PAGES; page++) { /* so the chunk is stored whole */
+        snapshot_change(&s->snapshot, 20 * CHUNK_PAGES + page, 7);
+    }
     snprintf(path, sizeof path, "%s", chunk_of(s, "backups"));
     run_ms(s, EVERY_MS);
     change(s);
