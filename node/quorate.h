@@ -755,8 +755,8 @@ int quorate_submit_kv_list(struct quorate_queue *queue, const struct quorate_cal
  * as the next statement of the connection; nothing is applied twice. A ROLLBACK after such a COMMIT ends the
  * transaction, and fails with the same codes.
  *
- * Writes refuse SQL whose
- * result could differ between nodes. ATTACH, TEMP tables and your own SQL functions are not available. */
+ * Writes refuse SQL whose result could differ between nodes. ATTACH, TEMP tables and your own SQL functions
+ * are not available. */
 enum quorate_db_code {
     QUORATE_DB_OK = 0,
     QUORATE_DB_ERROR = 1,       /* the SQL is invalid, or names a missing table */
