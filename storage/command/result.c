@@ -191,7 +191,9 @@ int result_decode(struct cursor *c, enum result_kind *ret_kind, struct error *re
 
 bool result_is_error(struct cursor result)
 {
-    return cursor_u8(&result) == RESULT_VERSION && cursor_u8(&result) == RESULT_ERROR;
+    uint8_t version = cursor_u8(&result);
+
+    return version == RESULT_VERSION && cursor_u8(&result) == RESULT_ERROR;
 }
 
 int result_open(const void *p, size_t n, enum result_kind kind, struct cursor *ret_body, struct error *e)
