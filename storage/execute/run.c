@@ -129,6 +129,10 @@ int run_fail_or_stop(struct run *run, struct error *e)
 int run_fail_sqlite(struct run *run, int rc, struct error *e)
 {
     struct sql *s = run->s;
+
+    if (s->authorizer->has_refused_again) {
+        run->steps--; /* a node that does not check would run the statement */
+    }
     const char *reason = authorizer_take_reason(s->authorizer);
     int code = sql_error(s->db, rc, "statement", e);
 

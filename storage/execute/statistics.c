@@ -59,14 +59,18 @@ static int run_for(const struct work *w, const char *format, const char *table, 
     return rc == SQLITE_OK ? run_statistics(w, statement, ret_integer) : rc;
 }
 
-/* Runs as a client's statement, so that the authorizer records the change of statistics. */
+/* Runs as a client's statement, so that the authorizer records the change of statistics. It is compiled
+ * within a step (run.h), so each node must refuse it alike. */
 static int analyze(const struct work *w, const char *table)
 {
+    bool follows_leader = w->authorizer->follows_leader;
     int64_t ignored;
 
+    w->authorizer->follows_leader = false;
     authorizer_trust(w->authorizer, false);
     int rc = run_for(w, "ANALYZE main.\"%w\"", table, 0, &ignored);
     authorizer_trust(w->authorizer, true);
+    w->authorizer->follows_leader = follows_leader;
     return rc;
 }
 

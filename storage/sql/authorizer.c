@@ -134,7 +134,13 @@ static int deny(struct authorizer *a, const char *before, const char *name, cons
 /* A statement is not busy while sqlite3_step() compiles it again. */
 static int authorizer_refuse(struct authorizer *a, const char *before, const char *name, const char *after)
 {
-    return a->follows_leader && !sqlite3_stmt_busy(a->running) ? SQLITE_OK : deny(a, before, name, after);
+    bool is_nested = sqlite3_stmt_busy(a->running) != 0;
+
+    if (a->follows_leader && !is_nested) {
+        return SQLITE_OK;
+    }
+    a->has_refused_again = a->running != NULL && !is_nested;
+    return deny(a, before, name, after);
 }
 
 static bool is_own(const char *name)
@@ -764,6 +770,6 @@ const char *authorizer_take_reason(struct authorizer *a)
 {
     bool refused = a->refused;
 
-    a->refused = false;
+    a->refused = a->has_refused_again = false;
     return refused ? a->reason : NULL;
 }

@@ -78,6 +78,9 @@ struct authorizer {
      * itself while RUNNING runs are checked then, because SQLite may ignore their refusal. */
     bool follows_leader;
     sqlite3_stmt *running; /* the client's statement during its sqlite3_step(); otherwise NULL */
+    /* True if sqlite3_step() has compiled RUNNING again, and it was refused then: nothing of it has run.
+     * authorizer_take_reason() clears it. */
+    bool has_refused_again;
 
     /* Private. */
     unsigned magic;

@@ -7,6 +7,7 @@
 #include "storage/command/batch.h"
 #include "storage/command/result.h"
 #include "storage/command/rights.h"
+#include "storage/stores/procedures.h"
 #include "tests/unit/storage/kit.h"
 
 struct scene {
@@ -221,6 +222,24 @@ SCENE_TEST(the_statements_after_a_refused_one_see_the_same_random_numbers_and_co
                                          "(SELECT * FROM pragma_foreign_keys)")),
                     "error ");
     }
+}
+
+/* The leader's compiled statement is older than the trigger, so SQLite compiles it again in its first step.
+ */
+SCENE_TEST(a_procedure_that_a_new_trigger_makes_unacceptable_runs_on_no_node)
+{
+    replicate(s, EXECUTE(PROCEDURES_TABLE_SQL, "INSERT INTO stored_procedures VALUES ('p', '', "
+                                               "'INSERT OR ROLLBACK INTO t (a) VALUES (random()), (2)')"));
+    assert_null(strstr(replicate(s, EXECUTE("CALL p")), "error"));
+    replicate(s,
+              EXECUTE("CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT * FROM pragma_table_info('t'); END"));
+
+    for (unsigned starts = 0; starts < 2; starts++) {
+        assert_says(replicate(s, REQUEST("CALL p", "INSERT INTO child VALUES (1) RETURNING random()")),
+                    "is not allowed");
+        kit_reopen(&s->follower); /* it then has no compiled statement */
+    }
+    expect_read(&s->follower, "SELECT count(*) AS n FROM child", "rows n | 3");
 }
 
 SCENE_TEST(a_refused_change_of_the_statistics_publishes_none)
