@@ -7,7 +7,7 @@
  * 3. This node differs from the majority and is rebuilt from it, without the write.
  *
  * So the node whose batcher waits for the entry asks the members for their digests at the entry's index. It
- * uses the frames of divergence.h, which every release answers:
+ * uses the frames of divergence.h:
  *
  *     a majority of the voters has this node's digest     the batcher gets the results
  *     no such majority, and all reachable voters replied  the outcome is unknown
