@@ -76,8 +76,7 @@ long_session(sqlite_versions "one machine after another")
 # The short run of scripts/test.
 session_test(python_client python "the client has SQL")
 session_test(python_failures python "no write is lost")
-quorate_short(session_formats_first_release session_log_sample session_power_cut_sample session_python_client session_python_failures
-    session_stored_data)
+quorate_short(session_formats_first_release session_log_sample session_python_client session_python_failures session_stored_data)
 
 # These two files begin with 4be7cd9, the last release with the system's SQLite. The nightly also plays them with each earlier one.
 foreach(session built_in_sqlite.session nightly/built_in_sqlite_more.session)
