@@ -301,7 +301,7 @@ static int check_history(struct archiver *a, const struct replica_committed *log
 
     if (a->ahead != 0 || last > log->last) {
         /* Counts ticks instead of reading the clock: the process may have been paused. */
-        a->ahead_ms += last > log->leader_commit ? tick_ms_of(a) : 0;
+        a->ahead_ms += last > log->leader_commit && !log->is_cut_off ? tick_ms_of(a) : 0;
         return a->ahead_ms >= AHEAD_MS ? refuse_other_history(a, last, e) : 0;
     }
     if (expected->index > log->before && expected->index != a->unreadable) {

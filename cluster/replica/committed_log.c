@@ -11,6 +11,7 @@ struct replica_committed replica_committed(const struct replica *r)
         return committed;
     }
     committed.leader_commit = consensus_leader_commit(c);
+    committed.is_cut_off = consensus_leader_commit_age_ms(c) > r->config.election_ms;
     if (consensus_applicable(c) + 1 >= consensus_first(c)) {
         committed.before = consensus_first(c) - 1;
         committed.last = consensus_applicable(c);

@@ -14,6 +14,7 @@ struct replica_committed {
      * repaired or replaced. */
     uint64_t before, last;
     uint64_t leader_commit; /* the leader's last reported commit index; this node may lack the entries */
+    bool is_cut_off;        /* true if that report is older than an election timeout */
 };
 struct replica_committed replica_committed(const struct replica *r);
 /* Returns the term of an entry from BEFORE to LAST. */

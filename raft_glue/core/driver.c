@@ -49,7 +49,8 @@ struct driver {
     uint64_t result_ms;        /* when the last AppendEntries result was sent */
 
     uint64_t durable, applicable;
-    uint64_t leader_commit; /* in the last AppendEntries of a leader that this node followed */
+    uint64_t leader_commit;    /* in the last AppendEntries of a leader that this node followed */
+    uint64_t leader_commit_ms; /* when that arrived */
     struct raft_snapshot_metadata snapshot; /* the last compaction or installation; index 0: none */
     struct contact contact;
     struct election election;
@@ -676,6 +677,7 @@ static int receive_append(struct driver *d, const struct raft_message *original)
                           d->raft.follower_state.current_leader.id == message.server_id;
     if (is_from_leader) {
         d->leader_commit = original->append_entries.leader_commit;
+        d->leader_commit_ms = d->now_ms;
         note_contact(d, message.server_id);
     }
     if (guard_acts(&d->guards, GUARD_CONTACT,
@@ -1158,6 +1160,11 @@ uint64_t driver_leader_commit(const struct driver *d)
     bool lags = d->raft.state == RAFT_FOLLOWER && d->leader_commit > d->raft.commit_index;
 
     return lags ? d->leader_commit : d->raft.commit_index;
+}
+
+uint64_t driver_leader_commit_ms(const struct driver *d)
+{
+    return d->leader_commit_ms;
 }
 
 bool driver_own_term_committed(const struct driver *d)

@@ -161,6 +161,7 @@ uint64_t driver_commit(const struct driver *d);
 /* The higher of driver_commit() and the commit index in the leader's last message. This log may lack those
  * entries. */
 uint64_t driver_leader_commit(const struct driver *d);
+uint64_t driver_leader_commit_ms(const struct driver *d); /* when that message arrived; 0: never */
 uint64_t driver_applicable(const struct driver *d);
 /* True if this node leads, and an entry of its term is committed. */
 bool driver_own_term_committed(const struct driver *d);

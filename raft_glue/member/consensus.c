@@ -1580,6 +1580,14 @@ uint64_t consensus_leader_commit(const struct consensus *c)
     return c->driver ? driver_leader_commit(c->driver) : 0;
 }
 
+uint64_t consensus_leader_commit_age_ms(const struct consensus *c)
+{
+    if (consensus_role(c) == CONSENSUS_LEADER) {
+        return 0;
+    }
+    return c->driver ? env_now_ms(c->config.env) - driver_leader_commit_ms(c->driver) : UINT64_MAX;
+}
+
 uint64_t consensus_applicable(const struct consensus *c)
 {
     return c->driver ? driver_applicable(c->driver) : 0;

@@ -130,6 +130,8 @@ uint64_t consensus_commit(const struct consensus *c);
 /* The higher of consensus_commit() and the leader's last known commit index. This log may lack those
  * entries. */
 uint64_t consensus_leader_commit(const struct consensus *c);
+/* The time since a leader has reported that index; 0 on the leader. */
+uint64_t consensus_leader_commit_age_ms(const struct consensus *c);
 uint64_t consensus_applicable(const struct consensus *c); /* committed and durable here */
 uint64_t consensus_first(const struct consensus *c);
 uint64_t consensus_last(const struct consensus *c);
