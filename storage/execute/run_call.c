@@ -650,6 +650,9 @@ static int call_procedure(struct run *run, const struct call_statement *call, st
     struct procedure *p;
 
     TRY(find_procedure(run, call, &p, e));
+    if (run->describes && sql_has_refusals(run->s)) {
+        procedures_forget_statements(p); /* no step would compile one again that is older than the schema */
+    }
     if (call->explains) {
         int rv = explain_procedure(run, p, e);
         result_put_empty(run->result, run_elapsed_ns(run));

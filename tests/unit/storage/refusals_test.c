@@ -242,6 +242,20 @@ SCENE_TEST(a_procedure_that_a_new_trigger_makes_unacceptable_runs_on_no_node)
     expect_read(&s->follower, "SELECT count(*) AS n FROM child", "rows n | 3");
 }
 
+SCENE_TEST(a_call_is_described_alike_whether_or_not_a_node_has_compiled_it_before)
+{
+    struct buf command = REQUEST("CALL p");
+
+    replicate(s, EXECUTE(PROCEDURES_TABLE_SQL,
+                         "INSERT INTO stored_procedures VALUES ('p', '', 'DELETE FROM child')"));
+    replicate(s, EXECUTE("CALL p"));
+    replicate(s, EXECUTE("DROP TABLE child"));
+    kit_reopen(&s->follower);
+    command_add_stream(&command, &(struct command_stream){.flags = STREAM_DESCRIBES});
+
+    assert_says(replicate(s, command), "no such table");
+}
+
 SCENE_TEST(a_refused_change_of_the_statistics_publishes_none)
 {
     replicate(s, EXECUTE("ANALYZE"));
