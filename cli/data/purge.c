@@ -35,7 +35,7 @@ static int check_members(struct cluster_view *view, struct error *e)
             continue;
         }
         if (!node->answered) {
-            buf_printf(&text, "node %" PRIu64 " is away; ", node->id);
+            buf_printf(&text, "node %" PRIu64 " does not answer; ", node->id);
         } else if (rv == 0) {
             rv = client_check_release(node->url, answer_text(node->own, "version"), e);
         }
