@@ -106,6 +106,11 @@ enum ability {
 
     /* the leader appends its refusals to an entry (refusals.h) */
     ABILITY_REFUSALS = COMMAND_VERSION_7 * ABILITIES_PER_VERSION,
+    ABILITY_HARMLESS_DROP, /* DROP TABLE changes no other table */
+    ABILITY_TIME_ZONE,     /* 'localtime' and 'utc' follow the cluster's time zone */
+    ABILITY_WHOLE_LOAD,    /* a load brings keys and stores */
+    ABILITY_WHOLE_PURGE,   /* forget and a purge reach pseudonyms and full-text indexes */
+    ABILITY_HIDDEN_WAL,    /* the WAL of an encrypted node has a name that sqlite3 ignores */
 };
 
 bool command_version_has(unsigned command_version, enum ability ability);
