@@ -41,7 +41,7 @@ void block_file_close(struct block_file *f)
     f->xts = NULL;
     f->buffer = NULL;
     f->buffer_bytes = 0;
-    f->plain = false;
+    f->plain = f->doubts_header = false;
 }
 
 static bool is_known(const struct block_file *f)
@@ -74,6 +74,7 @@ static int read_header(struct block_file *f, uint64_t *ret_stored, struct error 
         f->ops->write(f->raw, 0, bytes, sizeof bytes, NULL);
     }
     f->shape = found.identity.header.shape;
+    f->doubts_header = f->shape != FILE_LOOSE && *ret_stored <= sizeof bytes;
     return take_key(f, &found.key, BLOCK_HEADER_BYTES, e);
 }
 
@@ -103,6 +104,20 @@ static int write_header(struct block_file *f, struct error *e)
     return rv;
 }
 
+/* After a failed sync the page cache still shows the header, but no later sync saves it. A power loss would
+ * then leave all content without its key. */
+static int rewrite_header(struct block_file *f, struct error *e)
+{
+    uint8_t bytes[BLOCK_HEADER_BYTES] = {0};
+    size_t n = 0;
+
+    TRY(f->ops->read(f->raw, 0, bytes, sizeof bytes, &n, e));
+    TRY(f->ops->write(f->raw, 0, bytes, sizeof bytes, e));
+    TRY(f->ops->sync(f->raw, e));
+    f->doubts_header = false;
+    return 0;
+}
+
 /* Prepares F for a write by finding out whether it is encrypted. If it has no valid encryption header, writes
  * one or decides that the file is unencrypted. */
 static int prepare_write(struct block_file *f, struct error *e)
@@ -111,7 +126,7 @@ static int prepare_write(struct block_file *f, struct error *e)
 
     TRY(identify(f, &stored, e));
     if (is_known(f)) {
-        return 0;
+        return f->doubts_header ? rewrite_header(f, e) : 0;
     }
     f->plain = stored == 0 && keyring_state(f->ring) == KEYRING_DECRYPTING;
     return f->plain ? 0 : write_header(f, e);

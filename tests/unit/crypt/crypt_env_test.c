@@ -186,6 +186,35 @@ SCENE_TEST(a_torn_write_leaves_each_sector_old_or_new)
     }
 }
 
+SCENE_TEST(synced_content_outlasts_a_power_loss_after_the_sync_of_its_header_has_failed)
+{
+    static const char *const paths[] = {"a/db.sqlite-wal", "a/log/segment-1"};
+
+    env_random(s->r.env, s->model, ENV_BLOCK);
+    for (unsigned round = 0; round < 32; round++) { /* a failed sync may save some sectors */
+        const char *path = paths[round % 2];
+
+        open_file(s, path, ENV_CREATE | ENV_WRITE);
+        must(env_sync_dir(s->r.env, "a", &s->e), &s->e);
+        must(env_sync_dir(s->r.env, "a/log", &s->e), &s->e);
+        sim_node_disk_faults(s->r.node, &(struct sim_disk_faults){.sync_eio = 1000000});
+        assert_int_equal(env_write(s->dir.env, s->file, 0, s->model, 32, &s->e), Q_IO);
+        sim_node_disk_faults(s->r.node, &(struct sim_disk_faults){0});
+
+        open_file(s, path, ENV_WRITE);
+        must(env_write(s->dir.env, s->file, 0, s->model, 32, &s->e), &s->e);
+        must(env_sync(s->dir.env, s->file, &s->e), &s->e);
+        rig_crash(&s->r);
+        close_dir(s);
+        open_dir(s);
+
+        open_file(s, path, 0);
+        assert_int_equal(read_at(s, 0, 32), 32);
+        assert_memory_equal(s->got, s->model, 32);
+        rig_unlink(&s->r, path);
+    }
+}
+
 /* ---- damage ---- */
 
 SCENE_TEST(a_flipped_bit_in_one_copy_of_the_header_is_repaired)
