@@ -128,7 +128,7 @@ static int prepare_write(struct block_file *f, struct error *e)
     if (is_known(f)) {
         return f->doubts_header ? rewrite_header(f, e) : 0;
     }
-    f->plain = stored == 0 && keyring_state(f->ring) == KEYRING_DECRYPTING;
+    f->plain = stored == 0 && keyring_state(f->ring) == KEYRING_DECRYPTING && !f->stays_encrypted;
     return f->plain ? 0 : write_header(f, e);
 }
 

@@ -28,7 +28,8 @@ struct raw_file_ops {
     int (*sync)(void *raw, struct error *e);
 };
 
-/* An open file. The owner allocates and zeroes this struct, and sets the fields from OPS to WRITABLE. */
+/* An open file. The owner allocates and zeroes this struct, and sets the fields from OPS to
+ * STAYS_ENCRYPTED. */
 struct block_file {
     const struct raw_file_ops *ops;
     void *raw;
@@ -37,6 +38,7 @@ struct block_file {
     /* The on-disk layout to use for a new encrypted file. An existing file's header overrides it. */
     enum file_shape shape;
     bool writable;
+    bool stays_encrypted; /* true to encrypt a new file even while encryption is being turned off */
 
     bool plain; /* This module sets the flag once it has found that the file is unencrypted. */
     /* The remaining fields are private. */

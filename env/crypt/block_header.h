@@ -5,6 +5,9 @@
  *     8188  u32 CRC32C of all before it. Only releases without encryption check it: they take the header of
  *           the node's file `meta` for intact data in a newer format, and refuse the directory
  *
+ * A WAL begins with 32 bytes that make SQLite refuse it (wal_header_put_unknown()), and the first copy
+ * follows them. Releases up to 0.6.0 have that copy at 0: they use the second one, and repair the first.
+ *
  * Threads: any thread. */
 #ifndef QUORATE_ENV_CRYPT_BLOCK_HEADER_H
 #define QUORATE_ENV_CRYPT_BLOCK_HEADER_H
@@ -36,7 +39,7 @@ struct file_identity {
 struct block_header_reading {
     struct file_identity identity;
     struct file_key key; /* the file's key, which the caller wipes; valid only for FILE_ENCRYPTED */
-    /* True if one of the header's two copies was damaged, and was repaired in the caller's buffer. */
+    /* True if the header was damaged or had an earlier layout, and was repaired in the caller's buffer. */
     bool repaired;
 };
 /* Finds out whether and with which key a file is encrypted. The caller passes the file's first N bytes in

@@ -1,9 +1,12 @@
 #include "env/crypt/crypt_vfs.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/object.h"
 #include "env/crypt/block_file.h"
+#include "env/crypt/file_survey.h"
 #include "env/crypt/node_files.h"
 #include "storage/sqlite/wal_index.h"
 
@@ -162,7 +165,7 @@ static int crypt_vfs_control(sqlite3_file *file, int op, void *p)
 }
 
 /* The node's WAL index begins at the second region of its file. The first one, where other programs look,
- * says that the WAL is empty. Otherwise:
+ * has a version that SQLite refuses, like the WAL itself (block_header.h). Otherwise:
  * 1. sqlite3 opens the database of a running node, fails to read it, and keeps the index open.
  * 2. The node is killed, so that sqlite3 is the last connection.
  * 3. Its closing checkpoint copies encrypted frames to wrong offsets, and destroys the database. */
@@ -176,7 +179,7 @@ static int crypt_vfs_shm_map(sqlite3_file *file, int region, int bytes, int exte
         rc = b->pMethods->xShmMap(b, 0, bytes, 0, &first);
     }
     if (first != NULL && rc == SQLITE_OK) {
-        wal_index_put_empty(first);
+        wal_index_put_unknown(first);
     }
     return rc;
 }
@@ -199,6 +202,20 @@ static enum file_shape shape_of(const char *name, int flags)
     return name != NULL && node_files_find(name)->shape == FILE_BLOCKS ? FILE_BLOCKS : FILE_LOOSE;
 }
 
+/* True if encryption is being turned off, but the database of the WAL NAME may still be encrypted. sqlite3
+ * would copy a plain WAL into that file. */
+static bool awaits_decryption(const struct crypt_vfs *v, const char *name)
+{
+    char database[PATH_MAX];
+    struct file_identity file;
+
+    if (keyring_state(v->ring) != KEYRING_DECRYPTING) {
+        return false;
+    }
+    snprintf(database, sizeof database, "%.*s", (int)(strlen(name) - strlen("-wal")), name);
+    return file_identify(v->env, v->ring, database, &file, NULL) != 0 || file.kind == FILE_ENCRYPTED;
+}
+
 static int crypt_vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags, int *ret_flags)
 {
     struct crypt_vfs *v = (struct crypt_vfs *)(void *)vfs;
@@ -212,6 +229,7 @@ static int crypt_vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file
         .ring = v->ring,
         .shape = shape_of(name, flags),
         .writable = (flags & SQLITE_OPEN_READWRITE) != 0,
+        .stays_encrypted = (flags & SQLITE_OPEN_WAL) != 0 && awaits_decryption(v, name),
     };
     if ((flags & SQLITE_OPEN_DELETEONCLOSE) != 0 && block_file_make_temporary(&f->blocks, NULL) != 0) {
         return SQLITE_NOMEM;

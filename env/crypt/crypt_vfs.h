@@ -9,8 +9,8 @@
 #include "env/crypt/keyring.h"
 #include "storage/sqlite/vfs_layer.h"
 
-/* Creates an encrypting VFS over the VFS named UNDER; free it with vfs_layer_free(). ENV provides random
- * numbers. ENV and RING must outlive the VFS. Errors: those of vfs_layer_new(). */
+/* Creates an encrypting VFS over the VFS named UNDER; free it with vfs_layer_free(). ENV has the same
+ * files, and does not encrypt. ENV and RING must outlive the VFS. Errors: those of vfs_layer_new(). */
 [[nodiscard]] int crypt_vfs_new(const char *under, struct env *env, struct keyring *ring,
                                 struct vfs_layer **ret_vfs, struct error *e);
 

@@ -1,8 +1,10 @@
 #include "storage/sqlite/wal_chain.h"
 
+#include <endian.h>
 #include <string.h>
 
 #include "base/buf.h"
+#include "storage/sqlite/wal_index.h"
 
 enum {
     MAGIC = 0x377f0682, /* plus 1 if the checksums take the words as big-endian */
@@ -67,6 +69,17 @@ bool wal_chain_begin(struct wal_chain *c, const uint8_t header[WAL_HEADER_BYTES]
     add_bytes(c, header, HEADER_SUM_AT);
     return (magic == MAGIC || c->big_endian) && get_be32(header + PAGE_BYTES_AT) == PAGE_BYTES &&
            memcmp(header + HEADER_SUM_AT, c->sum, sizeof c->sum) == 0;
+}
+
+void wal_header_put_unknown(uint8_t ret_header[WAL_HEADER_BYTES])
+{
+    const uint32_t words[WAL_HEADER_BYTES / 4] = {htobe32(MAGIC), htobe32(WAL_UNKNOWN_VERSION),
+                                                  htobe32(PAGE_BYTES)};
+    struct wal_chain c = {.big_endian = false};
+
+    memcpy(ret_header, words, sizeof words);
+    add_bytes(&c, ret_header, HEADER_SUM_AT);
+    memcpy(ret_header + HEADER_SUM_AT, c.sum, sizeof c.sum);
 }
 
 bool wal_chain_owns(const struct wal_chain *c, const uint8_t header[WAL_FRAME_HEADER_BYTES])

@@ -105,10 +105,10 @@ void wal_index_mark_copied(struct wal_index *index)
 }
 
 /* The header has two copies of 12 words in the machine's byte order; the last two are its checksum. */
-void wal_index_put_empty(void volatile *region)
+void wal_index_put_unknown(void volatile *region)
 {
-    enum { WORDS = 12, SUM = 10, VERSION = 3007000, INITIALIZED_AT = 12 };
-    uint32_t header[WORDS] = {VERSION};
+    enum { WORDS = 12, SUM = 10, INITIALIZED_AT = 12 };
+    uint32_t header[WORDS] = {WAL_UNKNOWN_VERSION};
     _Atomic uint32_t *to = (_Atomic uint32_t *)(uintptr_t)region;
 
     ((uint8_t *)header)[INITIALIZED_AT] = 1;

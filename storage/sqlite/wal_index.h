@@ -12,6 +12,9 @@
 #include "base/error.h"
 
 enum { WAL_INDEX_REGION_BYTES = 32768 };
+/* A version of the WAL and of its index that no SQLite knows. SQLite refuses to open such a database, and
+ * leaves its files as they are. It would delete a WAL that it takes for damaged. */
+enum { WAL_UNKNOWN_VERSION = 0x51525443 };
 
 /* Memory of the caller; zeros at first. */
 struct wal_index {
@@ -36,8 +39,8 @@ bool wal_index_grow(struct wal_index *index);
  * it is between two transactions. Its next write restarts the WAL. */
 void wal_index_mark_copied(struct wal_index *index);
 
-/* Writes the header of the index of an empty WAL into REGION. Any thread. */
-void wal_index_put_empty(void volatile *region);
+/* Writes an intact header of WAL_UNKNOWN_VERSION into REGION. Any thread. */
+void wal_index_put_unknown(void volatile *region);
 
 struct wal_commit {
     uint32_t frames; /* of the WAL */

@@ -24,11 +24,15 @@ take_snapshot() { answers "$1" 200 '/v1/snapshots?timeout=1m' -X POST >/dev/null
 # planted_in DIR: the files with planted text, without DIR and their numbers.
 planted_in() { [ -d "$1" ] && { grep -rslaF PLANTED "$1" || true; } | sed -E "s|^$1/||; s|chunks/.*|chunks/|; s|-?[0-9a-f]*[0-9][0-9a-f]*||" | sort -u; }
 
+# header_at FILE: the offset of its header of encryption. In a WAL it follows a header for other programs.
+header_at() { [[ $1 == *-wal ]] && echo 32 || echo 0; }
+has_header() { [ "$(dd if="$1" bs=1 skip="$(header_at "$1")" count=8 2>/dev/null | tr -d '\0')" = QRTCRYP1 ]; }
+
 # not_encrypted DIR: the files that are not empty and have no header of encryption.
 not_encrypted() {
     local file
     find "$1" -type f ! -empty | sort | while read -r file; do
-        [ "$(head -c 8 "$file" | tr -d '\0')" = QRTCRYP1 ] || [ ! -s "$file" ] || echo "${file#"$1"/}"
+        has_header "$file" || [ ! -s "$file" ] || echo "${file#"$1"/}"
     done
 }
 
@@ -36,7 +40,7 @@ not_encrypted() {
 data_keys() {
     local file
     find "$1" -type f ! -empty | while read -r file; do
-        [ "$(head -c 8 "$file" 2>/dev/null | tr -d '\0')" != QRTCRYP1 ] || od -An -tu4 -j12 -N4 "$file" 2>/dev/null || true
+        ! has_header "$file" || od -An -tu4 -j$(($(header_at "$file") + 12)) -N4 "$file" 2>/dev/null || true
     done | sort -nu | xargs
 }
 

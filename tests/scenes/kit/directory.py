@@ -307,6 +307,7 @@ def use_after_kill(cluster: Cluster, act: str, encrypted: bool) -> None:
             node.kill()
     for node in cluster.victims:
         run_sqlite3(node, STATEMENTS[act])
+        assert not encrypted or (node.dir / "db.sqlite-wal").exists()
 
     with repeated_sqlite3(cluster.victims if act == "reads" else [], STATEMENTS[act]):
         for node in cluster.victims:

@@ -127,8 +127,8 @@ static void assert_unit(struct scene *s, const char *path, size_t stored_at, uin
     int padded = (n + 15) / 16 * 16;
 
     keyring_newest(s->dir.ring, &data_key);
-    must(file_header_open(stored, &data_key, &key, &s->e), &s->e);
-    assert_memory_equal(stored, stored + 4096, FILE_HEADER_BYTES);
+    must(file_header_open(stored + 4096, &data_key, &key, &s->e), &s->e);
+    assert_memory_equal(stored + (strstr(path, "-wal") != NULL ? 32 : 0), stored + 4096, FILE_HEADER_BYTES);
     assert_true(EVP_DecryptInit_ex(cipher, EVP_aes_256_xts(), NULL, key.bytes, iv));
     assert_true(EVP_DecryptUpdate(cipher, s->got, &padded, stored + 8192 + stored_at, padded));
     assert_memory_equal(s->got, s->model + plain_at, (size_t)n);
@@ -384,6 +384,48 @@ SCENE_TEST(connections_agree_on_a_plain_wal_after_its_truncation)
     open_dir(s);
 
     share_a_truncated_wal(s, 1);
+}
+
+/* SQLite without the layer, as in sqlite3, tries the files of a killed node. */
+static void expect_plain_sqlite_to_leave_the_wal(struct scene *s)
+{
+    sqlite3 *own = connect_to(s->dir.vfs), *other;
+
+    run(own, "INSERT INTO t VALUES (1)");
+    rig_kill(&s->r);
+    sqlite3_close(own);
+    close_dir(s);
+
+    assert_int_equal(sqlite3_open_v2("a/db.sqlite", &other, SQLITE_OPEN_READWRITE, sim_node_vfs(s->r.node)),
+                     0);
+    assert_int_equal(sqlite3_exec(other, "SELECT * FROM t", NULL, NULL, NULL), SQLITE_CANTOPEN);
+    sqlite3_close(other);
+
+    open_dir(s);
+    own = connect_to(s->dir.vfs);
+    assert_int_equal(run(own, ""), 1);
+    sqlite3_close(own);
+}
+
+SCENE_TEST(plain_sqlite_leaves_the_wal_of_an_encrypted_database)
+{
+    expect_plain_sqlite_to_leave_the_wal(s);
+}
+
+SCENE_TEST(plain_sqlite_leaves_the_wal_of_a_database_that_is_not_yet_encrypted)
+{
+    sqlite3_close(connect_to(sim_node_vfs(s->r.node)));
+    must(keyring_set_state(s->dir.ring, KEYRING_ENCRYPTING, &s->e), &s->e);
+
+    expect_plain_sqlite_to_leave_the_wal(s);
+}
+
+SCENE_TEST(plain_sqlite_leaves_the_wal_of_a_database_that_is_not_yet_decrypted)
+{
+    sqlite3_close(connect_to(s->dir.vfs));
+    must(keyring_set_state(s->dir.ring, KEYRING_DECRYPTING, &s->e), &s->e);
+
+    expect_plain_sqlite_to_leave_the_wal(s);
 }
 
 TEST_CASE(without_a_key_there_is_no_layer)
