@@ -401,30 +401,6 @@ static int apply_archive(struct restore_database *d, const char *vfs, const char
 
 /* ---- both ---- */
 
-static void note_fit(struct restore_database *d)
-{
-    const struct catalog *catalog = d->source.backup->catalog;
-    const struct catalog_entry *newest = &catalog->entry[catalog->count - 1];
-    const struct restore_target *target = &d->target;
-
-    if (d->point.fit == RESTORE_LOG_ENDS) {
-        restore_note(d->notes,
-                     "the archived log ends at %s, before %s: the cluster wrote nothing in between, or those "
-                     "writes are not archived and are missing here",
-                     time_text(d->at.time_ms).text, time_text(target->at_ms).text);
-    } else if (d->point.fit == RESTORE_BACKUP_ONLY) {
-        restore_note(d->notes,
-                     "no archived log reaches %s, so this is the newest backup before that time, with the "
-                     "writes up to %s: "
-                     "any later writes are missing",
-                     time_text(target->at_ms).text, time_text(d->at.time_ms).text);
-    }
-    if (target->index == 0 && target->before == 0 && target->at_ms == 0 && newest->index > d->at.index) {
-        restore_note(d->notes, "the newer backup %" PRIu64 "-%" PRIu64 " is damaged: its writes are missing",
-                     newest->index, newest->term);
-    }
-}
-
 int restore_database_make(struct restore_database *d, struct env *env, const char *vfs, const char *dir,
                           struct error *e)
 {
@@ -437,6 +413,5 @@ int restore_database_make(struct restore_database *d, struct env *env, const cha
     if (d->point.index > m->index) {
         TRY(apply_archive(d, vfs, dir, e));
     }
-    note_fit(d);
     return 0;
 }

@@ -257,30 +257,36 @@ static int refuse_too_early(const struct restore_source *s, struct error *e)
         time_text(oldest->time_ms).text, oldest->index, oldest->term, s->history.text);
 }
 
-/* No entry is known to follow the one that was found. BACKUP is the newest up to it. */
-static int judge_end(const struct restore_source *s, const struct search *found,
-                     const struct catalog_entry *backup, enum restore_fit *ret_fit, struct error *e)
+/* No entry is known to follow the one that was found, so writes before the requested time may be missing.
+ * BACKUP is the newest up to that entry. */
+static int check_end(const struct restore_source *s, const struct search *found,
+                     const struct catalog_entry *backup, struct error *e)
 {
     const struct restore_reach reach = restore_source_reach(s, backup);
     bool is_backup = backup->index == found->index;
-    bool has_log = archive_list_range_after(&s->log, found->index - 1) != NULL;
-    bool log_follows = reach.hole_last != 0 && catalog_up_to(s->backup->catalog, reach.hole_last) == backup;
 
     if (is_backup && backup->mark.time_ms == found->at_ms) {
-        *ret_fit = RESTORE_EXACT;
-    } else if (found->at_ms > env_wall_ms(s->env)) {
+        return 0;
+    }
+    if (found->at_ms > env_wall_ms(s->env)) {
         return error_set(
             e, Q_INVALID,
             "this time is in the future: it is %s now (without --at, the newest state is restored)",
             time_text(env_wall_ms(s->env)).text);
-    } else if (is_backup && !log_follows && (!has_log || reach.hole_last == 0)) {
-        *ret_fit = has_log ? RESTORE_LOG_ENDS : RESTORE_BACKUP_ONLY;
-    } else if (reach.hole_last != 0) {
-        return refuse_hole(s, &reach, e);
-    } else {
-        *ret_fit = RESTORE_LOG_ENDS;
     }
-    return 0;
+    if (is_backup && !reach.log_goes_on) {
+        return error_set(
+            e, Q_NOT_FOUND,
+            "no archived log reaches this time, so writes may be missing; the last backup before "
+            "it has the writes up to %s: use --index %" PRIu64 "-%" PRIu64 "%s",
+            time_text(backup->time_ms).text, backup->index, backup->term, s->history.text);
+    }
+    if (reach.hole_last != 0) {
+        return refuse_hole(s, &reach, e);
+    }
+    error_set(e, Q_NOT_FOUND,
+              "the archived log ends earlier: the cluster was idle, or writes are not archived");
+    return restore_point_advise(s, found->index, found->time_ms, e);
 }
 
 int restore_point_refuse_ambiguous(const struct restore_source *s, uint64_t at_ms, uint64_t index,
@@ -360,7 +366,7 @@ static int find_time(const struct restore_source *s, uint64_t at_ms, struct rest
     if (backup != NULL) {
         TRY(check_nothing_later(s, &found, backup, e));
     }
-    return backup == NULL || found.is_followed ? 0 : judge_end(s, &found, backup, &point->fit, e);
+    return backup == NULL || found.is_followed ? 0 : check_end(s, &found, backup, e);
 }
 
 /* ---- the point ---- */
@@ -404,10 +410,25 @@ static int choose_backup(const struct restore_source *s, struct restore_point *p
     return restore_point_advise(s, reach.index, reach.time_ms, e);
 }
 
+/* Without a target, the operator asks for the newest state, which a damaged manifest may hide. */
+static int check_newest(const struct restore_source *s, const struct restore_point *point, struct error *e)
+{
+    const struct catalog *catalog = s->backup->catalog;
+    const struct catalog_entry *newest = &catalog->entry[catalog->count - 1];
+
+    if (newest->index <= point->index) {
+        return 0;
+    }
+    error_set(e, Q_CORRUPT, "the newest backup, %" PRIu64 "-%" PRIu64 ", is damaged", newest->index,
+              newest->term);
+    return restore_point_advise(s, point->index,
+                                time_reached(s, &catalog->entry[point->backup], point->index), e);
+}
+
 int restore_point_find(const struct restore_source *s, const struct restore_target *target,
                        struct restore_point *ret_point, struct error *e)
 {
-    struct restore_point point = {.fit = RESTORE_EXACT};
+    struct restore_point point = {};
     int rv = 0;
 
     if (target->index != 0) {
@@ -426,6 +447,9 @@ int restore_point_find(const struct restore_source *s, const struct restore_targ
     }
     if (rv == 0) {
         rv = choose_backup(s, &point, e);
+    }
+    if (rv == 0 && target->at_ms == 0 && target->before == 0) {
+        rv = check_newest(s, &point, e);
     }
     if (rv == 0) {
         *ret_point = point;

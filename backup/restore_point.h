@@ -50,22 +50,14 @@ struct restore_target {
     uint64_t at_ms;       /* all entries up to this Unix time */
 };
 
-/* How a point fits the time that was asked for. */
-enum restore_fit {
-    RESTORE_EXACT,
-    RESTORE_LOG_ENDS,    /* the archive ends before: nothing was written since, or it was not archived */
-    RESTORE_BACKUP_ONLY, /* the newest backup before that time, which no archived log follows */
-};
-
 struct restore_point {
     uint64_t index;
-    enum restore_fit fit;
     unsigned backup; /* the place in the catalog of the newest one that leads there */
 };
 
 /* Errors, with the nearest moment that can be restored: Q_NOT_FOUND no such backup, a target before the
  * oldest backup, in a hole or behind the end; Q_INVALID a time in the future; Q_CONFLICT it is ambiguous;
- * Q_MISMATCH the backups are of two histories; those of
+ * Q_MISMATCH the backups are of two histories; Q_CORRUPT the newest state is in a damaged backup; those of
  * archive_reader_next(). */
 [[nodiscard]] int restore_point_find(const struct restore_source *s, const struct restore_target *target,
                                      struct restore_point *ret_point, struct error *e);

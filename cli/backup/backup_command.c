@@ -1,4 +1,5 @@
 /* backup list, verify, prune: list, check and remove the backups in a directory. They need no node. */
+#include <ctype.h>
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -375,8 +376,10 @@ static int run_prune(const struct args *a, struct env *env, struct error *e)
         uint64_t now = env_wall_ms(env), age = (uint64_t)args_number(a, "older-than");
         const char *text = args_text(a, "older-than");
 
-        if (age > 0 && text[strspn(text, "0123456789.")] == '\0') {
-            fprintf(stderr, "warning: --older-than %s means seconds; for days, write %sd\n", text, text);
+        if (age > 0 && !isalpha((unsigned char)text[strlen(text) - 1])) {
+            error_set(e, Q_INVALID, "--older-than %s has no unit: write %sd for days, or %ss for seconds",
+                      text, text, text);
+            return OUTCOME_USAGE;
         }
         prune.before_ms = now > age ? now - age : 1;
     }
@@ -420,7 +423,7 @@ static const struct args_option prune_options[] = {
     COMMAND_QUIET,
     {"keep", ARGS_NUMBER, "N", NULL, 1, 1000000, "keep the newest N backups, remove the others"},
     {"older-than", ARGS_TIME, "TIME", NULL, 0, INT64_C(3650) * 86400000,
-     "remove backups that are older than this, but never the newest"},
+     "remove backups that are older than this, such as 30d, except the newest"},
     WHOSE_OPTION,
     PLACE_OPTIONS,
 };

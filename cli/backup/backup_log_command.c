@@ -23,7 +23,7 @@ enum {
 
 static const struct args_option options[] = {
     {"find", ARGS_TEXT, "TEXT", .help = "only writes with this text, in any case and with any spacing"},
-    {"since", ARGS_TEXT, "TIME", .help = "only from this time on: \"2026-03-05 14:00\" (UTC), \"2h ago\""},
+    {"since", ARGS_TEXT, "TIME", .help = "only from this time on: \"2026-03-05 14:00 UTC\", \"2h ago\""},
     {"until", ARGS_TEXT, "TIME", .help = "only up to this time"},
     {"full", .help = "do not shorten long statements"},
     PLACE_HISTORY_OPTION,

@@ -233,7 +233,6 @@ static int choose_history(const struct args *a, struct env *env, const char *dir
                           struct error *e)
 {
     struct backup_place_config config = place_config(a, env, dir);
-    struct error doubt;
 
     config.key_file = key_file(a);
     if (!args_given(a, "history")) {
@@ -244,11 +243,7 @@ static int choose_history(const struct args *a, struct env *env, const char *dir
     if (strcmp(ret_folder, BACKUP_PLACE_TOP) != 0) {
         return check_no_namesake(&config, ret_folder, e);
     }
-    /* Scripts for 0.5.0 name a folder's history like this, so it is not refused. */
-    if (succession_check_top(&config, target, &doubt) != 0) {
-        fprintf(stderr, "warning: using the history in %s; %s\n", dir, doubt.text);
-    }
-    return 0;
+    return succession_check_top(&config, target, e);
 }
 
 int place_open_history(const struct args *a, struct env *env, const char *dir,

@@ -287,12 +287,11 @@ static int tell_json(const struct job *job, json_t *object)
         whose_put_json(&job->whose, object);
         left_out_put_json(&job->left_out, object);
         json_object_update_missing_new(
-            object,
-            json_pack("{s:I,s:I,s:I,s:s,s:I,s:I,s:I,s:b}", "index", (json_int_t)d->at.index, "term",
-                      (json_int_t)d->at.term, "time_ms", (json_int_t)d->at.time_ms, "time",
-                      time_text(d->at.time_ms).text, "before", (json_int_t)d->at.index + 1, "backup_index",
-                      (json_int_t)d->manifest.index, "entries", (json_int_t)(d->at.index - d->manifest.index),
-                      "exact", d->point.fit == RESTORE_EXACT));
+            object, json_pack("{s:I,s:I,s:I,s:s,s:I,s:I,s:I,s:b}", "index", (json_int_t)d->at.index, "term",
+                              (json_int_t)d->at.term, "time_ms", (json_int_t)d->at.time_ms, "time",
+                              time_text(d->at.time_ms).text, "before", (json_int_t)d->at.index + 1,
+                              "backup_index", (json_int_t)d->manifest.index, "entries",
+                              (json_int_t)(d->at.index - d->manifest.index), "exact", true));
     }
     json_object_set_new(object, "seconds", json_real(seconds_of(job)));
     json_object_set_new(object, "note", json_string(job->notes.text));
@@ -304,7 +303,7 @@ static void tell_moment(const struct job *job)
     const struct restore_database *d = &job->database;
 
     if (job->of_backups) {
-        if (d->target.at_ms != 0 && d->point.fit == RESTORE_EXACT) {
+        if (d->target.at_ms != 0) {
             printf("It is the state of %s. ", time_text(d->target.at_ms).text);
         }
         printf("It has the writes up to %s: backup %" PRIu64 "-%" PRIu64, time_text(d->at.time_ms).text,

@@ -13,7 +13,7 @@
 #define RESTORE_MOMENT_OPTIONS                                                                               \
     {"from", ARGS_TEXT, "DIR|FILE", .help = "a directory of backups, or an SQLite file"},                    \
     {"at", ARGS_TEXT, "TIME",                                                                                \
-     .help = "the state at this time: \"2026-03-05 14:03:09\" (UTC), \"yesterday 18:00\", \"2h ago\""},      \
+     .help = "the state at this time: \"2026-03-05 14:03:09 UTC\", \"yesterday 18:00 +01\", \"2h ago\""},    \
     {"before", ARGS_NUMBER, "INDEX", NULL, 2, INT64_MAX,                                                     \
      "the state before this entry, as quorate backup log shows it"},                                         \
     {"index", ARGS_TEXT, "BACKUP",                                                                           \

@@ -8,7 +8,6 @@
 #include <time.h>
 
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
 #include "cli/records/moment.h"
 
 enum { TEXT_MAX = 80, DATE_BYTES = sizeof "2026-03-05" - 1, DAY_MS = 86400 * 1000 };
@@ -58,6 +57,9 @@ static bool read_ago(const char *p, uint64_t now_ms, double *ret_ms)
             n++;
         }
         snprintf(name, sizeof name, " %.*s ", n, p);
+        if (strcmp(name, " M ") == 0) { /* minutes or months */
+            return false;
+        }
         while (strcasestr(units[i].names, name) == NULL) {
             if (++i == sizeof units / sizeof units[0]) {
                 return false;
@@ -72,14 +74,26 @@ static bool read_ago(const char *p, uint64_t now_ms, double *ret_ms)
     return false;
 }
 
-/* Rewrites TEXT for moment_read(): "today" and "yesterday" become dates, UTC becomes Z, and a day without a
- * time gets 00:00. */
+/* Returns the offset from UTC that TEXT ends with, such as +01, +0100 or -05:30; 0 if it has none. */
+static int64_t offset_ms_of(const char *text)
+{
+    const char *sign = strpbrk(text, "+-");
+    int hours = 0, minutes = 0;
+
+    if (sign != NULL && sscanf(sign + 1, "%2d:%2d", &hours, &minutes) < 2) { /* NOLINT(cert-err34-c) */
+        sscanf(sign + 1, "%2d%2d", &hours, &minutes);                        /* NOLINT(cert-err34-c) */
+    }
+    return (sign != NULL && *sign == '-' ? -1 : 1) * (hours * INT64_C(60) + minutes) * 60 * 1000;
+}
+
+/* Rewrites TEXT for moment_read(): "today" and "yesterday" become dates in the zone of TEXT, UTC becomes Z,
+ * and a day without a time gets 00:00. */
 static void spell_out(const char *text, uint64_t now_ms, char ret_text[2 * TEXT_MAX])
 {
     size_t day = strcspn(text, " "), n = strlen(text);
     bool today = day == strlen("today") && strncasecmp(text, "today", day) == 0;
     bool yesterday = day == strlen("yesterday") && strncasecmp(text, "yesterday", day) == 0;
-    struct time_text date = time_text(now_ms - (yesterday ? DAY_MS : 0));
+    struct time_text date = time_text(now_ms + (uint64_t)offset_ms_of(text) - (yesterday ? DAY_MS : 0));
 
     if (!today && !yesterday) {
         day = n < DATE_BYTES ? n : DATE_BYTES;
@@ -131,13 +145,12 @@ static const char *advice_for(const char *text)
     size_t digits = strspn(text, "0123456789");
 
     if (digits > 0 && digits <= 2 && text[digits] == ':') {
-        return "it has no day: write \"today 14:03:10\" or \"2026-03-05 14:03:10\" (UTC)";
+        return "it has no day: write \"today 14:03:10 UTC\" or \"2026-03-05 15:03:10 +01:00\"";
     }
     if (digits > 0 && text[digits] == '\0') {
         return "a number is ambiguous: write @SECONDS for a Unix time, or a date such as 2026-03-05";
     }
-    return "write \"2026-03-05 14:03:10\" (UTC), \"2026-03-05T15:03:10+01:00\", \"yesterday 18:00\" or \"2h "
-           "ago\"";
+    return "write \"2026-03-05 14:03:10 UTC\", \"yesterday 18:00 +01:00\" or \"2h ago\"";
 }
 
 int time_option_read(const char *text, uint64_t now_ms, uint64_t *ret_ms, bool *ret_has_zone, struct error *e)
@@ -154,21 +167,34 @@ int time_option_read(const char *text, uint64_t now_ms, uint64_t *ret_ms, bool *
     return 0;
 }
 
+/* True if this machine's zone is UTC all year. */
+static bool machine_has_utc(void)
+{
+    tzset();
+    return timezone == 0 && daylight == 0;
+}
+
+static int refuse_without_zone(const char *name, const char *text, uint64_t ms, struct error *e)
+{
+    time_t seconds = (time_t)(ms / 1000);
+    struct tm local = {};
+    char zone[16];
+
+    localtime_r(&seconds, &local);
+    strftime(zone, sizeof zone, "%z", &local);
+    return error_set(e, Q_INVALID,
+                     "--%s \"%s\" has no time zone, and this machine is not in UTC: write \"%s UTC\", or "
+                     "\"%s %s\" for this machine's time",
+                     name, text, text, text, zone);
+}
+
 int time_option(const struct args *a, const char *name, uint64_t now_ms, uint64_t *ret_ms, struct error *e)
 {
     bool has_zone = true;
-    struct tm local;
-    char zone[16];
 
     *ret_ms = 0;
     if (args_given(a, name) && time_option_read(args_text(a, name), now_ms, ret_ms, &has_zone, e) != 0) {
         return error_wrap(e, "--%s", name);
     }
-    time_t seconds = (time_t)(*ret_ms / 1000);
-    if (!has_zone && localtime_r(&seconds, &local) != NULL && local.tm_gmtoff != 0) {
-        strftime(zone, sizeof zone, "%z", &local);
-        progress_note("--%s has no time zone and means %s; for this machine's time add %s", name,
-                      time_text(*ret_ms).text, zone);
-    }
-    return 0;
+    return has_zone || machine_has_utc() ? 0 : refuse_without_zone(name, args_text(a, name), *ret_ms, e);
 }

@@ -17,8 +17,8 @@
  * same in every time zone. Errors: Q_INVALID. */
 [[nodiscard]] int time_option_read(const char *text, uint64_t now_ms, uint64_t *ret_ms, bool *ret_has_zone,
                                    struct error *e);
-/* Parses the option NAME with time_option_read(); *RET_MS is 0 if it is not given. Prints a note if the time
- * has no zone and this machine's zone is not UTC. */
+/* Parses the option NAME with time_option_read(); *RET_MS is 0 if it is not given. Errors: also Q_INVALID
+ * if the time has no zone and this machine's zone is not UTC, because the operator may mean either. */
 [[nodiscard]] int time_option(const struct args *a, const char *name, uint64_t now_ms, uint64_t *ret_ms,
                               struct error *e);
 

@@ -87,6 +87,11 @@ static int parse_number(const struct args_option *o, const char *value, int64_t 
         noun = "a time";
         hint = " milliseconds (write 250ms, 10s or 2m)";
     }
+    if (o->kind == ARGS_TIME && strcmp(end, "M") == 0) {
+        return error_set(e, Q_INVALID,
+                         "--%s: \"%s\" may mean minutes or months: write m for minutes, or d for days",
+                         o->name, value);
+    }
     /* Integers are parsed with strtoll(), because a double cannot hold every 64-bit value. */
     errno = 0;
     number = strtoll(value, &whole_end, 10);

@@ -71,6 +71,13 @@ static const char *join_digits(const char *value, char to[NUMBER_MAX_BYTES])
     return to;
 }
 
+/* Each backup pushes the oldest one out, so an interval that is meant as hours but taken as milliseconds
+ * would delete them all. */
+static bool needs_unit(const struct option_row *row)
+{
+    return row == &rows[OPTION_backup_every];
+}
+
 static int parse_number(const struct option_row *row, const char *value, int64_t *ret_number, struct error *e)
 {
     const struct unit *unit = units[row->kind];
@@ -96,6 +103,12 @@ static int parse_number(const struct option_row *row, const char *value, int64_t
         }
         return error_set(e, Q_INVALID, "option %s: \"%s\" is not %s from %" PRId64 " to %" PRId64 "%s",
                          row->name, value, noun, row->min, row->max, suffix);
+    }
+    if (needs_unit(row) && number != 0 && (*end == '\0' || strcmp(end, "M") == 0)) {
+        return error_set(
+            e, Q_INVALID,
+            "option %s: \"%s\" has no clear unit: write ms, s, m, h or d after the number, such as 1h",
+            row->name, value);
     }
     *ret_number = number;
     return 0;

@@ -220,7 +220,7 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(backup_dir, "backup-dir", OPTION_TEXT, "", 0, 4000,                                                    \
       "directory, or s3://BUCKET/PREFIX, for the backups that this node makes", "")                          \
     X(backup_every, "backup-every", OPTION_TIME, "0", 0, INT64_C(31) * 86400000,                             \
-      "interval between backups; 0: none", "")                                                               \
+      "interval between backups, with a unit; 0: none", "")                                                  \
     X(backup_keep, "backup-keep", OPTION_NUMBER, "24", 1, 100000, "number of backups to keep", "")           \
     X(backup_leader, "backup-leader", OPTION_FLAG, "false", 0, 1,                                            \
       "make the backups on the leader, not on a follower", "")                                               \

@@ -115,14 +115,19 @@ def place_of(world: World, moment: Moment) -> str:
     return folder if has_moved else moment.place
 
 
+def history_options(place: str, moment: Moment) -> list[object]:
+    folder = moment.history_id[:8]
+    return ["--from", place, "--history", folder if place.endswith(f"/{folder}") else "."]
+
+
 def source(world: World, moment: Moment) -> list[object]:
-    """The options that name a moment: by its time, if all leaders had the right one."""
+    """The options that name a moment: by its time, if all leaders had the right one, and the archive has a later write."""
     wait_archived(world)
-    when = ["--before", str(moment.index + 1)] if moment.history in world.wrong_times else ["--at", f"@{moment.time:.3f}"]
+    history, time = history_options(place_of(world, moment), moment), f"@{moment.time:.3f}"
+    if moment.history in world.wrong_times or world.cluster.try_command("backup", "log", *history[1:], "--since", time).stdout == "":
+        return [*history, "--before", moment.index + 1]
     # An index names no history. A time does, unless a clock was wrong or a cluster began empty.
-    if world.wrong_times or world.was_lost:
-        return ["--from", place_of(world, moment), "--history", ".", *when]
-    return ["--from", world.cluster.backups, *when]
+    return [*history, "--at", time] if world.wrong_times or world.was_lost else ["--from", world.cluster.backups, "--at", time]
 
 
 @verb
@@ -188,7 +193,7 @@ def restore_cluster(world: World, step: Step) -> None:
     lose_nodes(world)
     place = place_of(world, moment)
     for node in world.nodes:
-        cluster.command("restore", "--from", place, "--history", ".", "--before", moment.index + 1, "--dir", node.dir, "--id", node.number,
+        cluster.command("restore", *history_options(place, moment), "--before", moment.index + 1, "--dir", node.dir, "--id", node.number,
                         world.nodes.members_option, *["--foreign-keys"] * cluster.foreign_keys, *["--key-file", cluster.key_file(node)] * cluster.encrypted)
     world.nodes.start()
     plain = moment.plain.copy(world.new_file("plain.db"))

@@ -201,8 +201,7 @@ static int try_restore(struct scene *s, struct restore_target target)
 }
 
 /* The file alone has the rows up to INDEX. */
-static void expect_restored(struct scene *s, struct restore_target target, uint64_t index,
-                            enum restore_fit fit)
+static void expect_restored(struct scene *s, struct restore_target target, uint64_t index)
 {
     char path[200], rows[80];
     struct kit made;
@@ -211,8 +210,6 @@ static void expect_restored(struct scene *s, struct restore_target target, uint6
         fail_msg("%s", s->error.text);
     }
     assert_int_equal(s->made.at.index, index);
-    assert_int_equal(s->made.point.fit, fit);
-    assert_true(fit == RESTORE_EXACT || s->notes.text[0] != '\0');
     snprintf(path, sizeof path, "%s/db.sqlite-wal", s->scratch.path);
     unlink(path);
     path[strlen(path) - strlen("-wal")] = '\0';
@@ -239,22 +236,22 @@ SCENE(each_way_to_name_a_moment_gives_its_rows)
     archive_up_to(s, 20);
     archive_up_to(s, 100);
 
-    expect_restored(s, NEWEST, 100, RESTORE_EXACT);
+    expect_restored(s, NEWEST, 100);
     assert_int_equal(s->made.manifest.index, 17);
-    expect_restored(s, BEFORE(11), 10, RESTORE_EXACT);
-    expect_restored(s, BEFORE(17), 16, RESTORE_EXACT);
-    expect_restored(s, AT(13999), 13, RESTORE_EXACT);
-    expect_restored(s, AT(14000), 14, RESTORE_EXACT);
-    expect_restored(s, AT(20500), 20, RESTORE_EXACT);
-    expect_restored(s, (struct restore_target){.index = 17}, 17, RESTORE_EXACT);
+    expect_restored(s, BEFORE(11), 10);
+    expect_restored(s, BEFORE(17), 16);
+    expect_restored(s, AT(13999), 13);
+    expect_restored(s, AT(14000), 14);
+    expect_restored(s, AT(20500), 20);
+    expect_restored(s, (struct restore_target){.index = 17}, 17);
     assert_int_equal(s->made.at.time_ms, 17000);
 }
 
-SCENE(a_moment_outside_of_the_archive_is_not_given_silently)
+SCENE(a_moment_outside_of_the_archive_is_refused)
 {
     archive_up_to(s, 15);
 
-    expect_restored(s, AT(60000), 15, RESTORE_LOG_ENDS);
+    expect_refused(s, AT(60000), Q_NOT_FOUND, "--before 16");
     expect_refused(s, AT(5000), Q_NOT_FOUND, "--index 10-1");
     expect_refused(s, BEFORE(10), Q_NOT_FOUND, "--index 10-1");
     expect_refused(s, BEFORE(17), Q_NOT_FOUND, "--before 16");
@@ -270,19 +267,18 @@ SCENE(what_a_node_archives_during_a_restore_does_not_disturb_it)
     assert_int_equal(restore_source_open(&s->place, BACKUP_READ, &source, &s->error), 0);
     archive_up_to(s, 20);
 
-    assert_int_equal(restore_point_find(&source, &AT(18000), &point, &s->error), 0);
-    assert_int_equal(point.index, 15);
-    assert_int_equal(point.fit, RESTORE_LOG_ENDS);
+    assert_int_equal(restore_point_find(&source, &AT(18000), &point, &s->error), Q_NOT_FOUND);
+    assert_non_null(strstr(s->error.text, "--before 16"));
     restore_source_close(&source);
 }
 
-SCENE(without_a_log_a_time_gives_the_backup_before_it)
+SCENE(without_a_log_a_time_is_refused_and_the_backup_before_it_is_named)
 {
     lose_up_to(s, 20);
     back_up(s);
 
-    expect_restored(s, AT(19000), 10, RESTORE_BACKUP_ONLY);
-    expect_restored(s, AT(21000), 20, RESTORE_BACKUP_ONLY);
+    expect_refused(s, AT(19000), Q_NOT_FOUND, "--index 10-1");
+    expect_refused(s, AT(21000), Q_NOT_FOUND, "--index 20-1");
     expect_refused(s, BEFORE(15), Q_NOT_FOUND, "--before 11");
 }
 
@@ -295,12 +291,12 @@ SCENE(a_hole_is_passed_only_by_a_backup)
     expect_refused(s, NEWEST, Q_NOT_FOUND, "16 to 20");
     expect_refused(s, AT(18000), Q_NOT_FOUND, "--before 16");
     expect_refused(s, AT(23000), Q_NOT_FOUND, "--before 16");
-    expect_restored(s, BEFORE(16), 15, RESTORE_EXACT);
+    expect_restored(s, BEFORE(16), 15);
 
     back_up(s);
     archive_up_to(s, 30);
 
-    expect_restored(s, NEWEST, 30, RESTORE_EXACT);
+    expect_restored(s, NEWEST, 30);
     expect_refused(s, AT(23000), Q_NOT_FOUND, "--index 25-1");
 }
 
@@ -321,8 +317,8 @@ SCENE(a_damaged_object_ends_what_can_be_restored)
 
     expect_refused(s, NEWEST, Q_CORRUPT, "--before 16");
     expect_refused(s, AT(18000), Q_CORRUPT, "--before 16");
-    expect_restored(s, AT(14500), 14, RESTORE_EXACT);
-    expect_restored(s, BEFORE(16), 15, RESTORE_EXACT);
+    expect_restored(s, AT(14500), 14);
+    expect_restored(s, BEFORE(16), 15);
 }
 
 SCENE(an_older_backup_stands_in_for_a_damaged_one_if_the_log_reaches)
@@ -335,7 +331,7 @@ SCENE(an_older_backup_stands_in_for_a_damaged_one_if_the_log_reaches)
 
     archive_up_to(s, 20);
 
-    expect_restored(s, NEWEST, 20, RESTORE_EXACT);
+    expect_restored(s, NEWEST, 20);
     assert_int_equal(s->made.manifest.index, 10);
     assert_non_null(strstr(s->notes.text, "backup 15-1"));
     expect_refused(s, (struct restore_target){.index = 15}, Q_CORRUPT, "backup 15-1");
@@ -348,10 +344,10 @@ SCENE(a_digest_that_differs_ends_the_replay)
 
     expect_refused(s, NEWEST, Q_MISMATCH, "--before 14");
     expect_refused(s, BEFORE(15), Q_MISMATCH, "index 14"); /* only the entry behind the last one tells */
-    expect_restored(s, BEFORE(14), 13, RESTORE_EXACT);
+    expect_restored(s, BEFORE(14), 13);
 
     s->ignores_digests = true;
-    expect_restored(s, NEWEST, 20, RESTORE_EXACT);
+    expect_restored(s, NEWEST, 20);
 }
 
 SCENE(another_sqlite_is_named_only_if_it_gives_other_data)
@@ -362,7 +358,7 @@ SCENE(another_sqlite_is_named_only_if_it_gives_other_data)
     back_up(s);
     archive_up_to(s, 20);
 
-    expect_restored(s, BEFORE(17), 16, RESTORE_EXACT);
+    expect_restored(s, BEFORE(17), 16);
     expect_refused(s, NEWEST, Q_MISMATCH, "(3.7, not 3.");
 }
 
@@ -374,20 +370,20 @@ SCENE(the_end_of_the_archive_is_compared_with_the_digest_in_its_object)
     back_up(s);
     archive_up_to(s, 15);
 
-    expect_restored(s, NEWEST, 15, RESTORE_EXACT);
+    expect_restored(s, NEWEST, 15);
     assert_string_equal(s->notes.text, "");
 
     s->wrong_digest = 20;
     archive_up_to(s, 20);
 
     expect_refused(s, NEWEST, Q_MISMATCH, "--before 20");
-    expect_refused(s, AT(60000), Q_MISMATCH, "(3.7, not 3.");
+    expect_refused(s, NEWEST, Q_MISMATCH, "(3.7, not 3.");
     expect_refused(s, BEFORE(21), Q_MISMATCH, "another digest");
 
     s->wrong_digest = UINT64_MAX; /* the leader's digest in the next entry counts for more */
     archive_up_to(s, 21);
 
-    expect_restored(s, BEFORE(21), 20, RESTORE_EXACT);
+    expect_restored(s, BEFORE(21), 20);
 }
 
 SCENE(entries_that_no_digest_confirms_need_the_sqlite_of_the_cluster)
@@ -399,7 +395,7 @@ SCENE(entries_that_no_digest_confirms_need_the_sqlite_of_the_cluster)
     archive_up_to(s, 12);
     back_up(s);
     archive_up_to(s, 15);
-    expect_restored(s, NEWEST, 15, RESTORE_EXACT);
+    expect_restored(s, NEWEST, 15);
 
     s->object.sqlite_version = 3007; /* the nodes got it after their backup */
     archive_up_to(s, 16);
@@ -412,9 +408,9 @@ SCENE(entries_that_no_digest_confirms_need_the_sqlite_of_the_cluster)
     back_up(s);
     archive_up_to(s, 20);
     expect_refused(s, NEWEST, Q_MISMATCH, "architecture than this program (vax, not ");
-    expect_refused(s, AT(60000), Q_MISMATCH, "entries 20 to 20");
-    expect_restored(s, BEFORE(20), 19, RESTORE_EXACT);
-    expect_restored(s, (struct restore_target){.index = 16}, 16, RESTORE_EXACT);
+    expect_refused(s, NEWEST, Q_MISMATCH, "entries 20 to 20");
+    expect_restored(s, BEFORE(20), 19);
+    expect_restored(s, (struct restore_target){.index = 16}, 16);
 
     snprintf(other, sizeof other, "%s OMIT_ALL %s", own, build_architecture);
     back_up(s);
@@ -422,7 +418,7 @@ SCENE(entries_that_no_digest_confirms_need_the_sqlite_of_the_cluster)
     expect_refused(s, NEWEST, Q_MISMATCH, "compile options");
 
     s->ignores_digests = true;
-    expect_restored(s, NEWEST, 25, RESTORE_EXACT);
+    expect_restored(s, NEWEST, 25);
     assert_non_null(strstr(s->notes.text, "entries 21 to 25"));
 }
 
@@ -442,11 +438,11 @@ SCENE(entries_that_were_archived_after_the_change_to_the_pinned_sqlite_are_resto
 
     s->changes_sqlite = true;
     archive_up_to(s, 18);
-    expect_restored(s, BEFORE(15), 14, RESTORE_EXACT);
+    expect_restored(s, BEFORE(15), 14);
 
     s->omits_digests = false;
     archive_up_to(s, 19);
-    expect_restored(s, BEFORE(18), 17, RESTORE_EXACT);
+    expect_restored(s, BEFORE(18), 17);
 }
 
 SCENE(a_time_that_two_leaders_had_is_ambiguous)
@@ -456,8 +452,8 @@ SCENE(a_time_that_two_leaders_had_is_ambiguous)
     archive_up_to(s, 30);
 
     expect_refused(s, AT(18500), Q_CONFLICT, "--before 19 or --before 24");
-    expect_restored(s, AT(15500), 15, RESTORE_EXACT);
-    expect_restored(s, AT(22500), 27, RESTORE_EXACT);
+    expect_restored(s, AT(15500), 15);
+    expect_restored(s, AT(22500), 27);
 }
 
 SCENE(a_backup_does_not_hide_that_a_time_is_ambiguous)
@@ -469,7 +465,7 @@ SCENE(a_backup_does_not_hide_that_a_time_is_ambiguous)
     archive_up_to(s, 30);
 
     expect_refused(s, AT(18500), Q_CONFLICT, "--before 19 or --before 24");
-    expect_restored(s, AT(22500), 27, RESTORE_EXACT);
+    expect_restored(s, AT(22500), 27);
 }
 
 SCENE(a_backup_by_a_slow_clock_gives_no_later_writes)
@@ -478,7 +474,7 @@ SCENE(a_backup_by_a_slow_clock_gives_no_later_writes)
     s->backup_clock_ms = -8000;
     back_up(s);
 
-    expect_restored(s, AT(15500), 15, RESTORE_EXACT);
+    expect_restored(s, AT(15500), 15);
 }
 
 SCENE(a_backup_by_a_fast_clock_promises_no_later_moment)
@@ -489,7 +485,7 @@ SCENE(a_backup_by_a_fast_clock_promises_no_later_moment)
     s->backup_clock_ms = 86400000;
     back_up(s);
 
-    expect_restored(s, AT(25000), 20, RESTORE_BACKUP_ONLY);
+    expect_refused(s, AT(25000), Q_NOT_FOUND, "--index 20-1");
     assert_int_equal(restore_source_open(&s->place, BACKUP_READ, &source, &s->error), 0);
     assert_int_equal(restore_source_reach(&source, &source.backup->catalog->entry[1]).time_ms, 20000);
     restore_source_close(&source);
@@ -512,7 +508,7 @@ SCENE(a_time_in_the_future_is_neither_promised_nor_in_the_way)
     back_up(s);
     archive_up_to(s, 30);
 
-    expect_restored(s, AT(27500), 27, RESTORE_EXACT);
+    expect_restored(s, AT(27500), 27);
 }
 
 SCENE(the_log_of_another_history_is_not_applied)
@@ -544,5 +540,5 @@ TEST_CASE_OPENED(the_log_is_applied_by_the_options_of_the_backup, struct scene, 
     write_sql(s, "DELETE FROM t WHERE n = 5");
     archive_up_to(s, 15);
 
-    expect_restored(s, NEWEST, 15, RESTORE_EXACT);
+    expect_restored(s, NEWEST, 15);
 }

@@ -48,6 +48,13 @@ TEST_CASE(relative_times_count_from_now)
     assert_int_equal(ms_of("Yesterday 18:00 +01:00", true), day_ms - 7 * hour_ms);
 }
 
+TEST_CASE(today_is_the_day_in_the_named_zone)
+{
+    assert_int_equal(ms_of("today 01:00 +12:00", true), day_ms + 13 * hour_ms);
+    assert_int_equal(ms_of("yesterday 18:00 +1030", true), day_ms + 7 * hour_ms + hour_ms / 2);
+    assert_int_equal(ms_of("today 01:00 -05", true), day_ms + 6 * hour_ms);
+}
+
 TEST_CASE(each_printed_millisecond_is_read_back_as_itself)
 {
     char unix_time[32];
@@ -63,10 +70,11 @@ TEST_CASE(each_printed_millisecond_is_read_back_as_itself)
 TEST_CASE(what_is_ambiguous_or_no_time_is_refused)
 {
     static const char *const texts[] = {
-        "",    "14:03:10", "14106", "03/05/2026",       "2026-02-30",    "2026-03-05 25:00",
-        "2h",  "2 ago",    "ago",   "1 month ago",      "9999 w ago",    "1e3s ago",
-        "@",   "@1x",      "@0",    "@999999999999999", "1969-12-31",    "2026-03-05 14:03 CET",
-        "UTC", "todays",   "\xff",  "2026-03-0514:03",  "yesterday 6pm", "2026-03-05T",
+        "",       "14:03:10", "14106", "03/05/2026",       "2026-02-30",    "2026-03-05 25:00",
+        "2h",     "2 ago",    "ago",   "1 month ago",      "9999 w ago",    "1e3s ago",
+        "@",      "@1x",      "@0",    "@999999999999999", "1969-12-31",    "2026-03-05 14:03 CET",
+        "UTC",    "todays",   "\xff",  "2026-03-0514:03",  "yesterday 6pm", "2026-03-05T",
+        "6M ago",
     };
     struct error e;
     uint64_t ms;
