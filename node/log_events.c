@@ -136,7 +136,7 @@ static const struct log_event events[] = {
     {"handover_waiting", "info", LOG_HISTORY,
      "the leader waits up to 3 s for open transactions before it transfers leadership", NULL},
     {"http_unprotected", "warn", LOG_ALWAYS,
-     "the HTTP port is open to the network without authentication or without TLS",
+     "with `secure = false`, the HTTP port is open to the network without authentication or without TLS",
      "Set the options in `missing`, or bind `http` to loopback"},
     {"image_damaged", "warn", LOG_ALWAYS,
      "a snapshot was dropped, because it was damaged or the disk had no space for its old pages",

@@ -14,6 +14,8 @@ x-node: &node
   stop_grace_period: 30s
 x-options: &options
   QUORATE_MEMBERS: 1=node1:7001,2=node2:7001,3=node3:7001
+  # No HTTPS and no accounts: the ports below are published on loopback only.
+  QUORATE_SECURE: "false"
   QUORATE_SECRET: ${QUORATE_SECRET:?is the secret that the nodes share}
 
 services:

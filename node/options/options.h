@@ -89,10 +89,9 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "PEM file with the CA for client certificates; other certificates are refused", "")                    \
     X(http_verify_client, "http-verify-client", OPTION_FLAG, "false", 0, 1,                                  \
       "refuse clients without a certificate", "Needs `http-ca-cert`.")                                       \
-    X(secure, "secure", OPTION_FLAG, "false", 0, 1,                                                          \
+    X(secure, "secure", OPTION_FLAG, "true", 0, 1,                                                           \
       "refuse to start if remote clients could connect without HTTPS or without a login",                    \
-      "Requires that `http` is on loopback, or that `http-cert` and `auth` are set. `quorate setup` "        \
-      "sets it.")                                                                                            \
+      "Unless `http` is on loopback, set `http-cert` and `auth`. `false` is for a trusted network.")         \
     X(connections_max, "http-connections", OPTION_NUMBER, "4096", 1, 100000,                                 \
       "maximum number of client connections",                                                                \
       "If the node logs `clients_crowded`, raise it and the limit on open files.")                           \

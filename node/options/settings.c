@@ -276,7 +276,8 @@ static int check_node_certificates(const struct options *o, struct error *e)
 static const char *unprotected(const struct options *o)
 {
     struct address address;
-    bool cert = is_given(o, OPTION_http_cert), auth = is_given(o, OPTION_auth);
+    bool cert = is_given(o, OPTION_http_cert);
+    bool auth = is_given(o, OPTION_auth) || options_number(o, OPTION_http_verify_client) != 0;
 
     if (!is_given(o, OPTION_http) || (cert && auth) ||
         (address_parse(options_text(o, OPTION_http), &address, NULL) == 0 && address_is_loopback(&address))) {
@@ -350,8 +351,9 @@ static int settings_check(const struct options *o, struct settings *s, struct er
     if (options_number(o, OPTION_secure) != 0 && s->unprotected != NULL) {
         return error_set(
             e, Q_INVALID,
-            "option secure: clients on other machines reach http = %s, which needs %s (or an address "
-            "of loopback)",
+            "http = %s is open to other machines, and needs %s (quorate setup writes a configuration with "
+            "HTTPS and accounts). Or bind http to 127.0.0.1. To serve a trusted network unprotected, as "
+            "0.6.0 did by default, set secure = false (--secure=false, QUORATE_SECURE=false)",
             options_text(o, OPTION_http), s->unprotected);
     }
     TRY(check_https(o, e));

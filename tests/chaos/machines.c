@@ -70,6 +70,7 @@ static int prepare(struct machines *ms, unsigned i, const struct machines_config
     process_set_variable(p, "ASAN_OPTIONS", "verify_asan_link_order=0");
     process_add_argument(p, "--id=%" PRIu64, m->id);
     process_add_argument(p, "--dir=%s", m->dir);
+    process_add_argument(p, "--secure=false");
     process_add_argument(p, "--http=10.77.0.%u:%d", i + 1, MACHINES_HTTP_PORT);
     add_members(p, ms->count);
     /* Small files, so that segments end and logs are compacted all the time. */

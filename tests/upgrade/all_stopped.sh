@@ -22,7 +22,7 @@ install_without_setup() {
     members=$(for n in 1 2 3; do echo "$n=127.0.0.$n:$((PORT + 1))"; done | paste -sd,)
     for n in 1 2 3; do
         (umask 077 && echo "$SECRET" >"$(machine db$n)/etc/secret") &&
-            printf '%s\n' 'dir = /var/lib/quorate' "id = $n" "members = $members" "listen = 0.0.0.0:$((PORT + 1))" "http = 0.0.0.0:$PORT" \
+            printf '%s\n' 'dir = /var/lib/quorate' "id = $n" "members = $members" "listen = 0.0.0.0:$((PORT + 1))" "http = 127.0.0.$n:$PORT" \
                 'secret-file = /etc/quorate/secret' >"db$n/etc/quorated.ini" && ssh db$n systemctl start quorated || return
     done
     QUORATE_ENDPOINT=$(url 1),$(url 2),$(url 3)

@@ -544,13 +544,12 @@ SCENE_TEST(the_group_may_read_a_secret_file_of_root)
     expect_refused(s, Q_DENIED, "(mode 440)");
 }
 
-SCENE_TEST(a_secure_node_has_no_open_port_without_a_certificate_and_accounts)
+SCENE_TEST(a_node_has_no_open_port_without_a_certificate_and_accounts)
 {
     static const char *const here[] = {"127.0.0.1:4001", "127.8.9.10:4001", "[::1]:4001", "localhost:4001",
                                        ""};
     static const char *const open[] = {"0.0.0.0:4001", "[::]:4001", "10.0.0.2:4001", "db2:4001"};
 
-    set(s, "secure", "true");
     for (size_t i = 0; i < sizeof here / sizeof here[0]; i++) {
         set(s, "http", here[i]);
         make(s);
@@ -566,8 +565,11 @@ SCENE_TEST(a_secure_node_has_no_open_port_without_a_certificate_and_accounts)
     assert_null(s->settings.unprotected);
 }
 
-SCENE_TEST(an_open_port_of_another_node_is_told)
+SCENE_TEST(an_open_port_needs_secure_false_and_is_reported)
 {
+    expect_invalid(s, "http", "0.0.0.0:4001", "secure = false");
+
+    set(s, "secure", "false");
     set(s, "http", "0.0.0.0:4001");
     make(s);
     assert_string_equal(s->settings.unprotected, "http-cert and auth");
