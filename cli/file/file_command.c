@@ -107,13 +107,14 @@ static const struct args_option restore_options[] = {
 const struct command file_commands[] = {
     {"file link", "NAME PATH", "write the small file that a program opens in place of its database",
      "If the cluster has no file NAME, an empty one is created. A link works only at its PATH.\n"
-     "PATH must not exist, or be a link to NAME: that renews an old link, or one that was moved.\n",
+     "PATH must be missing, empty, or a link to NAME: that renews an old link, or one that was moved.\n",
      COMMAND_OPTIONS(quiet), .words_min = 2, .ask = file_link},
     {"file unlink", "PATH", "remove a link and its mark, so that PATH can be a local database",
      "The file stays in the cluster. A database that has replaced the link stays, too.\n",
      COMMAND_OPTIONS(quiet), .words_min = 1, .offline = true, .run = file_unlink},
     {"file import", "NAME PATH", "copy an SQLite database into the cluster, for quorate run",
-     "The file NAME must be new or empty. It gets a consistent copy of PATH, atomically.\n",
+     "The file NAME must be new or empty. It gets a copy of PATH, atomically. No program may have PATH "
+     "open.\n",
      COMMAND_OPTIONS(quiet), .words_min = 2, .ask = file_import},
     {"file export", "NAME PATH", "write a consistent copy of a file as a plain SQLite database",
      "Programs may write meanwhile. PATH must not exist, and gets the mode 0600.\n",

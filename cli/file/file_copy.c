@@ -8,9 +8,9 @@
 #include "cli/common/files.h"
 #include "cli/common/input.h"
 #include "cli/common/progress.h"
-#include "cli/file/file_link.h"
 #include "cli/file/file_source.h"
 #include "cli/file/file_store.h"
+#include "cli/file/file_users.h"
 #include "clients/file/vfs.h"
 
 /* The last error from the SQLite VFS that accesses the database files stored in the cluster. */
@@ -60,6 +60,13 @@ static bool is_still_empty(sqlite3_backup *backup, sqlite3 *db, int *ret_rc)
     return size == 0;
 }
 
+static int refuse_in_use(struct error *e)
+{
+    return error_append(e,
+                        ", and its later commits would not reach the cluster: stop it, or import a copy from "
+                        "sqlite3's .backup");
+}
+
 /* Copies the local database PATH, opened as DB[0], to the cluster's file NAME, opened as DB[1]. Exclusive
  * locking keeps other writers out between the check that NAME is empty and the end of the copy. */
 static int copy_in(struct client *client, const char *name, const char *path, sqlite3 *db[2],
@@ -72,6 +79,9 @@ static int copy_in(struct client *client, const char *name, const char *path, sq
     int rc = SQLITE_OK;
 
     TRY(input_check_whole(path, e));
+    if (file_users_check(path, e) != 0) {
+        return refuse_in_use(e);
+    }
     /* Open for writing, so that SQLite recovers a leftover WAL or journal. PATH is then self-contained. */
     TRY(open_with(path, SQLITE_OPEN_READWRITE,
                   "BEGIN; SELECT page_count * page_size FROM temp.pragma_page_count, temp.pragma_page_size",
@@ -86,14 +96,21 @@ static int copy_in(struct client *client, const char *name, const char *path, sq
         return error_set(e, Q_CONFLICT, "the file %s is not empty: use another name, or delete it", name);
     }
     progress_begin(&progress, "pages", "copied");
-    while (rc == SQLITE_OK && (rc = sqlite3_backup_step(backup, PAGES_PART)) == SQLITE_OK) {
+    while (rc == SQLITE_OK && sqlite3_backup_remaining(backup) > PAGES_PART) {
+        rc = sqlite3_backup_step(backup, PAGES_PART);
         pages += PAGES_PART;
         progress_step(&progress, (uint64_t)pages,
                       (uint64_t)(*ret_bytes / sqlite3_backup_pagecount(backup) * pages),
                       (uint64_t)*ret_bytes);
     }
     progress_end(&progress);
+    /* The last step commits. A program may have started meanwhile. */
+    int rv = file_users_check_visible(path, e);
+    rc = rc == SQLITE_OK && rv == 0 ? sqlite3_backup_step(backup, -1) : rc;
     sqlite3_backup_finish(backup);
+    if (rv != 0) {
+        return refuse_in_use(e);
+    }
     return rc == SQLITE_DONE ? 0 : explain(db[1], name, e);
 }
 
@@ -110,9 +127,6 @@ int file_copy_in(struct client *client, const char *name, const char *path, int6
     int rv = copy_in(client, name, path, db, ret_bytes, e);
     sqlite3_close(db[1]);
     sqlite3_close(db[0]);
-    if (rv == 0 && file_link_is_in_use(path)) {
-        progress_note("warning: a program has %s open, and its later commits do not reach the cluster", path);
-    }
     return rv;
 }
 

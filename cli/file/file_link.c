@@ -6,10 +6,12 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "cli/common/files.h"
 #include "cli/file/file_store.h"
+#include "cli/file/file_users.h"
 #include "clients/file/link.h"
 
 struct place {
@@ -19,9 +21,10 @@ struct place {
     struct stat owner; /* the result of stat() for the link file if it exists, and otherwise for its folder */
 };
 
+/* Calls the kernel directly: under `quorate run`, open() would return the database. */
 static bool read_link(const char *path, char text[LINK_BYTES], struct link *ret_link)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    int fd = (int)syscall(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     ssize_t n = fd >= 0 ? read(fd, text, LINK_BYTES - 1) : 0;
 
     if (fd >= 0) {
@@ -29,21 +32,6 @@ static bool read_link(const char *path, char text[LINK_BYTES], struct link *ret_
     }
     text[n > 0 ? n : 0] = '\0';
     return link_parse(text, ret_link);
-}
-
-bool file_link_is_in_use(const char *path)
-{
-    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    char real[PATH_MAX], name[PATH_MAX + 8];
-
-    snprintf(name, sizeof name, "%s-shm", realpath(path, real) != NULL ? real : path);
-    int fd = open(name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0) {
-        return false;
-    }
-    bool is_locked = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
-    close(fd);
-    return is_locked;
 }
 
 static int find_place(const char *path, struct place *p, struct error *e)
@@ -83,6 +71,7 @@ static int write_text(struct files_draft *draft, const char *name, const struct 
                       "%s\n\nThis is only a link. It has NO DATA, and a copy of it is NO BACKUP.\n"
                       "The SQLite database is in a Quorate cluster, and in that cluster's backups.\n\n"
                       "To use it:            quorate run -- PROGRAM\n"
+                      "To back it up:        quorate run -- BACKUP_JOB\n"
                       "To get a plain copy:  quorate file export %s copy.db\n",
             name, p->path, name);
     return fflush(draft->to) == 0 ? 0 : error_errno(e, errno, "%s", p->path);
@@ -111,14 +100,15 @@ int file_link_make(struct client *client, const char *name, const char *path, bo
     struct place p;
 
     TRY(find_place(path, &p, e));
-    if (p.exists && !(read_link(p.path, text, &old) && strcmp(old.name, name) == 0)) {
+    bool is_link = p.exists && read_link(p.path, text, &old);
+    /* SQLite leaves an empty file where a program has looked for a missing link. */
+    bool is_empty = !is_link && S_ISREG(p.owner.st_mode) && p.owner.st_size == 0;
+    if (p.exists && !is_empty && !(is_link && strcmp(old.name, name) == 0)) {
         return error_set(e, Q_CONFLICT, "%s exists, and is no link to the file %s: move it away first", path,
                          name);
     }
-    if (file_link_is_in_use(p.path)) {
-        return error_set(
-            e, Q_CONFLICT,
-            "a program still uses a local database at %s: stop it, and import that database again", path);
+    if (!is_link && file_users_check(p.path, e) != 0) {
+        return error_append(e, ", and still uses a local database: stop it, and import that database again");
     }
     TRY(link_check_alone(p.path, e));
     bool is_right = old.path != NULL && strcmp(old.path, p.path) == 0;

@@ -6,15 +6,13 @@
 #include "cli/net/client.h"
 
 /* Makes PATH a link to the cluster's SQLite file NAME, and creates that file if needed. PATH may already be a
- * link to NAME, even one that was copied, moved, or written by an older release. Errors: Q_CONFLICT if PATH
- * is something else, is in use as a local database, or has a WAL or journal beside it. */
+ * link to NAME, even one that was copied, moved, or written by an older release; or an empty file. Errors:
+ * Q_CONFLICT if PATH is something else, is in use as a local database, or has a WAL or journal beside it. */
 [[nodiscard]] int file_link_make(struct client *client, const char *name, const char *path, bool *ret_is_new,
                                  struct error *e);
 /* Removes the link file at PATH, which names an SQLite file in the cluster, and the hidden marker file that
  * keeps PATH from being opened locally (clients/file/link.h). Removes no other kind of file. Errors:
  * Q_NOT_FOUND if neither exists. */
 [[nodiscard]] int file_link_remove(const char *path, struct error *e);
-/* True if a program has the database PATH open in WAL mode. Use in other modes cannot be detected. */
-bool file_link_is_in_use(const char *path);
 
 #endif
