@@ -11,6 +11,7 @@
 #include "cli/common/memory.h"
 #include "cli/net/credentials.h"
 #include "cli/net/trust.h"
+#include "clients/file/login.h"
 
 __attribute__((format(printf, 2, 3))) static void set_variable(const char *name, const char *format, ...)
 {
@@ -49,8 +50,8 @@ int run_pass_settings(const struct args *a, const struct endpoints *endpoints, s
     for (unsigned i = 1; i < endpoints->count; i++) {
         set_variable("QUORATE_ENDPOINT", "%s,%s", getenv("QUORATE_ENDPOINT"), endpoints->url[i]);
     }
-    set_variable("QUORATE_FILE_LOGIN", "%s", credentials_header() != NULL ? credentials_header() : "");
-    return 0;
+    credentials_clear_environment();
+    return credentials_header() != NULL ? login_send(credentials_header(), e) : 0;
 }
 
 int run_find_library(char ret_path[PATH_MAX], struct error *e)
@@ -119,7 +120,7 @@ static int run_program(const struct args *a, struct error *e)
     }
     TRY(run_find_library(library, e));
     TRY(run_pass_settings(a, &endpoints, e));
-    set_variable("QUORATE_FILE_TELLS_LOCAL", "%d", !args_flag(a, "local-ok"));
+    set_variable("QUORATE_FILE_GUARDS_LOCAL", "%d", !args_flag(a, "local-ok"));
     set_variable("LD_PRELOAD", "%s%s%s", before != NULL ? before : "", before != NULL ? ":" : "", library);
     preload_scripts(library);
     const char **words = memory_or_end(calloc(a->word_count + 1, sizeof *words));
@@ -136,15 +137,16 @@ static const struct args_option options[] = {
      "memory for the pages of each connection"},
     {"timeout", ARGS_TIME, "TIME", "60s", 1, INT64_C(86400000),
      "how long a statement waits for the cluster before it fails"},
-    {"local-ok", .help = "do not warn about local databases that a process opens before any link"},
+    {"local-ok", .help = "let the program write to local databases, which the cluster does not get"},
 };
 
 const struct command run_commands[] = {
     {"run", "-- PROGRAM [WORD...]", "run an unchanged SQLite program with its database in the cluster",
      "quorate file link shop shop.db\n"
      "quorate run -- sqlite3 shop.db\n"
-     "Where the program or its children open a file of `quorate file link`, they use the cluster. Their\n"
-     "other databases stay local. The exit status is the program's.\n"
+     "Where the program or its children open a file of `quorate file link`, they use the cluster, and a\n"
+     "copy of it gets the data. Other databases can be read, or receive a backup. The login stays out of\n"
+     "the environment. The exit status is the program's.\n"
      "It works for programs that use the system's libsqlite3.so.0, Ruby and Rails with the gem sqlite3, and\n"
      "Node.js with better-sqlite3 or libsql. Others with their own SQLite, such as most in Go and Rust,\n"
      "report \"file is not a database\". See docs/use/files.md.\n",

@@ -8,8 +8,8 @@
 #include "cli/common/args.h"
 #include "cli/net/endpoints.h"
 
-/* Exports this command's endpoints, login, certificates and timeout as environment variables, for the client
- * library in clients/file. */
+/* Passes this command's endpoints, login, certificates and timeout to the library of clients/file, in this
+ * process and its children. No secret stays in the environment. */
 [[nodiscard]] int run_pass_settings(const struct args *a, const struct endpoints *endpoints, struct error *e);
 [[nodiscard]] int run_find_library(char ret_path[PATH_MAX], struct error *e);
 /* Replaces this process with the command WORDS, a NULL-terminated list. Returns only on error. */

@@ -9,6 +9,8 @@
 #include <unistd.h>
 
 #include "base/base64.h"
+#include "cli/common/memory.h"
+#include "clients/file/login.h"
 #include "env/text_file.h"
 
 enum { INTERRUPT = 3 /* Ctrl-C, read as a byte while ISIG is off */ };
@@ -233,7 +235,25 @@ int credentials_take(const struct args *a, struct error *e)
     if (args_variable("QUORATE_TOKEN") != NULL) {
         return set_token(args_variable("QUORATE_TOKEN"), "QUORATE_TOKEN", e);
     }
-    return args_variable("QUORATE_USER") != NULL ? take_user(a, args_variable("QUORATE_USER"), e) : 0;
+    if (args_variable("QUORATE_USER") != NULL) {
+        return take_user(a, args_variable("QUORATE_USER"), e);
+    }
+    const char *urls = args_variable("QUORATE_ENDPOINT");
+    const char *inherited = urls == NULL || strchr(urls, '@') == NULL ? login_receive() : NULL;
+    if (inherited != NULL) {
+        free(credentials_replace(memory_or_end(strdup(inherited))));
+    }
+    return 0;
+}
+
+void credentials_clear_environment(void)
+{
+    static const char *const names[] = {"QUORATE_TOKEN", "QUORATE_USER", "QUORATE_PASSWORD",
+                                        "QUORATE_FILE_LOGIN", LOGIN_PAD_VARIABLE};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        unsetenv(names[i]);
+    }
 }
 
 /* Percent-decodes the N bytes at P into TO. Returns false for an invalid escape or %00. */

@@ -1,7 +1,8 @@
 /* credentials: the Authorization header of this process. One header serves all requests, because the members
  * of a cluster share their accounts. The first of these sources that is present is used:
  *
- *     --token-file; --user; user:password@ in an endpoint; QUORATE_TOKEN; QUORATE_USER
+ *     --token-file; --user; user:password@ in an endpoint; QUORATE_TOKEN; QUORATE_USER; the login of a
+ *     parent `quorate run`
  *
  * A user's password comes from --password-file, QUORATE_PASSWORD, or a prompt at the terminal. If
  * QUORATE_USER is set, QUORATE_PASSWORD applies only to that user. */
@@ -19,6 +20,8 @@ enum { CREDENTIALS_TEXT_MAX = 512 };
 /* Uses the percent-encoded "NAME:PASSWORD" of an endpoint, N bytes at TEXT, unless credentials are already
  * set. Errors: Q_INVALID. */
 [[nodiscard]] int credentials_take_url(const char *text, size_t n, struct error *e);
+/* Removes the variables of a login from the environment, so that no child inherits them. */
+void credentials_clear_environment(void);
 /* Returns the header "Authorization: ...", borrowed, or NULL if there are no credentials. */
 const char *credentials_header(void);
 

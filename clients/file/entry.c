@@ -11,6 +11,8 @@
 #include <sqlite3ext.h>
 
 #include "base/object.h"
+#include "clients/file/intercept.h"
+#include "clients/file/process.h"
 #include "clients/file/report.h"
 #include "clients/file/vfs.h"
 
@@ -96,6 +98,8 @@ __attribute__((constructor)) static void enter_preloaded(void)
     if (preloaded == NULL || strstr(preloaded, QUORATE_FILE_LIBRARY) == NULL) {
         return;
     }
+    process_settings();
+    intercept_start();
     put_option_first("QUORATE_FILE_NODE_OPTION", "NODE_OPTIONS", "node_module_register");
     put_option_first("QUORATE_FILE_RUBY_OPTION", "RUBYOPT", "ruby_options");
     /* Load libsqlite3 only if the program exports no SQLite, because the internal calls of a second copy

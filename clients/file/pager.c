@@ -27,7 +27,8 @@ struct pager *pager_find(const sqlite3_vfs *vfs, const char *path, const sqlite3
     while (vfs != NULL && vfs != p->vfs) {
         vfs = vfs->pNext;
     }
-    return vfs != NULL && p->is_exclusive <= 1 && p->journal_mode < JOURNAL_MODES && p->uses_journal == 1
-               ? p
-               : NULL;
+    bool has_modes = p->is_exclusive <= 1 && p->journal_mode < JOURNAL_MODES && p->uses_journal == 1;
+    bool has_flags = p->no_sync <= 1 && p->full_sync <= 1 && p->extra_sync <= 1 &&
+                     p->sync_flags == (p->no_sync ? 0 : SQLITE_SYNC_NORMAL) && p->is_temporary <= 1;
+    return vfs != NULL && has_modes && has_flags ? p : NULL;
 }

@@ -15,7 +15,11 @@ enum { PAGER_JOURNAL_DELETE = 0, PAGER_JOURNAL_OFF = 2 };
 /* The beginning of SQLite's struct Pager. */
 struct pager {
     const sqlite3_vfs *vfs;
-    uint8_t is_exclusive, journal_mode, uses_journal;
+    uint8_t is_exclusive, journal_mode, uses_journal, no_sync, full_sync, extra_sync, sync_flags,
+        wal_sync_flags;
+    /* While this is set, PRAGMA locking_mode leaves the pager alone. It has no other effect on a transaction
+     * that has begun and only reads. */
+    uint8_t is_temporary;
 };
 
 /* Returns the SQLite pager that has opened F. PATH and F are the arguments of an xOpen() that has returned,

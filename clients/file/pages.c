@@ -52,6 +52,7 @@ int pages_new(const char *name, uint64_t cache_bytes, struct pages **ret_pages, 
         return error_set(e, Q_NOMEM, "out of memory for the cache");
     }
     p->slots = slots;
+    p->begin_timeout_ms = process_settings()->timeout_ms;
     p->lease.calls = &p->calls;
     calls_init(&p->calls, name);
     buf_init(&p->written, (size_t)PAGES_PART * PAGES_BYTES);
@@ -182,7 +183,7 @@ static int read_head(struct pages *p, struct error *e)
     struct calls *c = &p->calls;
 
     calls_add(c, "read.head", "version tag", (int64_t[]){p->state.version, p->state.tag});
-    TRY(calls_send(c, false, process_settings()->timeout_ms, e));
+    TRY(calls_send(c, false, p->begin_timeout_ms, e));
     if (calls_number(c, "format") != PAGES_FORMAT) {
         return error_set(e, Q_INVALID,
                          "the file is deleted, or has a format that this release does not know");

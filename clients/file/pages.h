@@ -26,6 +26,7 @@ struct pages {
     struct lease lease;
     struct pages_state state;
     int64_t size; /* the file's size in bytes, including the transaction's writes */
+    uint64_t begin_timeout_ms; /* how long pages_begin() tries; the caller may change it */
     /* The fields below are private to this module. */
     uint64_t checked_ms; /* At this time, the cached file state was last known to be current; 0 if never. */
     bool is_in_use;      /* true if the connection has read the current state of the file */

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/word.h"
+#include "clients/file/login.h"
 #include "env/clock.h"
 
 static struct process_settings settings;
@@ -70,17 +71,24 @@ static void read_settings(void)
     if (settings.nodes == 0 || url != NULL) {
         error_set(&settings.wrong, Q_INVALID, "QUORATE_ENDPOINT must name 1 to 32 nodes");
     }
-    settings.login = text_of("QUORATE_FILE_LOGIN");
+    settings.login = login_receive();
+    /* A server that release 0.6.0 has started has this variable, and its new children load this library. */
+    settings.login = settings.login != NULL ? settings.login : text_of("QUORATE_FILE_LOGIN");
     settings.token = text_of("QUORATE_TOKEN");
     settings.user = text_of("QUORATE_USER");
     settings.password = text_of("QUORATE_PASSWORD");
+    if (getenv(LOGIN_PAD_VARIABLE) != NULL && settings.login == NULL && settings.token == NULL &&
+        settings.user == NULL) {
+        error_set(&settings.wrong, Q_DENIED,
+                  "this process has not inherited the login: start it with a quorate run of its own");
+    }
     settings.ca_file = text_of("QUORATE_CA_CERT");
     settings.cert_file = text_of("QUORATE_CERT");
     settings.key_file = text_of("QUORATE_CERT_KEY");
     settings.timeout_ms = number_of("QUORATE_FILE_TIMEOUT_MS", 60000);
     settings.max_age_ms = number_of("QUORATE_FILE_MAX_AGE_MS", 0);
     settings.cache_bytes = number_of("QUORATE_FILE_CACHE_BYTES", 64 << 20);
-    settings.tells_local = number_of("QUORATE_FILE_TELLS_LOCAL", 0) != 0;
+    settings.guards_local = number_of("QUORATE_FILE_GUARDS_LOCAL", 0) != 0;
     if (pthread_atfork(process_lock, process_unlock, begin_child) != 0) {
         error_set(&settings.wrong, Q_NOMEM, "out of memory for a handler of fork()");
     }

@@ -12,8 +12,7 @@ struct process_settings {
      * and overrides the token, user and password. */
     char *login, *token, *user, *password, *ca_file, *cert_file, *key_file;
     uint64_t timeout_ms, max_age_ms, cache_bytes;
-    /* True if opening a local database may print a warning, as under `quorate run` without --local-ok. */
-    bool tells_local;
+    bool guards_local;  /* true under `quorate run` without --local-ok (local.h) */
     struct error wrong; /* why the settings from the environment are invalid; Q_OK if they are valid */
 };
 

@@ -29,3 +29,13 @@ bool statement_is_running(const struct vfs_host *host, sqlite3 *db, const char *
     }
     return false;
 }
+
+bool statement_any_is_running(const struct vfs_host *host, sqlite3 *db)
+{
+    sqlite3_stmt *s = host->next_stmt(db, NULL);
+
+    while (s != NULL && !host->stmt_busy(s)) {
+        s = host->next_stmt(db, s);
+    }
+    return s != NULL;
+}

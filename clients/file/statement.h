@@ -7,5 +7,6 @@
 
 /* True if a running statement of DB begins with KEYWORD. */
 bool statement_is_running(const struct vfs_host *host, sqlite3 *db, const char *keyword);
+bool statement_any_is_running(const struct vfs_host *host, sqlite3 *db);
 
 #endif

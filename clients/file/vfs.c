@@ -9,25 +9,16 @@
 #include "base/list.h"
 #include "base/object.h"
 #include "clients/file/link.h"
+#include "clients/file/local.h"
 #include "clients/file/pager.h"
 #include "clients/file/pages.h"
+#include "clients/file/plain.h"
 #include "clients/file/process.h"
 #include "clients/file/statement.h"
 
-enum { HOSTS_MAX = 8, PATHS_MAX = 16 };
+enum { HOSTS_MAX = 8 };
 /* Offsets and sizes in the header of an SQLite database. */
 enum { VERSIONS_AT = 18, RESERVED_AT = 20, COUNTER_AT = 24, COUNTER_BYTES = 16 };
-
-/* Some drivers do not notice that an error has ended their transaction. Their later statements must not
- * commit. */
-enum abort_state {
-    NOT_ABORTED,
-    /* Only the statement COMMIT commits, and returns to NOT_ABORTED. A RELEASE does not, because the driver
-       may believe that its savepoint is nested in the lost transaction. */
-    ABORTED,
-    /* A RELEASE has failed. SQLite then continues in an empty transaction, so the next COMMIT fails, too. */
-    REOPENED,
-};
 
 struct host {
     struct vfs_host sqlite;
@@ -56,7 +47,12 @@ struct connection {
     bool expects_wal;
     /* True if the cluster has committed the transaction, but SQLite can still roll it back. */
     bool is_ahead;
-    enum abort_state abort_state;
+    /* True if an error has ended a transaction of the program. Some drivers do not notice that, and no later
+     * statement shows whether they have, so the connection never writes again. Guarded as OWNER is. */
+    bool is_aborted;
+    bool is_attached;
+    /* True if SQLite has looked for a WAL since it took its lock. It then only asks for the file's size. */
+    bool has_sought_wal;
     /* The state for intercepting the reads of the encrypting wrapper SQLite3 Multiple Ciphers, if it is in
      * use. INNER is this VFS's file, and OUTER is the wrapper's file around it. */
     struct {
@@ -80,15 +76,11 @@ struct file {
 /* HOSTS has an entry for each copy of SQLite in the process, and is guarded by process_lock(). An entry is
  * added before its VFS is patched, and is never removed. */
 static struct host hosts[HOSTS_MAX];
-/* The paths that were opened as links to the cluster (link.h), and the paths of local databases that the user
- * was warned about; up to PATHS_MAX of each. */
-static char *linked[PATHS_MAX], *told[PATHS_MAX];
 static struct list connections = {&connections, &connections};
 /* The page cache and the TLS session of the last closed connection are kept for reuse, because programs such
  * as PHP open a connection for each request. */
 static struct pages *_Atomic idle;
 static atomic_flag has_written;
-static atomic_bool has_opened_link;
 /* The name that SQLite is opening, if it is a symbolic link. xOpen() gets only the link's target. */
 static thread_local char symbolic[LINK_PATH_MAX];
 
@@ -114,14 +106,14 @@ static bool is_in_explicit_transaction(const struct connection *c)
 }
 
 /* A transaction spans all files that its SQLite connection has attached, so they share this state. */
-static void set_abort_state(const struct connection *c, enum abort_state state)
+static void set_aborted(const struct connection *c)
 {
     process_lock();
     LIST_EACH (&connections, at) {
         struct connection *other = CONTAINER_OF(at, struct connection, link);
 
         if (other->owner == c->owner) {
-            other->abort_state = state;
+            other->is_aborted = true;
         }
     }
     process_unlock();
@@ -134,8 +126,8 @@ static int fail(struct connection *c, const struct error *e, int code)
     bool aborts = (code & 0xff) == SQLITE_IOERR && is_in_explicit_transaction(c);
     struct error reported = *e;
 
-    if (aborts) {
-        set_abort_state(c, is_running(c, "RELEASE") ? REOPENED : ABORTED);
+    if (aborts && !c->is_aborted) {
+        set_aborted(c);
         error_append(&reported, "; the transaction has ended: open a new connection");
     }
     if (!c->has_reported) {
@@ -171,6 +163,24 @@ static void notice_exclusive(struct connection *c)
         c->is_exclusive = true;
         c->pager->is_exclusive = false;
     }
+}
+
+/* SQLite does not tell an attached file of PRAGMA locking_mode, and after a read transaction no call would
+ * follow in which notice_exclusive() could act: SQLite would keep its lock, and read its cache for ever. So
+ * the PRAGMA must not reach the pager while it only reads. */
+static void freeze_locking_mode(const struct connection *c, bool is_frozen)
+{
+    if (c->is_attached && c->pager != NULL && c->has_sought_wal) {
+        c->pager->is_temporary = is_frozen;
+    }
+}
+
+static int check_not_aborted(const struct connection *c, struct error *e)
+{
+    return c->is_aborted ? error_set(e, Q_IO,
+                                     "writes are refused, because an error has ended a transaction of this "
+                                     "connection: open a new connection")
+                         : 0;
 }
 
 static int file_read(sqlite3_file *f, void *to, int n, sqlite3_int64 at)
@@ -247,6 +257,7 @@ static int file_size(sqlite3_file *f, sqlite3_int64 *ret_size)
 {
     const struct connection *c = connection_of(f);
 
+    freeze_locking_mode(c, c->lock == SQLITE_LOCK_SHARED);
     *ret_size = c->lock != SQLITE_LOCK_NONE || c->seen_tag != 0 ? c->pages->size : PAGES_BYTES;
     return SQLITE_OK;
 }
@@ -278,13 +289,20 @@ static int file_lock(sqlite3_file *f, int level)
         error_set(&e, Q_INVALID, "cannot write: the program's VFS does not pass xFileControl on");
         return fail(c, &e, SQLITE_IOERR_LOCK);
     }
+    if (c->is_attached && c->pager == NULL) {
+        error_set(&e, Q_INVALID, "ATTACH needs SQLite 3.32 or later: open the link as the main database");
+        return fail(c, &e, SQLITE_CANTOPEN);
+    }
+    if (level >= SQLITE_LOCK_RESERVED && check_not_aborted(c, &e) != 0) {
+        return fail(c, &e, SQLITE_IOERR_LOCK);
+    }
     notice_exclusive(c);
     if (begins) {
         c->has_reported = false;
         c->is_exclusive = c->pager != NULL ? c->pager->is_exclusive : c->is_exclusive;
         rv = pages_begin(c->pages, c->is_exclusive ? 0 : c->max_age_ms, &e);
     }
-    if (rv == 0 && (level >= SQLITE_LOCK_RESERVED || (c->is_exclusive && !c->only_reads))) {
+    if (rv == 0 && (level >= SQLITE_LOCK_RESERVED || (c->is_exclusive && !c->only_reads && !c->is_aborted))) {
         if (!atomic_flag_test_and_set(&has_written)) {
             /* Register the exit handler only now that OpenSSL is loaded, so that the handler runs before
              * OpenSSL's cleanup and can still use TLS. */
@@ -307,6 +325,7 @@ static int file_lock(sqlite3_file *f, int level)
         c->was_wal = false;
         set_modes(c, true);
     }
+    freeze_locking_mode(c, false);
     c->lock = level > c->lock ? level : c->lock;
     return SQLITE_OK;
 }
@@ -327,7 +346,9 @@ static int file_unlock(sqlite3_file *f, int level)
     }
     bool has_failed = c->lock > SQLITE_LOCK_SHARED && pages_check(c->pages, &e) != 0;
     int rc = has_failed ? fail(c, &e, SQLITE_IOERR_UNLOCK) : SQLITE_OK;
-    pages_roll_back(c->pages, c->is_exclusive);
+    pages_roll_back(c->pages, c->is_exclusive && !c->is_aborted);
+    freeze_locking_mode(c, level == SQLITE_LOCK_SHARED);
+    c->has_sought_wal = c->has_sought_wal && level == SQLITE_LOCK_SHARED;
     if (level == SQLITE_LOCK_NONE && c->lock != SQLITE_LOCK_NONE) {
         set_modes(c, false);
     }
@@ -342,12 +363,7 @@ static int commit(struct connection *c, bool is_last_phase)
     struct error e;
 
     notice_exclusive(c);
-    if (c->abort_state == ABORTED && (is_running(c, "COMMIT") || is_running(c, "END"))) {
-        set_abort_state(c, NOT_ABORTED);
-    } else if (c->abort_state != NOT_ABORTED) {
-        error_set(&e, Q_IO,
-                  "a write outside of a transaction is refused, because an error has ended the last "
-                  "transaction: open a new connection, or write between BEGIN and COMMIT");
+    if (check_not_aborted(c, &e) != 0) {
         pages_fail(c->pages, &e);
     }
     if (pages_commit(c->pages, !is_last_phase || c->is_exclusive, &e) != 0) {
@@ -504,7 +520,13 @@ static int meet_connection(sqlite3_file *f, sqlite3 **db)
     c->db = db;
     process_lock();
     c->owner = *db;
+    LIST_EACH (&connections, at) {
+        const struct connection *other = CONTAINER_OF(at, struct connection, link);
+
+        c->is_aborted = c->is_aborted || (other->owner == c->owner && other->is_aborted);
+    }
     process_unlock();
+    c->is_attached = !c->host->sqlite.is_import && is_running(c, "ATTACH") && !is_running(c, "VACUUM");
     c->pager = pager_find(c->host->sqlite.vfs_find(NULL), c->path, f);
     return SQLITE_OK;
 }
@@ -619,7 +641,6 @@ static int open_remote(struct host *h, const char *path, const char *name, sqlit
         free(c);
         return SQLITE_CANTOPEN;
     }
-    has_opened_link = true;
     c->host = h;
     c->path = path;
     c->journal = h->sqlite.filename_journal(path);
@@ -639,39 +660,6 @@ static int refuse(const struct host *h, const char *path, const struct error *e,
     return SQLITE_CANTOPEN;
 }
 
-/* Returns true if PATH is already in the set PATHS. If ADDS is true, inserts a missing PATH, or returns true
- * if the set is full. */
-static bool is_among(char *paths[PATHS_MAX], const char *path, bool adds)
-{
-    unsigned i = 0;
-
-    process_lock();
-    while (i < PATHS_MAX && paths[i] != NULL && strcmp(paths[i], path) != 0) {
-        i++;
-    }
-    bool is_found = i < PATHS_MAX ? paths[i] != NULL : adds;
-    if (!is_found && adds) {
-        paths[i] = strdup(path);
-    }
-    process_unlock();
-    return is_found;
-}
-
-/* Warns once that PATH is a local database, where the user may have meant a link file that points to the
- * cluster (link.h). A mistyped path is suspected if the program has opened no link yet, and a replaced folder
- * if PATH was a link earlier. In both cases, the marker file that normally reveals a lost link is missing. */
-static void tell_local(const struct host *h, const char *path)
-{
-    struct error e;
-
-    if (process_settings()->tells_local && (!has_opened_link || is_among(linked, path, false)) &&
-        !is_among(told, path, true)) {
-        error_set(&e, Q_INVALID,
-                  "it is no link, so this database is local (if that is right: quorate run --local-ok)");
-        h->sqlite.report(path, &e);
-    }
-}
-
 /* Opens the cluster's file that the local link file L points to. Creates the marker file that reveals a
  * deleted link (link.h) if it is missing, as for a link copied from another machine. A symbolic link to L
  * gets a marker, too. A failure is ignored: a program that cannot create files in that folder cannot rename
@@ -689,7 +677,6 @@ static int open_link(struct host *h, const char *path, const struct link *l, sql
             (void)link_add_mark(symbolic, &e);
         }
     }
-    is_among(linked, path, true);
     return open_remote(h, path, l->name, f);
 }
 
@@ -706,13 +693,15 @@ static int open_path(struct host *h, sqlite3_vfs *vfs, const char *path, sqlite3
 
     marked = symbolic[0] != '\0' && link_has_mark(symbolic) ? symbolic : marked;
     marked = h->sqlite.is_import ? NULL : marked;
-    if (marked == NULL || access(path, F_OK) == 0) {
+    bool exists = access(path, F_OK) == 0;
+    if (marked == NULL || exists) {
         TRY(h->local.xOpen(vfs, path, f, marked != NULL ? flags & ~SQLITE_OPEN_CREATE : flags, ret_flags));
         f->pMethods->xRead(f, text, sizeof text - 1, 0);
         bool is_link = link_parse(text, &l);
         if (!is_link && marked == NULL) {
-            tell_local(h, path);
-            return SQLITE_OK;
+            bool is_guarded = process_settings()->guards_local && !h->sqlite.is_import;
+
+            return is_guarded ? local_guard(&h->sqlite, path, !exists, f) : SQLITE_OK;
         }
         f->pMethods->xClose(f);
         if (is_link) {
@@ -787,13 +776,15 @@ static int vfs_open(sqlite3_vfs *vfs, const char *path, sqlite3_file *f, int fla
     struct host *h = host_of(vfs);
 
     if (path != NULL && (flags & SQLITE_OPEN_MAIN_DB) != 0) {
+        plain_suspend();
         int rc = open_database(h, vfs, path, f, flags, ret_flags);
+        plain_resume();
         symbolic[0] = '\0';
         return rc;
     }
     struct connection *c = find_by_side_file(path);
     if (c == NULL) {
-        return h->local.xOpen(vfs, path, f, flags, ret_flags);
+        return local_open_side_file(&h->local, vfs, path, f, flags, ret_flags);
     }
     f->pMethods = NULL;
     return (flags & SQLITE_OPEN_WAL) != 0 ? SQLITE_CANTOPEN : open_journal(c, vfs, f, ret_flags);
@@ -806,18 +797,26 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *path, int syncs)
 
 static int vfs_access(sqlite3_vfs *vfs, const char *path, int flags, int *ret_has)
 {
+    struct connection *c = find_by_side_file(path);
+
+    if (c == NULL) {
+        return host_of(vfs)->local.xAccess(vfs, path, flags, ret_has);
+    }
+    c->has_sought_wal = c->has_sought_wal || (path == c->wal && c->lock != SQLITE_LOCK_NONE);
     *ret_has = 0;
-    return find_by_side_file(path) != NULL ? SQLITE_OK
-                                           : host_of(vfs)->local.xAccess(vfs, path, flags, ret_has);
+    return SQLITE_OK;
 }
 
 static int vfs_full_path(sqlite3_vfs *vfs, const char *name, int n, char *ret_path)
 {
     struct stat st;
-    bool is_symbolic = strlen(name) < sizeof symbolic && lstat(name, &st) == 0 && S_ISLNK(st.st_mode);
 
+    plain_suspend();
+    bool is_symbolic = strlen(name) < sizeof symbolic && lstat(name, &st) == 0 && S_ISLNK(st.st_mode);
     snprintf(symbolic, sizeof symbolic, "%s", is_symbolic ? name : "");
-    return host_of(vfs)->local.xFullPathname(vfs, name, n, ret_path);
+    int rc = host_of(vfs)->local.xFullPathname(vfs, name, n, ret_path);
+    plain_resume();
+    return rc;
 }
 
 /* Patches each VFS that has the same methods as LIKE. Variants such as unix-excl differ from unix only

@@ -1,7 +1,7 @@
 /* vfs: makes SQLite open a database file stored in the cluster when it is given a link, a local text file
  * that names that database (link.h). The URI parameter quorate=NAME does the same without a link. The unix
  * VFS still handles all other files. It is patched in place, so the change survives sqlite3_shutdown(), and
- * no symbol is replaced.
+ * no symbol of SQLite is replaced.
  *
  *     SQLite                       pages.h
  *     SHARED lock                  begin

@@ -172,25 +172,28 @@ class Files(unittest.TestCase):
         self.fails("BUSY", db, "INSERT INTO t VALUES (1, 1)")
         self.db.execute("INSERT INTO t VALUES (1, 1)")
 
-    def test_exclusive_mode_works_again_after_a_failed_commit(self):
-        self.db.executescript("PRAGMA locking_mode = EXCLUSIVE; BEGIN; INSERT INTO t VALUES (1, 1)")
-        cluster_sql("UPDATE stored_files SET owner = NULL")
-        self.fails("IOERR_FSYNC", self.db, "COMMIT")
+    def test_exclusive_mode_that_is_set_in_a_read_leaves_an_attached_file_current(self):
+        exclusive = "PRAGMA locking_mode = EXCLUSIVE"
+        for main in (":memory:", "near.db"):
+            db = self.connect(main)
+            db.executescript(f"ATTACH '{self.name}' AS far; BEGIN; SELECT * FROM t; {exclusive}; COMMIT")
 
-        self.db.executescript("BEGIN; INSERT INTO t VALUES (2, 2); COMMIT")
+            self.db.execute("INSERT INTO t(v) VALUES (1)")
 
-        self.assertEqual(one(self.connect(), "SELECT sum(k) FROM t"), 2)
+            self.assertEqual(one(db, "SELECT count(*) FROM t"), one(self.db, "SELECT count(*) FROM t"))
+            db.execute("INSERT INTO t(v) VALUES (zeroblob(9000))")
+        self.assertEqual([one(self.db, "SELECT count(*) FROM t"), one(self.db, "PRAGMA integrity_check")], [4, "ok"])
 
-    def test_after_a_failed_commit_only_a_new_transaction_writes(self):
+    def test_after_a_failed_commit_only_a_new_connection_writes(self):
         for n, begin in enumerate(("BEGIN", "BEGIN IMMEDIATE", "PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE", "PRAGMA locking_mode = EXCLUSIVE; BEGIN")):
-            self.lose_transaction(self.db, begin)
+            db = self.connect()
+            self.lose_transaction(db, begin)
 
-            for sql in ("INSERT INTO t(v) VALUES ('alone')", "INSERT INTO t(v) VALUES ('alone') RETURNING k", "CREATE TABLE alone(x)"):
-                self.fails("IOERR_FSYNC", self.db, sql)
-                self.assertEqual(one(self.db, "SELECT count(*) FROM t"), 2 * n)
+            for sql in ("INSERT INTO t(v) VALUES ('alone')", "INSERT INTO t(v) VALUES ('alone') RETURNING k", "CREATE TABLE alone(x)", "BEGIN IMMEDIATE"):
+                self.fails("IOERR_LOCK", db, sql)
+                self.assertEqual(one(db, "SELECT count(*) FROM t"), n)
 
-            self.db.executescript(f"{begin}; INSERT INTO t(v) VALUES ('inside'); COMMIT; INSERT INTO t(v) VALUES ('later')")
-        self.assertEqual(one(self.connect(), "SELECT group_concat(v) FROM t"), ",".join(["inside,later"] * 4))
+            self.connect().execute("INSERT INTO t(v) VALUES ('new')")
 
     def lose_transaction(self, db, begin="BEGIN"):
         db.executescript(f"{begin}; INSERT INTO main.t(v) VALUES ('failed')")
@@ -200,15 +203,11 @@ class Files(unittest.TestCase):
     def test_after_a_lost_transaction_a_savepoint_does_not_commit(self):
         self.lose_transaction(self.db)
 
-        self.db.executescript("SAVEPOINT nested; INSERT INTO t(v) VALUES ('nested')")
-        self.fails("IOERR_FSYNC", self.db, "/* commit */ RELEASE nested")
-        for sql in ("SAVEPOINT next", "INSERT INTO t(v) VALUES ('next')", "RELEASE next"):
-            self.db.execute(sql)
-        self.fails("IOERR_FSYNC", self.db, "COMMIT")
-        self.fails("IOERR_FSYNC", self.db, "INSERT INTO t(v) VALUES ('alone')")
+        self.db.execute("SAVEPOINT nested")
+        self.fails("IOERR_LOCK", self.db, "INSERT INTO t(v) VALUES ('nested')")
+        self.db.commit()
 
-        self.db.executescript("BEGIN; INSERT INTO t(v) VALUES ('inside'); -- release\n /* it */ end; INSERT INTO t(v) VALUES ('later')")
-        self.assertEqual(one(self.connect(), "SELECT group_concat(v) FROM t"), "inside,later")
+        self.assertEqual(one(self.connect(), "SELECT count(*) FROM t"), 0)
 
     def test_a_lost_transaction_affects_attached_files_but_no_other_connection(self):
         quorate("file", "link", "beside", "beside.db")
@@ -216,11 +215,12 @@ class Files(unittest.TestCase):
         other = self.connect()
         self.lose_transaction(self.db)
 
-        self.fails("IOERR_FSYNC", self.db, "INSERT INTO u VALUES ('alone')")
+        self.fails("IOERR_LOCK", self.db, "INSERT INTO u VALUES ('alone')")
         other.execute("INSERT INTO t(v) VALUES ('other')")
 
-        self.db.executescript("BEGIN; INSERT INTO t(v) VALUES ('inside'); COMMIT; INSERT INTO u VALUES ('later')")
-        self.assertEqual(one(self.db, "SELECT group_concat(v) FROM (SELECT v FROM t UNION ALL SELECT v FROM u)"), "other,inside,later")
+        self.db.executescript("DETACH beside; ATTACH 'beside.db' AS again")
+        self.fails("IOERR_LOCK", self.db, "INSERT INTO u VALUES ('later')")
+        self.assertEqual(one(self.db, "SELECT group_concat(v) FROM (SELECT v FROM t UNION ALL SELECT v FROM u)"), "other")
 
     def test_after_a_failed_write_of_the_journal_the_rest_of_its_transaction_is_not_committed(self):
         self.db.execute(FILL, [100])
@@ -232,7 +232,7 @@ class Files(unittest.TestCase):
         finally:
             resource.setrlimit(resource.RLIMIT_FSIZE, limits)
 
-        self.fails("IOERR_FSYNC", self.db, "DELETE FROM t")
+        self.fails("IOERR_LOCK", self.db, "DELETE FROM t")
 
         self.assertEqual(one(self.connect(), "SELECT count(*) FROM t WHERE v = zeroblob(3900)"), 100)
 
@@ -254,7 +254,7 @@ class Files(unittest.TestCase):
         self.sweep()
         self.fails("IOERR_READ", late, "SELECT v FROM t WHERE k = 10")
 
-        self.fails("IOERR_FSYNC", late, "DELETE FROM t")
+        self.fails("IOERR_LOCK", late, "DELETE FROM t")
 
         self.assertEqual(one(self.db, "SELECT count(*) FROM t"), 20)
 
@@ -423,16 +423,18 @@ class Files(unittest.TestCase):
 
             self.fail_commit_under_cursor(self.db, "later")
 
-            self.db.executescript("DETACH later; BEGIN; INSERT INTO t(v) VALUES (zeroblob(9000)); COMMIT")
+            self.db.close()
+            self.db = self.connect()
+            self.db.execute("INSERT INTO t(v) VALUES (zeroblob(9000))")
             self.assertEqual([one(self.connect(), sql) for sql in ("SELECT count(*) FROM t", "PRAGMA integrity_check")], [left + 1, "ok"])
 
     def test_an_open_cursor_shows_nothing_of_a_failed_commit(self):
         self.db.execute(FILL, [20])
-        db = self.connect("earlier.db")
-        db.executescript(f"CREATE TABLE l(x); ATTACH '{self.name}' AS far")
+        self.connect("earlier.db").execute("CREATE TABLE l(x)")
         for first in ("BEGIN; INSERT INTO l VALUES (1)", "BEGIN", "BEGIN; SELECT k FROM t; PRAGMA journal_mode = OFF",
                       "PRAGMA locking_mode = EXCLUSIVE; BEGIN"):
-            db.executescript(f"{first}; DELETE FROM t WHERE k > 10")
+            db = self.connect("earlier.db")
+            db.executescript(f"ATTACH '{self.name}' AS far; {first}; DELETE FROM t WHERE k > 10")
 
             self.fail_commit_under_cursor(db, self.name)
 
