@@ -153,13 +153,15 @@ static void skip_request(struct quorate_db *db)
 static int send_order(struct quorate_db *db, struct stream *stream, const struct stream_call_order *order,
                       struct stream_reply *ret_reply, struct error *e)
 {
+    struct stream_call_order attempt = *order;
     struct repeat repeat;
     bool unknown = false;
     int rv;
 
     repeat_begin(&repeat, db->node, &db->limits);
     do {
-        rv = stream_call_run(db->node, stream, order, ret_reply, e);
+        attempt.follows_unknown = order->follows_unknown || unknown;
+        rv = stream_call_run(db->node, stream, &attempt, ret_reply, e);
         unknown = unknown || (rv == Q_UNKNOWN && order->changes);
     } while (repeat_again(&repeat, rv, e));
     if (rv == 0) {
@@ -259,6 +261,8 @@ static int run(struct quorate_db *db, const struct steps *steps, enum step_kind 
     const struct stream_call_order order = {.steps = steps,
                                             .level = db->level,
                                             .changes = may_write(db, kind),
+                                            .follows_unknown =
+                                                db->unknown && hash_of(steps) == db->unknown_hash,
                                             .spills = step_is_statement(kind)};
     struct error e;
 

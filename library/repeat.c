@@ -24,6 +24,7 @@ void repeat_begin(struct repeat *r, const struct quorate *node, const struct cal
                              .is_rest_of_default = limits->timeout_ms == 0 || limits->is_rest_of_default,
                              .in_callback = r->before.in_callback};
     r->restarts = 0;
+    r->unknown_ms = 0;
     r->timeout_ms = call_timeout_ms(node);
     r->deadline_ms = repeat_deadline_ms(r->timeout_ms);
     if (call_limits()->timeout_ms > r->deadline_ms) {
@@ -42,7 +43,9 @@ bool repeat_again(struct repeat *r, int rv, const struct error *e)
         r->restarts++;
         r->deadline_ms = repeat_deadline_ms(r->timeout_ms);
     }
+    r->unknown_ms = r->unknown_ms == 0 && rv == Q_UNKNOWN ? next_ms : r->unknown_ms;
     if (rv == 0 || !error_is_retryable_if_idempotent(e) || call_is_cancelled() ||
+        (r->unknown_ms != 0 && next_ms - r->unknown_ms > UNKNOWN_OUTCOME_RETRY_MS) ||
         next_ms + ATTEMPT_MS_MIN > r->deadline_ms) {
         return false;
     }

@@ -10,6 +10,7 @@
 struct repeat {
     struct call_limits before;
     uint64_t timeout_ms, deadline_ms;
+    uint64_t unknown_ms; /* when an attempt first had an unknown outcome; 0 if none had */
     /* RESTARTS counts how often the timeout began anew because an attempt failed during a long-running
      * write. */
     unsigned restarts;

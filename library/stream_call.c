@@ -7,6 +7,7 @@
 #include "storage/command/check_statement.h"
 #include "storage/command/result_spill.h"
 #include "storage/command/steps.h"
+#include "storage/command/unknown_outcome.h"
 
 enum { ROLLBACK_MS = 1000 };
 
@@ -162,6 +163,9 @@ int stream_call_run(struct quorate *node, struct stream *stream, const struct st
                                          .done = stream_call_done,
                                          .abandoned = stream_call_is_left};
     int rv = call_wait(&c->call, e);
+    if (rv == 0 && order->follows_unknown) {
+        rv = unknown_outcome_check_retry(cursor_of(c->reply.outcomes.bytes, c->reply.outcomes.len), e);
+    }
     if (rv == 0) {
         *stream = c->stream;
         *ret_reply = c->reply;

@@ -12,6 +12,7 @@ struct stream_call_order {
     const struct steps *steps; /* the encoded statements to run; the call copies them */
     enum read_level level;     /* the consistency level of reads outside of a transaction */
     bool changes;              /* true if the SQL request may commit a write to the database */
+    bool follows_unknown;      /* true if it is a retry, and an earlier attempt had an unknown outcome */
     /* True if the rows of a large read go to a temporary file instead of memory. Writing a batch of rows may
      * restart the call's timeout. */
     bool spills;

@@ -14,6 +14,7 @@
 #include "cli/net/credentials.h"
 #include "cli/net/trust.h"
 #include "storage/command/command.h"
+#include "storage/command/unknown_outcome.h"
 #include "stores/json_tree.h"
 
 enum {
@@ -624,6 +625,7 @@ struct round {
     /* The number of attempts at this request. The client pauses each time it has tried all endpoints. */
     unsigned tried;
     bool maybe;          /* true if an earlier attempt at this request may have taken effect */
+    uint64_t certain_ms; /* the last time at which MAYBE was false */
     struct error reason; /* the last error that a node returned; code Q_OK: none */
     /* The time since which nodes have been reporting that there is no leader; 0 if they have not. */
     uint64_t leaderless_ms;
@@ -933,6 +935,13 @@ static int call(struct client *c, const struct client_request *asked, struct cli
             client_response_close(&response);
             return rv;
         }
+        if (rv == 0 && (round.maybe || c->resent) && !only_reads(request) && response.reason == Q_NO_SPACE) {
+            /* A full disk cannot record its refusal, so the earlier attempt may still arrive and succeed. */
+            client_response_close(&response);
+            return error_set(e, Q_UNKNOWN,
+                             "the outcome is unknown: an earlier attempt had no response, and the retry has "
+                             "found a full disk");
+        }
         if (rv == 0) {
             *ret_response = response;
             return 0;
@@ -945,6 +954,7 @@ static int call(struct client *c, const struct client_request *asked, struct cli
         if (is_patient_statement(c, request)) {
             restart_timeout(c, &response, &round, now + left + 2 * (uint64_t)NODE_LEAST_MS);
         }
+        round.certain_ms = round.maybe ? round.certain_ms : clock_ms();
         round.maybe = round.maybe || rv == Q_UNKNOWN || c->resent;
         if (response.status != 0) {
             round.reason = last;
@@ -954,6 +964,7 @@ static int call(struct client *c, const struct client_request *asked, struct cli
             drop_connections(c);
         }
         again = !is_cancelled(c) && request->policy != CLIENT_PROBE &&
+                (only_reads(request) || clock_ms() - round.certain_ms < UNKNOWN_OUTCOME_RETRY_MS) &&
                 !(request->statement && stays_locked(&response, &round, now)) &&
                 (rv == Q_NO_LEADER || request->policy == CLIENT_REPEATABLE) &&
                 (!says_no_leader(&response) || may_find_leader(c, request, &round, endpoint, now)) &&

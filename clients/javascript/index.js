@@ -10,7 +10,10 @@ const SILENCE_MS = 1000; // then a second request asks whether the first still r
 const DEFAULT_MS = 30_000; // for the waits of a request, if the program has set no timeout
 const RESTARTS = 3; // of that time, after a node has failed during a long statement
 const AVOID_MS = 60_000; // after a failure: followers may reach a leader that this process cannot
-// Errors that come only before a connection is ready. A reset, a timeout or an unreachable host can also come after the request.
+const DOUBT_MS =
+    50 * 60_000; // of retries after an attempt that may have run: later, its idempotency key may have expired
+// Errors that come only before a connection is ready. A reset, a timeout or an unreachable host can also come
+// after the request.
 const CONNECT_CODES = new Set(["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN", "UND_ERR_CONNECT_TIMEOUT"]);
 const CERTIFICATE_CODES = /(^|_)(CERT|CERTIFICATE|CRL|CA|ISSUER|LEAF)(_|$)|^(INVALID_PURPOSE|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$/;
 
@@ -101,6 +104,12 @@ function leavesDoubt(answer) {
   return reason === "unknown" || (reason === null && answer.status >= 500);
 }
 
+// A full disk cannot record that it has refused a write, so an earlier attempt may still arrive and do it.
+async function foundFullDisk(answer)
+{
+    return (await answer.clone().text()).includes('"code":"SQLITE_FULL"');
+}
+
 // A name with several addresses fails with one error for each.
 function isUnsent(cause) {
   if (cause?.errors?.length > 0) return cause.errors.every(isUnsent);
@@ -144,9 +153,11 @@ export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = withH
         const waited = Date.now() - begun;
         const isBusy = answer.headers.get("x-quorate-reason") === "busy";
         const staysLocked = isBusy && !mayHaveRun && waited >= SILENCE_MS && Date.now() + waited >= call.deadline; // another wait would be cut off
-        if (!REPEATED_STATUSES.has(answer.status) || staysLocked) {
-          if (!(preferFirst && at === 0)) moveToLeader(answer);
-          return answer;
+        if ((!REPEATED_STATUSES.has(answer.status) || staysLocked) &&
+            !(mayHaveRun && (await foundFullDisk(answer)))) {
+            if (!(preferFirst && at === 0))
+                moveToLeader(answer);
+            return answer;
         }
         mayHaveRun ||= leavesDoubt(answer);
         const ranLong = waited > DEFAULT_MS / 2; // a node refuses a request that only waits after 10 s
@@ -159,13 +170,16 @@ export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = withH
         mayHaveRun ||= !isUnsent(error.cause ?? error);
         problems.set(node.base, error.cause?.message || error.message);
       }
+      if (mayHaveRun)
+          call.doubtEnd ??= Date.now() + DOUBT_MS;
       node.avoidedUntil = Date.now() + AVOID_MS;
       if (preferred === at) preferred = (at + 1) % nodes.length;
       if (attempts % nodes.length === 0) await sleep(PAUSES_MS[Math.min(attempts / nodes.length, PAUSES_MS.length) - 1]);
-      if (Date.now() >= call.deadline) {
-        const causes = [...problems].map(([base, problem]) => `${base}: ${problem}`).join("; ");
-        const error = new Error(`no node served the request within ${timeout} ms${mayHaveRun ? ", and its outcome is unknown" : ""} (${causes})`);
-        throw Object.assign(error, { code: mayHaveRun ? "OUTCOME_UNKNOWN" : "UNAVAILABLE" });
+      if (Date.now() >= Math.min(call.deadline, call.doubtEnd ?? Infinity)) {
+          const causes = [...problems ].map(([ base, problem ]) => `${base}: ${problem}`).join("; ");
+          const error = new Error(`no node served the request within ${timeout} ms${
+              mayHaveRun ? ", and its outcome is unknown" : ""} (${causes})`);
+          throw Object.assign(error, {code : mayHaveRun ? "OUTCOME_UNKNOWN" : "UNAVAILABLE"});
       }
     }
   };

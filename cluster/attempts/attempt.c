@@ -16,6 +16,8 @@ void attempt_init(struct attempt *a, struct context *context, const struct strea
     a->index = 0;
     a->may_have_written = false;
     a->replay = REPLAY_NONE;
+    a->expired_until = a->read_index = 0;
+    a->has_read = a->has_read_own_write = false;
     stream_run_init(&a->run, &body->stream, body->steps, body->has_rights ? &body->rights : NULL,
                     store_foreign_keys(context->store), max);
     a->run.begins = context->config->transactions;
@@ -36,6 +38,11 @@ void attempt_close(struct attempt *a)
 void attempt_note_index(struct attempt *a, uint64_t index)
 {
     a->index = index > a->index ? index : a->index;
+}
+
+void attempt_note_replay(struct attempt *a, uint64_t index)
+{
+    a->has_read_own_write = a->has_read_own_write || (a->has_read && a->read_index >= index);
 }
 
 static struct command_key key_of(const struct attempt *a, uint32_t step)
@@ -127,7 +134,11 @@ static int read_kept(struct attempt *a, const struct replica_answer *answer, str
     if (read.outcome.end == OUTCOME_FAILED || !result_next_item(&rows, &item) || !result_next_row(&rows)) {
         return 0;
     }
-    struct value request = value_get(&rows), result = value_get(&rows);
+    struct value request = value_get(&rows), result = value_get(&rows), oldest = value_get(&rows);
+    if (request.type == VALUE_NULL) {
+        a->expired_until = (uint64_t)oldest.integer;
+        return 0;
+    }
     if (cursor_u64(&request.bytes) != a->hash) {
         return attempt_conflict(a, REPLAY_OTHER, e);
     }
@@ -151,7 +162,11 @@ static void on_read(struct replica_request *request, const struct replica_answer
 
 static void read_answers(struct attempt *a, const struct command_key *key, bool only_index)
 {
-    static const char sql[] = "SELECT request, answer FROM quorate_answers WHERE key = ?";
+    /* Keys expire in the order of their rows, whose numbers begin at 1. */
+    static const char sql[] =
+        "SELECT a.request, a.answer, iif(oldest.number > 1, oldest.log_index, 0)"
+        " FROM (SELECT number, log_index FROM quorate_answers ORDER BY number LIMIT 1) AS oldest"
+        " LEFT JOIN quorate_answers AS a ON a.key = ?";
     const struct value name = {.type = VALUE_BLOB, .bytes = cursor_of(key->name, sizeof key->name)};
     struct error e;
 

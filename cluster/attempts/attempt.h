@@ -23,6 +23,11 @@ struct attempt {
     uint64_t index; /* the highest log index that the attempt has read or written */
     bool may_have_written;
     enum replay replay;
+    /* After attempt_recall() has found no write: the keys of entries after this index have not expired. */
+    uint64_t expired_until;
+    bool has_read; /* true if a read outside of a transaction has run, at READ_INDEX or earlier */
+    uint64_t read_index;
+    bool has_read_own_write; /* see attempt_note_replay() */
 
     /* The operation in progress. */
     struct buf command;
@@ -41,6 +46,9 @@ void attempt_init(struct attempt *a, struct context *context, const struct strea
                   const struct steps_summary *summary, size_t max);
 void attempt_close(struct attempt *a);
 void attempt_note_index(struct attempt *a, uint64_t index);
+/* Records that an earlier attempt has done a write of this request, at INDEX (0: unknown). A read that
+ * precedes the write in the request, but has run after it, has a wrong result. */
+void attempt_note_replay(struct attempt *a, uint64_t index);
 
 /* The step number for the key of a transaction that was open before the request. */
 constexpr uint32_t ATTEMPT_OPEN_BEFORE = UINT32_MAX;

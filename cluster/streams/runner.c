@@ -26,6 +26,12 @@ static void runner_finish(struct runner *r, const struct error *failed)
         answer.error = *failed;
     } else if (stream_run_check(&a->run, &answer.error) == Q_TOO_BIG && a->may_have_written) {
         error_wrap(&answer.error, "its writes were done");
+    } else if (a->has_read_own_write) {
+        if (a->run.stream.phase == STREAM_OPEN) {
+            transactions_fail_stream(a->context->transactions, a->body); /* the client gets no baton */
+        }
+        attempt_conflict(a, REPLAY_NO_ANSWER, &answer.error);
+        answer.replay = a->replay;
     }
     if (a->may_have_written) {
         stream_answer_mark_unknown(&answer.error);
@@ -72,7 +78,8 @@ static bool take_batch(struct stream_run *run, const struct stream_result *first
     return !failed;
 }
 
-static void runner_take(struct runner *r, const uint8_t *bytes, size_t n)
+/* Returns true if the command has written. */
+static bool runner_take(struct runner *r, const uint8_t *bytes, size_t n)
 {
     struct attempt *a = &r->part.attempt;
     struct stream_result result;
@@ -82,7 +89,7 @@ static void runner_take(struct runner *r, const uint8_t *bytes, size_t n)
 
     if (result_open(bytes, n, RESULT_SQL, &body, &why)) {
         stream_run_refuse(&a->run, &why);
-        return;
+        return false;
     }
     struct cursor rest = body;
     if (!stream_result_next(&rest, &result)) {
@@ -94,6 +101,7 @@ static void runner_take(struct runner *r, const uint8_t *bytes, size_t n)
         stream_run_take(&a->run, &result);
     }
     a->may_have_written = a->may_have_written || (done && r->writes);
+    return done && r->writes;
 }
 
 /* ---- writes that this attempt has passed over ---- */
@@ -157,7 +165,9 @@ static int take_other_attempt(struct runner *r, struct cursor result, struct err
     }
     if (r->passed.kind == PASSED_COMMAND) {
         stream_run_rewind(&a->run, &r->passed.since);
-        runner_take(r, result.p, cursor_left(&result));
+        if (runner_take(r, result.p, cursor_left(&result))) {
+            attempt_note_replay(a, 0);
+        }
         return 0;
     }
     a->replay = has_succeeded(result) ? REPLAY_NO_ANSWER : REPLAY_NONE;
@@ -213,6 +223,19 @@ static void after_read(struct runner *r)
     runner_continue(r);
 }
 
+/* Records that the command, a read, has run at INDEX, unless the client does not get its rows. */
+static void note_read(struct runner *r, uint64_t index)
+{
+    struct attempt *a = &r->part.attempt;
+    struct cursor steps = r->steps;
+    struct step step;
+
+    if (r->batch > 0 || (steps_next(&steps, &step) && (step.options & STEP_DROPS_ROWS) == 0)) {
+        a->has_read = true;
+        a->read_index = index > a->read_index ? index : a->read_index;
+    }
+}
+
 static void take_answer(struct runner *r, const struct replica_answer *answer)
 {
     struct attempt *a = &r->part.attempt;
@@ -224,8 +247,11 @@ static void take_answer(struct runner *r, const struct replica_answer *answer)
         on_key_settled(a, NULL, attempt_take_skip(a, record, &e) != 0 ? &e : NULL);
         return;
     }
-    runner_take(r, answer->result, answer->len);
+    if (runner_take(r, answer->result, answer->len) && answer->replay == REPLAY_ANSWER) {
+        attempt_note_replay(a, answer->index);
+    }
     if (!r->writes || !answer->logged) {
+        note_read(r, answer->index);
         after_read(r);
     } else if (answer->replay == REPLAY_NONE && stream_run_check(&a->run, NULL) == 0 &&
                memchr(a->run.ends.data + r->sent.number, OUTCOME_FAILED, a->run.number - r->sent.number) !=

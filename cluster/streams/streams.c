@@ -13,6 +13,7 @@
 #include "cluster/transactions/transactions.h"
 #include "cluster/transactions/txn_invariants.h"
 #include "storage/command/result_spill.h"
+#include "storage/command/unknown_outcome.h"
 
 /* A request waits for a leader for this many election timeouts. Then it fails: its client may know a better
  * node. */
@@ -124,7 +125,9 @@ static void streams_finish(struct routed_request *q, const struct stream_answer 
     if (q->answer.error.code == Q_NOT_LEADER) {
         q->answer.error = not_found;
     }
-    if (q->may_have_written) {
+    if (q->may_have_written && q->answer.error.code == Q_OK) {
+        (void)unknown_outcome_check_retry(q->answer.outcomes, &q->answer.error);
+    } else if (q->may_have_written) {
         stream_answer_mark_unknown(&q->answer.error);
     }
     if (q->submitting) {

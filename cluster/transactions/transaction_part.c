@@ -42,6 +42,7 @@ int transaction_part_take_response(struct transaction_part *part, struct cursor 
         return attempt_take_skip(&part->attempt, body, e);
     }
     part->attempt.may_have_written = true;
+    attempt_note_replay(&part->attempt, 0);
     stream_run_rewind(run, &part->start);
     if (result_open(result.p, cursor_left(&result), RESULT_SQL, &body, e) ||
         !stream_result_next(&body, &committed) || cursor_left(&committed.status.answer) == 0) {

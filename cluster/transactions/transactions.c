@@ -36,6 +36,23 @@ static bool may_begin_unconfirmed(const struct transaction_part *part)
     return applier_position(c->applier)->term == part->term && requests_may_read(c->requests);
 }
 
+/* True if this node remembers that the transaction of STREAM has failed. */
+static bool knows_failure(const struct transactions *ts, const struct stream *stream)
+{
+    return stream->term == consensus_term(ts->context->consensus) &&
+           ts->failed[stream->transaction % TRANSACTIONS_FAILURES_KEPT].number == stream->transaction;
+}
+
+/* True if an earlier attempt may have committed the transaction of A's stream, although its key is missing.
+ */
+static bool key_may_have_expired(const struct transactions *ts, const struct attempt *a)
+{
+    const struct stream *stream = &a->run.stream;
+
+    return a->summary.commits && a->expired_until > stream->transaction >> TXN_COUNTER_BITS &&
+           !knows_failure(ts, stream);
+}
+
 /* Returns why this node does not have the transaction of STREAM. */
 static enum stream_failure failure_of(const struct transactions *ts, const struct stream *stream)
 {
@@ -44,7 +61,7 @@ static enum stream_failure failure_of(const struct transactions *ts, const struc
     if (stream->term != consensus_term(ts->context->consensus)) {
         return STREAM_OTHER_LEADER;
     }
-    return ts->failed[at].number == stream->transaction ? ts->failed[at].failure : STREAM_LOST;
+    return knows_failure(ts, stream) ? ts->failed[at].failure : STREAM_LOST;
 }
 
 /* Fails PART's stream, whose transaction this node does not have. */
@@ -73,6 +90,9 @@ static void on_recalled(struct attempt *a, const struct cursor *result, const st
         part->done(part, transaction_part_take_response(part, *result, &e) != 0 ? &e : NULL);
     } else if (!txn_node_leads(a->context) || consensus_term(a->context->consensus) != part->term) {
         part->done(part, &trials_not_leader); /* another leader may have committed it since the read */
+    } else if (a->run.stream.phase == STREAM_OPEN && key_may_have_expired(part->owner, a)) {
+        part->done(part, ERROR_OF(Q_UNKNOWN, "the outcome of this COMMIT is unknown, because the cluster no "
+                                             "longer keeps the responses of that time: query the data"));
     } else if (a->run.stream.phase == STREAM_OPEN) {
         fail_unknown(part);
     } else {

@@ -56,6 +56,15 @@ enum txn_state {
     TXN_STATES
 };
 
+/* The number of a transaction has the commit INDEX at its BEGIN above the low bits of a COUNTER. So its
+ * stream tells any later leader after which entry its COMMIT must be. Earlier releases have only the counter.
+ */
+enum { TXN_COUNTER_BITS = 24 };
+static inline uint64_t txn_number(uint64_t index, uint64_t counter)
+{
+    return index << TXN_COUNTER_BITS | (counter & ((1U << TXN_COUNTER_BITS) - 1));
+}
+
 struct txn {
     struct list link, same_id, blocked; /* in the lists ALL, BY_ID and BLOCKED of its owner */
     struct transactions *owner;

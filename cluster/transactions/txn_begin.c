@@ -177,7 +177,7 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     }
     t->request = body->stream.request;
     t->term = consensus_term(c->consensus);
-    t->number = ++ts->numbers;
+    t->number = txn_number(consensus_commit(c->consensus), ++ts->numbers);
     t->since_ms = env_now_ms(c->env);
     t->kind = t->began_as = kind;
     if (early != NULL) {

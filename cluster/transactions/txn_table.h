@@ -46,7 +46,7 @@ struct transactions {
     struct list blocked; /* transactions that wait for anything but the write lock, a thread or the log */
     bool is_waking;      /* true only inside transactions_wake() */
     bool wakes_again;    /* true if a transaction has released something that a blocked one may wait for */
-    uint64_t numbers;    /* the last transaction number that was assigned */
+    uint64_t numbers;    /* counts the transactions, for txn_number() */
     unsigned open[TXN_KINDS]; /* open transactions, by the kind as which they began */
     unsigned exclusive_runs;  /* exclusive transactions that are on a thread */
     bool uses_side_thread;    /* true while a transaction runs on ENV_SIDE_TRIAL */

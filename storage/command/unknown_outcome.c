@@ -1,6 +1,8 @@
 #include "storage/command/unknown_outcome.h"
 
-#include <stddef.h>
+#include <sqlite3.h>
+
+#include "storage/command/outcome.h"
 
 bool unknown_outcome_after(enum commit_attempt attempt, const char *prefix, struct error *e)
 {
@@ -17,4 +19,17 @@ bool unknown_outcome_after(enum commit_attempt attempt, const char *prefix, stru
         error_wrap(e, "%s", prefix);
     }
     return true;
+}
+
+int unknown_outcome_check_retry(struct cursor outcomes, struct error *e)
+{
+    for (struct outcome o; outcome_next(&outcomes, &o);) {
+        if (o.end == OUTCOME_FAILED && (o.code & OUTCOME_PRIMARY) == SQLITE_FULL) {
+            return error_set(e, Q_UNKNOWN,
+                             "the outcome is unknown: an earlier attempt had no response, and the retry has "
+                             "failed: %.*s",
+                             (int)cursor_left(&o.text), (const char *)o.text.p);
+        }
+    }
+    return 0;
 }

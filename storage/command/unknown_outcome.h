@@ -12,7 +12,12 @@
 #ifndef QUORATE_STORAGE_COMMAND_UNKNOWN_OUTCOME_H
 #define QUORATE_STORAGE_COMMAND_UNKNOWN_OUTCOME_H
 
+#include "base/buf.h"
 #include "base/error.h"
+
+/* A client stops its retries this long after the first attempt with an unknown outcome. Later, the
+ * idempotency key may have expired (storage/execute/idempotency.h), and a retry would write again. */
+enum { UNKNOWN_OUTCOME_RETRY_MS = 50 * 60 * 1000 };
 
 /* What the client knows of the attempt that has failed. */
 enum commit_attempt {
@@ -31,5 +36,10 @@ enum commit_attempt {
  * its code was Q_UNKNOWN, PREFIX (NULL: none) stands before its text. False: nothing was committed, and E is
  * unchanged. */
 bool unknown_outcome_after(enum commit_attempt attempt, const char *prefix, struct error *e);
+
+/* Call it with the OUTCOMES (outcome.h) of a retry, if an earlier attempt had an unknown outcome. A full disk
+ * cannot record that it has refused a write, so that attempt may still arrive and do it. Errors: Q_UNKNOWN if
+ * the outcomes have such a refusal. */
+[[nodiscard]] int unknown_outcome_check_retry(struct cursor outcomes, struct error *e);
 
 #endif

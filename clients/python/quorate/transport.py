@@ -21,6 +21,7 @@ _SILENCE_SECONDS = 1.0  # then the driver asks whether its request still runs
 _NODE_SHARE = 0.9  # of the time that is left: the node gives up before the driver, and says why
 _PAUSE_SECONDS = (0.02, 0.05, 0.1, 0.2)  # after each round
 _AVOID_SECONDS = 60.0  # after a failure: followers may reach a leader that this process cannot
+_DOUBT_SECONDS = 50 * 60  # of retries after an attempt that may have run: later, its idempotency key may have expired
 _REPEATED_STATUSES = (408, 429, 502, 503, 504)
 _CODES = {401: "SQLITE_AUTH", 403: "SQLITE_AUTH", 413: "SQLITE_TOOBIG", 507: "SQLITE_FULL"}
 
@@ -138,6 +139,7 @@ class Transport:
         self._choose_endpoint()
         problems: dict[Endpoint, str] = {}
         may_have_run = False
+        certain_at = time.time()  # unlike the monotonic clock, it counts while the machine sleeps
         attempts = losses = restarts = 0
         self._unwanted = caller.unwanted
         while True:
@@ -145,7 +147,7 @@ class Transport:
                 self._check_wanted()
             attempt = _Attempt(losses)
             endpoint, reused = self._endpoints[self._current], self._http is not None
-            rounds = attempts // len(self._endpoints)
+            rounds, was_certain = attempts // len(self._endpoints), not may_have_run
             try:
                 self._http = self._http or self._connect(_CONNECT_SECONDS * 2 ** min(rounds, 3), self._deadline)
                 answer = self._exchange(self._http, request, attempt)
@@ -157,8 +159,11 @@ class Transport:
                 restarts += restarts < _RESTARTS and self._restart_timeout(attempt)
                 if reused and not isinstance(failure, socket.timeout):  # only this connection may have failed
                     self.disconnect()
+                    certain_at = time.time() if was_certain else certain_at
                     continue
             else:
+                if may_have_run and answer.reason == "no_space" and answer.status < 300:  # a full disk cannot record its refusal: the earlier attempt may still succeed
+                    raise RequestFailed("SQLITE_FULL", "an earlier attempt had no response, and the retry has found a full disk", may_have_run)
                 if _serves(request, answer):
                     self._worth_waiting = True
                     if (leader := answer.header(b"x-quorate-leader")) and not (self._prefer_first and self._current == 0):
@@ -174,6 +179,9 @@ class Transport:
             _avoided_until[endpoint] = time.monotonic() + _AVOID_SECONDS
             self._current = _preferred[self._endpoints] = (self._current + 1) % len(self._endpoints)
             attempts += 1
+            certain_at = time.time() if was_certain else certain_at
+            if time.time() - certain_at > _DOUBT_SECONDS:
+                raise RequestFailed("SQLITE_CANTOPEN", f"no node served the request, and a later retry could run it again ({problems[endpoint]})", may_have_run)
             round_ended = attempts % len(self._endpoints) == 0
             if round_ended and self._worth_waiting:
                 time.sleep(_PAUSE_SECONDS[min(rounds, len(_PAUSE_SECONDS) - 1)])

@@ -1,7 +1,24 @@
 /* Which errors leave the outcome of a COMMIT unknown, and what the client reports. */
 #include "storage/command/unknown_outcome.h"
 
+#include <sqlite3.h>
+
+#include "storage/command/outcome.h"
 #include "tests/unit/test.h"
+
+TEST_CASE(a_full_disk_does_not_prove_that_an_earlier_attempt_will_not_write)
+{
+    struct buf outcomes = {.max = SIZE_MAX};
+    struct error e;
+
+    outcome_put(&outcomes, &(struct outcome){.end = OUTCOME_FAILED, .code = SQLITE_CONSTRAINT});
+    assert_int_equal(unknown_outcome_check_retry(cursor_of(outcomes.data, outcomes.len), &e), 0);
+
+    outcome_put(&outcomes,
+                &(struct outcome){.end = OUTCOME_FAILED, .code = SQLITE_FULL, .text = cursor_of("x", 1)});
+    assert_int_equal(unknown_outcome_check_retry(cursor_of(outcomes.data, outcomes.len), &e), Q_UNKNOWN);
+    buf_close(&outcomes);
+}
 
 TEST_CASE(an_error_proves_that_nothing_was_committed_only_at_the_first_attempt)
 {
