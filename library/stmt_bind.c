@@ -68,6 +68,7 @@ static int bind_copy(struct quorate_stmt *s, int index, struct value value)
     void *copy = malloc(n + 1);
 
     if (copy == NULL) {
+        bindings_set(stmt_bindings(s), (uint32_t)index - 1, &(struct value){.type = VALUE_NULL}, NULL);
         return db_fail(quorate_db_handle(s), ERROR_OF(Q_NOMEM, "out of memory for a parameter"));
     }
     value.bytes = cursor_of(memcpy(copy, value.bytes.p, n), n);
@@ -87,6 +88,9 @@ static int bind_bytes(struct quorate_stmt *s, int index, enum value_type type, c
 
     if (rv == 0) {
         rv = check_length(s, index, len);
+        if (rv != 0) { /* as in SQLite, the value of an earlier run does not stay */
+            bindings_set(stmt_bindings(s), (uint32_t)index - 1, &(struct value){.type = VALUE_NULL}, NULL);
+        }
     }
     if (rv != 0) {
         if (!copies && release != NULL) {

@@ -842,8 +842,8 @@ int quorate_get_table(struct quorate_db *db, const char *sql, char ***ret_table,
                       int *ret_columns, char **ret_message);
 /* Frees TABLE, which may be NULL. */
 void quorate_free_table(char **table);
-/* Formats like SQLite's printf(), with %q, %Q and %w. Free the string with quorate_free(). Returns NULL if
- * out of memory, or if FORMAT contains SQLite's %z. */
+/* Formats like SQLite's printf(), with %q, %Q, %w and %z. Free the string with quorate_free(). Returns NULL
+ * if out of memory. */
 char *quorate_mprintf(const char *format, ...);
 
 /* Compiles the first statement in the LEN bytes of SQL (up to the NUL if LEN is negative), and copies its

@@ -9,8 +9,8 @@ enum { SQLITE_TEXT_NUMBER_MAX = 32 }; /* bytes of any number, with its zero */
 
 /* As CAST(REAL AS TEXT). */
 void sqlite_text_of_real(double real, char ret_text[SQLITE_TEXT_NUMBER_MAX]);
-/* SQLite's printf(). The caller frees the result with free(). Returns NULL if there is no memory, or if
- * FORMAT has %z. */
+/* SQLite's printf(). The caller frees the result with free(). So does %z free its argument. Returns NULL if
+ * there is no memory. */
 char *sqlite_text_format(const char *format, va_list values);
 /* Returns the static description of a result code. Any thread. */
 const char *sqlite_text_of_code(int code);

@@ -197,6 +197,7 @@ CONNECTED_TEST(values_stay_bound_until_they_are_cleared_and_are_released_once)
     assert_int_equal(quorate_bind_text(s, 6, strdup("refused"), -1, free), QUORATE_DB_RANGE);
     assert_int_equal(quorate_bind_int(s, quorate_bind_parameter_index(s, "copy"), 1), QUORATE_DB_RANGE);
     assert_int_equal(quorate_bind_blob(s, 5, text, -1, QUORATE_STATIC), QUORATE_DB_MISUSE);
+    assert_int_equal(quorate_bind_int(s, 5, 7), 0);
     assert_int_equal(quorate_bind_blob(s, 5, text, 64 << 20, QUORATE_TRANSIENT), QUORATE_DB_TOOBIG);
     text[0] = 'i';
 
@@ -266,7 +267,9 @@ CONNECTED_TEST(exec_gives_rows_to_a_callback_that_may_write_and_end_it)
     assert_int_equal(quorate_get_table(c->db, "SELECT 1; SELECT 1, 2", &table, NULL, NULL, NULL),
                      QUORATE_DB_ERROR);
     assert_null(table);
-    assert_null(quorate_mprintf("%-3z", "not SQLite's"));
+    sql = quorate_mprintf("%*d %lld%% %.1f %-3z|%Q", 2, 1, 2LL, 0.5, quorate_mprintf("a"), "b");
+    assert_string_equal(sql, " 1 2% 0.5 a  |'b'");
+    quorate_free(sql);
 }
 
 /* ---- large reads, and one state ---- */
