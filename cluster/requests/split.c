@@ -7,6 +7,7 @@
 
 #include "base/object.h"
 #include "raft_glue/applier.h"
+#include "storage/command/list_stop.h"
 #include "storage/command/result.h"
 #include "storage/command/vacuum_statement.h"
 #include "storage/statement/sql_text.h"
@@ -29,6 +30,8 @@ struct split {
     size_t part_bytes;
     bool vacuums;            /* true if the request has a VACUUM that will run */
     struct vacuum_wait wait; /* in a list while the vacuum is under way */
+    struct cursor answered;  /* the first statement of the part that is in progress */
+    struct list_stop stop;   /* after the statements that were answered */
 };
 
 static bool has_pragma(struct sql_text script)
@@ -156,6 +159,7 @@ static void send_part(struct split *s)
 {
     const struct command *whole = &s->whole->decoded;
     const uint8_t *from = s->next.p;
+    struct list_stop stop = s->stop;
     struct error e;
 
     s->count = 0;
@@ -163,7 +167,8 @@ static void send_part(struct split *s)
         struct cursor behind = s->next, sql = command_statement(&behind).sql;
         bool full = s->count == COMMAND_STATEMENTS_ENTRY_MAX || (size_t)(behind.p - from) > s->part_bytes;
 
-        if (s->count > 0 && (s->vacuums ? vacuum_statement_is(sql) : full)) {
+        if (s->count > 0 &&
+            ((s->vacuums ? vacuum_statement_is(sql) : full) || list_stop_refuses(&stop, sql))) {
             break;
         }
         s->next = behind;
@@ -193,6 +198,35 @@ static void send_next(struct split *s)
     }
 }
 
+/* A part does not know the failures in earlier parts, so the list is stopped here. ITEMS are the results of
+ * the last S->count statements. An empty string has none. */
+static void stop_after_failures(struct split *s, struct cursor items)
+{
+    struct result_sql item;
+
+    for (uint32_t i = 0; i < s->count; i++) {
+        struct cursor sql = command_statement(&s->answered).sql;
+
+        if (cursor_left(&sql) > 0 && !list_stop_refuses(&s->stop, sql) && result_next_item(&items, &item)) {
+            result_skip_rows(&items, &item);
+            if (item.item == RESULT_STATEMENT_ERROR) {
+                list_stop_note_failure(&s->stop, sql);
+            }
+        }
+    }
+    for (; s->finished < s->whole->decoded.statements; s->finished++) {
+        struct cursor behind = s->next, sql = command_statement(&behind).sql;
+
+        if (!list_stop_refuses(&s->stop, sql)) {
+            return;
+        }
+        s->next = behind;
+        if (cursor_left(&sql) > 0) {
+            result_put_statement_error(&s->whole->result, 0, LIST_STOP_MESSAGE);
+        }
+    }
+}
+
 /* ITEMS: the results of the last S->count statements. */
 static void split_continue(struct split *s, struct cursor items, uint64_t index, uint64_t served_by)
 {
@@ -203,6 +237,7 @@ static void split_continue(struct split *s, struct cursor items, uint64_t index,
     s->finished += s->count;
     s->progress_ms = s->vacuums ? s->progress_ms : env_now_ms(s->by->context->env);
     buf_put_bytes(results, items.p, cursor_left(&items));
+    stop_after_failures(s, items);
     if (buf_check(results, "the result", &why) != 0) {
         split_fail(s, &why);
     } else if (s->finished < s->whole->decoded.statements) {
@@ -295,7 +330,7 @@ int split_send(struct list *splits, const struct request_sender *by, struct repl
     s->by = by;
     s->whole = whole;
     s->done = done;
-    s->next = whole->decoded.statement;
+    s->next = s->answered = whole->decoded.statement;
     s->timeout_ms = whole->timeout_ms;
     s->part_bytes = part_max(part_bytes);
     s->progress_ms = env_now_ms(by->context->env);

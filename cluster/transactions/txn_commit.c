@@ -11,8 +11,8 @@
 /* ---- the result ---- */
 
 /* Gives the COMMIT's step its outcome: the error WHY if that is set, and otherwise the result in RESPONSE.
- * Returns true if T has committed. */
-static bool report_result(struct txn *t, const struct batcher_answer *response, struct error *why)
+ * Returns how T has ended. */
+static enum txn_counter report_result(struct txn *t, const struct batcher_answer *response, struct error *why)
 {
     struct stream_run *run = &t->part->attempt.run;
     struct stream_result result;
@@ -25,17 +25,17 @@ static bool report_result(struct txn *t, const struct batcher_answer *response, 
             error_set(why, Q_CONFLICT, "%s", stream_failure_text(STREAM_ORPHANED));
         }
         stream_run_refuse(run, why);
-        return false;
+        return C_FAILED;
     }
     if (result.outcome.end == OUTCOME_FAILED) {
         if (strcmp(outcome_code_name(result.outcome.code), "SQLITE_ABORT") == 0) {
             context_log(t->owner->context, "transaction_differs index=%" PRIu64, response->index);
         }
         stream_run_take(run, &result);
-        return false;
+        return result.outcome.code == (uint32_t)stream_failure_code(STREAM_CONFLICT) ? C_CONFLICT : C_FAILED;
     }
     stream_run_succeed(run);
-    return true;
+    return C_COMMITTED;
 }
 
 /* Ends T if an earlier attempt had taken the idempotency key of the COMMIT, and responds as that attempt did.
@@ -84,11 +84,12 @@ static void on_committed(struct trials_command *command, const struct batcher_an
     if (end_as_retry(t, response) || concurrent_retry_after_trial(t, response)) {
         return;
     }
-    bool has_committed = report_result(t, response, &why);
+    enum txn_counter how = report_result(t, response, &why);
+    bool has_committed = how == C_COMMITTED;
     part->has_key = has_committed;
     part->attempt.may_have_written = part->attempt.may_have_written || has_committed;
     t->entry_index = has_committed ? response->index : 0;
-    txn_end(t, has_committed ? C_COMMITTED : C_FAILED);
+    txn_end(t, how);
     /* The next transaction runs while this response is sent. */
     write_lock_poll(part->attempt.context->write_lock);
     transaction_part_finish(part, NULL);

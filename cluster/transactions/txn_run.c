@@ -91,7 +91,7 @@ void txn_run_finish(struct txn *t)
     if (t->is_aborted && run->stream.phase == STREAM_OPEN) {
         stream_fail(&run->stream, t->failure);
     }
-    if (run->stream.phase == STREAM_FAILED) {
+    if (run->stream.phase == STREAM_FAILED && run->stream.failure != STREAM_ROLLED_BACK) {
         txn_end_failed(t, run->stream.failure);
     } else if (t->end == OPEN_IS_LONG || t->end == OPEN_NEEDS_PREDECESSOR) {
         txn_run_resume(t);

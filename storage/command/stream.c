@@ -95,6 +95,8 @@ const char *stream_failure_text(enum stream_failure failure)
         [STREAM_ENDED] = ROLLED_BACK "an operator has ended it",
         [STREAM_ORPHANED] =
             ROLLED_BACK "it ran behind another transaction whose COMMIT has failed: run it again",
+        [STREAM_ROLLED_BACK] = ROLLED_BACK "an earlier statement has failed with ON CONFLICT ROLLBACK or "
+                                           "RAISE(ROLLBACK): send ROLLBACK, and begin a new transaction",
     };
 #undef ROLLED_BACK
 

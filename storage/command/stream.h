@@ -41,6 +41,8 @@ enum stream_failure : uint8_t {
     STREAM_LOCK_TIMEOUT, /* it needed the write lock, and has waited for too long */
     STREAM_ENDED,        /* by an operator */
     STREAM_ORPHANED,     /* its predecessor has failed */
+    /* Of all kinds, from COMMAND_VERSION_7 on. */
+    STREAM_ROLLED_BACK, /* by one of its statements, and the client is one of libSQL */
     STREAM_FAILURES
 };
 

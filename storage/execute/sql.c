@@ -3,11 +3,15 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "storage/command/list_stop.h"
+#include "storage/command/stream.h"
 #include "storage/command/vacuum_statement.h"
 #include "storage/execute/run_pragma.h"
 #include "storage/execute/run_rights.h"
 #include "storage/execute/run_string.h"
 #include "storage/execute/statistics.h"
+#include "storage/execute/stream_run.h"
+#include "storage/execute/validated_result.h"
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/statement.h"
 #include "storage/statement/sql_text.h"
@@ -79,6 +83,34 @@ static int end_record(struct run *run, struct command_record record, uint64_t *s
     TRY(sql_effect(run->s, record.stream.flags, &run->status, &effect, e));
     *sum += run->has_called ? 0 : effect;
     return 0;
+}
+
+/* Hashes the result of the statement of RECORD, which begins at byte AT. */
+static uint64_t hash_result(const struct run *run, const struct command_recorded *recorded,
+                            struct command_record record, size_t at)
+{
+    const struct buf *bytes = run->result;
+    struct cursor body =
+        bytes->failed == Q_OK ? cursor_of(bytes->data + at, bytes->len - at) : cursor_of("", 0);
+    struct stream_result result;
+
+    return stream_result_next(&body, &result)
+               ? validated_result_hash(recorded->seed, record.number, &result.outcome)
+               : 0;
+}
+
+/* Fails a COMMIT whose effect differs. If it VALIDATES results, only the leader decides that, because a read
+ * can show what differs between nodes. */
+static int refuse_effect(struct run *run, bool validates, struct error *e)
+{
+    if (!validates) {
+        return run_fail(run_with_code(run, SQLITE_ABORT), e, COMMIT_DIFFERS);
+    }
+    return sql_checks(run->s) ? run_fail(run_with_code(run, SQLITE_BUSY_SNAPSHOT), e,
+                                         "%s (it has read a table of the stores: if that changes often, read "
+                                         "it before BEGIN)",
+                                         stream_failure_text(STREAM_CONFLICT))
+                              : 0;
 }
 
 /* Appends the RESULT_STATUS of a string. TOTAL is total_changes() before the string. */
@@ -157,14 +189,26 @@ static int reset_deferred_keys(const struct run *run, struct error *e)
                : 0;
 }
 
-/* Runs one string atomically. *RET_FAILED is true if it has failed. */
-static int run_item(struct run *run, const struct command_sql *text, uint64_t timeout_ms, bool savepoint,
-                    bool deferred, bool *ret_failed, struct error *e)
+/* STOP is NULL unless the command is a list. */
+static int run_unless_stopped(struct run *run, const struct command_sql *text, uint64_t timeout_ms,
+                              struct list_stop *stop, struct error *e)
+{
+    if (stop != NULL && sql_checks(run->s) && sql_can(run->s, ABILITY_REFUSALS) &&
+        list_stop_refuses(stop, text->sql)) {
+        return run_fail(run_with_code(run, SQLITE_ABORT), e, LIST_STOP_MESSAGE);
+    }
+    return run->script != NULL ? run_string_script(run, e) : run_string(run, text, timeout_ms, e);
+}
+
+/* Runs one string atomically. STOP is NULL unless the command is a list. *RET_FAILED is true if the string
+ * has failed. */
+static int run_item(struct run *run, const struct command_sql *text, uint64_t timeout_ms,
+                    struct list_stop *stop, bool deferred, bool *ret_failed, struct error *e)
 {
     struct transaction *t = run->t;
     size_t at = run->result->len;
     int64_t total = counters_of(run->s).total_changes;
-    bool statistics = run->s->authorizer->statistics;
+    bool statistics = run->s->authorizer->statistics, savepoint = stop != NULL;
 
     assert(!savepoint || t != NULL);
     assert(run->called == NULL);
@@ -175,7 +219,7 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
     if (savepoint) {
         TRY(transaction_save(t, e));
     }
-    int rv = run->script != NULL ? run_string_script(run, e) : run_string(run, text, timeout_ms, e);
+    int rv = run_unless_stopped(run, text, timeout_ms, stop, e);
     bool lost = t != NULL && transaction_lost(t);
     if (rv == 0 && lost) { /* SQLite does not report each error of a statement that it runs itself */
         rv = run_fail(run, e, "SQLite rolled the transaction back");
@@ -203,8 +247,12 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
     if (!savepoint || lost) {
         return 0;
     }
-    TRY(rv == 0 ? reset_deferred_keys(run, e) : 0);
-    return rv == RUN_FAILED ? transaction_undo(t, e) : release_savepoint(run, e);
+    if (rv == RUN_FAILED) {
+        list_stop_note_failure(stop, text->sql);
+        return transaction_undo(t, e);
+    }
+    TRY(reset_deferred_keys(run, e));
+    return release_savepoint(run, e);
 }
 
 /* Runs the strings of COMMAND. *RET_KEEP is true if their changes are to be kept. */
@@ -218,6 +266,8 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
     uint64_t rows_affected = 0, effect = 0;
     bool is_atomic = run->is_atomic, any_failed = false, commits = (command->flags & COMMAND_RECORDED) != 0;
     bool savepoints = t != NULL && !is_atomic && command->statements > 1;
+    bool validates = false;
+    struct list_stop stop = {};
 
     for (uint32_t i = 0; i < command->statements && run->result->failed == Q_OK && !sql_is_long(run->s);
          i++) {
@@ -242,12 +292,17 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
             continue;
         }
         run_begin_string(run, i);
-        TRY(run_item(run, &text, timeout_ms, savepoints, is_atomic, &item_failed, e));
+        TRY(run_item(run, &text, timeout_ms, savepoints ? &stop : NULL, is_atomic, &item_failed, e));
         if (t != NULL && transaction_lost(t)) {
             if (savepoints) {
                 result_refuse(run->result, Q_SQL, "%s: this rolled back the whole request", run->why);
             }
             return 0;
+        }
+        if ((record.stream.flags & RECORD_VALIDATES_RESULT) != 0 && sql_can(run->s, ABILITY_REFUSALS)) {
+            validates = true;
+            effect += hash_result(run, &command->recorded, record, at);
+            item_failed = item_failed && (record.stream.flags & STREAM_USES_STORES) != 0;
         }
         any_failed = any_failed || item_failed;
         rows_affected += run->has_called ? 0 : run->status.rows_affected;
@@ -261,9 +316,8 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
     bool refused = false;
     if (!run->is_rolled_back && (savepoints || !any_failed)) {
         run_begin_string(run, command->statements);
-        int rv = effect != command->recorded.effect
-                     ? run_fail(run_with_code(run, SQLITE_ABORT), e, COMMIT_DIFFERS)
-                     : check_all_foreign_keys(run, e);
+        int rv = effect != command->recorded.effect ? refuse_effect(run, validates, e) : 0;
+        rv = rv == 0 ? check_all_foreign_keys(run, e) : rv;
         rv = run_end_string(run, rv, e);
         if (rv > 0) {
             return rv;

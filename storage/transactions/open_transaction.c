@@ -5,6 +5,7 @@
 
 #include "storage/command/check_statement.h"
 #include "storage/execute/changes.h"
+#include "storage/execute/validated_result.h"
 #include "storage/row_ids/row_ids.h"
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/read_stop.h"
@@ -206,12 +207,18 @@ struct open_transaction_status open_transaction_status(const struct open_transac
                                             .conflict = t->conflict};
 }
 
+/* True if the log entry of the COMMIT can validate results (validated_result.h). */
+static bool entry_validates(const struct open_transaction *t)
+{
+    return command_version_has(t->config.command_version, ABILITY_REFUSALS);
+}
+
 void open_transaction_put_commit(struct open_transaction *t, struct cursor response, struct buf *command)
 {
     struct command_recorded recorded = {.answer = response, .base = t->base, .checked = true};
 
     memcpy(recorded.seed, t->config.seed, sizeof recorded.seed);
-    statement_log_put_commit(&t->statement_log, recorded, command);
+    statement_log_put_commit(&t->statement_log, recorded, entry_validates(t), command);
     if (t->has_rw_set && !(t->is_concurrent && t->was_validated)) {
         row_ids_note_commit(ids_of(t), &t->ids, t->config.seed);
     }
@@ -297,7 +304,7 @@ static bool has_use_changed(const struct open_transaction *t, const struct priva
 /* True if C is the first snapshot that T takes under the write lock, and earlier reads of T cannot be
  * validated because it has dropped their results. For a deferred transaction, any log entry since its
  * snapshot may have changed those reads. For a concurrent one, only reads of the database header count here:
- * the base covers the clients' tables, and its reads of the stores are not validated. */
+ * the base covers the clients' tables, and the COMMIT validates its reads of the stores. */
 static bool has_unverified_reads(const struct open_transaction *t, const struct private_connection *c)
 {
     return t->min_index > 0 && !t->statement_log.has_results && c->index != t->use_index &&
@@ -538,6 +545,40 @@ static int classify_read(struct open_transaction *t, struct statement_log_item *
     return 0;
 }
 
+/* Sets *RET_READS if STEP, a read whose words may name the stores, has taken its OUTCOME from them. That
+ * includes the error for a store that does not exist yet. */
+static int find_store_read(struct open_transaction *t, const struct step *step, const struct outcome *outcome,
+                           bool *ret_reads, struct error *e)
+{
+    struct table_use read;
+
+    *ret_reads = sql_text_is(sql_text_after_with(sql_text_in(step->statement.sql)), VERBS_QUERY) &&
+                 (outcome->end == OUTCOME_DONE || outcome_is_plain_error(outcome));
+    if (!*ret_reads || outcome->end != OUTCOME_DONE) {
+        return 0;
+    }
+    int rv = table_use_ask(t->lease.connection->db, step->statement.sql, &read, e);
+    *ret_reads = rv != 0 || read.stores || (read.tables.any && !read.schema);
+    return sql_error_is_node_failure((enum error_code)rv) ? rv : 0;
+}
+
+/* Records in ITEM, which may use the stores, the result that the COMMIT must validate. */
+static int note_shown_stores(struct open_transaction *t, struct statement_log_item *item,
+                             const struct step *step, const struct outcome *outcome, struct error *e)
+{
+    if (item->kind == LOGGED_WRITE) {
+        item->shows_stores = item->kept && cursor_left(&outcome->items) > 0;
+    } else if (t->config.writes && (step->options & STEP_DESCRIBES) == 0) {
+        TRY(find_store_read(t, step, outcome, &item->shows_stores, e));
+    }
+    if (item->shows_stores) {
+        item->shown_hash = validated_result_hash(t->config.seed, item->record.number, outcome);
+        item->record.stream.flags |= outcome->end == OUTCOME_DONE ? STREAM_USES_STORES : 0;
+        item->cost.elapsed_ns = outcome->elapsed_ns;
+    }
+    return 0;
+}
+
 /* True if a bulk load can leave this write out of its COMMIT, because it changed no row. Django tries an
  * UPDATE before each INSERT. */
 static bool is_needless(const struct open_transaction *t, const struct statement_log_item *item,
@@ -576,7 +617,8 @@ static int record_item(struct open_transaction *t, struct statement_log_item *it
     item->kept = item->kind == LOGGED_WRITE && result->outcome.end == OUTCOME_DONE &&
                  !is_needless(t, item, step, result);
     item->record.stream.flags |= item->kept && use->stores ? STREAM_USES_STORES : 0;
-    if (!item->kept && !t->statement_log.has_results) {
+    TRY(use->stores ? note_shown_stores(t, item, step, &result->outcome, e) : 0);
+    if (!item->kept && !item->shows_stores && !t->statement_log.has_results) {
         return 0;
     }
     TRY(describe_item(t, item, step, use, result, e));
@@ -708,6 +750,20 @@ static bool leave_inherited(struct open_transaction *t, const struct table_use *
     return true;
 }
 
+/* A statement has rolled T back: OR ROLLBACK or RAISE(ROLLBACK). In SQLite, later statements then commit one
+ * by one. But libSQL's clients do not ask whether their transaction is still open, so their stream fails. A
+ * member that runs an older release does not know STREAM_ROLLED_BACK. */
+static void end_by_statement(struct open_transaction *t)
+{
+    if ((t->run->stream.settings.flags & STREAM_EXPECTS_FOREIGN_KEYS) == 0) {
+        stream_run_end_transaction(t->run);
+    } else {
+        stream_fail(&t->run->stream, command_version_has(t->config.command_version, ABILITY_REFUSALS)
+                                         ? STREAM_ROLLED_BACK
+                                         : STREAM_LOST);
+    }
+}
+
 static int run_statement(struct open_transaction *t, const struct step *step,
                          enum open_transaction_end *ret_end, struct error *e)
 {
@@ -756,7 +812,7 @@ static int run_statement(struct open_transaction *t, const struct step *step,
         return 0;
     }
     if (lost && (result.outcome.code & OUTCOME_PRIMARY) == SQLITE_CONSTRAINT) {
-        stream_run_end_transaction(t->run); /* the client asked: OR ROLLBACK, RAISE(ROLLBACK) */
+        end_by_statement(t);
     } else if (lost) {
         stream_fail(&t->run->stream, STREAM_LOST);
     }
@@ -917,6 +973,27 @@ static bool has_lost_permission(const struct open_transaction *t, const struct s
     return false;
 }
 
+/* True if T has store reads that the entry of its COMMIT cannot validate: a member runs an older release. */
+static bool validates_before_log(const struct open_transaction *t)
+{
+    return t->statement_log.store_reads > 0 && !entry_validates(t);
+}
+
+/* Validates the store reads on the newest snapshot. That misses the writes that are not applied yet. */
+static int validate_store_reads(struct open_transaction *t, struct error *e)
+{
+    struct private_replay replay = {.compares = t->statement_log.has_results, .compares_store_reads = true};
+    struct private_connection *c;
+
+    TRY(private_lease_borrow(&t->lease, t->config.command_version, &c, e));
+    int rv = private_run_replay(&t->limits, c, &t->statement_log, &replay, e);
+    private_pool_give_back(t->lease.pool, c, rv == 0);
+    if (rv == 0 && !replay.is_same && !t->limits.is_late) {
+        open_transaction_stop(t, STREAM_CONFLICT);
+    }
+    return rv;
+}
+
 /* If a deferred foreign key is violated, the COMMIT fails, and the transaction stays open, as in SQLite. */
 static int commit(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
 {
@@ -937,6 +1014,7 @@ static int commit(struct open_transaction *t, enum open_transaction_end *ret_end
         return request_write_lock(t, ret_end, e);
     }
     TRY(need_snapshot(t, e));
+    TRY(!must_pause(t) && validates_before_log(t) ? validate_store_reads(t, e) : 0);
     if (must_pause(t)) {
         return 0;
     }
@@ -1141,6 +1219,7 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
 static bool commits_at_once(struct open_transaction *t)
 {
     return !t->has_violations && t->memory <= concurrent_bytes(t) && t->spilled == 0 &&
+           !validates_before_log(t) &&
            (t->is_concurrent ? fits_validator(t) : !t->statement_log.has_results && !has_lost_ids(t));
 }
 

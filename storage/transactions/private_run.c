@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "storage/execute/validated_result.h"
 #include "storage/sqlite/sql_error.h"
 
 enum {
@@ -161,6 +162,9 @@ static int replay_item(struct private_run *r, struct private_connection *c,
     c->ids.checks = false;
     *ret_same = rv == 0 && !r->is_late && !private_run_is_stopped(r) && !c->ids.is_taken &&
                 !transaction_lost(&c->transaction) && (!item->kept || result.outcome.end == OUTCOME_DONE);
+    if (*ret_same && item->shows_stores) {
+        *ret_same = validated_result_hash(r->seed, item->record.number, &result.outcome) == item->shown_hash;
+    }
     if (*ret_same && compares) {
         rv = private_run_hash(r, c, &result, result_hash, e);
         *ret_same = rv == 0 && memcmp(result_hash, item->result_hash, sizeof result_hash) == 0;
@@ -222,6 +226,7 @@ int private_run_replay(struct private_run *r, struct private_connection *c,
         bool runs = item->kind != LOGGED_CALL &&
                     (item->kept || (compares && !item->is_unvalidated && !is_unchanged(r, item, read_at)));
 
+        runs = runs || (replay->compares_store_reads && statement_log_is_store_read(item));
         replay->differs = i;
         read_at = item->kind == LOGGED_WRITE ? 0 : read_at;
         rv = save_open(c, statement_log, i, &made, e);

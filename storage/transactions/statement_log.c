@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/object.h"
+#include "storage/execute/validated_result.h"
 
 static void shorten(struct statement_log *log, uint32_t count)
 {
@@ -69,6 +70,10 @@ int statement_log_add(struct statement_log *log, const struct statement_log_item
     log->unvalidated += item->is_unvalidated;
     if (item->kept) {
         count_kept(log, log->count - 1, 1);
+    } else if (statement_log_is_store_read(item)) {
+        log->store_reads++;
+        log->kept_bytes += log->statements.len - at + COMMAND_RECORD_BYTES;
+        log->cost.elapsed_ns += item->cost.elapsed_ns;
     }
     return 0;
 }
@@ -115,16 +120,17 @@ void statement_log_undo(struct statement_log *log)
 {
     assert(log->savepoints > 0);
     uint32_t *first = &log->savepoint[log->savepoints - 1].before;
-    bool has_undone = false;
+    bool has_undone = false, has_store_reads = false;
 
     for (uint32_t i = *first; i < log->count; i++) {
+        has_store_reads = has_store_reads || statement_log_is_store_read(&log->item[i]);
         if (log->item[i].kept) {
             count_kept(log, i, UINT64_MAX);
             log->item[i].kept = false;
             has_undone = true;
         }
     }
-    if (!log->has_results) {
+    if (!log->has_results && !has_store_reads) {
         shorten(log, *first);
     } else if (has_undone) {
         log->item[*first].saves++;
@@ -135,29 +141,43 @@ void statement_log_undo(struct statement_log *log)
 
 /* ---- COMMIT ---- */
 
-static void put_kept(const struct statement_log *log, enum statement_log_kind kind, struct buf *command,
-                     struct buf *records)
+/* Appends the CALLS, or else the other statements. Returns the sum of the hashes of the results to validate.
+ */
+static uint64_t put_items(const struct statement_log *log, bool calls, bool validates, struct buf *command,
+                          struct buf *records)
 {
     struct shared_texts texts = {.at = {0}};
+    uint64_t hashes = 0;
 
     for (uint32_t i = 0; i < log->count; i++) {
-        if (log->item[i].kept && log->item[i].kind == kind) {
-            shared_texts_put(&texts, command, statement_log_statement(log, i));
-            command_put_record(records, &log->item[i].record);
+        const struct statement_log_item *item = &log->item[i];
+        struct command_record record = item->record;
+
+        if ((item->kind == LOGGED_CALL) != calls ||
+            !(item->kept || (validates && statement_log_is_store_read(item)))) {
+            continue;
         }
+        if (validates && item->shows_stores) {
+            record.stream.flags &= (uint16_t)~STREAM_QUERY_ONLY;
+            record.stream.flags |= RECORD_VALIDATES_RESULT;
+            hashes += item->shown_hash;
+        }
+        shared_texts_put(&texts, command, statement_log_statement(log, i));
+        command_put_record(records, &record);
     }
+    return hashes;
 }
 
 void statement_log_put_commit(const struct statement_log *log, struct command_recorded recorded,
-                              struct buf *command)
+                              bool validates, struct buf *command)
 {
     struct buf records = {.max = SIZE_MAX};
 
-    command_put_sql(command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION, log->kept);
-    put_kept(log, LOGGED_WRITE, command, &records);
-    put_kept(log, LOGGED_CALL, command, &records);
+    command_put_sql(command, COMMAND_SQL_REQUEST, COMMAND_TRANSACTION,
+                    log->kept + (validates ? log->store_reads : 0));
+    recorded.effect = log->cost.effect + put_items(log, false, validates, command, &records);
+    put_items(log, true, validates, command, &records);
     recorded.records = cursor_of(records.data, records.len);
-    recorded.effect = log->cost.effect;
     command_add_recorded(command, &recorded);
     command->failed = records.failed != Q_OK ? records.failed : command->failed;
     buf_close(&records);

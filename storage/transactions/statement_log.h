@@ -4,10 +4,13 @@
  *     item   one recorded statement
  *     kept   An item is kept if the COMMIT contains it: a successful write, or a CALL, that no ROLLBACK TO
  *            has undone.
+ *     store read  a read of the stores' tables. The COMMIT contains it too, and validates its result
+ *            (validated_result.h), even after a ROLLBACK TO.
  *
  * While other transactions may commit, the log has all statements, each with a hash of its result
  * (HAS_RESULTS). A replay must compare them all, because the client has also learned from reads, from
- * failures, and from writes that it rolled back to a savepoint. Otherwise the log needs only the kept items.
+ * failures, and from writes that it rolled back to a savepoint. Otherwise the log needs only the kept items
+ * and the store reads.
  *
  * Threads: one at a time. */
 #ifndef QUORATE_STORAGE_TRANSACTIONS_STATEMENT_LOG_H
@@ -31,7 +34,9 @@ enum statement_log_kind {
 struct statement_log_item {
     enum statement_log_kind kind;
     bool kept;
-    bool is_unvalidated; /* true for a concurrent read of the stores alone, which is never replayed */
+    bool is_unvalidated; /* true for a concurrent read of the stores alone, which only the COMMIT validates */
+    bool shows_stores;   /* true for a store read, and for a write that uses the stores and returns rows */
+    uint64_t shown_hash; /* with SHOWS_STORES: validated_result_hash() */
     uint32_t result_max; /* limit of its result, in bytes */
     struct command_record record;
     uint8_t result_hash[PRIVATE_HASH_BYTES];
@@ -56,15 +61,20 @@ struct statement_log {
     uint32_t count;
     struct statement_log_savepoint *savepoint; /* the open savepoints */
     size_t savepoints;
-    uint32_t kept, unvalidated;
-    size_t kept_bytes;              /* size of the kept statements in the COMMIT */
-    struct statement_log_cost cost; /* of the kept statements */
+    uint32_t kept, unvalidated, store_reads;
+    size_t kept_bytes;              /* size of the kept statements and the store reads in the COMMIT */
+    struct statement_log_cost cost; /* of the same */
 
     /* Private. */
     struct buf statements;
     struct shared_texts texts;
     size_t cap, savepoint_cap;
 };
+
+static inline bool statement_log_is_store_read(const struct statement_log_item *item)
+{
+    return item->kind == LOGGED_READ && item->shows_stores;
+}
 
 void statement_log_close(struct statement_log *log);
 /* Returns the size of the log in bytes. */
@@ -88,8 +98,8 @@ void statement_log_release(struct statement_log *log);
 void statement_log_undo(struct statement_log *log);
 
 /* Encodes the kept statements into COMMAND, with the calls last. The caller sets all fields of RECORDED
- * except RECORDS and EFFECT. */
+ * except RECORDS and EFFECT. If the COMMIT VALIDATES results, it has the store reads too. */
 void statement_log_put_commit(const struct statement_log *log, struct command_recorded recorded,
-                              struct buf *command);
+                              bool validates, struct buf *command);
 
 #endif

@@ -292,10 +292,10 @@ def a_call_of_a_store_commits_with_the_rows_or_fails_the_commit(nodes):
             assert rows(a, sql) == [], sql
         assert (outcome(a, "CALL queue.take('mail')"), outcome(a)) == ("SQLITE_ERROR", "done")
     assert rows(single, "SELECT count(*) FROM queue_messages") == [(2,)]
-    begin(a, "SELECT count(*) FROM queue_messages", "DELETE FROM item WHERE id = 1")
-    single.execute("CALL queue.take('mail')")
-    single.execute("CALL queue.put('mail', 'more')")
-    assert outcome(a) == "done"
+    for call, is_done in ("CALL queue.put('mail', 'more')", False), ("CALL queue.take('mail')", True):  # Only the put changes the count.
+        begin(a, "SELECT count(*) FROM queue_messages", "DELETE FROM item WHERE id = 1")
+        single.execute(call)
+        assert (outcome(a) == "done") == is_done
     message, = rows(single, "SELECT min(id) FROM queue_messages")[0]
     begin(a, "DELETE FROM item", f"CALL queue.ack({message}, 0)")
     assert outcome(a) != "done"

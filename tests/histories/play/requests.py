@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import re
 
 from kit import Answer
 from script import Step
@@ -18,12 +19,19 @@ def as_json(value: object) -> object:
     return base64.b64encode(value).decode() if isinstance(value, bytes) else value
 
 
-def run_plain(connection: Connection, lines: tuple[str, ...], answer: Answer, stops: bool) -> tuple[list[Result], list[str]]:
-    """The results, and the messages that were put. STOPS: the first error ends the request."""
+def keeps_data(sql: str) -> bool:
+    return is_read(sql) or (sql.startswith(("INSERT", "CREATE", "ANALYZE", "REINDEX", "VACUUM", "PRAGMA")) and not re.search(r"OR REPLACE|DO UPDATE|^PRAGMA.*=", sql))
+
+
+def run_plain(connection: Connection, lines: tuple[str, ...], answer: Answer, stops: bool, may_be_old: bool = False) -> tuple[list[Result], list[str]]:
+    """The results, and the messages that were put. STOPS: the first error ends the request. Otherwise it stops before data can be lost, unless its nodes MAY_BE_OLD."""
     results: list[Result] = []
     messages = []
     failed = [i for i, came in enumerate(answer.json.get("results", [])) if "error" in came]
     for i, sql in enumerate(lines):
+        if not keeps_data(sql) and {line for line, result in zip(lines, results) if result.error} - {sql}:
+            if not may_be_old or (i in failed and answer.json["results"][i]["error"].startswith("not executed")):
+                return results + [Result("SQLITE_ABORT")] * (len(lines) - i), messages
         if put := QUEUE_PUT.fullmatch(sql):
             messages.append(put[1])
         results.append(Result() if put else connection.run_as_client(sql, i in failed))
@@ -52,7 +60,7 @@ def request(world: World, step: Step) -> None:
     with world.plain.connected() as connection:
         if whole:
             connection.execute("BEGIN")
-        rights, messages = run_plain(connection, step.lines, answer, stops=whole)
+        rights, messages = run_plain(connection, step.lines, answer, stops=whole, may_be_old=bool(world.cluster.first.option("release")))
         if whole and not world.plain.can_follow_all(connection):
             require('"error"' in answer.text, "a followed table keeps its rowids", answer)
         elif whole and not rights[-1].error and connection.run("COMMIT").error:

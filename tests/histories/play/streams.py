@@ -15,7 +15,7 @@ from .plain import Result, changes_rows, is_read
 from .world import VERBS, Sent, Stream, Transaction, World, verb
 
 SAME = "a statement gives what plain SQLite gives"
-ABORT, BUSY = "SQLITE_ABORT", "SQLITE_BUSY"
+ABORT, BUSY, CONFLICT = "SQLITE_ABORT", "SQLITE_BUSY", "SQLITE_BUSY_SNAPSHOT"
 PADDING = 70_000
 COUNT = {"queue": "SELECT count(*) FROM queue_messages", "keys": "SELECT count(*) FROM quorate_kv"}
 
@@ -105,10 +105,9 @@ def give_up(world: World, stream: Stream) -> None:
 
 
 def judge(world: World, stream: Stream, sent: Sent) -> None:
-    """In a repetition, a read outside of a transaction runs again, and can see the writes behind it (docs/internals/decisions/0029-repeats.md).
-
-    A node repeats a request with a transaction by itself, at the next leader."""
-    may_be_repeated = sent.request.attempts > 1 or stream.transaction or any(sql.startswith(("BEGIN", "SAVEPOINT")) for sql in sent.lines)
+    """Nodes of 0.6.0 validate no read of a store, and continue after OR ROLLBACK. Their retry of a read can see the writes behind it."""
+    may_be_old = bool(world.cluster.first.option("release"))
+    may_be_repeated = may_be_old and (sent.request.attempts > 1 or stream.transaction or any(sql.startswith(("BEGIN", "SAVEPOINT")) for sql in sent.lines))
     late_reads: list[tuple[str, Result]] = []
     for sql, came in zip(sent.lines, sent.results, strict=True):
         if came is None:
@@ -117,7 +116,18 @@ def judge(world: World, stream: Stream, sent: Sent) -> None:
         if came.error == ABORT and may_abort(world, stream.transaction):
             give_up(world, stream)
             break
+        if stream.is_rolled_back and (came.error == ("" if sql == "ROLLBACK" else ABORT) or not may_be_old):
+            require_equal("a stream fails until its transaction is ended", sql, came.error, "" if sql == "ROLLBACK" else ABORT)
+            stream.is_rolled_back = sql not in ("ROLLBACK", "COMMIT")
+            continue
+        if (transaction := stream.transaction) and transaction.seen and sql == "COMMIT":
+            if came.error == CONFLICT and len(transaction.stores) > 1:
+                give_up(world, stream)
+                break
+            is_current = all(world.plain.stores.count(store) == count for store, count in transaction.seen.items())
+            require(is_current or bool(came.error) or not transaction.has_written or may_be_old, "a COMMIT validates reads of the stores", transaction)
         expected = stream.plain.run_as_client(sql, bool(came.error))
+        stream.is_rolled_back = bool(stream.transaction and came.error) and not stream.plain.in_transaction
         if came != expected and is_read(sql) and not stream.transaction and may_be_repeated and world.cluster.term() != world.term:
             late_reads.append((sql, came))
         else:
@@ -144,7 +154,7 @@ def send(world: World, step: Step) -> None:
     lines = tuple(f"{sql} /*{' ' * PADDING}*/" if "padded" in step.words and changes_rows(sql) else sql for sql in step.lines)
     request = pipeline(stream.baton, executes(lines))
     answer = world.cluster.deliver(request, step)
-    if answer.status == 409 and world.cluster.term() != world.term:
+    if answer.status == 409 and (request.attempts > 1 or world.cluster.term() != world.term):
         judge_refused_repetition(world, stream, step.lines, answer)
     else:
         judge(world, stream, take_answer(world, stream, step.lines, request, answer))
@@ -175,11 +185,13 @@ def table_rebuilds(world: World, step: Step) -> None:
         world.plain.rebuilds_tables = step.words[0] == "on"
 
 
-def judge_refused_repetition(world: World, stream: Stream, lines: tuple[str, ...], answer: Answer) -> None:
-    """The first attempt must have done all lines, and have large results, or a write that makes one of its reads fail."""
-    rights = [stream.plain.run_as_client(sql) for sql in lines]
-    is_done = answer.json.get("outcome") == "done" and not any(right.error for right in rights)
-    require(is_done and (may_be_dropped(rights) or any(stream.plain.run(sql).error for sql in lines if is_read(sql))), "a request is served", answer)
+def judge_refused_repetition(world: World, stream: Stream, lines: tuple[str, ...], answer: Answer, is_chained: bool = False) -> None:
+    """The first attempt must have done all lines, and have large results, or a read before a write. IS_CHAINED: the first error skips the rest."""
+    rights: list[Result] = []
+    for sql in lines:
+        if not (is_chained and rights and rights[-1].error):
+            rights.append(stream.plain.run_as_client(sql))
+    require(answer.json.get("outcome") == "done" and (may_be_dropped(rights) or any(map(is_read, lines[:-1]))), "a request is served", answer)
     give_up(world, stream)
 
 
@@ -194,8 +206,8 @@ def batch(world: World, step: Step) -> None:
         steps.append({"stmt": {"sql": "ROLLBACK"}, "condition": {"type": "not", "cond": {"type": "ok", "step": len(lines) - 1}}})
     request = pipeline(stream.baton, [{"type": "batch", "batch": {"steps": steps}}])
     answer = world.cluster.deliver(request, step)
-    if answer.status == 409 and world.cluster.term() != world.term:
-        judge_refused_repetition(world, stream, lines, answer)
+    if answer.status == 409 and (request.attempts > 1 or world.cluster.term() != world.term):
+        judge_refused_repetition(world, stream, lines, answer, is_chained=True)
         return
     sent = take_answer(world, stream, tuple(s["stmt"]["sql"] for s in steps), request, answer)
     succeeded = [came is not None and not came.error for came in sent.results]

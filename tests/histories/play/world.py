@@ -43,6 +43,7 @@ class Stream:
     baton: str
     plain: Connection
     transaction: Transaction | None = None
+    is_rolled_back: bool = False  # by a statement; it refuses all others until its transaction is ended
 
 
 @dataclass

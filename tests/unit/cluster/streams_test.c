@@ -6,6 +6,7 @@
 #include "cluster/requests/key_clock.h"
 #include "cluster/streams/stream_request.h"
 #include "cluster/streams/streams.h"
+#include "storage/execute/idempotency.h"
 #include "tests/unit/cluster/streamer.h"
 
 enum { LOCK_LIMIT_MS = 5000, TIMEOUT_MS = 10000 };
@@ -319,6 +320,95 @@ CLUSTER_TEST(a_retry_that_gets_no_write_lock_reports_that_its_write_was_done, se
     expect_rows("rows 2");
 }
 
+/* ---- reads of the stores ---- */
+
+#define READ_N "SELECT CAST(value AS INTEGER) FROM quorate_kv WHERE CAST(key AS TEXT) = 'n'"
+
+static const char *const openings[] = {"BEGIN IMMEDIATE", "PRAGMA transactions = deferred; BEGIN",
+                                       "BEGIN CONCURRENT"};
+
+/* In each kind of transaction, runs SQL, lets another client run CHANGE, and expects CODE from the COMMIT. */
+static void expect_commit_after(const char *sql, const char *change, uint32_t code)
+{
+    for (size_t i = 0; i < sizeof openings / sizeof openings[0]; i++) {
+        assert_int_equal(run(&b, other, "CALL kv.put('app', 'n', '10')"), 0);
+        assert_int_equal(run(&a, follower, openings[i]), 0);
+        assert_int_equal(run(&a, follower, sql), 0);
+
+        assert_int_equal(run(&b, other, change), 0);
+
+        assert_int_equal(run(&a, follower, "COMMIT"), code);
+        assert_int_equal(a.stream.phase, STREAM_AUTOCOMMIT);
+    }
+}
+
+static void expect_no_lost_update(void)
+{
+    static const char put[] = "CALL kv.put('app', 'n', '20')";
+
+    expect_commit_after(READ_N "; CALL kv.put('app', 'n', '11')", put, SQLITE_BUSY_SNAPSHOT);
+    expect_commit_after("UPDATE t SET x = 11; " READ_N, put, SQLITE_BUSY_SNAPSHOT);
+    expect_commit_after("SAVEPOINT s; DELETE FROM t; " READ_N "; ROLLBACK TO s; UPDATE t SET x = 11", put,
+                        SQLITE_BUSY_SNAPSHOT);
+    expect_commit_after(READ_N, put, 0);
+    expect_rows("rows 1");
+
+    expect_commit_after(READ_N "; UPDATE t SET x = x + 1; SELECT x, (" READ_N "), random() FROM t",
+                        "CALL kv.put('app', 'other', '1')", 0);
+    expect_rows("rows 4");
+}
+
+CLUSTER_TEST(a_commit_fails_if_and_only_if_a_key_that_it_has_read_has_changed, set_up)
+{
+    expect_no_lost_update();
+    expect_commit_after("UPDATE t SET x = 11 RETURNING (" READ_N ")", "CALL kv.put('app', 'n', '20')",
+                        SQLITE_BUSY_SNAPSHOT);
+}
+
+static void hold_version_back(UNUSED struct group_node *node, struct replica_config *config)
+{
+    config->versions_held_back = COMMAND_VERSION_MAX - COMMAND_VERSION_6;
+}
+
+static int set_up_version_6(UNUSED void **state)
+{
+    cluster_new(11);
+    cluster.tune = hold_version_back;
+    group_init(&cluster, cluster.sim, 3);
+    return set_up_clients();
+}
+
+CLUSTER_TEST(the_leader_validates_reads_of_keys_during_an_upgrade, set_up_version_6)
+{
+    expect_no_lost_update();
+}
+
+CLUSTER_TEST(a_commit_sees_a_put_that_is_just_before_it_in_the_log, set_up)
+{
+    expect_done(ask_put(&client.a, leader, "n", "10"));
+    run(&a, leader, "BEGIN; " READ_N "; UPDATE t SET x = 11");
+
+    ask_put(&client.a, leader, "n", "20");
+
+    assert_int_equal(run(&a, leader, "COMMIT"), SQLITE_BUSY_SNAPSHOT);
+    expect_done(&client.a);
+    expect_rows("rows 1");
+}
+
+CLUSTER_TEST(a_commit_fails_if_a_store_that_it_has_missed_was_created, set_up)
+{
+    static const char sql[] = "BEGIN; SELECT count(*) FROM task_states | UPDATE t SET x = x + 1";
+
+    run(&a, follower, sql);
+    assert_int_equal(run(&a, follower, "COMMIT"), 0);
+    run(&a, follower, sql);
+
+    assert_int_equal(run(&b, other, "CALL task.put('report', 1, 'half')"), 0);
+
+    assert_int_equal(run(&a, follower, "COMMIT"), SQLITE_BUSY_SNAPSHOT);
+    expect_rows("rows 2");
+}
+
 /* ---- attempts that take different ways ---- */
 
 #define IF_ONE "SELECT assert(count(*) = 1, 'conflict', 'no') FROM t; "
@@ -362,6 +452,41 @@ CLUSTER_TEST(a_retry_does_not_report_that_a_write_was_skipped_which_was_done, se
     assert_int_equal(copy.error, Q_CONFLICT);
     assert_int_equal(copy.replay, REPLAY_NO_ANSWER);
     expect_rows("rows 1,2");
+}
+
+static void expect_done_without_response(const char *sql)
+{
+    copy = a;
+    assert_int_equal(run(&a, follower, sql), 0);
+    change_leader();
+
+    ask_stream(&copy, other, sql);
+
+    CLUSTER_UNTIL(!copy.waits);
+    assert_int_equal(copy.error, Q_CONFLICT);
+    assert_int_equal(copy.replay, REPLAY_NO_ANSWER);
+}
+
+CLUSTER_TEST(a_retried_read_does_not_show_the_write_that_follows_it, set_up)
+{
+    expect_done_without_response("SELECT count(*) FROM t; INSERT INTO t VALUES (2)");
+    expect_done_without_response("SELECT count(*) FROM t; BEGIN; INSERT INTO t VALUES (3); COMMIT");
+
+    expect_rows("rows 1,2,3");
+}
+
+CLUSTER_TEST(a_libsql_client_commits_nothing_after_a_statement_has_rolled_back, set_up)
+{
+    a.stream.settings.flags = STREAM_EXPECTS_FOREIGN_KEYS;
+    run(&a, follower, "BEGIN; INSERT INTO t VALUES (2)");
+
+    run(&a, follower, "INSERT OR ROLLBACK INTO t VALUES (1) | INSERT INTO t VALUES (3)");
+
+    assert_int_equal(run(&b, leader, "INSERT INTO t VALUES (4)"), 0);
+    assert_int_equal(run(&a, other, "INSERT INTO t VALUES (5)"), SQLITE_ABORT);
+    assert_non_null(strstr(a.text, "ON CONFLICT ROLLBACK"));
+    assert_int_equal(run(&a, other, "ROLLBACK; INSERT INTO t VALUES (6)"), 0);
+    expect_rows("rows 1,4,6");
 }
 
 CLUSTER_TEST(a_write_that_was_skipped_is_not_done_late, set_up)
@@ -626,6 +751,31 @@ static int set_up_one(UNUSED void **state)
     cluster_new(11);
     group_init(&cluster, cluster.sim, 1);
     return 0;
+}
+
+CLUSTER_TEST(a_commit_that_is_retried_after_its_key_has_expired_has_an_unknown_outcome, set_up_one)
+{
+    leader = cluster_settled();
+    a = (struct streamer){.stream.id = {1}, .request.body.timeout_ms = TIMEOUT_MS};
+    b = (struct streamer){.stream.id = {2}, .request.body.timeout_ms = TIMEOUT_MS};
+    run(&a, leader, "CREATE TABLE t (x); BEGIN; INSERT INTO t VALUES (1)");
+    copy = a;
+    assert_int_equal(run(&a, leader, "COMMIT"), 0);
+    for (unsigned ms = 0; ms < 2 * IDEMPOTENCY_MS; ms += IDEMPOTENCY_STEP_MS / 2) {
+        sim_node_wall_jump(leader->machine, IDEMPOTENCY_STEP_MS / 2);
+        assert_int_equal(run(&b, leader, "UPDATE t SET x = x"), 0);
+    }
+    run(&b, leader, "BEGIN; DELETE FROM t");
+    cluster_kill();
+    cluster_boot();
+    leader = cluster_settled();
+
+    ask_stream(&copy, leader, "COMMIT");
+
+    CLUSTER_UNTIL(!copy.waits);
+    assert_int_equal(copy.error, Q_UNKNOWN);
+    assert_int_equal(run(&b, leader, "COMMIT"), SQLITE_ABORT);
+    expect_rows("rows 1");
 }
 
 CLUSTER_TEST(a_leader_lets_keys_grow_old_while_no_writes_come, set_up_one)

@@ -504,8 +504,7 @@ static void ask_statements(struct asking *a, struct buf *command, const char *co
 static void ask_among_others(const struct rights *rights)
 {
     static const char *const statements[] = {"INSERT INTO t (id) VALUES (90001)", "VACUUM",
-                                             "INSERT INTO t (id) VALUES (90001)",
-                                             "DELETE FROM t WHERE id = 90001"};
+                                             "DELETE FROM t WHERE id = 90001", "DELETE FROM absent"};
     struct asking a;
     struct buf command;
 
@@ -516,8 +515,8 @@ static void ask_among_others(const struct rights *rights)
     assert_int_equal(a.count, 4);
     assert_int_equal(a.items[0].last_insert_id, 90001);
     assert_int_equal(a.items[1].item, RESULT_WRITE);
-    assert_int_equal(a.items[2].item, RESULT_STATEMENT_ERROR); /* the first one is there */
-    assert_int_equal(a.items[3].rows_affected, 1);
+    assert_int_equal(a.items[2].rows_affected, 1); /* the first one is there */
+    assert_int_equal(a.items[3].item, RESULT_STATEMENT_ERROR);
     buf_close(&command);
     snapshot_settled();
     expect_rows(&cluster.nodes[0]);
