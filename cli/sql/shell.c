@@ -247,7 +247,8 @@ static void tell_way_out(const struct sql_stream *stream)
     }
 }
 
-static void take_line(struct shell *shell, const char *line, size_t n)
+/* Returns false if a statement or command of LINE has failed. */
+static bool take_line(struct shell *shell, const char *line, size_t n)
 {
     struct sql_script *script = &shell->script;
     struct error e;
@@ -256,7 +257,8 @@ static void take_line(struct shell *shell, const char *line, size_t n)
         line = says(line, "help") ? ".help" : ".quit";
         n = strlen(line);
     }
-    while (sql_script_take(shell->session, script, line, n, &e) != 0) {
+    bool has_failed = sql_script_take(shell->session, script, line, n, &e) != 0;
+    if (has_failed) {
         if (script->text.failed != Q_OK) {
             snprintf(e.text, sizeof e.text,
                      script->held > 0
@@ -268,24 +270,14 @@ static void take_line(struct shell *shell, const char *line, size_t n)
         }
         fprintf(stderr, "error: %s\n", e.text);
         tell_way_out(shell->session->stream);
-        if (cancelled) {
-            /* After Ctrl-C, discard the buffered input that follows the cancelled statement. */
-            script->text.len = script->held;
-        }
-        if (!is_within_statement(shell)) {
-            break;
-        }
-        /* Add no new input, so that the loop's next iteration runs the buffered statements that follow the
-         * failed one. */
-        line = "";
-        n = 0;
     }
-    if (!is_within_statement(shell)) {
+    if (has_failed || !is_within_statement(shell)) {
         /* Drop the cached table and column names, because the statements may have changed the schema. */
         free(shell->names);
         shell->names = NULL;
     }
     fflush(shell->session->out);
+    return !has_failed;
 }
 
 /* ---- key bindings ---- */
@@ -451,6 +443,25 @@ static void roll_back(struct shell *shell, const char *why)
     shell->script.text.len = shell->script.held = 0;
 }
 
+/* Discards what was entered before the user could see an error: the rest of the line, the REST of a pasted
+ * text, and what waits at the terminal. It may rely on the failed statement, as a DROP relies on its copy. */
+static void skip_after_error(struct shell *shell, const char *rest)
+{
+    const struct sql_text line = sql_text_in(cursor_of(shell->script.text.data, shell->script.text.len));
+    bool skips =
+        (shell->script.held == 0 && sql_text_start(line) < line.end) || rest[strspn(rest, " \t\r\n")] != 0;
+    char bytes[4096];
+
+    shell->script.text.len = shell->script.held;
+    el_set(shell->line, EL_PREP_TERM, 1); /* otherwise the terminal keeps an incomplete line */
+    while (isatty(STDIN_FILENO) && input_waits() && read(STDIN_FILENO, bytes, sizeof bytes) > 0) {
+        skips = true;
+    }
+    if (skips) {
+        fprintf(stderr, "the input after this error was not executed\n");
+    }
+}
+
 static void read_lines(struct shell *shell)
 {
     while (!shell->session->left) {
@@ -482,7 +493,10 @@ static void read_lines(struct shell *shell)
             /* Process the input line by line, because pasted text may have several lines. */
             length = strcspn(line, "\n");
             length += line[length] == '\n';
-            take_line(shell, line, length);
+            if (!take_line(shell, line, length)) {
+                skip_after_error(shell, line + length);
+                break;
+            }
         }
         if (cancelled && shell->session->stream->phase != SQL_AUTOCOMMIT) {
             roll_back(shell, "");

@@ -25,10 +25,10 @@ static const struct args_option options[] = {
     {"level", ARGS_TEXT, "LEVEL", "linearizable", 0, 0, "read level: none, weak, linearizable or strong"},
     {"wait", ARGS_TIME, "TIME", NULL, 1000, 86400000,
      "for reads: if there is no row, wait up to this long for one"},
-    {"transaction", .help = "run all statements or none"},
-    {"bail", .help = "stop at the first statement that fails; earlier ones stay"},
+    {"transaction", .help = "run all statements of a file, or none"},
+    {"bail", .help = "commit the arguments one by one: after an error, earlier ones stay"},
     {"interactive", .help = "treat standard input as a terminal: BEGIN opens a transaction at once, and "
-                            "errors do not stop the shell"},
+                            "an error skips only the rest of its line"},
     {"dry-run", .help = "print the result, but change nothing"},
     {"timer", .help = "print how long each statement took"},
     COMMAND_KEY,
@@ -132,17 +132,6 @@ static int set_parameters(struct sql_session *s, const struct args *a, struct er
     return rv;
 }
 
-/* These options apply to one whole request, which goes on after an error. */
-static int check_bail(const struct sql_session *s, struct error *e)
-{
-    if (s->bails && !s->transaction && (s->dry || s->key != NULL || s->wait_ms != 0)) {
-        return error_set(
-            e, Q_INVALID,
-            "--bail cannot be combined with --dry-run, --idempotency-key or --wait: use --transaction");
-    }
-    return 0;
-}
-
 static int run_all(struct sql_session *s, const struct args *a, struct error *e)
 {
     bool given = a->word_count > 0 || args_given(a, "file");
@@ -194,7 +183,7 @@ static int sql_command_run(const struct args *a, struct client *client, struct e
     struct error closing;
 
     interrupt_catch(client);
-    bool is_valid = set_format(&s, a, e) == 0 && set_parameters(&s, a, e) == 0 && check_bail(&s, e) == 0;
+    bool is_valid = set_format(&s, a, e) == 0 && set_parameters(&s, a, e) == 0;
     int rv = is_valid ? run_all(&s, a, e) : OUTCOME_USAGE;
     if (sql_stream_close(&stream)) {
         rv = say_rolled_back(&stream, rv, e);
@@ -208,9 +197,9 @@ static int sql_command_run(const struct args *a, struct client *client, struct e
 
 const struct command sql_commands[] = {
     {"sql", "[STATEMENT...]", "run SQL statements, or open an SQL shell",
-     "Runs the statements in one request and prints their results. If one fails, the others still\n"
-     "run, unless --bail or --transaction is given. Without statements: opens a shell on a terminal,\n"
-     "or runs the statements of standard input one by one, up to the first that fails.\n\n"
+     "Runs the statements as one transaction and prints their results. If one fails, nothing changes.\n"
+     "Without statements: opens a shell on a terminal, or runs the statements of standard input one\n"
+     "by one, up to the first that fails.\n\n"
      "In the shell, BEGIN opens a transaction, and leaving it without COMMIT rolls it back.\n\n"
      "Commands such as .tables and .schema work everywhere; quorate sql .help lists them. --json\n"
      "prints the node's response.\n",

@@ -214,6 +214,10 @@ static int dot_import(struct sql_session *s, const struct words *w, struct error
     const char *words[WORDS_MAX * 2 + 4] = {"import"};
     unsigned n = 1;
 
+    if (s->dry) {
+        return error_set(e, Q_INVALID,
+                         ".import would change the database: leave it out, or leave out --dry-run");
+    }
     for (unsigned i = 0; i + 2 < w->count; i++) {
         const char *word = w->word[i].text, *format = NULL;
         for (unsigned k = 0; k < sizeof formats / sizeof formats[0]; k++) {

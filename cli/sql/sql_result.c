@@ -431,8 +431,7 @@ static bool was_undone(const json_t *results, const struct sql_format *format)
     return false;
 }
 
-int sql_result_print(FILE *body, const struct sql_format *format, FILE *to, struct sql_later *ret_later,
-                     struct error *e)
+int sql_result_print(FILE *body, const struct sql_format *format, FILE *to, struct error *e)
 {
     json_t *root = json_outline(body, "values", e);
     const json_t *results = json_object_get(root, "results");
@@ -440,7 +439,6 @@ int sql_result_print(FILE *body, const struct sql_format *format, FILE *to, stru
     bool undone = was_undone(results, format);
     int rv = 0;
 
-    *ret_later = (struct sql_later){.ran = 0};
     if (root == NULL) {
         rv = (int)e->code;
     } else if (!json_is_array(results)) {
@@ -452,10 +450,7 @@ int sql_result_print(FILE *body, const struct sql_format *format, FILE *to, stru
         struct error one;
         int failure = visit(body, json_array_get(results, i), i + 1, json_array_size(results), format,
                             undone ? NULL : to, &one);
-        if (rv == (int)Q_SQL) {
-            ret_later->ran++;
-            ret_later->failed += failure == (int)Q_SQL;
-        } else if (failure != 0 && rv == 0) {
+        if (failure != 0 && rv == 0) {
             rv = failure;
             *e = one;
         }
@@ -471,8 +466,7 @@ int sql_result_check(const struct buf *body, struct error *e)
 {
     static char nothing[1];
     FILE *file = memory_or_end(fmemopen(body->len > 0 ? (void *)body->data : nothing, body->len, "r"));
-    struct sql_later later;
-    int rv = sql_result_print(file, NULL, NULL, &later, e);
+    int rv = sql_result_print(file, NULL, NULL, e);
 
     fclose(file);
     return rv;

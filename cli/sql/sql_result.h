@@ -53,17 +53,11 @@ extern const char *const sql_mode_names[SQL_MODE_COUNT];
 /* Parses the name of a mode. Errors: Q_INVALID, with a list of the known modes. */
 [[nodiscard]] int sql_mode_parse(const char *name, enum sql_mode *ret_mode, struct error *e);
 
-/* The statements of a request that ran after the first that failed. */
-struct sql_later {
-    size_t ran, failed;
-};
-
 /* Prints each result in BODY, which may have any size. Rows follow FORMAT; a write prints one line, in table
  * mode only. Prints nothing if FORMAT and TO are NULL. Stops early if writing fails; the caller checks TO.
  * Errors: Q_SQL with SQLite's message if a statement failed (other results are still printed); Q_UNKNOWN or
  * Q_IO if the whole request failed; Q_CORRUPT for a malformed answer; Q_CLOSED if cancelled. */
-[[nodiscard]] int sql_result_print(FILE *body, const struct sql_format *format, FILE *to,
-                                   struct sql_later *ret_later, struct error *e);
+[[nodiscard]] int sql_result_print(FILE *body, const struct sql_format *format, FILE *to, struct error *e);
 /* Returns the error that sql_result_print() would return for BODY, and prints nothing. */
 [[nodiscard]] int sql_result_check(const struct buf *body, struct error *e);
 

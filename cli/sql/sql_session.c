@@ -219,7 +219,7 @@ struct nature {
     bool sets_keys;  /* true if the request's first PRAGMA foreign_keys has a value */
     bool wants_keys; /* true if that value is ON */
     bool reads;      /* true if no statement of the request writes */
-    bool whole;      /* true if the request starts with BEGIN, and so is one transaction */
+    bool whole;      /* true if an error undoes the whole request: it is one transaction */
     bool dropped;    /* true if the request's transaction ends with ROLLBACK */
     bool vacuums;
     /* True if the request has an EXPLAIN. Its result varies by node, so it cannot be stored under an
@@ -317,8 +317,14 @@ static int split(const struct parameters *parameters, const char *text, size_t n
     return 0;
 }
 
+/* True if the request gets ?transaction without --transaction, so that it stops at its first error. */
+static bool is_implicit_transaction(const struct nature *nature)
+{
+    return nature->changes.len > 1 && (nature->shape == SHAPE_LIST || nature->shape == SHAPE_EMPTY);
+}
+
 static int print_results(const struct sql_session *s, const struct nature *nature, FILE *body, FILE *to,
-                         struct sql_later *ret_later, struct error *e)
+                         struct error *e)
 {
     struct sql_format format = s->format;
 
@@ -327,24 +333,23 @@ static int print_results(const struct sql_session *s, const struct nature *natur
             return error_errno(e, errno, "reading the answer from a temporary file");
         }
         fputc('\n', to);
-        return sql_result_print(body, NULL, NULL, ret_later, e);
+        return sql_result_print(body, NULL, NULL, e);
     }
     format.all_or_none = format.all_or_none || nature->whole;
     format.terminal = fileno(s->out) >= 0 && isatty(fileno(s->out)) != 0;
     format.changes = &nature->changes;
     format.cancel = s->client->cancel;
-    int rv = sql_result_print(body, &format, to, ret_later, e);
+    int rv = sql_result_print(body, &format, to, e);
     if (rv == 0 && nature->dropped && format.mode == SQL_MODE_TABLE) {
         fputs("rolled back: nothing was changed\n", to);
     }
     return rv;
 }
 
-static int print_answer(const struct sql_session *s, const struct nature *nature, FILE *body,
-                        struct sql_later *ret_later, struct error *e)
+static int print_answer(const struct sql_session *s, const struct nature *nature, FILE *body, struct error *e)
 {
     FILE *pager = s->out == stdout ? pager_open() : NULL;
-    int rv = print_results(s, nature, body, pager != NULL ? pager : s->out, ret_later, e);
+    int rv = print_results(s, nature, body, pager != NULL ? pager : s->out, e);
 
     if (pager != NULL) {
         fclose(pager);
@@ -423,8 +428,9 @@ static void put_target(const struct sql_session *s, const struct nature *nature,
     bool exports = nature->reads && s->client->patient && s->timeout_ms == 0 && s->wait_ms == 0;
 
     snprintf(to, TARGET_MAX, "/db/%s?level=%s%s%s%s%s%s", reads ? "query" : "request", s->level,
-             s->transaction ? "&transaction" : "", s->format.times ? "&timings" : "",
-             s->dry ? "&dry_run" : "", s->json ? "" : "&exact&packed", exports ? "&export" : "");
+             s->transaction || is_implicit_transaction(nature) ? "&transaction" : "",
+             s->format.times ? "&timings" : "", s->dry ? "&dry_run" : "", s->json ? "" : "&exact&packed",
+             exports ? "&export" : "");
 }
 
 static enum client_policy request_policy(const struct sql_session *s, const struct nature *nature)
@@ -435,22 +441,13 @@ static enum client_policy request_policy(const struct sql_session *s, const stru
     return nature->explains && s->key == NULL ? CLIENT_ONCE : CLIENT_KEYED;
 }
 
-static void say_what_ran_later(const struct sql_later *later, struct error *e)
-{
-    error_append(e, " (%zu later statement%s still ran", later->ran, later->ran == 1 ? "" : "s");
-    if (later->failed > 0) {
-        error_append(e, ", and %zu failed", later->failed);
-    }
-    error_append(e, ": --bail stops at the first error)");
-}
-
 /* Sends BODY, the statements as JSON for /db/request, in one request, and prints the results. */
-static int run_request(struct sql_session *s, const struct nature *nature, const char *body, struct error *e)
+static int run_request(struct sql_session *s, struct nature *nature, const char *body, struct error *e)
 {
     struct client_response response;
     char target[TARGET_MAX], key[KEY_MAX];
-    struct sql_later later = {.ran = 0};
 
+    nature->whole = nature->whole || (is_implicit_transaction(nature) && !nature->reads);
     put_target(s, nature, target);
     if (s->key != NULL && !nature->reads) {
         snprintf(key, sizeof key, s->keyed > 0 ? "%s/%u" : "%s", s->key, s->keyed + 1);
@@ -483,7 +480,7 @@ static int run_request(struct sql_session *s, const struct nature *nature, const
     }
     rv = client_refusal(&response, e);
     if (rv == 0) {
-        rv = print_answer(s, nature, client_response_file(&response), &later, e);
+        rv = print_answer(s, nature, client_response_file(&response), e);
     }
     if (rv == 0 && nature->vacuums && !s->dry) {
         name_left_out(s, response.endpoint);
@@ -494,9 +491,6 @@ static int run_request(struct sql_session *s, const struct nature *nature, const
     client_response_close(&response);
     if (rv != 0 && s->hints) {
         sql_session_hint(s, e);
-    }
-    if (later.ran > 0 && !s->dry) {
-        say_what_ran_later(&later, e);
     }
     return rv;
 }
@@ -521,9 +515,8 @@ static int print_items(const struct sql_session *s, const struct nature *nature,
     done_or_end(answer.failed == Q_OK);
     if (rv == 0) {
         FILE *body = memory_or_end(fmemopen(answer.data, answer.len, "r"));
-        struct sql_later none;
 
-        rv = print_answer(s, nature, body, &none, e);
+        rv = print_answer(s, nature, body, e);
         fclose(body);
     }
     buf_close(&answer);
@@ -551,6 +544,9 @@ static int run_in_stream(struct sql_session *s, struct nature *nature, const cha
     nature->whole = nature->dropped = false;
     if (rv == 0) {
         rv = print_items(s, nature, &items, e);
+    }
+    if (rv == 0 && nature->vacuums) {
+        name_left_out(s, s->client->endpoints.url[s->client->current]);
     }
     buf_close(&items);
     buf_close(&bytes);
@@ -601,8 +597,8 @@ static bool needs_stream(struct sql_session *s, const struct nature *nature)
     if (s->stream->phase != SQL_AUTOCOMMIT || !may_use_stream(s)) {
         return s->stream->phase != SQL_AUTOCOMMIT;
     }
-    if (s->bails && nature->changes.len > 1 && nature->shape != SHAPE_ENDED) {
-        return true;
+    if ((s->bails || nature->vacuums) && nature->changes.len > 1 && nature->shape != SHAPE_ENDED) {
+        return true; /* a transaction cannot contain VACUUM */
     }
     if (s->stream->settings != NULL) {
         return needs || nature->sets || (!nature->reads && !nature->vacuums);

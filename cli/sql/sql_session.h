@@ -88,8 +88,8 @@ bool sql_session_begins_at_once(struct sql_session *s);
  * the text. */
 char *sql_session_ask(const struct sql_session *s, const char *sql);
 
-/* Runs the statements in TEXT and prints the results. Sends them all in one request if possible. Otherwise
- * sends them one by one (sql_stream.h), and stops at the first that fails. Reads may be retried. Other
+/* Runs the statements in TEXT and prints the results. Sends them all as one transaction if possible, and
+ * otherwise one by one (sql_stream.h). Both stop at the first that fails. Reads may be retried. Other
  * requests get an idempotency key, so that a retry does not apply them twice. If they contain EXPLAIN and the
  * user gave no key, they are sent only once instead. Errors: those of client_call(), client_refusal() and
  * sql_result_print(); Q_INVALID as for parameters_bind(). */
