@@ -1040,13 +1040,15 @@ void quorate_follow_close(struct quorate_follower *follower);
  * RET_INDEX may be NULL. The timeout of OPTIONS limits only the wait for a leader; the cancel flag ends the
  * call with QUORATE_TIMEOUT. After an error there is no new copy. */
 enum quorate_dump_format {
-    /* SQL text for sqlite3 or `quorate load`, without the key-value store and the library's own tables. */
+    /* SQL text for sqlite3 or `quorate load`. It cannot hold keys or an audit: if the database has any, the
+     * call fails with QUORATE_INVALID, unless TABLES names tables, or is "*" for all of them. */
     QUORATE_DUMP_SQL = 0,
     QUORATE_DUMP_SQLITE = 1 /* a file that any SQLite opens, with all tables and without unused pages */
 };
 
 /* Writes a dump to the file PATH, which it creates or replaces atomically and durably, with the mode 0600.
- * The dump is not encrypted. QUORATE_INVALID: PATH exists and is not a regular file, or is among the files of
+ * The dump is not encrypted, so a node that has a key fails with QUORATE_DENIED, unless its option
+ * backup-plain is true. QUORATE_INVALID: PATH exists and is not a regular file, or is among the files of
  * the node. QUORATE_CONFLICT: PATH-wal or PATH-journal exists, which SQLite would apply to the dump. The
  * node's own disk needs room for a temporary copy (QUORATE_NO_SPACE). TABLES, only for QUORATE_DUMP_SQL, is a
  * comma-separated list of tables, or NULL for all (QUORATE_NOT_FOUND: no such table). */
@@ -1056,6 +1058,7 @@ int quorate_dump(struct quorate *node, const struct quorate_call_options *option
 /* Adds a backup for `quorate restore` to DIR, which has the syntax of the option backup-dir. DIR is created
  * if it is missing, but its parent must exist (QUORATE_NOT_FOUND). Only chunks that DIR lacks are written,
  * and no backup is removed. The node's options backup-key-file and backup-credentials apply.
+ * QUORATE_DENIED: the node encrypts its files, and has neither backup-key-file nor backup-plain.
  * QUORATE_CONFLICT: another backup is writing to DIR, or DIR is the directory of a node, or a folder that the
  * node uses there, such as log or spool. QUORATE_MISMATCH: DIR has backups of another cluster. After a
  * restore, or a start with empty disks, the backup goes to a subfolder of DIR (docs/run/backup.md). */

@@ -620,7 +620,7 @@ const struct command restore_commands[] = {
      "After an earlier restore or recovery it uses the newer history, except with --index, or an\n"
      "--at before that history began. It asks for --history if the choice is ambiguous, or if\n"
      "another history contains the index of --before or --index.\n\n"
-     "--file overwrites no file. For all tables of a running cluster: quorate load --replace FILE\n"
+     "--file overwrites no file. For a whole running cluster: quorate load --replace-all FILE\n"
      "For a database of quorate run: quorate file restore NAME\n\n"
      "--dir needs --id and --members. Run it on each machine with the same --members, and the\n"
      "--history and --before or --index that the first prints; then start quorated. Or restore one\n"

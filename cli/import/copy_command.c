@@ -34,7 +34,8 @@ enum { LARGE_FILE_BYTES = 1000 * 1000 * 1000 };
 static const struct args_option dump_options[] = {
     COMMAND_QUIET,
     {"sql", .help = "write SQL text instead of an SQLite file"},
-    {"tables", ARGS_LIST, "A,B", .help = "with --sql: only these tables"},
+    {"tables", ARGS_LIST, "A,B",
+     .help = "with --sql: only these tables; '*': all but the keys and the audit"},
     {"vacuum", .help = "leave out unused pages"},
     {"local", .help = "copy what the node has, even if there is no leader"},
     {"replace", .help = "replace FILE even if it is not an earlier dump"},
@@ -43,6 +44,7 @@ static const struct args_option load_options[] = {
     COMMAND_QUIET,
     {"replace", .help = "replace the database even if it has tables"},
     {"replace-files", .help = "as --replace, and also replace the files of quorate run by those in FILE"},
+    {"replace-all", .help = "as --replace-files, and also replace all stores, and keys if FILE is a dump"},
 };
 
 /* What every SQLite file begins with. */
@@ -192,7 +194,7 @@ static int refuse_directory(const char *path, struct error *e)
     return fits && access(manifests, F_OK) == 0
                ? error_set(e, Q_INVALID,
                            "%.100s is a directory of backups: run quorate restore --from %.100s --file "
-                           "old.db, then quorate load --replace old.db",
+                           "old.db, then quorate load old.db",
                            path, path)
                : error_set(e, Q_INVALID, "%.200s is a directory: give an SQLite file or a file of SQL", path);
 }
@@ -271,14 +273,13 @@ static int count_tables(const struct args *a, int64_t *ret_count, char ret_files
 }
 
 /* Refuses a load that would delete data, unless the user allowed it: --replace for tables, --replace-files
- * also for the files of `quorate file`. The nodes check for such files too, but only at the end of the load.
- */
+ * also for the files of `quorate file`. The node checks the other stores. */
 static int check_content(const struct args *a, int64_t *ret_tables, struct error *e)
 {
     char files[FILE_NAMES_MAX];
 
     TRY(count_tables(a, ret_tables, files, e));
-    if (args_flag(a, "replace-files")) {
+    if (args_flag(a, "replace-files") || args_flag(a, "replace-all")) {
         return 0;
     }
     if (files[0] != '\0') {
@@ -426,8 +427,9 @@ static void add_advice(FILE *from, struct error *e)
     }
 }
 
-/* Posts FROM to /db/load and checks the answer. If TIMEOUT_MS is 0, the node uses its default timeout. */
-static int post(const struct args *a, FILE *from, uint64_t bytes, int64_t timeout_ms, bool replaces_files,
+/* Posts FROM to /db/load and checks the answer. If TIMEOUT_MS is 0, the node uses its default timeout. ALLOWS
+ * is the parameter that lets the load delete more than tables, or NULL. */
+static int post(const struct args *a, FILE *from, uint64_t bytes, int64_t timeout_ms, const char *allows,
                 struct error *e)
 {
     char target[TARGET_LONGEST] = "/db/load";
@@ -436,10 +438,11 @@ static int post(const struct args *a, FILE *from, uint64_t bytes, int64_t timeou
     struct buf answer;
 
     if (timeout_ms != 0) {
-        snprintf(target, sizeof target, "/db/load?timeout=%" PRId64 "ms%s%s", timeout_ms,
-                 args_given(a, "timeout") ? "" : "&patient", replaces_files ? "&replace_files" : "");
-    } else if (replaces_files) {
-        snprintf(target, sizeof target, "/db/load?replace_files");
+        snprintf(target, sizeof target, "/db/load?timeout=%" PRId64 "ms%s%s%s", timeout_ms,
+                 args_given(a, "timeout") ? "" : "&patient", allows != NULL ? "&" : "",
+                 allows != NULL ? allows : "");
+    } else if (allows != NULL) {
+        snprintf(target, sizeof target, "/db/load?%s", allows);
     }
     buf_init(&answer, ANSWER_LONGEST);
     int rv = config_of(a, target, &endpoints, &config, e);
@@ -498,6 +501,32 @@ static int copy_decode(const char *name, FILE **from, uint64_t *bytes, struct er
     return rv;
 }
 
+static const char *allowing_parameter(const struct args *a)
+{
+    if (args_flag(a, "replace-all")) {
+        return "replace_all";
+    }
+    return args_flag(a, "replace-files") ? "replace_files" : NULL;
+}
+
+/* SQL adds to the tables that exist, so it cannot do what --replace asks for, unless there are none. */
+static int check_adds(const struct args *a, struct error *e)
+{
+    char files[FILE_NAMES_MAX];
+    int64_t tables = 0;
+
+    if (args_flag(a, "replace") || allowing_parameter(a) != NULL) {
+        TRY(count_tables(a, &tables, files, e));
+    }
+    return tables == 0
+               ? 0
+               : error_set(
+                     e, Q_INVALID,
+                     "SQL replaces nothing, but runs beside the tables that exist: leave out the option "
+                     "--replace, or make an SQLite file with sqlite3 new.db <%.200s, and load that",
+                     a->words[0]);
+}
+
 static int run_load(const struct args *a, struct error *e)
 {
     char head[sizeof sqlite_head];
@@ -519,12 +548,11 @@ static int run_load(const struct args *a, struct error *e)
         }
         rv = check_content(a, &before, e);
     } else if (rv == 0 && (rv = check_sql(a->words[0], head, e)) == 0) {
-        command_warn_unused(a, "replace", "with SQL, which runs beside the tables that are there");
-        command_warn_unused(a, "replace-files", "with SQL, which runs beside the tables that are there");
+        rv = check_adds(a, e);
     }
     if (rv == 0) {
         rv = post(a, from, bytes, args_given(a, "timeout") ? args_number(a, "timeout") : 0,
-                  args_flag(a, "replace-files"), e);
+                  allowing_parameter(a), e);
     }
     fclose(from);
     if (rv == 0) {
@@ -542,8 +570,9 @@ const struct command copy_commands[] = {
      COMMAND_OPTIONS(dump_options), .words_min = 1, .run = run_dump},
     {"load", "FILE", "load an SQLite file in place of all tables, or run a file of SQL",
      "An SQLite file replaces all tables, on all nodes at the same moment; if that fails, the old\n"
-     "ones stay. Keys and values stay as they are. If the cluster has files of quorate run, the\n"
-     "load needs --replace-files. Any other file is SQL that runs as one transaction. FILE - is\n"
+     "ones stay. A file of quorate dump also brings its keys, stores and settings, and its audit if\n"
+     "the cluster has none. If that would delete keys or stores of the cluster, the load needs\n"
+     "--replace-all. Any other file is SQL that runs as one transaction. FILE - is\n"
      "standard input. If you give --timeout, SQL of up to 16 MiB must finish within it; other files\n"
      "may take longer while they make progress. To begin a new cluster with a large SQLite file,\n"
      "quorate restore --from FILE is several times faster.\n",
@@ -560,13 +589,13 @@ int import_sql(const struct args *a, FILE *from, uint64_t *ret_bytes, struct err
 
     if (ftello(from) == 0 && fstat(fileno(from), &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0) {
         *ret_bytes = (uint64_t)st.st_size;
-        return post(a, from, *ret_bytes, args_number(a, "timeout"), false, e);
+        return post(a, from, *ret_bytes, args_number(a, "timeout"), NULL, e);
     }
     int rv = keep(from, a->words[0], &file, ret_bytes, e);
     if (rv != 0) {
         return rv;
     }
-    rv = post(a, file, *ret_bytes, args_number(a, "timeout"), false, e);
+    rv = post(a, file, *ret_bytes, args_number(a, "timeout"), NULL, e);
     fclose(file);
     return rv;
 }
@@ -590,7 +619,7 @@ int import_sqlite(const struct args *a, const char *path, const char *tables,
     }
     *ret_bytes = (uint64_t)ftello(out.ctx);
     if (rv == 0) {
-        rv = post(a, out.ctx, *ret_bytes, args_number(a, "timeout"), false, e);
+        rv = post(a, out.ctx, *ret_bytes, args_number(a, "timeout"), NULL, e);
     }
     fclose(out.ctx);
     return rv;

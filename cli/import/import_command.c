@@ -12,6 +12,7 @@
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
+#include "cli/import/completeness.h"
 #include "cli/import/copy_command.h"
 #include "cli/import/import.h"
 #include "cli/import/merge.h"
@@ -386,35 +387,12 @@ static int import_load(struct import *im, const struct args *a, struct request *
     return rv;
 }
 
-/* Tells the user which views and settings were left out, if all tables of the SQLite file PATH were imported.
- * The settings belong to the whole database, to which an import only adds. */
-static void note_left_out(const struct args *a, const char *path)
-{
-    struct buf views = {.max = SIZE_MAX}, settings = {.max = SIZE_MAX};
-    struct error ignored; /* If the file cannot be read, the import reports that elsewhere. */
-
-    if (FIRST_GIVEN(a, "table", "namespace") == NULL &&
-        sqlite_records_list_views(path, &views, &ignored) == 0 &&
-        sqlite_records_list_settings(path, &settings, &ignored) == 0) {
-        for (size_t at = 0; at < views.len; at += strlen((const char *)views.data + at) + 1) {
-            progress_note("the view %s is left out: create it with quorate sql",
-                          (const char *)views.data + at);
-        }
-        for (size_t at = 0; at < settings.len; at += strlen((const char *)settings.data + at) + 1) {
-            progress_note("a setting of the file is left out: to take it, run quorate sql \"PRAGMA %s\"",
-                          (const char *)settings.data + at);
-        }
-    }
-    buf_close(&views);
-    buf_close(&settings);
-}
-
 static void warn_of_stored_columns(const struct args *a, const char *path)
 {
     struct error e; /* If the file cannot be read, the import reports that elsewhere. */
 
     if (FIRST_GIVEN(a, "namespace") == NULL &&
-        stored_columns_compare_file(path, args_text(a, "table"), &e) == Q_MISMATCH) {
+        stored_columns_compare_file(path, completeness_tables(a), &e) == Q_MISMATCH) {
         progress_note("warning: %s, and imported rows get those", e.text);
     }
 }
@@ -424,7 +402,7 @@ static int run_script(const struct args *a, const struct request *r, FILE *from,
     struct dump_file_facts facts = {0};
     uint64_t bytes = 0;
     int rv = r->format == FORMAT_SQL ? import_sql(a, from, &bytes, e)
-                                     : import_sqlite(a, r->path, args_text(a, "table"), &facts, &bytes, e);
+                                     : import_sqlite(a, r->path, completeness_tables(a), &facts, &bytes, e);
 
     if (rv == Q_SQL && e->reason == REASON_EXISTS && r->format == FORMAT_SQLITE) {
         error_append(
@@ -492,7 +470,7 @@ static void describe_file(struct import *im, const struct args *a, const char *p
 static int run_source(const struct args *a, struct request *r, struct error *e)
 {
     struct buf noted = {.max = SIZE_MAX};
-    struct import im = {.table = args_text(a, "table"),
+    struct import im = {.table = r->format == FORMAT_SQLITE ? completeness_tables(a) : args_text(a, "table"),
                         .ns = args_text(a, "namespace"),
                         .append = args_flag(a, "append"),
                         .replace = args_flag(a, "replace"),
@@ -560,10 +538,12 @@ static int import_run(const struct args *a, struct error *e)
         rv = OUTCOME_USAGE;
     } else {
         warn_of_unused(a, &r);
+        rv = r.format == FORMAT_SQLITE ? completeness_check(a, r.path, r.merges, e) : 0;
+    }
+    if (rv == 0) {
         rv = is_script(&r) ? run_script(a, &r, input.from, e) : run_source(a, &r, e);
     }
     if (rv == 0 && r.format == FORMAT_SQLITE) {
-        note_left_out(a, r.path);
         warn_of_stored_columns(a, r.path);
     }
     text_input_close(&input);
@@ -580,7 +560,7 @@ const struct command import_commands[] = {
      "tables and columns are created. FILE - is standard input. With --key, a row or entry replaces the\n"
      "one with the same key. Without, a file is added once: repeat the command to complete an\n"
      "interrupted import. SQL runs as one transaction. Of an SQLite file, all tables are added, or\n"
-     "those that --table names; they must not exist yet. Views are left out.\n"
+     "those that --table names; they must not exist yet.\n"
      "A merge (--dry-run or --on-conflict) first compares all rows by their keys, also with tables\n"
      "that exist; it then adds the missing rows and deletes none. A folder of mongodump, and a file\n"
      "of TinyDB without --table, are merged, each collection into the table of its name.\n",

@@ -7,6 +7,7 @@
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
 #include "cli/common/memory.h"
+#include "cli/import/completeness.h"
 #include "cli/import/copy_command.h"
 #include "cli/import/sqlite_records.h"
 
@@ -199,6 +200,33 @@ static int add_new_tables(struct merge *m, unsigned *at, struct error *e)
     return rv;
 }
 
+/* Creates the views of an SQLite file that the cluster lacks, unless the user has named tables. */
+static int add_new_views(struct merge *m, struct error *e)
+{
+    struct buf views = {.max = SIZE_MAX}, names = {.max = SIZE_MAX};
+    struct dump_file_facts facts;
+    uint64_t bytes;
+    bool is_whole = m->source->kind == SOURCE_SQLITE && completeness_tables(m->a) == NULL;
+    int rv = is_whole ? sqlite_records_list_views(m->source->path, &views, e) : 0;
+
+    for (size_t at = 0; rv == 0 && at < views.len; at += strlen((const char *)views.data + at) + 1) {
+        bool exists = true;
+
+        rv = target_has_table(m->im, (const char *)views.data + at, &exists, e);
+        if (!exists) {
+            buf_printf(&names, "%s,", (const char *)views.data + at);
+        }
+    }
+    if (rv == 0 && names.len > 0) {
+        buf_put_u8(&names, 0);
+        done_or_end(names.failed == Q_OK);
+        rv = import_sqlite(m->a, m->source->path, (const char *)names.data, &facts, &bytes, e);
+    }
+    buf_close(&views);
+    buf_close(&names);
+    return rv;
+}
+
 static int write_all(struct merge *m, struct error *e)
 {
     struct import *im = m->im;
@@ -216,7 +244,7 @@ static int write_all(struct merge *m, struct error *e)
         unmet += m->steps[i++].target->unmet;
     }
     progress_end(&im->progress);
-    if (rv != 0) {
+    if (rv != 0 || add_new_views(m, e) != 0) {
         return error_append(e, "; what was written before stays: remove the cause and repeat the command");
     }
     unmet += loader_totals(im->loader)->unmet;

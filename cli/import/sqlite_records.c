@@ -7,12 +7,13 @@
 #include <time.h>
 
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
 #include "storage/command/command.h"
 #include "storage/integrity/page_scan.h"
 #include "storage/sql/schema_list.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
+#include "storage/stores/inventory.h"
+#include "storage/stores/store_tables.h"
 
 struct rows {
     /* This member must be first, because the reader's callbacks cast its pointer to the enclosing struct. */
@@ -34,7 +35,7 @@ static int unreadable(sqlite3 *db, struct error *e)
     return error_set(e, sqlite3_errcode(db) == SQLITE_NOMEM ? Q_NOMEM : Q_INVALID, "%s", sqlite3_errmsg(db));
 }
 
-/* Appends to NAMES the texts that the query FORMAT selects. FORMAT may have one %Q, for ARGUMENT. */
+/* Appends to NAMES the texts that the query FORMAT selects. FORMAT may have one %Q or %s, for ARGUMENT. */
 static int sqlite_records_list(const char *path, const char *format, const char *argument, struct buf *names,
                                struct error *e)
 {
@@ -48,39 +49,55 @@ static int sqlite_records_list(const char *path, const char *format, const char 
     return rv;
 }
 
-/* This SQL condition is true if the database has the tables in which `quorate file` stores files page by
- * page. A merge skips these tables, because it would mix pages from two versions of a file. */
-#define HAS_FILES "EXISTS(SELECT 1 FROM temp.pragma_table_info('stored_files') WHERE name = 'cookie_tag')"
-
 int sqlite_records_list_tables(const char *path, struct buf *names, struct error *e)
 {
-    struct buf found = {.max = SIZE_MAX};
-    int rv = sqlite_records_list(path, "SELECT 'files' WHERE " HAS_FILES, NULL, &found, e);
+    struct buf stores = {.max = SIZE_MAX};
 
-    if (found.len > 0) {
-        progress_note(
-            "the stored files are left out: use quorate file export --from, and quorate file import");
-    }
-    buf_close(&found);
-    TRY(rv);
-    return sqlite_records_list(
+    store_tables_put_select(&stores);
+    buf_put_u8(&stores, 0);
+    done_or_end(stores.failed == Q_OK);
+    int rv = sqlite_records_list(
         path,
         "WITH RECURSIVE own AS (SELECT name FROM temp.pragma_table_list WHERE schema = 'main' AND type IN "
         "('table', 'virtual') AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'quorate_*' AND name NOT "
-        "IN ('_imports', '_import_files', '_import_rows') AND NOT (name IN ('stored_files', "
-        "'stored_file_pages', 'stored_file_changes') AND " HAS_FILES
-        ")), refers AS MATERIALIZED (SELECT own.name AS "
+        "IN ('_imports', '_import_files', '_import_rows') AND name NOT IN (%s)), refers AS MATERIALIZED "
+        "(SELECT own.name AS "
         "child, k.\"table\" AS parent FROM own, temp.pragma_foreign_key_list(own.name) AS k WHERE parent <> "
         "child COLLATE NOCASE), level(name, n) AS (SELECT name, 0 FROM own UNION SELECT child, n + 1 FROM "
         "level, refers WHERE parent = name COLLATE NOCASE AND n < (SELECT count(*) FROM refers)) SELECT "
         "name FROM level GROUP BY name ORDER BY max(n), name",
-        NULL, names, e);
+        (const char *)stores.data, names, e);
+    buf_close(&stores);
+    return rv;
+}
+
+int sqlite_records_inventory(const char *path, unsigned *ret_items, struct error *e)
+{
+    sqlite3 *db = NULL;
+
+    TRY(connection_open_immutable(path, NULL, &db, e));
+    int rv = inventory_read(db, ret_items, e) == 0 ? 0 : unreadable(db, e);
+    sqlite3_close(db);
+    return rv;
+}
+
+int sqlite_records_list_store_tables(const char *path, struct buf *names, struct error *e)
+{
+    struct buf sql = {.max = SIZE_MAX};
+
+    store_tables_put_select(&sql);
+    buf_put_text(&sql, " AND name NOT GLOB '_import*'");
+    buf_put_u8(&sql, 0);
+    done_or_end(sql.failed == Q_OK);
+    int rv = sqlite_records_list(path, "%s", (const char *)sql.data, names, e);
+    buf_close(&sql);
+    return rv;
 }
 
 int sqlite_records_list_views(const char *path, struct buf *names, struct error *e)
 {
-    return sqlite_records_list(path, "SELECT name FROM sqlite_schema WHERE type = 'view' ORDER BY name", NULL,
-                               names, e);
+    return sqlite_records_list(
+        path, "SELECT name FROM sqlite_schema WHERE type = 'view' AND name <> 'log_surplus'", NULL, names, e);
 }
 
 int sqlite_records_list_settings(const char *path, struct buf *settings, struct error *e)

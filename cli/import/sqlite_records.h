@@ -10,8 +10,13 @@
  * omitted. Each table comes after the tables that its foreign keys refer to. */
 [[nodiscard]] int sqlite_records_list_tables(const char *path, struct buf *names, struct error *e);
 [[nodiscard]] int sqlite_records_list_views(const char *path, struct buf *names, struct error *e);
+/* The same for the tables of the stores, which those lists omit. */
+[[nodiscard]] int sqlite_records_list_store_tables(const char *path, struct buf *names, struct error *e);
 /* The same for application_id and user_version, each as "NAME = VALUE", unless it is 0. */
 [[nodiscard]] int sqlite_records_list_settings(const char *path, struct buf *settings, struct error *e);
+
+/* Finds the items of the file (storage/stores/inventory.h). */
+[[nodiscard]] int sqlite_records_inventory(const char *path, unsigned *ret_items, struct error *e);
 
 /* Opens a reader for the rows of TABLE, without generated columns. It leaves `text` in each struct record
  * unset. */

@@ -163,9 +163,9 @@ bool params_flag(const struct http_request *r, const char *name)
     return path_form_is_v1(r) ? is_on(text) : text != NULL;
 }
 
-bool params_replace_files(const struct http_request *r)
+bool params_is_on(const struct http_request *r, const char *name)
 {
-    return is_on(http_param(r, "replace_files"));
+    return is_on(http_param(r, name));
 }
 
 bool params_dry_run(const struct http_request *r)

@@ -15,8 +15,8 @@
 bool params_flag(const struct http_request *r, const char *name);
 /* True if R has the flag dry_run or dry-run. The values false, 0, no and off turn it off on any route. */
 bool params_dry_run(const struct http_request *r);
-/* True if R has the flag replace_files. The values false, 0, no and off turn it off on any route. */
-bool params_replace_files(const struct http_request *r);
+/* True if R has the flag NAME. The values false, 0, no and off turn it off on any route. */
+bool params_is_on(const struct http_request *r, const char *name);
 /* True if the timeout of request R excludes the time in which its write executes (requester.h). If R has the
  * query parameter `patient`, returns true unless the value is false, 0, no or off. Otherwise returns false if
  * R has the parameter `timeout`, and else BY_DEFAULT. */

@@ -22,7 +22,9 @@
 #include "storage/functions/determinism.h"
 #include "storage/sql/own_tables.h"
 #include "storage/sqlite/read_meter.h"
+#include "storage/stores/inventory.h"
 #include "storage/transfer/load.h"
+#include "storage/transfer/load_hidden.h"
 #include "storage/transfer/load_source.h"
 #include "storage/transfer/script_file.h"
 #include "storage/transfer/script_parts.h"
@@ -57,6 +59,10 @@ struct load {
     enum kind kind;
     bool boots;        /* true for a request to /boot */
     struct buf script; /* the uploaded SQL script, if it is small enough to run as a single request */
+    /* The following fields are used to load an SQLite file. */
+    struct load_scope scope;
+    bool replaces_all;  /* true if the client allows the load to delete keys and stores */
+    bool brings_hidden; /* true if the cluster's command version can load keys */
     /* The following fields are used to load a large SQL script. */
     struct script_reader reader;
     struct buf taken;          /* the names in the existing database schema, each NUL-terminated */
@@ -211,6 +217,38 @@ static void ask_for_names(struct slot *s)
     fill_slot(s);
 }
 
+static void ask_for_inventory(struct slot *s)
+{
+    struct buf sql = {.max = SIZE_MAX};
+
+    command_put_sql(&s->command, COMMAND_SQL_QUERY, 0, inventory_probes());
+    for (unsigned i = 0; i < inventory_probes(); i++) {
+        buf_clear(&sql);
+        inventory_put_probe(i, &sql);
+        command_put_statement(&s->command, (const char *)sql.data, sql.len, 0);
+    }
+    s->command.failed = sql.failed != Q_OK ? sql.failed : s->command.failed;
+    buf_close(&sql);
+    fill_slot(s);
+}
+
+/* Reads BODY, the results of ask_for_inventory(). */
+static void read_inventory(struct load *r, struct cursor body)
+{
+    struct result_sql item;
+    char definition[INVENTORY_DEFINITION_MAX];
+
+    for (unsigned i = 0; i < inventory_probes() && result_next_item(&body, &item); i++) {
+        while (item.item == RESULT_ROWS && result_next_row(&body)) {
+            const struct value sql = value_get(&body);
+
+            snprintf(definition, sizeof definition, "%.*s", (int)cursor_left(&sql.bytes),
+                     sql.bytes.p != NULL ? (const char *)sql.bytes.p : "");
+            r->scope.held |= inventory_found(i, definition);
+        }
+    }
+}
+
 /* True if a command that failed with E should be sent again. That is safe, because a load's commands are
  * idempotent, but useless if this node was removed from the cluster. */
 static bool is_retryable(const struct load *r, const struct error *e)
@@ -252,7 +290,9 @@ static void read_result(struct load *r, const struct replica_answer *answer)
 
     if (result_open(answer->result, answer->len, is_sql ? RESULT_SQL : RESULT_LOAD, &body, &e) == 0) {
         r->progress_ms = now_ms(r);
-        if (is_sql) {
+        if (is_sql && r->kind == KIND_FILE) {
+            read_inventory(r, body);
+        } else if (is_sql) {
             read_sql_result(r, body);
         }
     } else if (is_sql && r->unsure) {
@@ -349,12 +389,36 @@ static int open_script(void *x, struct error *e)
     return rv;
 }
 
+/* Refuses, before any piece is sent, a load that would lose data. From command version 7 on, the last step
+ * checks that again. */
+static int check_scope(struct load *r, struct error *e)
+{
+    unsigned items;
+
+    TRY(load_source_inventory(r->source, &r->scope.is_dump, &items, e));
+    r->scope.brings_audit = (items & INVENTORY_AUDIT) != 0;
+    unsigned hidden = (items & ~INVENTORY_STORES) | (r->scope.held & INVENTORY_KEYS);
+    if (r->scope.is_dump && r->brings_hidden) {
+        load_source_add_hidden(r->source);
+    } else if (r->scope.is_dump && hidden != 0) {
+        return error_set(
+            e, Q_INVALID,
+            "a load cannot replace %s until all nodes run release 0.7.0 without max-rules: finish the "
+            "upgrade, or use quorate restore --from FILE",
+            inventory_text(hidden).text);
+    }
+    return r->replaces_all ? 0 : load_hidden_check(&r->scope, e);
+}
+
 static int open_file(void *x, struct error *e)
 {
     struct load *r = x;
 
     read_meter_begin_sum(&r->checked_bytes);
     int rv = load_source_open(r->spool->path, r->x.api->config.vfs, &r->stopped, &r->source, e);
+    if (rv == 0) {
+        rv = check_scope(r, e);
+    }
     if (rv == 0) {
         rv = load_source_compare(r->source, replica_sqlite(r->x.api->config.replica), e);
     }
@@ -558,10 +622,9 @@ static void load_api_go_on(struct load *r)
         load_api_end(r);
         return;
     }
-    /* The names in the cluster's schema have arrived. open_script() needs them to convert an SQL dump to an
-     * SQLite file, so it can run now. */
+    /* The cluster has told what it holds: its items for a file, or the names in its schema for a script. */
     if (r->failed.code == Q_OK && r->phase == PHASE_CHECK) {
-        deferred_run(&r->x, open_script, source_used);
+        deferred_run(&r->x, r->kind == KIND_FILE ? open_file : open_script, source_used);
     } else if (r->failed.code == Q_OK && r->phase != PHASE_FINISH) {
         r->phase = PHASE_PIECES;
         go_on_with_pieces(r);
@@ -599,6 +662,22 @@ static void fill_progress(void *ctx, struct request_progress *p)
     }
 }
 
+/* Begins the stream with the record that allows the load to delete more than tables, if the client allows
+ * that. If the buffer cannot grow, that is detected when the upload is read. */
+static void take_scope(struct load *r)
+{
+    struct replica_status status;
+
+    replica_status(r->x.api->config.replica, &status);
+    r->brings_hidden = command_version_has(status.command_version_next, ABILITY_WHOLE_LOAD);
+    r->replaces_all = params_is_on(r->x.http, "replace_all");
+    r->scope.replaces_files = r->replaces_all || params_is_on(r->x.http, "replace_files");
+    if (r->scope.replaces_files) {
+        buf_put_u8(&r->stream, r->replaces_all && r->brings_hidden ? LOAD_ALL : LOAD_FILES);
+        buf_put_u32(&r->stream, 0);
+    }
+}
+
 /* Starts the load R by verifying its input, or refuses it if another load is running on this node. */
 static void begin_check(struct load *r)
 {
@@ -615,20 +694,14 @@ static void begin_check(struct load *r)
     deferred_on_close(&r->x, on_close);
     request_progress_offer(r->x.http, fill_progress, r);
     r->x.thread = ENV_SCAN;
-    if (r->kind == KIND_FILE && params_replace_files(r->x.http)) {
-        /* Begin the load's data with an empty LOAD_FILES record, which allows the load to replace the SQLite
-         * files that `quorate file` has stored in the cluster. If the buffer cannot grow, that is detected
-         * later, when the upload is read. */
-        buf_put_u8(&r->stream, LOAD_FILES);
-        buf_put_u32(&r->stream, 0);
-    }
     if (r->kind == KIND_FILE) {
-        deferred_run(&r->x, open_file, source_used);
-        return;
+        take_scope(r);
+        ask_for_inventory(&r->slot[0]);
+    } else {
+        spool_path(r->x.api, r->made);
+        r->reader = (struct script_reader){.read = read_spool, .ctx = r};
+        ask_for_names(&r->slot[0]);
     }
-    spool_path(r->x.api, r->made);
-    r->reader = (struct script_reader){.read = read_spool, .ctx = r};
-    ask_for_names(&r->slot[0]);
     if (r->failed.code != Q_OK) {
         load_api_give_up(r);
     }

@@ -1,12 +1,12 @@
 /* load_api: serves rqlite's POST /db/load, and /boot, which loads only an SQLite file into a one-node
  * cluster.
  *
- * An SQLite file, of any size that fits on the disk, replaces everything but Quorate's internal tables. To
- * replace the database files that programs store in the cluster (`quorate file`), the request needs the
- * parameter replace_files. The content changes in one log entry, so every reader on every node sees either
- * all of the old content or all of the new; an error leaves the old. Writes wait while that entry is applied,
- * which takes about as long as creating the tables and indexes. The file is checked; then its content is
- * encoded as records (storage/transfer/load.h) and cut into pieces, a few of which are in flight at once:
+ * An SQLite file, of any size that fits on the disk, replaces the tables, and a dump also brings its keys. A
+ * load that would delete keys or stores needs the parameter replace_all, or for files replace_files. The
+ * content changes in one log entry, so every reader on every node sees either all of the old content or all
+ * of the new; an error leaves the old. Writes wait while that entry is applied, which takes about as long as
+ * creating the tables and indexes. The file is checked; then its content is encoded as records
+ * (storage/transfer/load.h) and cut into pieces, a few of which are in flight at once:
  *
  *     CHECK -> BEGIN -> PIECES -> FINISH -> done
  *                  `------`---------`-> ABORT -> done, failed

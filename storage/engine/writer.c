@@ -1108,6 +1108,12 @@ static int record_history(struct writer *w, struct entry *entry, struct error *e
 {
     w->state_sum.known = false;
     TRY(state_save_history(w->db, &entry->state.history, e));
+    /* An upgrade from command version 0 also counts as begun, but only once the id is drawn. */
+    if (w->state.history.began && history_id_is_restored(&entry->state.history) &&
+        command_version_has(entry->state.command_version, ABILITY_WHOLE_LOAD)) {
+        TRY(kv_skip_versions(w->db, entry->state.time_ms, e));
+        TRY(digest_settle(w->digest, e));
+    }
     if (entry->keeps_feeds) {
         return 0;
     }

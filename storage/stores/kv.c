@@ -63,6 +63,17 @@ bool kv_may_expire(sqlite3 *db)
                                          NULL) == SQLITE_OK;
 }
 
+/* The time also orders two restores of the same backup: no key is written 1024 times a millisecond. Versions
+ * stay below 2^53, which JavaScript holds exactly. */
+int kv_skip_versions(sqlite3 *db, uint64_t now_ms, struct error *e)
+{
+    return statement_run_with(
+        db,
+        "INSERT INTO quorate_kv_floor VALUES ('', min(?1 * 1024, 1 << 52))"
+        " ON CONFLICT DO UPDATE SET version = max(version + (1 << 32), excluded.version)",
+        "key-value store", e, "i", (int64_t)now_ms);
+}
+
 static int compile(struct kv *kv, struct error *e)
 {
     for (int i = 0; i < (kv->writes ? ALL : FOR_READS); i++) {

@@ -28,6 +28,10 @@ void kv_close(struct kv *kv);
 /* True if DB has the table quorate_kv_expiry. */
 bool kv_may_expire(sqlite3 *db);
 
+/* Makes all later versions higher than those of the writes that a restore at NOW_MS may have lost. Errors:
+ * SQLite's. */
+[[nodiscard]] int kv_skip_versions(sqlite3 *db, uint64_t now_ms, struct error *e);
+
 /* Runs a KV command and appends its whole result, which is a RESULT_ERROR if the client is at fault. A put or
  * a delete needs WRITES at init. The caller checks whether RESULT was too small. Errors: failures of this
  * node. */

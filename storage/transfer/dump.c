@@ -12,6 +12,7 @@
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
 #include "storage/statement/definition.h"
+#include "storage/stores/inventory.h"
 #include "storage/transfer/full_text_source.h"
 #include "storage/transfer/script.h"
 
@@ -442,15 +443,15 @@ static bool is_included(const struct schema_list *l, const char *tables, const s
     return false;
 }
 
-static int check_tables(const struct schema_list *l, const char *tables, struct error *e)
+static int check_tables(const struct schema_list *l, const char *tables, bool with_views, struct error *e)
 {
     for (const char *p = tables; p != NULL && *p != '\0';) {
         size_t part = strcspn(p, ",");
         bool found = part == 0;
         for (size_t i = 0; !found && i < l->count; i++) {
             const struct schema_object *o = &l->object[i];
-            found = o->kind != SCHEMA_OTHER && strlen(o->name) == part &&
-                    sqlite3_strnicmp(o->name, p, (int)part) == 0;
+            found = (o->kind != SCHEMA_OTHER || (with_views && strcmp(o->type, "view") == 0)) &&
+                    strlen(o->name) == part && sqlite3_strnicmp(o->name, p, (int)part) == 0;
         }
         if (!found) {
             return error_set(e, Q_NOT_FOUND, "no such table: %.*s", (int)part, p);
@@ -523,14 +524,33 @@ static int dump_content(struct dump *d, const struct schema_list *l, const char 
     return whole ? dump_statistics(d) : 0;
 }
 
+static int check_whole(sqlite3 *db, struct error *e)
+{
+    unsigned items;
+
+    TRY(inventory_read(db, &items, e));
+    if ((items & INVENTORY_HIDDEN_DATA) == 0) {
+        return 0;
+    }
+    return error_set(e, Q_INVALID,
+                     "SQL text cannot hold the cluster's %s: dump an SQLite file, or leave them out with "
+                     "--tables '" DUMP_ALL_TABLES "' (the parameter tables)",
+                     inventory_text(items & INVENTORY_HIDDEN_DATA).text);
+}
+
 int dump_sql(sqlite3 *db, const char *tables, const struct dump_out *out, bool for_store, struct error *e)
 {
     struct dump d = {.db = db, .out = out, .e = e, .for_store = for_store};
     struct schema_list l;
 
+    if (tables == NULL || tables[0] == '\0') {
+        TRY(check_whole(db, e));
+    } else if (!for_store && strcmp(tables, DUMP_ALL_TABLES) == 0) {
+        tables = NULL;
+    }
     TRY(schema_list_read(db, &l, e));
     buf_init(&d.text, PIECE_BYTES);
-    int rv = check_tables(&l, tables, e);
+    int rv = check_tables(&l, tables, for_store, e);
     put_sql(&d, "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n");
     if (rv == 0) {
         rv = dump_content(&d, &l, tables);
@@ -554,12 +574,13 @@ static int dump_fail(sqlite3 *db, const char *path, struct error *e)
     return error_set(e, Q_INVALID, "%s: %s", path, sqlite3_errmsg(db));
 }
 
-/* Appends the names of all tables, each followed by a comma. It skips the history of imports, because each
- * cluster has its own. */
+/* Appends the names of all tables and views, each followed by a comma. It skips the history of imports,
+ * because each cluster has its own. */
 static int list_tables(sqlite3 *db, const char *path, struct buf *names, struct error *e)
 {
     static const char sql[] =
-        "SELECT name FROM temp.pragma_table_list WHERE schema = 'main' AND type IN ('table', 'virtual') AND "
+        "SELECT name FROM temp.pragma_table_list WHERE schema = 'main' AND type IN ('table', 'virtual', "
+        "'view') AND "
         "name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name NOT LIKE 'quorate\\_%' ESCAPE '\\' AND name NOT IN "
         "('_imports', '_import_files', '_import_rows')";
     sqlite3_stmt *s;
@@ -582,6 +603,20 @@ static int list_tables(sqlite3 *db, const char *path, struct buf *names, struct 
     return names->len == 0 ? error_set(e, Q_INVALID, "%s has no tables", path) : 0;
 }
 
+static bool is_view(sqlite3 *db, const char *name, size_t n)
+{
+    const struct cursor text = cursor_of(name, n);
+    sqlite3_stmt *row = NULL;
+    struct error ignored; /* count_rows() then reports it */
+    int rv =
+        statement_with(db, "SELECT 1 FROM sqlite_schema WHERE type = 'view' AND name = ?1 COLLATE NOCASE",
+                       &row, &ignored, "t", &text);
+    bool found = statement_next(row, "reading the schema", &rv, &ignored);
+
+    sqlite3_finalize(row);
+    return found;
+}
+
 static int count_rows(sqlite3 *db, const char *path, const char *names, struct dump_file_facts *facts,
                       struct error *e)
 {
@@ -594,6 +629,11 @@ static int count_rows(sqlite3 *db, const char *path, const char *names, struct d
 
         if (sql == NULL) {
             return error_set(e, Q_NOMEM, "out of memory");
+        }
+        if (is_view(db, p, n)) {
+            sqlite3_free(sql);
+            p += n + (p[n] == ',');
+            continue;
         }
         /* A virtual table may refuse to be read. dump_virtual() decides whether its rows are needed. */
         bool found = sqlite3_prepare_v2(db, sql, -1, &s, NULL) == SQLITE_OK &&

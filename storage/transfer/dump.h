@@ -18,6 +18,8 @@
 
 #include "base/buf.h"
 
+#define DUMP_ALL_TABLES "*"
+
 /* Where the text goes, piece by piece. */
 struct dump_out {
     /* The N bytes are borrowed. An error ends the dump. */
@@ -27,10 +29,11 @@ struct dump_out {
 
 /* Dumps DB in constant memory, apart from one value. The caller holds a read transaction, and the authorizer
  * must trust the caller. TABLES is a comma-separated list of the tables to dump, with their indexes and
- * triggers; NULL or "" for all. If FOR_STORE, virtual tables are created and filled by statements that a
- * store accepts.
+ * triggers; NULL or "" for the whole database, DUMP_ALL_TABLES for all that SQL can hold. If FOR_STORE,
+ * virtual tables are created and filled by statements that a store accepts.
  *
- * Errors: SQLite's; those of OUT; Q_NOMEM; Q_NOT_FOUND if one of TABLES does not exist; with FOR_STORE,
+ * Errors: SQLite's; those of OUT; Q_NOMEM; Q_NOT_FOUND if one of TABLES does not exist; Q_INVALID
+ * if the whole database has keys or an audit; with FOR_STORE,
  * Q_INVALID for a full text table whose rows do not give its index, or a row that is too long as SQL. */
 [[nodiscard]] int dump_sql(sqlite3 *db, const char *tables, const struct dump_out *out, bool for_store,
                            struct error *e);
@@ -41,7 +44,7 @@ struct dump_file_facts {
 };
 
 /* Dumps the tables of an SQLite file that no store has open, as SQL for a store. TABLES is a comma-separated
- * list; NULL for all. Views are omitted. No process may write to the file meanwhile, and no WAL or journal is
+ * list; NULL for all, with the views. No process may write to the file meanwhile, and no WAL or journal is
  * created. Errors: Q_INVALID (not an SQLite file, or no tables in it), Q_NOT_FOUND (no such table), Q_NOMEM,
  * and those of OUT. */
 [[nodiscard]] int dump_file(const char *path, const char *tables, const struct dump_out *out,

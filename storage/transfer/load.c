@@ -14,6 +14,7 @@
 #include "storage/sqlite/statement.h"
 #include "storage/statement/token.h"
 #include "storage/stores/store_tables.h"
+#include "storage/transfer/load_hidden.h"
 
 enum { RECORD_HEADER = 5, VALUES_MAX = 32767, STATE_ROW = -1, KEPT_ROW = -2, FILE_NAMES_MAX = 256 };
 
@@ -499,12 +500,22 @@ static int begin_rows(struct stream *s, const struct table *t, struct cursor int
     return rv;
 }
 
+/* Returns the hidden table that the TABLE record C names, if the load may bring it; otherwise NULL. */
+static const struct hidden_table *hidden_table_of(const struct stream *s, struct cursor c)
+{
+    return !s->adds && sql_can(s->w, ABILITY_WHOLE_LOAD) ? load_hidden_find(cursor_blob(&c)) : NULL;
+}
+
 static int run_table(struct stream *s, struct cursor *c, struct error *e)
 {
     struct table t;
 
     sqlite3_finalize(s->insert);
     s->insert = NULL;
+    if (hidden_table_of(s, *c) != NULL) { /* its rows are in its twin */
+        c->p = c->end;
+        return 0;
+    }
     bool good = read_table(c, &t);
     const struct token name = {TOKEN_WORD, (const char *)t.name.p, cursor_left(&t.name)};
     if (!good || token_begins(&name, AUTHORIZER_OWN_PREFIX)) {
@@ -560,6 +571,9 @@ static int run_row(struct stream *s, struct cursor *c, struct error *e)
 static int run_record(struct stream *s, uint8_t kind, struct cursor *c, struct error *e)
 {
     if (kind == LOAD_FILES && !s->begun && cursor_left(c) == 0 && sql_can(s->w, ABILITY_PROTECTED_FILES)) {
+        return 0;
+    }
+    if (kind == LOAD_ALL && !s->begun && cursor_left(c) == 0 && sql_can(s->w, ABILITY_WHOLE_LOAD)) {
         return 0;
     }
     if (s->ended || (kind != LOAD_HEADER && !s->begun)) {
@@ -624,6 +638,9 @@ static int stage_record(struct stream *s, uint8_t kind, struct cursor *c, struct
             rv = words == 0 ? make_twin(s->w, sql, n, e) : words;
         }
     } else if (kind == LOAD_TABLE && !stage->ended) {
+        const struct hidden_table *hidden = hidden_table_of(s, *c);
+
+        TRY(hidden != NULL ? make_twin(s->w, hidden->create, strlen(hidden->create), e) : 0);
         buf_clear(&stage->table);
         buf_put_bytes(&stage->table, c->p, cursor_left(c));
         rv = stage_table(s, *c, e);
@@ -940,26 +957,38 @@ static int find_files(struct sql *w, char ret_names[FILE_NAMES_MAX], struct erro
                               e);
 }
 
-/* The stored files are the databases of other programs, so only a stream that begins with FILES may delete
- * them. */
+/* The stored files are the databases of other programs. */
 static int check_files(struct sql *w, struct error *e)
 {
     char names[FILE_NAMES_MAX];
-    struct buf first = {.max = SIZE_MAX};
-    bool there = false;
 
     TRY(find_files(w, names, e));
-    int rv = names[0] != '\0' ? read_row(w, KEPT_ROW, &first, &there, e) : 0;
-    bool may_delete = names[0] == '\0' || (first.len > 0 && first.data[0] == LOAD_FILES);
-
-    buf_close(&first);
-    if (rv != 0 || may_delete) {
-        return rv;
+    if (names[0] == '\0') {
+        return 0;
     }
     return error_set(e, Q_INVALID,
                      "the load would delete the stored files (%s): nothing was changed. To replace them too, "
                      "use the parameter replace_files, or quorate load --replace-files",
                      names);
+}
+
+/* The first record of the stream says what the load may delete besides tables. */
+static int check_scope(struct sql *w, struct error *e)
+{
+    struct buf first = {.max = SIZE_MAX};
+    bool there = false;
+    int rv = read_row(w, KEPT_ROW, &first, &there, e);
+    uint8_t kind = first.len > 0 ? first.data[0] : LOAD_HEADER;
+
+    buf_close(&first);
+    TRY(rv);
+    if (sql_can(w, ABILITY_WHOLE_LOAD)) {
+        if (kind == LOAD_ALL) {
+            return 0;
+        }
+        TRY(load_hidden_check_end(w, kind == LOAD_FILES, e));
+    }
+    return kind == LOAD_FILES ? 0 : check_files(w, e);
 }
 
 /* ---- steps ---- */
@@ -1010,6 +1039,9 @@ static int install_content(struct sql *w, bool adds, bool staged, bool foreign_k
         TRY(expansion_check_views(w->db, w->command_version, e));
     }
     TRY(digest_follow(w->digest, e));
+    if (!adds && sql_can(w, ABILITY_WHOLE_LOAD)) {
+        TRY(load_hidden_install(w, e));
+    }
     if (staged) {
         TRY(swap_twins(w, e));
     }
@@ -1071,7 +1103,7 @@ static int run_step(struct sql *w, const struct load_command *command, bool fore
     }
     TRY(check_pieces(w, command->number, &staged, e));
     if (command->step == LOAD_FINISH && sql_checks(w) && sql_can(w, ABILITY_PROTECTED_FILES)) {
-        TRY(check_files(w, e));
+        TRY(check_scope(w, e));
     }
     TRY(load_finish(w, command->step == LOAD_ADD, staged, foreign_keys, e));
     return make_table(w, command->load, true, e);

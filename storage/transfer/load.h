@@ -7,7 +7,9 @@
  *             are written at once, to tables that no client sees
  *     FINISH  drops the old tables, indexes, views and triggers, and installs the new content, all in one
  *             entry. If that fails, nothing changes. With ABILITY_PROTECTED_FILES it fails if the database
- *             has stored files, unless the stream begins with FILES
+ *             has stored files, unless the stream begins with FILES. With ABILITY_WHOLE_LOAD it fails if the
+ *             database has any other store, unless the stream begins with ALL, and it brings the keys of a
+ *             dump (load_hidden.h)
  *     ADD     in place of FINISH, from COMMAND_VERSION_2 on: drops nothing, so the names must be new.
  *             sqlite_sequence keeps its rows, and a setting that is 0 in the HEADER keeps its value
  *     ABORT   discards the pieces
@@ -18,6 +20,7 @@
  *
  * The concatenated pieces are a stream of records. Each has u8 kind, u32 length, and that many bytes:
  *     FILES   empty; only before HEADER, from COMMAND_VERSION_4 on: FINISH may delete the stored files
+ *     ALL     empty; in place of FILES, from COMMAND_VERSION_7 on: FINISH may delete all stores and keys
  *     HEADER  the first of the others: u8 version 1, u32 user_version, u32 application_id
  *     SCHEMA  text: one statement that begins with CREATE
  *     TABLE   blob name, u8 name of the rowid (0 none, 1 rowid, 2 _rowid_, 3 oid), u16 columns, for each a
@@ -27,7 +30,8 @@
  *
  * Tables come before their rows. Indexes, views and triggers come after all rows. The rows of a virtual table
  * are those of its shadow tables. The statements have a client's restrictions: no quorate_ names, and only
- * the known modules. With foreign_keys on, a load that violates a key is refused at the end.
+ * the known modules. Only a TABLE record may name a table of load_hidden.h. With foreign_keys on, a load that
+ * violates a key is refused at the end.
  *
  *     quorate_load (number INTEGER PRIMARY KEY, data BLOB)
  *         0            u64 load, u8 1 if it is finished; there are no pieces then
@@ -52,7 +56,8 @@ enum load_record : uint8_t {
     LOAD_TABLE = 3,
     LOAD_ROW = 4,
     LOAD_END = 5,
-    LOAD_FILES = 6
+    LOAD_FILES = 6,
+    LOAD_ALL = 7
 };
 
 /* Runs a step of a COMMAND_LOAD, except the steps of parts.h, on the writer W. The caller sets and settles a

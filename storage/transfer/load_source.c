@@ -12,12 +12,14 @@
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/temp_vfs.h"
 #include "storage/statement/sql_text.h"
+#include "storage/stores/inventory.h"
 #include "storage/transfer/load.h"
+#include "storage/transfer/load_hidden.h"
 #include "storage/transfer/stored_columns.h"
 #include "storage/transfer/window_vfs.h"
 
-/* In this order; each walks the list of objects. */
-enum phase { PHASE_HEADER, PHASE_TABLES, PHASE_ROWS, PHASE_OTHERS, PHASE_END };
+/* In this order; from PHASE_TABLES on, each walks the list of objects. */
+enum phase { PHASE_HEADER, PHASE_HIDDEN, PHASE_TABLES, PHASE_ROWS, PHASE_OTHERS, PHASE_END };
 
 struct load_source {
     struct vfs_layer *windows, *temps, *bridge;
@@ -28,6 +30,7 @@ struct load_source {
     enum phase phase;
     size_t at;                      /* in the list */
     bool in_rows, has_table_record; /* the rows of a table are being read; its TABLE record is written */
+    bool has_hidden;                /* the stream includes the hidden tables */
     struct schema_rows rows;
     struct load_source_progress progress;
 };
@@ -75,10 +78,12 @@ static int check_not_in_wal(const struct load_source *s, struct error *e)
     enum { READ_VERSION_AT = 19, WAL_VERSION = 2 };
     uint8_t version = 0;
     sqlite3_file *file = NULL;
+    int64_t is_dump; /* which may have only keys */
 
+    TRY(statement_ask(s->db, STATE_EXISTS_SQL, NULL, &is_dump, e));
     sqlite3_file_control(s->db, "main", SQLITE_FCNTL_FILE_POINTER, (void *)&file);
-    if (s->list.count > 0 || file->pMethods->xRead(file, &version, 1, READ_VERSION_AT) != SQLITE_OK ||
-        version != WAL_VERSION) {
+    if (s->list.count > 0 || is_dump ||
+        file->pMethods->xRead(file, &version, 1, READ_VERSION_AT) != SQLITE_OK || version != WAL_VERSION) {
         return 0;
     }
     return error_set(e, Q_INVALID,
@@ -173,6 +178,33 @@ int load_source_compare(struct load_source *s, enum which_sqlite writer, struct 
     return rv == 0 ? 0 : blame_file(rv, e);
 }
 
+static int read_inventory(struct load_source *s, bool *ret_is_dump, unsigned *ret_items, struct error *e)
+{
+    int64_t is_dump, format = 0;
+
+    TRY(statement_ask(s->db, STATE_EXISTS_SQL, NULL, &is_dump, e));
+    TRY(is_dump ? statement_ask(s->db, "SELECT ifnull((" STATE_FORMAT_SQL "), 0)", NULL, &format, e) : 0);
+    if (format > STATE_FORMAT) {
+        return error_set(e, Q_INVALID,
+                         "the dump is of a newer release, which may have other stores: upgrade first");
+    }
+    *ret_is_dump = is_dump != 0;
+    return inventory_read(s->db, ret_items, e);
+}
+
+int load_source_inventory(struct load_source *s, bool *ret_is_dump, unsigned *ret_items, struct error *e)
+{
+    WITH_SQLITE(s->sqlite);
+    int rv = read_inventory(s, ret_is_dump, ret_items, e);
+
+    return rv == 0 ? 0 : blame_file(rv, e);
+}
+
+void load_source_add_hidden(struct load_source *s)
+{
+    s->has_hidden = true;
+}
+
 /* ---- records ---- */
 
 static size_t begin_record(struct buf *out, enum load_record kind)
@@ -231,15 +263,14 @@ static void put_table(const char *name, const struct schema_rows *rows, struct b
     end_record(out, at);
 }
 
-static int put_row(struct load_source *s, struct buf *out, struct error *e)
+static int put_row(struct load_source *s, const char *table, struct buf *out, struct error *e)
 {
     size_t at = begin_record(out, LOAD_ROW);
 
     TRY(schema_rows_put(&s->rows, out, e));
     end_record(out, at);
     if (out->failed == Q_OK && out->len - at > LOAD_RECORD_MAX) {
-        return error_set(e, Q_TOO_BIG, "a row of table %s is larger than %d bytes",
-                         s->list.object[s->at].name, LOAD_RECORD_MAX);
+        return error_set(e, Q_TOO_BIG, "a row of table %s is larger than %d bytes", table, LOAD_RECORD_MAX);
     }
     s->progress.rows++;
     return 0;
@@ -282,13 +313,51 @@ static int walk_rows(struct load_source *s, struct buf *out, struct error *e)
         s->has_table_record = true;
     }
     if (rc == SQLITE_ROW) {
-        return put_row(s, out, e);
+        return put_row(s, o->name, out, e);
     }
     s->progress.tables += o->kind == SCHEMA_TABLE;
     s->at++;
     s->in_rows = false;
     schema_rows_close(&s->rows);
     return rc == SQLITE_DONE ? 0 : sql_error(s->db, rc, "reading rows", e);
+}
+
+/* Appends the TABLE record of T if the dump has that table. */
+static int begin_hidden(struct load_source *s, const struct hidden_table *t, struct buf *out, struct error *e)
+{
+    int rc = sqlite3_table_column_metadata(s->db, "main", t->name, NULL, NULL, NULL, NULL, NULL, NULL);
+
+    if (rc != SQLITE_OK) {
+        s->at++;
+        return rc == SQLITE_ERROR ? 0 : sql_error(s->db, rc, "reading the schema", e);
+    }
+    TRY(statement_new(s->db, t->select, &s->rows.select, e));
+    s->rows.columns = (unsigned)sqlite3_column_count(s->rows.select);
+    s->in_rows = true;
+    put_table(t->name, &s->rows, out);
+    return 0;
+}
+
+static int walk_hidden(struct load_source *s, struct buf *out, struct error *e)
+{
+    const struct hidden_table *t = s->has_hidden ? load_hidden_table((unsigned)s->at) : NULL;
+    int rv = 0;
+
+    if (t == NULL) {
+        s->phase++;
+        s->at = 0;
+        return 0;
+    }
+    if (!s->in_rows) {
+        return begin_hidden(s, t, out, e);
+    }
+    if (statement_next(s->rows.select, "reading rows", &rv, e)) {
+        return put_row(s, t->name, out, e);
+    }
+    s->at++;
+    s->in_rows = false;
+    schema_rows_close(&s->rows);
+    return rv;
 }
 
 /* Appends the statement of the next object, if it belongs to this phase. Tables come before the rows, and
@@ -307,13 +376,14 @@ static void walk_schema(struct load_source *s, struct buf *out)
 
 static int walk_next(struct load_source *s, struct buf *out, struct error *e)
 {
-    if (s->phase != PHASE_HEADER && s->at == s->list.count) {
+    if (s->phase >= PHASE_TABLES && s->at == s->list.count) {
         s->phase++;
         s->at = 0;
         return 0;
     }
     switch (s->phase) {
     case PHASE_HEADER: s->phase++; return put_header(s, out, e);
+    case PHASE_HIDDEN: return walk_hidden(s, out, e);
     case PHASE_ROWS: return walk_rows(s, out, e);
     case PHASE_TABLES:
     case PHASE_OTHERS: walk_schema(s, out); return 0;

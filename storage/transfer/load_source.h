@@ -1,7 +1,8 @@
 /* load_source: reads an SQLite file as the stream of a load (load.h), piece by piece.
  *
- * The file may have any version, page size and text encoding. A store's own tables and the statistics are
- * omitted. The file is not changed, and no other process may write it meanwhile. */
+ * The file may have any version, page size and text encoding. The statistics are omitted, and so are the
+ * hidden tables of a dump unless load_source_add_hidden() is called. The file is not changed, and no other
+ * process may write it meanwhile. */
 #ifndef QUORATE_STORAGE_TRANSFER_LOAD_SOURCE_H
 #define QUORATE_STORAGE_TRANSFER_LOAD_SOURCE_H
 
@@ -20,6 +21,13 @@ struct load_source;
 void load_source_close(struct load_source *s); /* S may be NULL. */
 /* Errors: Q_INVALID if a load with the SQLite WRITER would change a value (stored_columns.h); SQLite's. */
 [[nodiscard]] int load_source_compare(struct load_source *s, enum which_sqlite writer, struct error *e);
+
+/* Tells whether the file is a dump, and finds its items (inventory.h). Errors: Q_INVALID if the dump is of a
+ * newer release; SQLite's. */
+[[nodiscard]] int load_source_inventory(struct load_source *s, bool *ret_is_dump, unsigned *ret_items,
+                                        struct error *e);
+/* Makes the stream include the hidden tables of a dump (load_hidden.h). Call it before the first read. */
+void load_source_add_hidden(struct load_source *s);
 
 /* Appends whole records to OUT until it has at least MOST bytes, so the last record may exceed MOST. *RET_END
  * is true if the stream has ended. Errors: SQLite's; Q_NOMEM. */

@@ -120,12 +120,14 @@ old_archive() {
 }
 
 old_dumps() {
+    local all_keys="SELECT ns, hex(key), version, hex(value) FROM quorate_kv WHERE ns = (SELECT min(ns) FROM quorate_kv)"
     restores dump.db
     open loaded --id 1 --members "$(members 1)"
     quorate load sql/dump.sql
     (cd sql && same_tables)
-    quorate load --replace --replace-files dump.db
+    quorate load --replace-all dump.db
     same_tables
+    [ "$(quorate sql --list --no-header "$all_keys")" = "$(sqlite3 'file:dump.db?immutable=1' "$all_keys")" ]
     stop_nodes
 }
 

@@ -42,12 +42,8 @@ def make_source(path: Path, steps: list[Step]) -> None:
                 db.execute(line.replace(NEWLINE, "\n"))
 
 
-def notice_of(part: Part, expected: Content) -> str | None:
+def notice_of(part: Part) -> str | None:
     """The words with which a command must say that it does not keep PART."""
-    if views := [other.name for other in expected if other.kind == "view" and other.table == part.table]:
-        return f"the view {views[0]} is left out"
-    if part.kind == "setting" and part in expected:
-        return f"is left out: to take it, run quorate sql \"PRAGMA {part.name} = {expected[part]}\""
     return {"words": f"the full text index {part.name} leaves out or changes rows", "triggers": "the copy has no triggers",
             "parents": "the copy has no foreign keys to other tables"}.get(part.aspect)
 
@@ -78,6 +74,7 @@ class Trip:
         self.figures: Counter[str] = Counter()
         self.numbers = itertools.count(1)
         self.node: Node
+        self.settings: Content = {}  # that this node got before an import
         self.said = ""  # by the commands for this node
         self.writes = 0  # the commands that have written to it
 
@@ -180,11 +177,18 @@ class Trip:
     def new_node(self, step: Step) -> None:
         self.node = self.nodes.add(*self.options, *(f"--{word}" for word in step.head.split() if "=" in word))
         self.node.arguments += ["--id=1", f"--members=1={self.node.peer}"]
-        self.said, self.writes = "", 0
+        self.said, self.writes, self.settings = "", 0, {}
 
     def start(self) -> None:
         self.node.start()
         self.node.wait_ready()
+
+    def start_with_settings(self) -> None:
+        """An import needs the user_version and application_id of its file."""
+        self.start()
+        self.settings = {part: value for part, value in self.source.items() if part.kind == "setting"}
+        for part, value in self.settings.items():
+            self.nodes.shell(f"quorate sql 'PRAGMA {part.name} = {value}'", at=[self.node])
 
     def quorate(self, way: str, *words: str) -> None:
         said, _, status = self.nodes.shell(f"quorate {shlex.join(words)}; printf '\\n%d' $?", at=[self.node]).rpartition("\n")
@@ -207,7 +211,7 @@ class Trip:
 
     def judge(self, way: str, expected: Content, found: Content, said: str = "") -> None:
         silent = {part: text for part, text in differences(expected, found).items()
-                  if not (notice := notice_of(part, expected)) or " ".join(notice.split()) not in " ".join(said.split())}
+                  if not (notice := notice_of(part)) or " ".join(notice.split()) not in " ".join(said.split())}
         if silent:
             lines = [f"{part.aspect} of {part.kind} {part.name!r}: {text}" for part, text in silent.items()]
             raise Violation(f"{way} keeps the {next(iter(silent)).aspect}", "\n".join([*lines[:5], said]))
@@ -237,12 +241,12 @@ class Trip:
         return self.source
 
     def way_import(self, step: Step) -> Content:
-        self.start()
+        self.start_with_settings()
         self.quorate("import", "import", "source.db")
         return self.source
 
     def way_merge(self, step: Step) -> Content:
-        self.start()
+        self.start_with_settings()
         self.quorate("merge", "import", "source.db", "--on-conflict", "fail")
         return self.source
 
@@ -297,7 +301,7 @@ class Trip:
         except Refused as refused:
             self.figures[f'refused with "{refused}"'] += 1
             if self.node.up and not self.writes and "what was written before stays" not in self.said:
-                self.judge("a refusal", of_tables(self.source, []), self.dump())
+                self.judge("a refusal", of_tables(self.source, []) | self.settings, self.dump())
         else:
             said, taken = self.said, self.dump(ids=step.verb != "merge_rows")
             self.judge(step.verb, expected, taken, said)

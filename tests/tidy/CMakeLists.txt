@@ -16,6 +16,8 @@ foreach(rule advice alerts containers figures functions links lists messages tab
 endforeach()
 add_test(NAME tidy_loops COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/loops ${CMAKE_SOURCE_DIR})
 set_tests_properties(tidy_loops PROPERTIES LABELS tidy SKIP_RETURN_CODE 77)
+add_test(NAME tidy_inventory COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/inventory ${CMAKE_SOURCE_DIR})
+set_tests_properties(tidy_inventory PROPERTIES LABELS tidy)
 add_test(NAME tidy_run_pages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run_pages ${CMAKE_SOURCE_DIR})
 set_tests_properties(tidy_run_pages PROPERTIES LABELS tidy)
 add_test(NAME tidy_blocks COMMAND ${CMAKE_SOURCE_DIR}/tests/scripts/page_commands ${CMAKE_SOURCE_DIR})

@@ -93,7 +93,7 @@ COPY_TEST(a_node_that_was_removed_says_so_at_once)
     post_file(s, "CREATE TABLE t (a)");
 
     copy_world_expect(s, 503, "leader not found: node 1 was removed\n");
-    assert_int_equal(s->w->replica.submitted, 2); /* the beginning, and that it is given up */
+    assert_int_equal(s->w->replica.submitted, 1); /* the query for the stores */
 }
 
 /* The last command of a load has an unknown outcome; then there is no leader. */
@@ -199,10 +199,11 @@ COPY_TEST(the_end_of_a_load_is_patient_unless_its_client_has_set_a_long_timeout)
     free(p);
 }
 
-/* There is no leader until the load is given up. */
+/* There is no leader from the beginning of the load until it is given up. */
 static void find_a_leader_at_the_end(struct replica *r, const struct command *command)
 {
-    error_set(&r->fail, command->load.step == LOAD_ABORT ? Q_OK : Q_NO_LEADER, "no leader");
+    error_set(&r->fail, command->op != COMMAND_LOAD || command->load.step == LOAD_ABORT ? Q_OK : Q_NO_LEADER,
+              "no leader");
 }
 
 COPY_TEST(a_load_that_its_client_gave_up_is_not_finished)
@@ -217,7 +218,7 @@ COPY_TEST(a_load_that_its_client_gave_up_is_not_finished)
              "POST /db/load?timeout=10m HTTP/1.1\r\nHost: h\r\nContent-Length: %zu\r\n\r\n", n);
     world_say(&s->w->http, fd, head);
     assert_int_equal(write(fd, p, n), n);
-    WORLD_UNTIL(&s->w->http, s->w->replica.submitted > 0);
+    WORLD_UNTIL(&s->w->http, s->w->replica.submitted > 1);
     world_leave(fd);
     WORLD_UNTIL(&s->w->http, copy_world_spool_is_empty(s));
     s->w->replica.asked = NULL;

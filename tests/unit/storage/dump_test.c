@@ -268,7 +268,7 @@ SCENE_TEST(a_dump_that_nobody_can_take_ends)
     must_fail(dump_sql(s->db, NULL, &s->out, false, &s->e), &s->e, Q_NO_SPACE, "the disk is full");
 }
 
-SCENE_TEST(a_store_leaves_its_own_tables_out)
+SCENE_TEST(a_store_leaves_its_keys_out_only_on_request)
 {
     struct kit k;
     uint64_t index = 0;
@@ -276,7 +276,8 @@ SCENE_TEST(a_store_leaves_its_own_tables_out)
     kit_open_file(&k);
     kit_execute(&k, "CREATE TABLE t (a)");
     kit_put(&k, "app", "key", "value");
-    must(store_dump(k.s, NULL, &s->out, &index, &s->e), &s->e);
+    assert_int_equal(store_dump(k.s, NULL, &s->out, &index, &s->e), Q_INVALID);
+    must(store_dump(k.s, DUMP_ALL_TABLES, &s->out, &index, &s->e), &s->e);
     buf_put_u8(&s->text, 0);
     assert_string_equal((char *)s->text.data, BEGIN "CREATE TABLE t (a);\nCOMMIT;\n");
     assert_int_equal(index, 2);
