@@ -131,7 +131,7 @@ static int send_request(const struct sql_stream *s, const char *body, bool has_o
 {
     char key[CLIENT_KEY_MAX];
     const struct client_request request = {.method = "POST",
-                                           .target = "/v3/pipeline",
+                                           .target = "/v3/pipeline?defaults=sqlite",
                                            .body = body,
                                            .len = strlen(body),
                                            .policy = CLIENT_REPEATABLE,

@@ -64,13 +64,13 @@ static const struct http_route routes[] = {
 
     {"/v3/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline,
      .help = "run requests on a stream of [Hrana](../use/hrana.md); writes also need `execute`",
-     "patient timeout", "`{\"baton\":TEXT,\"requests\":[...]}`",
+     "defaults patient timeout", "`{\"baton\":TEXT,\"requests\":[...]}`",
      "`{\"baton\":TEXT,\"base_url\":null,\"results\":[...]}`", .group = "The protocol of libSQL",
      .takes = HTTP_BODY_LARGE},
     {"/v2/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline, .help = "like `/v3/pipeline`, for Hrana 2",
-     "patient timeout", "the same", "the same", .takes = HTTP_BODY_LARGE},
-    {"/v3/cursor", POST, RIGHT_QUERY, hrana_api_cursor, .help = "run a batch on a stream", "patient timeout",
-     "`{\"baton\":TEXT,\"batch\":{\"steps\":[...]}}`",
+     "defaults patient timeout", "the same", "the same", .takes = HTTP_BODY_LARGE},
+    {"/v3/cursor", POST, RIGHT_QUERY, hrana_api_cursor, .help = "run a batch on a stream",
+     "defaults patient timeout", "`{\"baton\":TEXT,\"batch\":{\"steps\":[...]}}`",
      "lines of JSON: the baton, then the beginning, the rows and the end of each step",
      .takes = HTTP_BODY_LARGE},
     {"/v3", GET, NEEDS_NOTHING, hrana_api_version, .help = "confirm support for Hrana 3", NULL, NULL, "text"},
@@ -352,6 +352,8 @@ static const struct route_parameter parameters[] = {
     {"cron", "times at which the leader calls the procedure, as in a crontab: `*/5 * * * 1-5`"},
     {"db_timeout", "time limit of each statement in a request that only reads; writes have "
                    "[other limits](../use/http.md#large-and-long-writes)"},
+    {"defaults", "`libsql` (default) or `sqlite`: whether a new stream has [foreign "
+                 "keys](../use/sql.md#foreign-keys) on or off, unless the cluster sets them for all clients"},
     {"dry_run", "the leader returns the request's result, but changes nothing"},
     {"every", "interval at which the leader calls the procedure, such as `1h`; `0` removes the schedule. "
               "Default: unchanged"},

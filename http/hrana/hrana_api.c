@@ -16,6 +16,7 @@
 #include "http/api/params.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
+#include "http/hrana/client_defaults.h"
 #include "http/hrana/pipeline_json.h"
 #include "storage/command/statement_rights.h"
 
@@ -198,15 +199,6 @@ static void on_left(void *x)
     atomic_store(&h->overflow.unwanted, true);
 }
 
-/* True if the client is Quorate's Python package or shell, which expect foreign keys to be off by default, as
- * in SQLite and unlike libSQL. They do not identify themselves, but always send a timeout and an idempotency
- * key, and no User-Agent. */
-static bool is_own_client(const struct hrana_request *h)
-{
-    return h->has_key && http_param(h->x.http, "timeout") != NULL &&
-           http_header(h->x.http, "User-Agent") == NULL;
-}
-
 static void hrana_api_submit(struct hrana_request *h)
 {
     struct api *api = h->x.api;
@@ -216,9 +208,6 @@ static void hrana_api_submit(struct hrana_request *h)
 
     if (!h->has_key && !h->pipeline.has_baton) {
         env_random(api->config.env, h->pipeline.baton.stream.id, STREAM_ID_BYTES);
-    }
-    if (!h->pipeline.has_baton && !is_own_client(h)) {
-        h->pipeline.baton.stream.settings.flags = STREAM_EXPECTS_FOREIGN_KEYS;
     }
     h->request = (struct stream_request){
         .body = {.stream = h->pipeline.baton.stream,
@@ -271,7 +260,12 @@ static int hrana_api_parse(void *x, struct error *e)
 static void on_parsed(void *x, const struct error *failed)
 {
     struct hrana_request *h = deferred_of(x);
+    struct error e;
 
+    if (failed == NULL && !h->pipeline.has_baton &&
+        client_defaults_read(h->x.http, &h->pipeline.baton.stream.settings.flags, &e) != 0) {
+        failed = &e;
+    }
     if (failed != NULL) {
         hrana_api_refuse(h, refusal_status(failed->code), failed);
     } else if (!admission_covers(h->x.api, h->x.http, h->needed)) {

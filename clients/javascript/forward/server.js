@@ -48,7 +48,7 @@ async function readBody(request) {
 
 function headersForNode({ headers }) {
   const passed = Object.fromEntries(REQUEST_HEADERS.filter((name) => name in headers).map((name) => [name, headers[name]]));
-  // A key without a User-Agent can change the default for foreign keys, and clusterFetch() adds a key.
+  // clusterFetch() adds a key. Without a User-Agent, a node could refuse that, and one of 0.6.0 would turn foreign keys off.
   if (!("idempotency-key" in passed)) passed["user-agent"] ??= NAME;
   return { ...passed, via: `1.1 ${NAME}` };
 }

@@ -64,7 +64,7 @@ class Stream:
         self._journal = Journal(None, 0)
 
     def keep_setting(self, name: str, sql: str) -> None:
-        """A new stream gets the last two statements: foreign_keys = ON asks for cascades of DROP TABLE, but not directly after an OFF."""
+        """A new stream gets the last two statements: at a node of 0.6.0, foreign_keys = ON lets DROP TABLE cascade, unless it follows an OFF."""
         self._settings[name] = [*self._settings.get(name, [])[-1:], sql]
 
     def open(self) -> None:

@@ -13,6 +13,8 @@ from typing import NamedTuple
 from .endpoints import Endpoint
 from .http import Answer, HttpConnection
 
+PIPELINE = "/v3/pipeline?defaults=sqlite"  # as in sqlite3, foreign keys are off at first
+
 _DEFAULT_SECONDS = 30.0  # for the waits of a request, if the program has set no timeout
 _RESTARTS = 3  # of that time, after a node has failed during a long statement
 _NODE_LEAST_SECONDS = 1.0  # that a node gives a write
@@ -130,7 +132,7 @@ class Transport:
 
     def post(self, body: bytes, headers: str) -> Answer:
         """Returns the answer to a pipeline."""
-        return self.send(Request("POST", "/v3/pipeline", "Content-Type: application/json\r\n" + headers, body, "results"))
+        return self.send(Request("POST", PIPELINE, "Content-Type: application/json\r\n" + headers, body, "results"))
 
     def send(self, request: Request) -> Answer:
         """Tries until the timeout, except that the first request fails at once if all endpoints refuse it."""

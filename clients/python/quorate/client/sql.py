@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from .. import values
 from ..statement import parameter_names, parse
 from ..stream import chain, transaction_steps
-from ..transport import Request
+from ..transport import PIPELINE, Request
 from ..values import Json
 from .encoding import invalid, time_text, to_json
 from .pool import Pool
@@ -57,7 +57,7 @@ def _result(result: Json) -> Result:
 
 def _run(pool: Pool, steps: list[Json], writes: bool) -> list[Json]:
     body = to_json({"baton": None, "requests": [{"type": "batch", "batch": {"steps": steps}}, {"type": "close"}]})
-    batch = pool.send(Request("POST", "/v3/pipeline", "Content-Type: application/json\r\n", body, "results"), writes).json["results"][0]
+    batch = pool.send(Request("POST", PIPELINE, "Content-Type: application/json\r\n", body, "results"), writes).json["results"][0]
     if "error" in batch:
         raise invalid(batch["error"]["message"])
     return list(batch["response"]["result"]["step_results"])
