@@ -219,9 +219,6 @@ static const struct log_event events[] = {
      "Delete no directory before you know [which one has the "
      "data](../run/recovery.md#which-directory-has-the-data)"},
     {"peer_up", "info", LOG_HISTORY, "a member is connected", NULL},
-    {"pragma_without_effect", "warn", LOG_BY_REASON,
-     "a client's `PRAGMA foreign_keys` had no effect, because it was the connection's last statement",
-     "If the client relies on that value, [make it the default](../use/sql.md#foreign-keys)"},
     {"rebuild_started", "info", LOG_ALWAYS, "a received snapshot replaces the database", NULL},
     {"rebuilt", "info", LOG_HISTORY, "a received snapshot replaced diverged or damaged data", NULL},
     {"removed", "info", LOG_HISTORY, "this node learned that it was removed", NULL},

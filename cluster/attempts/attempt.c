@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include "cluster/attempts/skip_record.h"
+#include "cluster/context/command_version.h"
 #include "cluster/requests/requests.h"
 
 void attempt_init(struct attempt *a, struct context *context, const struct stream_request_body *body,
@@ -21,16 +22,14 @@ void attempt_init(struct attempt *a, struct context *context, const struct strea
     stream_run_init(&a->run, &body->stream, body->steps, body->has_rights ? &body->rights : NULL,
                     store_foreign_keys(context->store), max);
     a->run.begins = context->config->transactions;
-    a->run.rebuilds_tables = store_rebuilds_tables(context->store);
+    a->run.logs_lone_keys = command_version_has(command_version_next(context), ABILITY_HARMLESS_DROP);
+    a->run.has_lone_off = store_has_lone_off(context->store);
     a->run.unused_from = summary->unused_from;
     buf_init(&a->command, SIZE_MAX);
 }
 
 void attempt_close(struct attempt *a)
 {
-    if (a->run.unused_keys != NULL) {
-        context_log(a->context, "pragma_without_effect foreign_keys=%s", a->run.unused_keys);
-    }
     stream_run_close(&a->run);
     buf_close(&a->command);
 }
@@ -65,6 +64,10 @@ int attempt_seal(struct attempt *a, bool writes, uint32_t step, struct error *e)
 {
     const struct stream_request_body *body = a->body;
 
+    if (writes && body->has_rights && a->run.logs_lone_keys &&
+        (body->stream.settings.flags & STREAM_EXPECTS_FOREIGN_KEYS) != 0) {
+        command_add_account(&a->command, body->account);
+    }
     if (body->has_rights) {
         command_set_rights(&a->command, &body->rights);
     }

@@ -24,7 +24,7 @@ int stream_request_body_get(struct cursor bytes, struct stream_request_body *ret
     struct stream_request_body body;
     bool good = stream_get(&bytes, &body.stream);
 
-    body.account = cursor_u64(&bytes);
+    body.rights.account = body.account = cursor_u64(&bytes);
     body.has_rights = cursor_u8(&bytes) != 0;
     body.rights.bits = cursor_u32(&bytes);
     body.rights.calls = cursor_blob(&bytes);

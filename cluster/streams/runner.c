@@ -368,7 +368,8 @@ static int encode_steps(struct attempt *a, struct error *e)
 
     for (uint32_t i = 0; i < count && steps_next(&again, &step); i++) {
         only_reads = only_reads && (step.kind == STEP_READ || (step.options & STEP_DESCRIBES) != 0);
-        surely_writes = surely_writes || step.kind == STEP_WRITE;
+        surely_writes =
+            surely_writes || step.kind == STEP_WRITE || (step.kind == STEP_SETTING && !only_reads);
     }
     r->writes = !r->is_read_only && !only_reads &&
                 (stream_run_may_write(&a->run) || stream_run_may_call(&a->run, steps, count));
@@ -474,7 +475,7 @@ static void runner_continue(struct runner *r)
     r->batch = begins ? steps_batch(behind, a->run.number) : 0;
     if (r->batch > 0) {
         send_steps(r, behind, step.kind == STEP_BEGIN_READONLY);
-    } else if (step_is_statement(step.kind)) {
+    } else if (step_is_statement(step.kind) || step.kind == STEP_SETTING) {
         send_steps(r, (struct cursor){.p = a->run.left.p, .end = step.bytes.end}, false);
     } else {
         transactions_run(a->context->transactions, &r->part);

@@ -284,8 +284,8 @@ static void route(struct routed_request *q)
         wait_for_leader(q, &e);
         return;
     }
-    /* The answer to a lone OFF depends on a setting, whose last change only the leader surely has. */
-    if (q->summary.opens || q->summary.is_lone_off || q->request->body.stream.phase == STREAM_OPEN ||
+    /* A lone PRAGMA foreign_keys depends on earlier ones, which only the leader surely has. */
+    if (q->summary.opens || q->summary.is_lone_keys || q->request->body.stream.phase == STREAM_OPEN ||
         frees_write_lock(q, leader)) {
         send_to_leader(q, leader);
     } else {

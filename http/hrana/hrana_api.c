@@ -223,6 +223,7 @@ static void hrana_api_submit(struct hrana_request *h)
         .done = on_done,
         .abandoned = is_abandoned,
     };
+    h->request.body.rights.account = h->request.body.account;
     if (overflow_open(&h->overflow, api, http_param(r, "timeout") == NULL)) {
         h->request.spill = &h->overflow.spill;
         http_when_left(r, on_left, h);

@@ -64,7 +64,8 @@ static const struct kind {
 } kinds[] = {
     {COMMAND_SQL_EXECUTE, SQL_FLAGS | WRITE_FLAGS | COMMAND_DRY, false},
     {COMMAND_SQL_QUERY, SQL_FLAGS | COMMAND_QUALIFY, true},
-    {COMMAND_SQL_REQUEST, SQL_FLAGS | COMMAND_QUALIFY | WRITE_FLAGS | COMMAND_DRY | COMMIT_FLAGS, false},
+    {COMMAND_SQL_REQUEST,
+     SQL_FLAGS | COMMAND_QUALIFY | WRITE_FLAGS | COMMAND_DRY | COMMIT_FLAGS | COMMAND_ACCOUNT, false},
     {COMMAND_KV_PUT, WRITE_FLAGS, false},
     {COMMAND_KV_GET, 0, true},
     {COMMAND_KV_DELETE, WRITE_FLAGS, false},
@@ -474,6 +475,12 @@ static int get_trailers(struct cursor *c, struct command *command, struct error 
     if ((command->flags & COMMAND_RIGHTS) != 0) {
         TRY(get_rights(c, &command->rights, e));
     }
+    if ((command->flags & COMMAND_ACCOUNT) != 0) {
+        struct cursor account = take_end(c, sizeof command->rights.account);
+
+        command->rights.account = cursor_u64(&account);
+        TRY(c->bad ? corrupt(e) : 0);
+    }
     if ((command->flags & COMMAND_STREAM) != 0) {
         TRY(get_stream(c, &command->stream, e));
     }
@@ -689,6 +696,12 @@ void command_add_recorded(struct buf *b, const struct command_recorded *recorded
 uint64_t command_next_base(const uint8_t seed[COMMAND_SEED_BYTES], uint64_t base)
 {
     return XXH3_64bits_withSeed(seed, COMMAND_SEED_BYTES, base) >> 2 | UINT64_C(1) << 62;
+}
+
+void command_add_account(struct buf *b, uint64_t account)
+{
+    add_flag(b, COMMAND_ACCOUNT);
+    buf_put_u64(b, account);
 }
 
 void command_set_rights(struct buf *b, const struct rights *rights)

@@ -50,6 +50,8 @@
  *     u8  flags           enum stream_flags; unknown ones are ignored
  *     u64 last_rowid, u64 changes
  *     u64 total_changes   in 62 bits; the two highest are STREAM_MORE_FLAGS
+ *   then with COMMAND_ACCOUNT (COMMAND_VERSION_7):
+ *     u64 account         as in struct rights
  *   then with COMMAND_RIGHTS (COMMAND_VERSION_1): its sender's permissions (rights.h):
  *     text                the names of procedures, at most RIGHTS_CALLS_MAX bytes
  *     u16                 its length
@@ -97,13 +99,14 @@ enum command_flags {
     COMMAND_STREAM = 64,    /* it runs with the settings of a stream (storage/command/stream.h) */
     COMMAND_RECORDED = 128, /* with COMMAND_TRANSACTION: it is the COMMIT of an open transaction (sql.h) */
     COMMAND_CHECKED = 256,  /* with COMMAND_RECORDED, from COMMAND_VERSION_3 on: it states its effect */
+    COMMAND_ACCOUNT = 512,  /* COMMAND_SQL_REQUEST, from COMMAND_VERSION_7 on: it identifies its account */
 };
 
 /* PRAGMAs that a stream has set. Without one of the first two, the cluster's default applies. */
 enum stream_flags {
     STREAM_FOREIGN_KEYS_ON = 1,
     STREAM_FOREIGN_KEYS_OFF = 2,
-    /* With ABILITY_TABLE_REBUILDS: they are on, but the stream has not asked for them (run_drop.h). */
+    /* They are on. In older entries, DROP TABLE is more careful than with ON alone (run_older_drop.h). */
     STREAM_FOREIGN_KEYS_UNASKED = STREAM_FOREIGN_KEYS_ON | STREAM_FOREIGN_KEYS_OFF,
     STREAM_DEFER_FOREIGN_KEYS = 4,
     STREAM_LEGACY_ALTER_TABLE = 8,
@@ -299,6 +302,8 @@ void command_put_kv_list(struct buf *b, struct cursor ns, struct cursor prefix, 
  * Call them before adding rights, key and sender. */
 void command_add_stream(struct buf *b, const struct command_stream *stream);
 void command_add_recorded(struct buf *b, const struct command_recorded *recorded);
+/* Identifies the account of a COMMAND_SQL_REQUEST. Call it after those, and before adding rights. */
+void command_add_account(struct buf *b, uint64_t account);
 /* Sets or replaces the sender's permissions in the command that fills B. Call before adding key and sender.
  * Does nothing for a command that is not SQL, because its op determines the permission that it needs. */
 void command_set_rights(struct buf *b, const struct rights *rights);

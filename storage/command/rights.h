@@ -42,6 +42,7 @@ struct rights {
     /* Names of procedures that may be called, each followed by a NUL. A name that ends in * stands for all
      * names with that prefix. Borrowed. */
     struct cursor calls;
+    uint64_t account; /* a hash of its name, as in a baton; 0 if that is not known. It permits nothing */
 };
 
 struct right_row {

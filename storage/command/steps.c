@@ -155,12 +155,12 @@ static bool only_prepares(const struct step *step)
            step->kind == STEP_SAVEPOINT || (step->kind == STEP_OTHER && step_only_tunes(step->statement.sql));
 }
 
-static bool turns_keys_off(const struct step *step)
+static bool sets_keys(const struct step *step)
 {
     struct step_setting setting;
 
     return step->kind == STEP_SETTING && step_setting_of(step->statement.sql, &setting) &&
-           setting.flag == STREAM_FOREIGN_KEYS_ON && setting.sets && !setting.on;
+           setting.flag == STREAM_FOREIGN_KEYS_ON && setting.sets;
 }
 
 int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct error *e)
@@ -168,7 +168,7 @@ int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct e
     struct steps_summary summary = {.unused_from = UINT32_MAX};
     struct step step;
     uint32_t settings_from = 0;
-    bool ends = false, has_off = false;
+    bool ends = false, has_keys = false;
 
     TRY(count_steps(steps, &summary.count, e));
     for (uint32_t i = 0; steps_next(&steps, &step); i++) {
@@ -180,13 +180,13 @@ int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct e
         ends = ends || summary.commits || step.kind == STEP_ROLLBACK;
         summary.unused_from = closes(&step) ? settings_from : UINT32_MAX;
         settings_from = only_prepares(&step) ? settings_from : i + 1;
-        has_off = has_off || turns_keys_off(&step);
+        has_keys = has_keys || sets_keys(&step);
         if (step_may_write(&step)) {
             summary.writes_before = i + 1;
             summary.writes_after_end = ends;
         }
     }
-    summary.is_lone_off = has_off && summary.unused_from == 0;
+    summary.is_lone_keys = has_keys && summary.unused_from == 0;
     *ret_summary = summary;
     return 0;
 }

@@ -66,7 +66,7 @@ struct steps_summary {
     bool commits;           /* a step may commit one */
     uint32_t writes_before; /* no step of this number or a higher one may write */
     uint32_t unused_from;   /* from here to the stream's close, steps only prepare it; or UINT32_MAX */
-    bool is_lone_off;       /* all steps are such steps, and one is PRAGMA foreign_keys = OFF */
+    bool is_lone_keys;      /* all steps are such steps, and one sets PRAGMA foreign_keys */
     bool writes_after_end;  /* a step that may write follows one that may end a transaction */
 };
 

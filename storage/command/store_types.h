@@ -92,7 +92,7 @@ struct store_shared {
     atomic_bool ends;                  /* store_end_reads() */
     atomic_bool interrupts;            /* store_interrupt_entry() */
     atomic_bool saves_room;            /* store_save_room() */
-    atomic_bool rebuilds_tables;       /* store_rebuilds_tables() */
+    atomic_bool has_lone_off;          /* store_has_lone_off() */
     atomic_bool audits;                /* true if the audit is on */
     _Atomic uint64_t wal_bytes;        /* of the WAL, as of the last commit or checkpoint */
     _Atomic uint64_t members_version;  /* grows with each new writer and each change of quorate_members */
@@ -117,7 +117,7 @@ struct store_position {
     struct history_id history;
     enum foreign_keys_default keys;
     uint64_t instructions; /* the setting of instruction_limit.h */
-    bool rebuilds_tables;  /* that of table_rebuilds.h */
+    bool has_lone_off;     /* of any account (run_children.h) */
     uint16_t lease_ms;     /* of the last batch (batch.h) */
 };
 /* An entry to be applied: the arguments of store_apply() and its outcome. */

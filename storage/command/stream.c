@@ -4,14 +4,13 @@
 
 #include "storage/command/instruction_limit.h"
 
-enum { VERSION_PLAIN = 1, VERSION_WITH_MORE = 2, ASKS_KEYS = 64, WITHDRAWS_KEYS = 128 };
+enum { VERSION_PLAIN = 1, VERSION_WITH_MORE = 2, BEGINS_MASK = 63 };
 
 const char *const stream_begins_names[STREAM_BEGINS + 1] = {"default", "exclusive", "concurrent", "deferred"};
 
 void stream_put(struct buf *b, const struct stream *stream)
 {
-    uint8_t more = (uint8_t)(stream->begins | (stream->asks_keys ? ASKS_KEYS : 0) |
-                             (stream->withdraws_keys ? WITHDRAWS_KEYS : 0));
+    uint8_t more = (uint8_t)stream->begins;
 
     buf_put_u8(b, more == 0 ? VERSION_PLAIN : VERSION_WITH_MORE);
     buf_put_bytes(b, stream->id, sizeof stream->id);
@@ -36,7 +35,7 @@ bool stream_get(struct cursor *c, struct stream *ret_stream)
     stream.term = cursor_u64(c);
     stream.transaction = cursor_u64(c);
     stream.settings = command_get_stream(c);
-    uint8_t more = version == VERSION_WITH_MORE ? cursor_u8(c) : 0, begins = more & (ASKS_KEYS - 1);
+    uint8_t more = version == VERSION_WITH_MORE ? cursor_u8(c) : 0, begins = more & BEGINS_MASK;
     if (c->bad || version != (more == 0 ? VERSION_PLAIN : VERSION_WITH_MORE) || begins >= STREAM_BEGINS ||
         phase >= STREAM_PHASES || failure >= STREAM_FAILURES ||
         (stream.settings.flags & (STREAM_DESCRIBES | STREAM_USES_STORES)) != 0) {
@@ -46,8 +45,6 @@ bool stream_get(struct cursor *c, struct stream *ret_stream)
     stream.phase = phase;
     stream.failure = failure;
     stream.begins = (enum stream_begins)begins;
-    stream.asks_keys = (more & ASKS_KEYS) != 0;
-    stream.withdraws_keys = (more & WITHDRAWS_KEYS) != 0;
     *ret_stream = stream;
     return true;
 }

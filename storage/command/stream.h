@@ -11,8 +11,8 @@
  * Format, versions 1 and 2, little-endian:
  *     u8  version, 16 bytes id, u64 request, u8 phase, u8 failure, u64 term, u64 transaction,
  *     the settings (command.h)
- *     u8  enum stream_begins      plus 128 for WITHDRAWS_KEYS; only in version 2, which is used if this byte
- *                                 is not 0 */
+ *     u8  enum stream_begins      only in version 2, which is used if this byte is not 0. A reader ignores
+ *                                 its two highest bits, which 0.6.0 may set */
 #ifndef QUORATE_STORAGE_COMMAND_STREAM_H
 #define QUORATE_STORAGE_COMMAND_STREAM_H
 
@@ -68,12 +68,6 @@ struct stream {
     uint64_t transaction;        /* OPEN: its number at that leader. STREAM_NOT_BEGUN: see stream_run.c */
     struct command_stream settings;
     enum stream_begins begins;
-    /* True if the open transaction has sent PRAGMA foreign_keys = OFF: the keys stay on, but count as not
-     * asked for. */
-    bool withdraws_keys;
-    /* With STREAM_EXPECTS_FOREIGN_KEYS: true if an ON has asked for the keys. In the stream of an earlier
-     * release, an ON that only restored the default has left the same flags. */
-    bool asks_keys;
 };
 
 void stream_put(struct buf *b, const struct stream *stream);

@@ -108,7 +108,7 @@ static void publish_position(struct store *s, const struct commit_news *news)
     atomic_store(&s->shared.keys, will_be_by_client
                                       ? KEYS_BY_CLIENT
                                       : foreign_keys_default_or(s->position.keys, s->config.foreign_keys));
-    atomic_store(&s->shared.rebuilds_tables, s->position.rebuilds_tables);
+    atomic_store(&s->shared.has_lone_off, s->position.has_lone_off);
     atomic_store(
         &s->shared.instructions_max,
         instruction_limit_of(s->position.instructions, s->config.instructions_max, store_database_bytes(s)));
@@ -151,9 +151,9 @@ enum foreign_keys_default store_foreign_keys(const struct store *s)
     return atomic_load(&s->shared.keys);
 }
 
-bool store_rebuilds_tables(const struct store *s)
+bool store_has_lone_off(const struct store *s)
 {
-    return atomic_load(&s->shared.rebuilds_tables);
+    return atomic_load(&s->shared.has_lone_off);
 }
 
 bool store_begins_keys_by_client(const struct store *s)

@@ -88,8 +88,8 @@ void store_drop_pending(struct store *s, uint64_t index);
 uint64_t store_schema_version(const struct store *s);
 /* Returns the foreign key default for the next entry; never KEYS_AS_OPTION. Any thread. */
 enum foreign_keys_default store_foreign_keys(const struct store *s);
-/* Returns the setting of table_rebuilds.h after the last applied entry. Any thread. */
-bool store_rebuilds_tables(const struct store *s);
+/* True if any account has a lone OFF (run_children.h) after the last applied entry. Any thread. */
+bool store_has_lone_off(const struct store *s);
 /* Returns the limit of instructions that is in force for new writes (instruction_limit.h). Any thread. */
 uint64_t store_instructions_max(const struct store *s);
 /* Returns the size of the database as of the last commit, with the pages that are only in the WAL. It differs

@@ -993,7 +993,7 @@ static int read_settings(struct writer *w, struct entry *entry, struct error *e)
     TRY(state_read(w->db, &saved, NULL, NULL, e));
     entry->state.keys = saved.keys;
     entry->state.instructions = saved.instructions;
-    entry->state.rebuilds_tables = saved.rebuilds_tables;
+    entry->state.has_lone_off = saved.has_lone_off;
     return 0;
 }
 
@@ -1450,7 +1450,7 @@ static int read_entry(const struct store_position *before, const struct store_en
         .history = before->history,
         .keys = before->keys,
         .instructions = before->instructions,
-        .rebuilds_tables = before->rebuilds_tables,
+        .has_lone_off = before->has_lone_off,
         .lease_ms = from->n > 0 ? batch->lease_ms : before->lease_ms,
     };
     if (batch->keys_by_client &&

@@ -32,7 +32,7 @@ struct run {
     bool is_rolled_back;         /* True if the command ended with ROLLBACK. */
     bool enforces_keys;          /* True if foreign keys are on before and after the command. */
     bool had_keys_off;           /* True if they were off for a part of it; a check is needed. */
-    bool has_asked_for_keys;     /* True after an ON that follows no OFF, outside of a transaction. */
+    bool has_asked_for_keys;     /* For run_older_drop.h: an ON without an OFF or a transaction. */
     bool defers;                 /* True if defer_foreign_keys was set. */
     bool has_set_flag;           /* True if a PRAGMA of AUTHORIZER_FLAGS_OFF was turned on. */
     bool is_node_stopping;       /* True if a statement was interrupted by the node's stop. */
@@ -57,6 +57,12 @@ struct run {
     struct result_status status; /* of the last string */
     bool has_called;             /* True if a COMMIT has reached its calls. */
     struct clients_mark before_calls;
+
+    /* For run_children.h. */
+    uint64_t account;      /* as in struct rights */
+    uint64_t change_clock; /* digest_change_clock() before the current statement */
+    bool lacks_lone_off;   /* True if ACCOUNT is known to have none. */
+    struct buf new_tables; /* names that are not checked yet, each with a NUL; owned */
 
     const struct sql_script *script; /* in place of the command's string; NULL: none */
     uint64_t lines;                  /* lines in the script's earlier pieces */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/execute/run_drop.h"
+#include "storage/execute/run_older_drop.h"
 #include "storage/execute/run_rights.h"
 #include "storage/execute/shadow_guard.h"
 #include "storage/functions/functions.h"
@@ -47,7 +47,7 @@ static int check_copy(struct run *run, const struct token_statement *drop, struc
     while (token_next(&at, drop->to, &t)) {
         name = t.kind != TOKEN_OTHER ? token_unquoted(t) : name;
     }
-    return run_drop_check_copy(run, cursor_of(name.p, name.n), e);
+    return run_older_drop_check_copy(run, cursor_of(name.p, name.n), e);
 }
 
 static int check_drop(struct run *run, const char *sql, const char *end, struct error *e)
@@ -58,7 +58,7 @@ static int check_drop(struct run *run, const char *sql, const char *end, struct 
         return 0;
     }
     TRY(check_store(run, &drop, e));
-    return check_copy(run, &drop, e);
+    return sql_can(run->s, ABILITY_HARMLESS_DROP) ? 0 : check_copy(run, &drop, e);
 }
 
 /* ---- definitions ---- */

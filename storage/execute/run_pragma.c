@@ -2,38 +2,23 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
-#include "base/log_line.h"
 #include "storage/command/instruction_limit.h"
-#include "storage/command/table_rebuilds.h"
+#include "storage/execute/run_older_drop.h"
 #include "storage/execute/statistics.h"
 #include "storage/integrity/state.h"
+#include "storage/older/table_rebuilds.h"
 #include "storage/sqlite/statement.h"
-
-int run_pragma_read_table_rebuilds(struct run *run, bool *ret_on, struct error *e)
-{
-    char value[sizeof "off"] = "";
-
-    sql_trust(run->s, true);
-    int rv =
-        statement_ask_text(run->s->db, TABLE_REBUILDS_SQL, "reading quorate_state", value, sizeof value, e);
-    *ret_on = strcmp(value, "on") == 0;
-    return run_end_trust(run, rv, e);
-}
 
 /* Answers a PRAGMA foreign_keys that cannot change them. */
 static int leave_foreign_keys(struct run *run, bool on, bool followed, struct error *e)
 {
-    const struct store_config *config = run->s->config;
-    bool is_lone = !followed && sql_can(run->s, ABILITY_TABLE_REBUILDS), succeeds = false;
+    bool has_setting =
+        !followed && sql_can(run->s, ABILITY_TABLE_REBUILDS) && !sql_can(run->s, ABILITY_HARMLESS_DROP);
+    bool succeeds = false;
 
-    TRY(is_lone ? run_pragma_read_table_rebuilds(run, &succeeds, e) : 0);
+    TRY(has_setting ? run_older_drop_read_setting(run, &succeeds, e) : 0);
     if (succeeds) {
-        if (config->say != NULL) {
-            log_line(config->say, config->say_ctx, "pragma_without_effect foreign_keys=%s",
-                     on ? "on" : "off");
-        }
         return 0;
     }
     return run_fail(
@@ -42,7 +27,7 @@ static int leave_foreign_keys(struct run *run, bool on, bool followed, struct er
              "foreign-keys)"
            : "PRAGMA foreign_keys = OFF ends with its request: send it in one request with the "
              "statements that need it",
-        is_lone ? "; if a migration rebuilds tables, first run " TABLE_REBUILDS_COMMAND : "");
+        has_setting ? "; if a migration rebuilds tables, first run " TABLE_REBUILDS_COMMAND : "");
 }
 
 /* SQLite's PRAGMA has no effect inside a transaction, and each entry runs in one. OFF lasts until the end of
@@ -135,24 +120,34 @@ static int check_setting(struct run *run, const struct authorizer_pragma *pragma
     return 0;
 }
 
-static int save_setting(sqlite3 *db, const struct authorizer_pragma *pragma, struct error *e)
+static int save_setting(const struct run *run, const struct authorizer_pragma *pragma, struct error *e)
 {
+    sqlite3 *db = run->s->db;
+
     switch (pragma->setting) {
     case SETTING_KEYS: return state_save_keys(db, pragma->keys, e);
     case SETTING_LIMIT: return state_save_instructions(db, pragma->limit, e);
-    default: return state_save_table_rebuilds(db, pragma->keys == KEYS_ON, e);
+    case SETTING_NONE: return state_save_lone_off(db, run->account, pragma->foreign_keys == 0, e);
+    default:
+        return sql_can(run->s, ABILITY_HARMLESS_DROP) ? 0
+                                                      : table_rebuilds_save(db, pragma->keys == KEYS_ON, e);
     }
 }
 
-/* Changes a setting of the cluster. That of table rebuilds holds at once; the writer applies the others when
- * the entry ends. */
-static int change_setting(struct run *run, const struct authorizer_pragma *pragma, struct error *e)
+/* True if the command is a stream's lone OFF or ON, which stream_run.h leaves to the log. */
+static bool is_lone_keys(const struct run *run, const struct authorizer_pragma *pragma)
 {
-    TRY(check_setting(run, pragma, e));
+    return pragma->foreign_keys >= 0 && run->streams && run->t != NULL && !run->is_atomic &&
+           !run->s->stays_open && sql_can(run->s, ABILITY_HARMLESS_DROP);
+}
+
+/* Writes the PRAGMA to quorate_state. The writer applies a setting of the cluster when the entry ends. */
+static int change_state(struct run *run, const struct authorizer_pragma *pragma, struct error *e)
+{
     const struct command_counters counters = determinism_counters(run->s->determinism);
     run->s->has_changed_setting = true;
     sql_trust(run->s, true);
-    int rv = save_setting(run->s->db, pragma, e);
+    int rv = save_setting(run, pragma, e);
     int code = rv == 0 ? determinism_set_counters(run->s->determinism, &counters) : SQLITE_OK;
     sql_trust(run->s, false);
     return code == SQLITE_OK ? rv : run_fail_sqlite(run, code, e);
@@ -167,7 +162,12 @@ int run_pragma(struct run *run, const struct authorizer_pragma *pragma, bool fol
         return run_refuse_write(run, e);
     }
     if (pragma->setting != SETTING_NONE) {
-        return change_setting(run, pragma, e);
+        TRY(check_setting(run, pragma, e));
+        return change_state(run, pragma, e);
+    }
+    if (is_lone_keys(run, pragma)) {
+        run->writes = true;
+        return change_state(run, pragma, e);
     }
     if (pragma->optimizes) {
         return optimize(run, pragma->mask, e);

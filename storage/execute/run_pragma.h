@@ -11,7 +11,4 @@
 /* Restores the settings that the command has changed. Called at its end. */
 [[nodiscard]] int run_pragma_restore(struct run *run, struct error *e);
 
-/* Reads the setting of table_rebuilds.h, as the running command sees it. */
-[[nodiscard]] int run_pragma_read_table_rebuilds(struct run *run, bool *ret_on, struct error *e);
-
 #endif

@@ -6,11 +6,13 @@
 #include <string.h>
 
 #include "storage/command/result_spill.h"
+#include "storage/execute/run_children.h"
 #include "storage/execute/run_hazards.h"
 #include "storage/execute/run_pragma.h"
 #include "storage/execute/run_rights.h"
 #include "storage/execute/uninterruptible.h"
 #include "storage/functions/functions.h"
+#include "storage/older/table_rebuilds.h"
 #include "storage/sql/expansion.h"
 #include "storage/sql/own_tables.h"
 #include "storage/sql/tuning.h"
@@ -82,6 +84,14 @@ int run_statement_prepare(const struct run *run, const char *sql, int n, sqlite3
                : rc;
 }
 
+static const char *rebuilds_sql(const struct sql *s)
+{
+    if (sql_can(s, ABILITY_HARMLESS_DROP)) {
+        return TABLE_REBUILDS_SHOWN_SQL;
+    }
+    return sql_can(s, ABILITY_TABLE_REBUILDS) ? TABLE_REBUILDS_SQL : NULL;
+}
+
 int run_statement_compile(struct run *run, struct cursor *sql, const struct command_sql *given,
                           sqlite3_stmt **ret_statement)
 {
@@ -89,7 +99,7 @@ int run_statement_compile(struct run *run, struct cursor *sql, const struct comm
     struct buf changed = {.max = INT_MAX};
     const struct tuning_settings shown = {
         .keys = sql_can(run->s, ABILITY_KEYS_DEFAULT) ? run->s->settings.keys : KEYS_AS_OPTION,
-        .shows_rebuilds = sql_can(run->s, ABILITY_TABLE_REBUILDS),
+        .rebuilds_sql = rebuilds_sql(run->s),
         .shows_limit = run->s->transaction == NULL,
         .instructions_max = run->s->instructions_max,
     };
@@ -358,6 +368,7 @@ static int step_alter(struct run *run, sqlite3_stmt *statement, bool rows, struc
 {
     TRY(tell_digest(run, digest_begin_alter, e));
     TRY(step(run, statement, rows, e));
+    TRY(run_children_check_statement(run, statement, e));
     return tell_digest(run, digest_end_alter, e);
 }
 
@@ -389,6 +400,9 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
         TRY(check_write(run, statement, e));
     }
     TRY(run_begin_step(run, e));
+    if (!reads) {
+        run_children_begin(run);
+    }
     struct cursor values;
     if (!reads && sql_can(s, ABILITY_PACKED_ROWS) && sqlite3_column_count(statement) == 0) {
         bool many =
@@ -396,6 +410,7 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
 
         if (many || command_has_rows(&given->given, COMMAND_ROWS_PARAMETER, &values)) {
             TRY(run_for_rows(run, statement, values, many, e));
+            TRY(run_children_check_statement(run, statement, e));
             return check_written(run, statement, reads, e);
         }
     }
@@ -409,6 +424,7 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
         TRY(step_alter(run, statement, rows, e));
     } else if (!done) {
         TRY(step(run, statement, rows, e));
+        TRY(reads ? 0 : run_children_check_statement(run, statement, e));
     }
     TRY(check_written(run, statement, reads, e));
     if (s->counts_rows && !reads) {

@@ -6,6 +6,7 @@
 #include "storage/command/list_stop.h"
 #include "storage/command/stream.h"
 #include "storage/command/vacuum_statement.h"
+#include "storage/execute/run_children.h"
 #include "storage/execute/run_pragma.h"
 #include "storage/execute/run_rights.h"
 #include "storage/execute/run_string.h"
@@ -141,6 +142,7 @@ static int check_all_foreign_keys(struct run *run, struct error *e)
 {
     if (run->is_atomic) {
         TRY(run_check_foreign_keys(run, e));
+        TRY(run_children_check_names(run, e));
     }
     if (run->had_keys_off && run->enforces_keys && run->t != NULL && sql_checks(run->s) &&
         foreign_keys_check(run->s->db, sql_can(run->s, ABILITY_TABLE_FUNCTIONS), e) != 0) {
@@ -152,6 +154,7 @@ static int check_all_foreign_keys(struct run *run, struct error *e)
 /* If the check fails, changes() becomes 0, as after SQLite's own commit of a statement. */
 static int check_deferred_keys(struct run *run, struct error *e)
 {
+    TRY(run_children_check_names(run, e));
     TRY(run_begin_step(run, e));
     int rv = run_check_foreign_keys(run, e);
 
@@ -216,6 +219,7 @@ static int run_item(struct run *run, const struct command_sql *text, uint64_t ti
     run->code = SQLITE_ERROR;
     run->writes = false;
     run->changes_of_many = 0;
+    run->new_tables.len = deferred ? run->new_tables.len : 0;
     if (savepoint) {
         TRY(transaction_save(t, e));
     }
@@ -381,6 +385,8 @@ static int run_command(struct sql *s, const struct command *command, const struc
         .is_atomic = (command->flags & COMMAND_TRANSACTION) != 0,
         .qualified = (command->flags & COMMAND_QUALIFY) != 0,
         .rights = run_rights_of(command),
+        .account = command->rights.account,
+        .new_tables = {.max = SIZE_MAX},
         .skips_vacuum = (command->flags & COMMAND_DRY) != 0 && vacuum_statement_works(command),
         .streams = (command->flags & (COMMAND_STREAM | COMMAND_RECORDED)) != 0,
         .describes = (command->stream.flags & STREAM_DESCRIBES) != 0,
@@ -416,6 +422,7 @@ static int run_command(struct sql *s, const struct command *command, const struc
     }
     assert(run.called == NULL); /* each procedure has returned, even after an error */
     free(run.why);
+    buf_close(&run.new_tables);
     if (rv == 0 && run.is_node_stopping) {
         result_refuse(result, Q_CLOSED, "this node is stopping");
     }

@@ -5,7 +5,6 @@
 
 #include "storage/command/follow_rights.h"
 #include "storage/command/statement_rights.h"
-#include "storage/command/table_rebuilds.h"
 #include "storage/functions/functions.h"
 #include "storage/sqlite/sql_error.h"
 #include "storage/statement/sql_values.h"
@@ -17,6 +16,9 @@ void stream_run_init(struct stream_run *run, const struct stream *stream, struct
 {
     *run = (struct stream_run){
         .stream = *stream, .rights = rights, .keys = keys, .unused_from = UINT32_MAX, .left = steps};
+    if ((stream->settings.flags & STREAM_FOREIGN_KEYS_ON) != 0) {
+        run->stream.settings.flags |= STREAM_FOREIGN_KEYS_UNASKED; /* see change_foreign_keys() */
+    }
     buf_init(&run->ends, STEPS_MAX);
     buf_init(&run->outcomes, max);
 }
@@ -44,7 +46,7 @@ bool stream_run_may_call(const struct stream_run *run, struct cursor steps, uint
     /* Other settings would change what a procedure does. */
     unsigned flags = run->stream.settings.flags & ~(unsigned)STREAM_EXPECTS_FOREIGN_KEYS;
     bool allowed = run->rights != NULL && cursor_left(&run->rights->calls) > 0 &&
-                   (flags == 0 || flags == STREAM_FOREIGN_KEYS_ON || flags == STREAM_FOREIGN_KEYS_UNASKED);
+                   (flags == 0 || flags == STREAM_FOREIGN_KEYS_UNASKED);
     struct step step;
 
     for (uint32_t i = 0; allowed && i < count && steps_next(&steps, &step); i++) {
@@ -59,24 +61,11 @@ bool stream_run_only_calls(const struct stream_run *run)
            follow_rights_has_others(run->rights);
 }
 
-static bool expects_keys(const struct stream_run *run)
-{
-    return (run->stream.settings.flags & STREAM_EXPECTS_FOREIGN_KEYS) != 0;
-}
-
-static bool hides_its_request_for_keys(const struct stream_run *run)
-{
-    bool is_asking = (run->stream.settings.flags & STREAM_FOREIGN_KEYS_UNASKED) == STREAM_FOREIGN_KEYS_ON;
-
-    return run->stream.withdraws_keys || (is_asking && expects_keys(run) && !run->stream.asks_keys);
-}
-
 struct command_stream stream_run_settings(const struct stream_run *run, const struct step *step)
 {
     struct command_stream settings = run->stream.settings;
 
     settings.flags |= (step->options & STEP_DESCRIBES) != 0 ? STREAM_DESCRIBES : 0;
-    settings.flags |= hides_its_request_for_keys(run) ? STREAM_FOREIGN_KEYS_UNASKED : 0;
     return settings;
 }
 
@@ -309,7 +298,6 @@ void stream_run_end_transaction(struct stream_run *run)
     run->stream.phase = STREAM_AUTOCOMMIT;
     run->stream.failure = STREAM_LOST;
     run->stream.term = run->stream.transaction = 0;
-    run->stream.withdraws_keys = false;
     run->stream.settings.flags &= (uint16_t)~STREAM_DEFER_FOREIGN_KEYS;
 }
 
@@ -386,52 +374,72 @@ static bool has_keys_by_default(const struct stream_run *run)
     return foreign_keys_default_enforces(run->keys, run->stream.settings.flags & STREAM_EXPECTS_FOREIGN_KEYS);
 }
 
-/* True if SETTING would change the stream just before the stream ends. A client that opens a stream for each
- * statement would continue as if the setting held. A client that only restores the initial value loses
- * nothing. */
-static bool would_have_no_effect(const struct stream_run *run, const struct step_setting *setting)
+/* True if only the stream's close follows the next step. A client that opens a stream for each statement
+ * would continue as if the step's effect held. */
+static bool is_lone(const struct stream_run *run)
 {
-    bool initial = setting->flag == STREAM_FOREIGN_KEYS_ON && has_keys_by_default(run);
-
-    return run->number >= run->unused_from && run->stream.phase == STREAM_AUTOCOMMIT &&
-           setting->flag != STREAM_DEFER_FOREIGN_KEYS && setting->on != initial &&
-           setting->on != is_on(run, setting->flag);
+    return run->number >= run->unused_from && run->stream.phase == STREAM_AUTOCOMMIT;
 }
 
-/* An ON follows the DROP of a migration, so its refusal would stop that migration half-way. */
-static bool succeeds_without_effect(const struct stream_run *run, const struct step_setting *setting)
+static bool has_set_keys(const struct stream_run *run)
 {
-    return setting->flag == STREAM_FOREIGN_KEYS_ON && (setting->on || run->rebuilds_tables);
+    return (run->stream.settings.flags & (STREAM_FOREIGN_KEYS_ON | STREAM_FOREIGN_KEYS_OFF)) != 0;
+}
+
+/* True if the log must record SETTING as a lone OFF (run_children.h), or as the ON that ends one. An ON after
+ * the stream's own PRAGMA only ends that. */
+static bool needs_log(const struct stream_run *run, const struct step_setting *setting)
+{
+    unsigned flags = run->stream.settings.flags;
+
+    if (!setting->sets || setting->flag != STREAM_FOREIGN_KEYS_ON || !is_lone(run) || !run->logs_lone_keys ||
+        (flags & STREAM_EXPECTS_FOREIGN_KEYS) == 0 || !stream_run_may_write(run)) {
+        return false;
+    }
+    return setting->on ? run->has_lone_off && !has_set_keys(run)
+                       : !has_set_keys(run) || is_on(run, STREAM_FOREIGN_KEYS_ON);
+}
+
+/* True if SETTING would change the stream just before the stream ends. A client that only restores the
+ * initial value loses nothing. An ON that may follow an OFF ends a migration, and its refusal would stop that
+ * half-way. */
+static bool would_have_no_effect(const struct stream_run *run, const struct step_setting *setting)
+{
+    bool is_keys = setting->flag == STREAM_FOREIGN_KEYS_ON, initial = is_keys && has_keys_by_default(run);
+
+    if (is_keys && setting->on && (has_set_keys(run) || !run->logs_lone_keys || !stream_run_may_write(run))) {
+        return false;
+    }
+    return is_lone(run) && setting->flag != STREAM_DEFER_FOREIGN_KEYS && setting->on != initial &&
+           setting->on != is_on(run, setting->flag);
 }
 
 static void refuse_without_effect(struct stream_run *run, const struct step_setting *setting)
 {
-    stream_run_fail(run, SQLITE_ERROR,
-                    "PRAGMA %s = %s would have no effect, because its connection ends with this request: %s",
-                    setting->name, setting->on ? "ON" : "OFF",
-                    setting->flag == STREAM_FOREIGN_KEYS_ON
-                        ? "if a migration rebuilds tables, first run " TABLE_REBUILDS_COMMAND
-                          "; otherwise send all statements with migrate() or executeMultiple()"
-                        : "send it in one request with the statements that need it");
+    const char *more = "";
+
+    if (setting->flag == STREAM_FOREIGN_KEYS_ON && setting->on) {
+        more = ", or turn the keys on for all clients with PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA " = on";
+    } else if (setting->flag == STREAM_FOREIGN_KEYS_ON && !run->logs_lone_keys) {
+        more = ", or first finish the upgrade of all nodes";
+    }
+    stream_run_fail(
+        run, SQLITE_ERROR,
+        "PRAGMA %s = %s would have no effect, because its connection ends with this request: send "
+        "it in one request with the statements that need it%s",
+        setting->name, setting->on ? "ON" : "OFF", more);
 }
 
-/* As in SQLite, the keys do not change inside a transaction. Tools send ON after their OFF to restore the
- * value that they have read, so that ON asks for nothing where it is the default. */
+/* As in SQLite, the keys do not change inside a transaction. With the flag ON alone, a DROP TABLE of command
+ * version 6 would always cascade. */
 static void change_foreign_keys(struct stream_run *run, bool on)
 {
     uint16_t *flags = &run->stream.settings.flags;
-    unsigned before = *flags & STREAM_FOREIGN_KEYS_UNASKED;
-    unsigned after = on ? STREAM_FOREIGN_KEYS_ON : STREAM_FOREIGN_KEYS_OFF;
 
-    if (run->stream.phase != STREAM_AUTOCOMMIT) {
-        run->stream.withdraws_keys |= !on && before == STREAM_FOREIGN_KEYS_ON;
-        return;
+    if (run->stream.phase == STREAM_AUTOCOMMIT) {
+        *flags &= (uint16_t)~STREAM_FOREIGN_KEYS_UNASKED;
+        *flags |= on ? STREAM_FOREIGN_KEYS_UNASKED : STREAM_FOREIGN_KEYS_OFF;
     }
-    if (on && before == STREAM_FOREIGN_KEYS_OFF && has_keys_by_default(run)) {
-        after = STREAM_FOREIGN_KEYS_UNASKED;
-    }
-    run->stream.asks_keys = expects_keys(run) && after == STREAM_FOREIGN_KEYS_ON;
-    *flags = (uint16_t)((*flags & ~(unsigned)STREAM_FOREIGN_KEYS_UNASKED) | after);
 }
 
 static void change_setting(struct stream_run *run, const struct step_setting *setting)
@@ -448,11 +456,8 @@ static void change_setting(struct stream_run *run, const struct step_setting *se
         return;
     }
     if (would_have_no_effect(run, setting)) {
-        if (!succeeds_without_effect(run, setting)) {
-            refuse_without_effect(run, setting);
-            return;
-        }
-        run->unused_keys = setting->on ? "on" : "off";
+        refuse_without_effect(run, setting);
+        return;
     }
     if (setting->flag == STREAM_FOREIGN_KEYS_ON) {
         change_foreign_keys(run, setting->on);
@@ -486,8 +491,7 @@ static void run_in_failed_transaction(struct stream_run *run, const struct step 
  * Python package sends it with a close to end an interrupted transaction. */
 static bool opens_without_effect(const struct stream_run *run, const struct step *step)
 {
-    return run->number >= run->unused_from && run->stream.phase == STREAM_AUTOCOMMIT &&
-           (step->kind == STEP_BEGIN || step->kind == STEP_SAVEPOINT);
+    return is_lone(run) && (step->kind == STEP_BEGIN || step->kind == STEP_SAVEPOINT);
 }
 
 /* Refuses a transaction control statement that is invalid in the stream's phase, with SQLite's message.
@@ -561,6 +565,10 @@ static bool run_without_database(struct stream_run *run, const struct step *step
     } else if ((step->options & STEP_DESCRIBES) != 0 && step->kind >= STEP_CALL) {
         describe(run, step);
     } else if (step->kind == STEP_SETTING && step_setting_of(step->statement.sql, &setting)) {
+        if (needs_log(run, &setting)) {
+            run->has_lone_off = true; /* for an ON in the same request */
+            return false;
+        }
         (setting.sets ? change_setting : read_setting)(run, &setting);
     } else if (step->kind == STEP_SETTING || step->kind == STEP_NOTHING) {
         stream_run_succeed(run);

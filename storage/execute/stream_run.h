@@ -18,14 +18,13 @@ struct stream_run {
     const struct rights *rights;    /* NULL for all permissions */
     enum foreign_keys_default keys; /* the cluster's default */
     enum stream_begins begins;      /* the cluster's option `transactions` */
-    bool rebuilds_tables;           /* the cluster's setting (table_rebuilds.h) */
+    bool logs_lone_keys;            /* true if the log can record a lone OFF (run_children.h) */
+    bool has_lone_off;              /* true if it has one of any account */
     uint32_t unused_from;           /* as in struct steps_summary */
     struct cursor left;             /* the next step and all later ones */
     uint32_t number;                /* of the next step */
     struct buf ends, outcomes;      /* of the earlier steps: enum outcome_end; outcome.h */
     bool next_commits;              /* see stream_run_note_commit() */
-    const char
-        *unused_keys; /* "on" or "off" of a PRAGMA foreign_keys without effect, to be logged; or NULL */
 };
 
 /* STEPS have passed steps_check(); they and RIGHTS are kept. MAX: bytes of the outcomes. */
@@ -36,8 +35,8 @@ void stream_run_close(struct stream_run *run);
 [[nodiscard]] int stream_run_check(const struct stream_run *run, struct error *e);
 
 /* Finds the next step that needs the database. Returns false if there is none, or if the outcomes could not
- * be stored. Outside of a transaction that step is a statement, a BEGIN or a SAVEPOINT; a step that describes
- * counts as a statement. */
+ * be stored. Outside of a transaction that step is a statement, a BEGIN, a SAVEPOINT, or a lone PRAGMA
+ * foreign_keys that must run as a write; a step that describes counts as a statement. */
 bool stream_run_next(struct stream_run *run, struct step *ret_step);
 /* True if statements may write: the account has the permission, and query_only is off. */
 bool stream_run_may_write(const struct stream_run *run);

@@ -72,6 +72,7 @@ struct digest {
     struct digest_table *full; /* a table in which a row got the largest rowid, or NULL */
     struct error failed;       /* the hook's error, which it cannot return; kept until the transaction ends */
     uint64_t made;             /* number of tables added so far */
+    uint64_t change_clock, changed_at[DIGEST_CHANGES]; /* digest_changed_at() */
     void (*watcher)(void *ctx, const char *table, int operation, int64_t before, int64_t after);
     void *watcher_ctx;
     void (*row_watcher)(void *ctx, const char *table, int operation, int64_t before, int64_t after);
@@ -253,6 +254,17 @@ static void note_clients_row(struct digest *d, struct digest_table *t, int opera
     }
 }
 
+static void note_change(struct digest *d, struct digest_table *t, bool deletes)
+{
+    enum digest_change plain = deletes ? DIGEST_DELETE : DIGEST_UPDATE,
+                       nested = deletes ? DIGEST_NESTED_DELETE : DIGEST_NESTED_UPDATE;
+
+    d->changed_at[plain] = t->changed_at[plain] = ++d->change_clock;
+    if (sqlite3_preupdate_depth(d->db) > 0) {
+        d->changed_at[nested] = t->changed_at[nested] = d->change_clock;
+    }
+}
+
 /* The indexes of virtual tables are left out: when they are written depends on the connection. */
 static int charge_new_row(struct digest *d, const struct digest_table *t, struct error *e)
 {
@@ -292,6 +304,9 @@ static void on_change(void *context, UNUSED sqlite3 *db, int operation, const ch
         d->last = t;
         d->full = operation != SQLITE_DELETE && after == INT64_MAX ? t : d->full;
         d->settings |= t->shadow == DIGEST_SHADOW_SETTINGS;
+        if (operation != SQLITE_INSERT) {
+            note_change(d, t, operation == SQLITE_DELETE);
+        }
         if (!t->of_store) {
             note_clients_row(d, t, operation, before, after);
         }
@@ -1076,6 +1091,20 @@ bool digest_is_namesake(const struct digest *d, const char *name)
 uint64_t digest_clients_rows(const struct digest *d)
 {
     return d->clients_rows;
+}
+
+uint64_t digest_change_clock(const struct digest *d)
+{
+    return d->change_clock;
+}
+
+uint64_t digest_changed_at(const struct digest *d, const char *name, enum digest_change change)
+{
+    if (name == NULL) {
+        return d->changed_at[change];
+    }
+    const struct digest_table *t = digest_find(d, name);
+    return t != NULL ? t->changed_at[change] : 0;
 }
 
 uint64_t digest_table_made(const struct digest *d, const char *name)

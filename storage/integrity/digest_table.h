@@ -57,6 +57,15 @@ enum digest_shadow {
     DIGEST_SHADOW_SETTINGS, /* of FTS5 */
 };
 
+/* Kinds of changes of rows. A nested one is made by a trigger or a foreign key action, and counts twice. */
+enum digest_change {
+    DIGEST_DELETE,
+    DIGEST_UPDATE,
+    DIGEST_NESTED_DELETE,
+    DIGEST_NESTED_UPDATE,
+    DIGEST_CHANGES
+};
+
 struct digest_table {
     char *name;
     digest_sum schema;  /* hash of its schema row */
@@ -98,6 +107,7 @@ struct digest_table {
     bool scanned;                    /* scanned since then, at least with some SQLite */
     bool seen;                       /* while the schema is compared: it is still there */
     bool stale;                      /* the sum is unknown until the next scan */
+    uint64_t changed_at[DIGEST_CHANGES]; /* digest_changed_at() */
     bool full;                       /* holds the largest rowid (sqlite_sequence: as a value) */
 };
 

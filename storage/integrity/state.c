@@ -1,5 +1,6 @@
 #include "storage/integrity/state.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -104,7 +105,7 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
     struct history_id history = {.since = 0};
     enum foreign_keys_default keys = KEYS_AS_OPTION;
     uint64_t instructions = INSTRUCTIONS_AS_OPTION;
-    bool rebuilds_tables = false;
+    bool has_lone_off = false;
     uint16_t lease_ms = 0;
     size_t digest_at = ret_digest != NULL ? ret_digest->len : 0;
     sqlite3_stmt *rows = NULL;
@@ -135,8 +136,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
             rv = read_keys(rows, &keys, e);
         } else if (key != NULL && strcmp(key, "instructions") == 0) {
             rv = read_instructions(rows, &instructions, e);
-        } else if (key != NULL && strcmp(key, "table_rebuilds") == 0) {
-            rebuilds_tables = true;
+        } else if (key != NULL && strcmp(key, "foreign_keys_off") == 0) {
+            has_lone_off = true;
         } else if (key != NULL && strcmp(key, "lease_ms") == 0) {
             lease_ms = (uint16_t)sqlite3_column_int(rows, 1);
         }
@@ -162,7 +163,7 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
                                          .history = history,
                                          .keys = keys,
                                          .instructions = instructions,
-                                         .rebuilds_tables = rebuilds_tables,
+                                         .has_lone_off = has_lone_off,
                                          .lease_ms = lease_ms};
     return 0;
 }
@@ -353,12 +354,39 @@ int state_save_instructions(sqlite3 *db, uint64_t setting, struct error *e)
                               "writing quorate_state", e, "s", text);
 }
 
-int state_save_table_rebuilds(sqlite3 *db, bool on, struct error *e)
+#define LONE_OFF_ROW   " FROM main.quorate_state WHERE key = 'foreign_keys_off'"
+#define OTHER_ACCOUNTS "replace(ifnull((SELECT value" LONE_OFF_ROW "), ''), ?1, '')"
+
+enum { ACCOUNT_TEXT_MAX = sizeof "0123456789abcdef " };
+
+static void format_account(uint64_t account, char ret_text[ACCOUNT_TEXT_MAX])
 {
-    return statement_once(db,
-                          on ? "REPLACE INTO quorate_state VALUES ('table_rebuilds', 'on')"
-                             : "DELETE FROM quorate_state WHERE key = 'table_rebuilds'",
-                          e);
+    snprintf(ret_text, ACCOUNT_TEXT_MAX, "%016" PRIx64 " ", account);
+}
+
+int state_save_lone_off(sqlite3 *db, uint64_t account, bool is_off, struct error *e)
+{
+    char text[ACCOUNT_TEXT_MAX];
+
+    format_account(account, text);
+    TRY(statement_run_with(db,
+                           "REPLACE INTO quorate_state VALUES ('foreign_keys_off', " OTHER_ACCOUNTS " || ?2)",
+                           "writing quorate_state", e, "ss", text, is_off ? text : ""));
+    return statement_run_with(db, "DELETE" LONE_OFF_ROW " AND (value = '' OR ?1)", "writing quorate_state", e,
+                              "i", (int64_t)(account == 0 && !is_off));
+}
+
+int state_has_lone_off(sqlite3 *db, uint64_t account, bool *ret_has, struct error *e)
+{
+    char text[ACCOUNT_TEXT_MAX];
+    sqlite3_stmt *row = NULL;
+
+    format_account(account, text);
+    int rv = statement_with(db, "SELECT 1" LONE_OFF_ROW " AND instr(value, ?1)", &row, e, "s",
+                            account != 0 ? text : " ");
+    *ret_has = statement_next(row, "reading quorate_state", &rv, e);
+    sqlite3_finalize(row);
+    return rv;
 }
 
 int state_save_lease(sqlite3 *db, uint16_t lease_ms, struct error *e)

@@ -21,8 +21,9 @@
  *                   the row is missing, the option applies.
  *     instructions  From COMMAND_VERSION_4 on: the setting of the limit of instructions, as text
  *                   (instruction_limit.h). If the row is missing, the option applies.
- *     table_rebuilds  From COMMAND_VERSION_5 on: 'on' if that setting is on (table_rebuilds.h). Otherwise
- *                   the row is missing.
+ *     table_rebuilds  Counts in COMMAND_VERSION_5 and 6: 'on', or no row (storage/older/table_rebuilds.h).
+ *     foreign_keys_off  From COMMAND_VERSION_7 on: the accounts with a lone OFF (run_children.h), each as
+ *                   16 hexadecimal digits and a blank. The row is missing if there is none.
  *     lease_ms      From COMMAND_VERSION_6 on: the read lease of the last batch. A missing row means 0.
  *   quorate_kv (ns, key, version, value): the KV store
  *   quorate_kv_floor (ns, version): the highest version that a deleted key of the namespace had
@@ -94,8 +95,10 @@ enum state_other_sqlite {
 [[nodiscard]] int state_save_instructions(sqlite3 *db, uint64_t setting, struct error *e);
 #define STATE_FORGET_INSTRUCTIONS_SQL "DELETE FROM quorate_state WHERE key = 'instructions'"
 
-/* Records the setting of table_rebuilds.h in the open transaction. */
-[[nodiscard]] int state_save_table_rebuilds(sqlite3 *db, bool on, struct error *e);
+/* These two write and read, in the open transaction, whether ACCOUNT (struct rights) has a lone OFF. Account
+ * 0 has one if any account has, and its ON ends all. Errors: SQLite's. */
+[[nodiscard]] int state_save_lone_off(sqlite3 *db, uint64_t account, bool is_off, struct error *e);
+[[nodiscard]] int state_has_lone_off(sqlite3 *db, uint64_t account, bool *ret_has, struct error *e);
 
 /* Records the read lease of a batch in the open transaction. */
 [[nodiscard]] int state_save_lease(sqlite3 *db, uint16_t lease_ms, struct error *e);

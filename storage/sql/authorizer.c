@@ -9,10 +9,10 @@
 #include "base/stack.h"
 #include "storage/command/instruction_limit.h"
 #include "storage/command/pragma_value.h"
-#include "storage/command/table_rebuilds.h"
 #include "storage/sql/expansion.h"
 #include "storage/sql/function_list.h"
 #include "storage/sql/insert_form.h"
+#include "storage/sql/tuning.h"
 #include "storage/sql/unreported_reads.h"
 #include "storage/sqlite/sql_error.h"
 

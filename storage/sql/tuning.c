@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "storage/command/instruction_limit.h"
-#include "storage/command/table_rebuilds.h"
 #include "storage/statement/token.h"
 
 static const struct tuning {
@@ -101,8 +100,8 @@ bool tuning_replace(const char **sql, const char *end, const struct tuning_setti
         *sql = at;
         return true;
     }
-    if (settings->shows_rebuilds && value.n == 0 && token_is(&name, TABLE_REBUILDS_PRAGMA)) {
-        buf_printf(out, TABLE_REBUILDS_SQL " AS " TABLE_REBUILDS_PRAGMA "%c", 0);
+    if (settings->rebuilds_sql != NULL && value.n == 0 && token_is(&name, TABLE_REBUILDS_PRAGMA)) {
+        buf_printf(out, "%s AS " TABLE_REBUILDS_PRAGMA "%c", settings->rebuilds_sql, 0);
         *sql = at;
         return true;
     }

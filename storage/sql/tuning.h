@@ -8,10 +8,13 @@
 #include "base/buf.h"
 #include "storage/command/foreign_keys_default.h"
 
+/* With ABILITY_HARMLESS_DROP, setting it has no effect. */
+#define TABLE_REBUILDS_PRAGMA "cluster_table_rebuilds"
+
 /* The settings of the cluster that a PRAGMA without a value returns. */
 struct tuning_settings {
     enum foreign_keys_default keys; /* KEYS_AS_OPTION: its PRAGMA is not replaced */
-    bool shows_rebuilds;            /* true to replace the PRAGMA of table_rebuilds.h */
+    const char *rebuilds_sql;       /* the SELECT for TABLE_REBUILDS_PRAGMA; NULL: the same */
     bool shows_limit;               /* false: the same; the limit in force differs between nodes */
     uint64_t instructions_max;
 };

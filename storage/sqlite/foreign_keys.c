@@ -1,7 +1,5 @@
 #include "storage/sqlite/foreign_keys.h"
 
-#include <string.h>
-
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/table_function.h"
 
@@ -66,121 +64,101 @@ int foreign_keys_check(sqlite3 *db, bool qualifies, struct error *e)
     return rv;
 }
 
-/* ---- rebuilds ---- */
+/* ---- the children of one table ---- */
 
-#define NEWEST_SQL(in)                                                                                       \
-    "SELECT name FROM (SELECT name FROM main.sqlite_schema WHERE type = 'table'"                             \
-    " AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'quorate_*' ORDER BY rowid DESC LIMIT 1) AS newest"     \
-    " WHERE name <> ?1 COLLATE NOCASE AND EXISTS (SELECT 1 FROM " in "pragma_table_info(newest.name)"        \
-    " WHERE name IN (SELECT name FROM " in "pragma_table_info(?1)))"                                         \
-    " AND NOT EXISTS (SELECT 1 FROM " in "pragma_foreign_key_list(newest.name)"                              \
-    " WHERE \"table\" = ?1 COLLATE NOCASE"                                                                   \
-    " AND \"from\" NOT IN (SELECT name FROM " in "pragma_table_info(?1)))"
-/* Has a row if table ?2 has at least half of the columns of table ?1: the list of these columns, whether they
- * are more than half, and whether the name ?2 contains ?1. Long names are left out to limit the list. */
-#define SHARED_SQL(in)                                                                                       \
-    "SELECT list, 2 * shared > total, instr(lower(?2), lower(?1)) > 0 FROM (SELECT count(*) AS shared,"      \
-    " group_concat('\"' || replace(name, '\"', '\"\"') || '\" COLLATE BINARY') AS list"                      \
-    " FROM " in "pragma_table_info(?1) WHERE length(name) <= 100"                                            \
-    " AND name COLLATE NOCASE IN (SELECT name FROM " in "pragma_table_info(?2))),"                           \
-    " (SELECT count(*) AS total FROM " in "pragma_table_info(?1)) WHERE shared > 0 AND 2 * shared >= total"
-#define ACTING_SQL(in)                                                                                       \
-    "SELECT m.name, k.\"from\" FROM main.sqlite_schema AS m, " in "pragma_foreign_key_list(m.name) AS k"     \
-    " WHERE m.type = 'table' AND m.name <> ?1 COLLATE NOCASE AND k.\"table\" = ?1 COLLATE NOCASE"            \
-    " AND k.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT') ORDER BY m.rowid"
+#define QUOTED(name) "'\"' || replace(" name ", '\"', '\"\"') || '\"'"
+#define KEYS_SQL                                                                                             \
+    " FROM main.sqlite_schema AS m, temp.pragma_foreign_key_list(m.name) AS k"                               \
+    " WHERE m.type = 'table' AND instr(lower(m.sql), 'references')"
+#define PARENT_COLUMN "ifnull(k.\"to\", (SELECT name FROM temp.pragma_table_info(?1) WHERE pk = k.seq + 1))"
+#define IS_SET        "'c.' || " QUOTED("k.\"from\"") " || ' NOT NULL'"
+/* As a foreign key, this comparison has the affinity and the collation of the parent's column. */
+#define MATCHES "'p.' || " QUOTED(PARENT_COLUMN) " || ' = +c.' || " QUOTED("k.\"from\"")
 
-/* As statement_ask(), and frees SQL, which comes from sqlite3_mprintf() and may be NULL. */
-static int ask_and_free(sqlite3 *db, char *sql, int64_t *ret_answer, struct error *e)
+/* For each foreign key that refers to table ?1: the child table, and two conditions for its row c. */
+static const char references_sql[] =
+    "SELECT m.name, group_concat(" IS_SET ", ' AND '), ifnull(group_concat(" MATCHES ", ' AND '), 1)" KEYS_SQL
+    " AND k.\"table\" = ?1 COLLATE NOCASE GROUP BY m.rowid, k.id";
+
+/* KEY is a row of references_sql. PRAGMA foreign_key_check would need the parent's unique index, which a
+ * migration creates only after the table. */
+static int has_orphan(sqlite3 *db, sqlite3_stmt *key, const char *parent, bool *ret_has, struct error *e)
 {
-    int rv =
-        sql != NULL ? statement_ask(db, sql, "looking at foreign keys", ret_answer, e) : out_of_memory(e);
+    const unsigned char *child = sqlite3_column_text(key, 0), *is_set = sqlite3_column_text(key, 1),
+                        *matches = sqlite3_column_text(key, 2);
+    char *sql = child == NULL || is_set == NULL || matches == NULL
+                    ? NULL
+                    : sqlite3_mprintf("SELECT 1 FROM main.\"%w\" AS c WHERE %s AND NOT EXISTS "
+                                      "(SELECT 1 FROM main.\"%w\" AS p WHERE %s)",
+                                      child, is_set, parent, matches);
+    sqlite3_stmt *rows = NULL;
 
+    if (sql == NULL) {
+        return out_of_memory(e);
+    }
+    int rc = sqlite3_prepare_v2(db, sql, -1, &rows, NULL), rv = 0;
     sqlite3_free(sql);
-    return rv;
-}
-
-/* Recognizes a COPY that has left out or added rows, by its name or its first row. Columns alone do not
- * suffice: many unrelated tables have `id` and `name`. */
-static int resembles(sqlite3 *db, struct cursor table, const char *copy, int64_t *ret_resembles,
-                     struct error *e)
-{
-    const struct cursor name = cursor_of(copy, strlen(copy));
-    sqlite3_stmt *shared = NULL;
-    int rv = statement_with(db, TABLE_FUNCTION_SQL(SHARED_SQL, true), &shared, e, "tt", &table, &name);
-
-    if (statement_next(shared, "reading the schema", &rv, e)) {
-        const char *columns = (const char *)sqlite3_column_text(shared, 0);
-        bool has_most = sqlite3_column_int(shared, 1) != 0, has_name = sqlite3_column_int(shared, 2) != 0;
-
-        rv = columns == NULL
-                 ? out_of_memory(e)
-                 : ask_and_free(db,
-                                sqlite3_mprintf("SELECT %d AND EXISTS (SELECT 1 FROM main.\"%w\")",
-                                                has_most || has_name, copy),
-                                ret_resembles, e);
-        if (rv == 0 && *ret_resembles != 0 && !has_name) {
-            rv = ask_and_free(db,
-                              sqlite3_mprintf("SELECT EXISTS (SELECT 1 FROM main.\"%.*w\" WHERE (%s) IS "
-                                              "(SELECT %s FROM main.\"%w\" NOT INDEXED LIMIT 1))",
-                                              (int)cursor_left(&table), table.p, columns, columns, copy),
-                              ret_resembles, e);
-        }
+    if (rc == SQLITE_OK) {
+        *ret_has = statement_next(rows, "checking foreign keys", &rv, e);
+    } else if ((rc & 0xff) != SQLITE_ERROR) {
+        rv = sql_error(db, rc, "checking foreign keys", e);
     }
-    sqlite3_finalize(shared);
+    sqlite3_finalize(rows);
     return rv;
 }
 
-static int has_copy(sqlite3 *db, bool qualifies, struct cursor table, int64_t *ret_has, struct error *e)
+int foreign_keys_find_orphans(sqlite3 *db, const char *parent, char ret_child[FOREIGN_KEYS_NAME_MAX],
+                              struct error *e)
 {
-    sqlite3_stmt *newest = NULL;
-    int rv = statement_with(db, TABLE_FUNCTION_SQL(NEWEST_SQL, qualifies), &newest, e, "t", &table);
+    sqlite3_stmt *keys = NULL;
+    bool found = false;
+    int rv = statement_with(db, references_sql, &keys, e, "s", parent);
 
-    if (statement_next(newest, "reading the schema", &rv, e)) {
-        const char *name = (const char *)sqlite3_column_text(newest, 0);
-
-        rv = name == NULL
-                 ? out_of_memory(e)
-                 : ask_and_free(db,
-                                sqlite3_mprintf("SELECT count(*) > 0 AND count(*) = (SELECT count(*) "
-                                                "FROM main.\"%w\") FROM main.\"%.*w\"",
-                                                name, (int)cursor_left(&table), table.p),
-                                ret_has, e);
-        if (rv == 0 && name != NULL && *ret_has == 0 && qualifies) {
-            rv = resembles(db, table, name, ret_has, e);
-        }
+    while (!found && statement_next(keys, "listing foreign keys", &rv, e)) {
+        rv = has_orphan(db, keys, parent, &found, e);
     }
-    sqlite3_finalize(newest);
+    sqlite3_snprintf(FOREIGN_KEYS_NAME_MAX, ret_child, "%s",
+                     found ? (const char *)sqlite3_column_text(keys, 0) : "");
+    sqlite3_finalize(keys);
     return rv;
 }
 
-int foreign_keys_find_loss(sqlite3 *db, bool qualifies, bool needs_copy, struct cursor table,
-                           char ret_child[FOREIGN_KEYS_NAME_MAX], struct error *e)
+int foreign_keys_find_action(sqlite3 *db, bool (*matches)(void *ctx, const struct foreign_key *key),
+                             void *ctx, char ret_child[FOREIGN_KEYS_NAME_MAX], struct error *e)
 {
-    sqlite3_stmt *children = NULL;
-    int64_t is_copied = 0, refers = 0;
-    int rv = statement_with(db, TABLE_FUNCTION_SQL(ACTING_SQL, qualifies), &children, e, "t", &table);
+    static const char sql[] =
+        "SELECT m.name, ifnull((SELECT name FROM main.sqlite_schema WHERE type = 'table'"
+        " AND name = k.\"table\" COLLATE NOCASE), ''), k.on_delete = 'CASCADE',"
+        " k.on_delete IN ('SET NULL', 'SET DEFAULT'), k.on_update NOT IN ('NO ACTION', 'RESTRICT')" KEYS_SQL;
+    sqlite3_stmt *keys = NULL;
+    int rv = statement_new(db, sql, &keys, e);
 
     ret_child[0] = '\0';
-    while (refers == 0 && statement_next(children, "listing foreign keys", &rv, e)) {
-        const char *name = (const char *)sqlite3_column_text(children, 0),
-                   *column = (const char *)sqlite3_column_text(children, 1);
+    while (ret_child[0] == '\0' && statement_next(keys, "listing foreign keys", &rv, e)) {
+        const struct foreign_key key = {.child = (const char *)sqlite3_column_text(keys, 0),
+                                        .parent = (const char *)sqlite3_column_text(keys, 1),
+                                        .delete_deletes = sqlite3_column_int(keys, 2) != 0,
+                                        .delete_updates = sqlite3_column_int(keys, 3) != 0,
+                                        .update_updates = sqlite3_column_int(keys, 4) != 0};
 
-        rv = name == NULL || column == NULL
-                 ? out_of_memory(e)
-                 : ask_and_free(
-                       db,
-                       sqlite3_mprintf("SELECT EXISTS (SELECT 1 FROM main.\"%w\" WHERE \"%w\" NOT NULL)",
-                                       name, column),
-                       &refers, e);
-        if (rv == 0 && refers != 0 && needs_copy) {
-            rv = has_copy(db, qualifies, table, &is_copied, e);
-        }
-        if (rv == 0 && refers != 0 && (is_copied != 0 || !needs_copy)) {
-            sqlite3_snprintf(FOREIGN_KEYS_NAME_MAX, ret_child, "%s", name);
+        if (key.child == NULL || key.parent == NULL) {
+            rv = out_of_memory(e);
+        } else if (matches(ctx, &key)) {
+            sqlite3_snprintf(FOREIGN_KEYS_NAME_MAX, ret_child, "%s", key.child);
         }
     }
-    sqlite3_finalize(children);
+    sqlite3_finalize(keys);
     return rv;
+}
+
+/* ---- the state of a connection ---- */
+
+bool foreign_keys_are_on(sqlite3 *db)
+{
+    int on = 0;
+
+    sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &on);
+    return on != 0;
 }
 
 bool foreign_keys_are_unresolved(sqlite3 *db)

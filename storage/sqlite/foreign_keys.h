@@ -1,5 +1,5 @@
-/* foreign_keys: checks that all rows have their parents, and finds rows that dropping a parent table would
- * change. QUALIFIES is as in table_function.h. */
+/* foreign_keys: checks that rows have their parents, and reads the foreign keys of the schema and their state
+ * on a connection. QUALIFIES is as in table_function.h. */
 #ifndef QUORATE_STORAGE_SQLITE_FOREIGN_KEYS_H
 #define QUORATE_STORAGE_SQLITE_FOREIGN_KEYS_H
 
@@ -11,6 +11,7 @@
  * statement that needs it. The authorizer must trust the caller. Errors: Q_SQL a row has no parent (the text
  * names both tables and the row); others are failures of this node. */
 [[nodiscard]] int foreign_keys_check(sqlite3 *db, bool qualifies, struct error *e);
+bool foreign_keys_are_on(sqlite3 *db);
 /* True if deferred foreign keys would fail a COMMIT now. */
 bool foreign_keys_are_unresolved(sqlite3 *db);
 /* Sets SQLite's count of deferred violations to 0. The count is negative after a new parent has resolved an
@@ -21,14 +22,24 @@ bool foreign_keys_are_unresolved(sqlite3 *db);
  * SQLite 3.40 does so, but commits with a negative count. */
 bool foreign_keys_can_reset_count(void);
 enum { FOREIGN_KEYS_NAME_MAX = 100 };
-/* Finds out whether a DROP of TABLE looks like part of a table rebuild and would change other tables. It
- * looks like a rebuild if the newest table has as many rows, shares a column name, and is not a child of
- * TABLE. From command version 4 on, which QUALIFIES implies, the number of rows may differ if the newest
- * table has half of the columns and TABLE's name within its own, or most columns and a first row from TABLE.
- * Without NEEDS_COPY, each DROP counts. RET_CHILD gets the truncated name of a table that would change, or
- * "". Errors: SQLite's. */
-[[nodiscard]] int foreign_keys_find_loss(sqlite3 *db, bool qualifies, bool needs_copy, struct cursor table,
-                                         char ret_child[FOREIGN_KEYS_NAME_MAX], struct error *e);
+/* Finds a table with a row that refers to table PARENT, and has no parent there. A key whose table or columns
+ * are missing is left to the next statement that needs it. RET_CHILD gets the truncated name, or "". The
+ * authorizer must trust the caller. Errors: SQLite's. */
+[[nodiscard]] int foreign_keys_find_orphans(sqlite3 *db, const char *parent,
+                                            char ret_child[FOREIGN_KEYS_NAME_MAX], struct error *e);
+
+/* A foreign key and its actions. The names are borrowed; PARENT is "" if there is no such table. */
+struct foreign_key {
+    const char *child, *parent;
+    bool delete_deletes, delete_updates; /* what the deletion of a parent row does to its children */
+    bool update_updates;                 /* what a change of its key does */
+};
+
+/* Finds the child table of the first key that MATCHES. Otherwise as foreign_keys_find_orphans(). */
+[[nodiscard]] int foreign_keys_find_action(sqlite3 *db,
+                                           bool (*matches)(void *ctx, const struct foreign_key *key),
+                                           void *ctx, char ret_child[FOREIGN_KEYS_NAME_MAX], struct error *e);
+
 #define FOREIGN_KEYS_FAILED "FOREIGN KEY constraint failed"
 
 #endif

@@ -72,7 +72,7 @@ static const struct {
     {INVENTORY_BOOKKEEPING, "_imports _import_files _import_rows"},
     /* Rows of quorate_state. */
     {INVENTORY_BOOKKEEPING,
-     "format index term time_ms digest sqlite base history lease_ms next_id table_rebuilds"},
+     "format index term time_ms digest sqlite base history lease_ms next_id table_rebuilds foreign_keys_off"},
 };
 
 struct inventory_text inventory_text(unsigned items)

@@ -36,7 +36,6 @@ def drizzle_kit_changes_a_column_with_migrate_and_its_other_ways_lose_nothing(no
     app = install(nodes)
     app.environment["STRICT"] = "1"
     assert 'dialect: "sqlite"' in app.run(kit(app, "push --force", "turso") + " || true")
-    assert "cluster_table_rebuilds" in app.run(kit(app, "push --force") + " || true")
     assert signed_up(nodes) == [["ada"]]
     app.run(f"{kit(app, 'generate')} && {kit(app, 'migrate')} && node sign_up.mjs bob")
     assert signed_up(nodes) == [["ada"], ["bob"]]

@@ -142,7 +142,9 @@ test("Kysely migrates, finds its tables, and runs transactions", async () => {
 test("foreign keys are on, and a migration keeps the children", async () => {
   await client.batch(["CREATE TABLE p (id INTEGER PRIMARY KEY)", "CREATE TABLE c (p REFERENCES p ON DELETE CASCADE)", "INSERT INTO p VALUES (1), (2)", "INSERT INTO c VALUES (1), (2)"]);
   await client.execute("DELETE FROM p WHERE id = 1");
-  await assert.rejects(client.execute("PRAGMA foreign_keys = OFF"), { code: "SQLITE_ERROR" });
+  await client.execute("PRAGMA foreign_keys = OFF");
+  await assert.rejects(client.execute("REPLACE INTO p VALUES (2)"), /executeMultiple/);
+  await client.execute("PRAGMA foreign_keys = ON");
   await client.migrate(["CREATE TABLE q (id INTEGER PRIMARY KEY)", "INSERT INTO q SELECT * FROM p", "DROP TABLE p", "ALTER TABLE q RENAME TO p"]);
   assert.deepEqual(await column(other, "SELECT p FROM c"), [2n]);
 });

@@ -54,7 +54,9 @@ static void run(const uint8_t *p, size_t n)
         return;
     }
     stream_put(&again, &stream);
-    FUZZ_CHECK(again.len == n - cursor_left(&c) && memcmp(again.data, p, again.len) == 0,
+    bool has_ignored_bits = p[0] == 2 && c.p[-1] != stream.begins;
+    FUZZ_CHECK(has_ignored_bits ||
+                   (again.len == n - cursor_left(&c) && memcmp(again.data, p, again.len) == 0),
                "a stream is encoded in one way only");
     buf_close(&again);
     FUZZ_CHECK(stream_failure_text(stream.failure) != NULL, "each failure has a text");

@@ -1,13 +1,9 @@
 // What a migration must keep when it changes the column `name`, or drops the column `old`, of the parent tables `authors` and `teams`.
 // `sql` runs statements as one transaction, and returns the rows of the last.
 import assert from "node:assert/strict";
-import { succeed } from "./processes.mjs";
 
-export const SETTING = "cluster_table_rebuilds";
 export const PARENTS = ["authors", "teams"];
 const TABLES = "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB '_quorate*'";
-
-export const setRebuilds = (cluster, value) => succeed("quorate", ["sql", `PRAGMA ${SETTING} = ${value}`], { env: cluster.admin });
 
 export async function dropTables(sql) {
   const tables = await sql(TABLES);
@@ -59,11 +55,10 @@ export async function changedParents(sql) {
 
 // Returns what has happened. `error` is the text of the migration's failure, or undefined.
 // `fails` is a part of the error with which the tool stops on an SQLite file, after it has changed the first table.
-export async function checkMigration(sql, start, { error, fails, mayRefuse }) {
+export async function checkMigration(sql, start, { error, fails }) {
   assert.deepEqual(await readKept(sql), start, `rows or indexes were lost${error ? `, after: ${error}` : ""}`);
-  if (mayRefuse && error?.includes(SETTING)) return "refused";
   if (fails) assert.ok(error?.includes(fails), `the error is not that of a file: ${error}`);
-  else assert.ok(error === undefined, `the migration has failed${mayRefuse ? " without naming the setting" : ""}: ${error}`);
+  else assert.ok(error === undefined, `the migration has failed: ${error}`);
   assert.deepEqual(await changedParents(sql), fails ? PARENTS.slice(0, 1) : PARENTS);
   return fails ? "kept, and stopped by the tool's own error" : "kept";
 }

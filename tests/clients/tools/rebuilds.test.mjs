@@ -1,4 +1,4 @@
-// Real tools change a column of two parent tables: on an SQLite file, and on a cluster without the setting for rebuilds and with it.
+// Real tools change a column of two parent tables: on an SQLite file, and on a cluster.
 // With the variable RECORD, the test writes their requests into tests/clients/recorded:
 //   RECORD=yes tests/clients/run_tests . build/release/bin tools/rebuilds.test.mjs
 import assert from "node:assert/strict";
@@ -6,7 +6,7 @@ import { writeFileSync } from "node:fs";
 import test, { after } from "node:test";
 import { createClient } from "@libsql/client";
 import { startCluster } from "../kit/cluster.mjs";
-import { changedParents, checkMigration, dropTables, dump, PARENTS, readKept, readStart, setRebuilds } from "../kit/rebuilds.mjs";
+import { changedParents, checkMigration, dropTables, dump, PARENTS, readKept, readStart } from "../kit/rebuilds.mjs";
 import { formatRecording, startRecorder } from "../kit/recordings.mjs";
 import { drizzle, MIGRATIONS, versionOf } from "./migrations.mjs";
 
@@ -27,8 +27,7 @@ async function prepare(migration, url) {
   return dump(onFile(url));
 }
 
-async function changeCluster(migration, before, setting) {
-  await setRebuilds(cluster, setting);
+async function changeCluster(migration, before) {
   await dropTables(cluster.sql);
   await cluster.sql(...before);
   const start = await readStart(cluster.sql);
@@ -49,16 +48,14 @@ for (const [name, migration] of Object.entries(MIGRATIONS)) {
       else await checkMigration(onFile(url), start, { error: status === 0 ? undefined : output, fails });
     });
 
-    for (const setting of ["off", "on"]) {
-      await t.test(`with the setting ${setting} it keeps all rows and indexes`, async (t) => {
-        const { start, lines, status, output } = await changeCluster(migration, before, setting);
-        if (process.env.RECORD && setting === "on") {
-          const comment = `${versionOf(migration.tool)}. tools/rebuilds.test.mjs writes this file, and kit/recordings.mjs explains its lines.`;
-          writeFileSync(`${process.env.SOURCE}/tests/clients/recorded/${name}.txt`, formatRecording({ comment, fails, before, lines }));
-        }
-        t.diagnostic(await checkMigration(cluster.sql, start, { error: status === 0 ? undefined : output, fails, mayRefuse: setting === "off" }));
-      });
-    }
+    await t.test("on a cluster it keeps all rows and indexes", async (t) => {
+      const { start, lines, status, output } = await changeCluster(migration, before);
+      if (process.env.RECORD) {
+        const comment = `${versionOf(migration.tool)}. tools/rebuilds.test.mjs writes this file, and kit/recordings.mjs explains its lines.`;
+        writeFileSync(`${process.env.SOURCE}/tests/clients/recorded/${name}.txt`, formatRecording({ comment, fails, before, lines }));
+      }
+      t.diagnostic(await checkMigration(cluster.sql, start, { error: status === 0 ? undefined : output, fails }));
+    });
 
     if (!fails) return;
     await t.test("a second run changes the second table", async () => {
@@ -73,7 +70,7 @@ for (const [name, migration] of Object.entries(MIGRATIONS)) {
 for (const [command, status, isPrinted] of [["push", 0, true], ["migrate", 1, false]]) {
   test(`drizzle-kit ${command} with the dialect turso changes nothing, and ends with status ${status}`, async () => {
     const migration = drizzle(command, "turso");
-    const ended = await changeCluster(migration, await prepare(migration, `file:turso_${command}.db`), "on");
+    const ended = await changeCluster(migration, await prepare(migration, `file:turso_${command}.db`));
     assert.deepEqual([ended.status, ended.output.includes("syntax error")], [status, isPrinted], ended.output);
     assert.deepEqual([await readKept(cluster.sql), await changedParents(cluster.sql)], [ended.start, []]);
   });

@@ -391,7 +391,6 @@ class History(Sql):
             (1.5, "undone", self.undone), (0.4, "imports", self.load),
             (0.7, "backups", self.outage), (0.5, "backups", lambda: self.add(f"snapshot_in_turns at={self.node()}")),
             (3, "concurrent", self.side_by_side), (0.7, "foreign_keys", lambda: self.add(f"default_keys {self.one('on', 'off')} {self.way()}")),
-            (1, "foreign_keys", lambda: self.add(f"table_rebuilds {self.one('on', 'on', 'off')} {self.way()}")),
             (1, "one_clock", self.clock_ahead), (0.7, "pauses", lambda: self.half_dead("pause")), (1, "bad_disks", lambda: self.half_dead("hang")),
             (0.8, "links", lambda: self.half_dead("silence")), (0.8, "members", self.replace), (2, "long_writes", self.long_write)]
 

@@ -9,6 +9,7 @@ import threading
 from collections.abc import Iterator
 
 ENABLE_FKEY = 1002
+DEFERRED_FKS = 10
 LIBRARY = ctypes.CDLL(importlib.import_module("_sqlite3").__file__)
 OPENED = threading.local()
 
@@ -26,6 +27,13 @@ LIBRARY.sqlite3_auto_extension(EXTENSION)
 def last_handle() -> int:
     """That of the connection which this thread has opened last."""
     return int(OPENED.handle)
+
+
+def has_violations(handle: int) -> bool:
+    """True if a deferred foreign key would fail a COMMIT now."""
+    current, highest = ctypes.c_int(), ctypes.c_int()
+    LIBRARY.sqlite3_db_status(ctypes.c_void_p(handle), DEFERRED_FKS, ctypes.byref(current), ctypes.byref(highest), 0)
+    return current.value != 0
 
 
 @contextlib.contextmanager

@@ -11,11 +11,13 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from .foreign_keys import last_handle, turned_off
+from .foreign_keys import has_violations, last_handle, turned_off
 
 ENDS = ("COMMIT", "ROLLBACK", "SAVEPOINT", "RELEASE")
 QUEUE_PUT = re.compile(r"CALL queue\.put\('mail', '(.*)'\)")
 DROP = re.compile(r"DROP TABLE (?:IF EXISTS )?(\w+)")
+NAMES_TABLE = re.compile(r"(?:CREATE TABLE|ALTER TABLE \w+ RENAME TO) (\w+)")
+FOREIGN_KEY = "SQLITE_CONSTRAINT_FOREIGNKEY"
 CHILDREN = """SELECT name, "from", on_delete FROM sqlite_schema, pragma_foreign_key_list(name)
               WHERE type = 'table' AND "table" = ? COLLATE NOCASE AND name != "table" COLLATE NOCASE"""
 
@@ -50,14 +52,21 @@ def changes_rows(sql: str) -> bool:
 
 class Connection(sqlite3.Connection):
     handle: int
-    rebuilds_tables = False
+    new_tables: tuple[str, ...] = ()  # that the transaction has named with foreign keys on, in lower case
 
     def run(self, sql: str, values: tuple[Any, ...] = ()) -> Result:
+        if sql == "COMMIT" and self.in_transaction and not has_violations(self.handle) and self.has_adopted_orphans():
+            self.rollback()
+            return Result(FOREIGN_KEY)
         try:
             rows = [list(row) for row in self.execute(sql, values)]
         except sqlite3.Error as error:
             return Result(error.sqlite_errorname)
         return Result("", rows, self.value("SELECT changes()") if changes_rows(sql) else None)
+
+    def has_adopted_orphans(self) -> bool:
+        tables = [table for table in self.new_tables if self.definition(table)]
+        return bool(tables) and any(row[2].lower() in tables for row in self.execute("PRAGMA foreign_key_check").fetchall())
 
     def counters(self) -> tuple[int, int]:
         changed, rowid = self.execute("SELECT changes(), last_insert_rowid()").fetchone()
@@ -73,15 +82,20 @@ class Connection(sqlite3.Connection):
         children = self.execute(CHILDREN, (table,)).fetchall() if self.value("PRAGMA foreign_keys") else []
         return any(self.value(f"SELECT count({column}) FROM {child}") for child, column, action in children if action in ("CASCADE", "SET NULL"))
 
-    def run_as_client(self, sql: str, has_failed: bool = False) -> Result:
+    def run_as_client(self, sql: str) -> Result:
         """As run(). FTS5 may write during any later statement, and so change SQLite's counters. Here it writes at once, and they are set back.
 
-        HAS_FAILED: in the cluster, which may refuse a DROP that cascades (docs/use/sql.md#table-rebuilds)."""
-        if DROP.fullmatch(sql) and self.rebuilds_tables and self.value("PRAGMA foreign_keys"):
-            with turned_off(self.handle):
-                return self.run_as_client(sql)
-        if has_failed and (drop := DROP.fullmatch(sql)) and self.cascades(drop[1]):
-            return Result("SQLITE_CONSTRAINT_FOREIGNKEY")
+        Table rebuilds follow docs/use/sql.md#table-rebuilds."""
+        if (drop := DROP.fullmatch(sql)) and self.value("PRAGMA foreign_keys"):
+            if not has_violations(self.handle):
+                with turned_off(self.handle):
+                    return self.run_as_client(sql)
+            if self.cascades(drop[1]):
+                return Result(FOREIGN_KEY)
+        if not self.in_transaction:
+            self.new_tables = ()
+        if (named := NAMES_TABLE.match(sql)) and self.value("PRAGMA foreign_keys") and not self.definition(named[1]):
+            self.new_tables += (named[1].lower(),)
         before, result, after = self.counters(), self.run(sql), self.counters()
         if not is_read(sql):
             self.execute("SAVEPOINT flush")
@@ -118,14 +132,11 @@ def connect(path: Path, foreign_keys: bool = False) -> Connection:
 class Plain:
     def __init__(self, path: Path, foreign_keys: bool) -> None:
         self.path, self.foreign_keys, self.stores = path, foreign_keys, Stores()
-        self.rebuilds_tables = False
         self.keeper = connect(path)  # While a connection is open, SQLite keeps the WAL.
         self.keeper.execute("PRAGMA journal_mode = WAL")
 
     def connect(self) -> Connection:
-        connection = connect(self.path, self.foreign_keys)
-        connection.rebuilds_tables = self.rebuilds_tables
-        return connection
+        return connect(self.path, self.foreign_keys)
 
     def renew(self, old: Connection) -> Connection:
         """With the same counters. In a connection that others have written past, FTS5 can fail for its old settings."""
@@ -143,7 +154,7 @@ class Plain:
         """What is committed."""
         other = Plain(path, self.foreign_keys)
         self.keeper.backup(other.keeper)
-        other.stores, other.rebuilds_tables = copy.deepcopy(self.stores), self.rebuilds_tables
+        other.stores = copy.deepcopy(self.stores)
         return other
 
     def can_follow_all(self, connection: Connection) -> bool:

@@ -34,7 +34,7 @@ def run_plain(connection: Connection, lines: tuple[str, ...], answer: Answer, st
                 return results + [Result("SQLITE_ABORT")] * (len(lines) - i), messages
         if put := QUEUE_PUT.fullmatch(sql):
             messages.append(put[1])
-        results.append(Result() if put else connection.run_as_client(sql, i in failed))
+        results.append(Result() if put else connection.run_as_client(sql))
         if stops and results[-1].error:
             break
     return results, messages

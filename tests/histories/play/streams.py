@@ -126,8 +126,8 @@ def judge(world: World, stream: Stream, sent: Sent) -> None:
                 break
             is_current = all(world.plain.stores.count(store) == count for store, count in transaction.seen.items())
             require(is_current or bool(came.error) or not transaction.has_written or may_be_old, "a COMMIT validates reads of the stores", transaction)
-        expected = stream.plain.run_as_client(sql, bool(came.error))
-        stream.is_rolled_back = bool(stream.transaction and came.error) and not stream.plain.in_transaction
+        expected = stream.plain.run_as_client(sql)
+        stream.is_rolled_back = bool(stream.transaction and came.error) and not stream.plain.in_transaction and sql != "COMMIT"
         if came != expected and is_read(sql) and not stream.transaction and may_be_repeated and world.cluster.term() != world.term:
             late_reads.append((sql, came))
         else:
@@ -177,12 +177,6 @@ def default_keys(world: World, step: Step) -> None:
     """Turns foreign keys on or off for all clients."""
     if change_setting(world, step, "cluster_foreign_keys"):
         world.plain.foreign_keys = step.words[0] == "on"
-
-
-@verb
-def table_rebuilds(world: World, step: Step) -> None:
-    if change_setting(world, step, "cluster_table_rebuilds"):
-        world.plain.rebuilds_tables = step.words[0] == "on"
 
 
 def judge_refused_repetition(world: World, stream: Stream, lines: tuple[str, ...], answer: Answer, is_chained: bool = False) -> None:

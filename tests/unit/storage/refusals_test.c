@@ -129,7 +129,7 @@ SCENE_TEST(a_statement_that_the_leader_has_allowed_is_not_checked_again)
     static const char *const refused_today[] = {
         "CREATE TABLE quorate_mine (a)",
         "CREATE VIRTUAL TABLE old USING fts4(a)",
-        "CREATE TABLE copy (id INTEGER PRIMARY KEY, a); INSERT INTO copy SELECT * FROM t; DROP TABLE t",
+        "DROP TABLE t; CREATE TABLE t (id INTEGER PRIMARY KEY, a)",
         "CREATE VIRTUAL TABLE f USING fts5(a); CREATE INDEX i ON f_config (v)",
         "SELECT $a(;)",
     };
@@ -143,7 +143,7 @@ SCENE_TEST(a_statement_that_the_leader_has_allowed_is_not_checked_again)
 
         assert_null(strstr(follow(s, command), "error "));
     }
-    expect_read(&s->follower, "SELECT count(*) AS n FROM child", "rows n | 0");
+    expect_read(&s->follower, "SELECT count(*) AS n FROM t", "rows n | 0");
 }
 
 SCENE_TEST(the_permissions_of_a_call_that_the_leader_has_allowed_are_not_checked_again)

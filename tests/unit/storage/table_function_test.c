@@ -36,6 +36,20 @@ KIT_TEST(foreign_keys_are_checked_beside_such_tables, set_up)
     make_namesakes(k);
 
     expect_write(k, "PRAGMA foreign_keys = OFF; INSERT INTO child VALUES (7)", "...has no parent in t...");
+    expect_write(
+        k, " \v\xef\xbb\xbf DROP \vTABLE \xef\xbb\xbft; \xef\xbb\xbf CREATE TABLE t (id INTEGER PRIMARY KEY)",
+        "...no parent in the new table t...");
+}
+
+KIT_TEST(an_entry_of_version_6_finds_the_copy_of_a_table_beside_such_tables, kit_open_file)
+{
+    k->command_version = COMMAND_VERSION_6;
+    k->config.foreign_keys = true;
+    kit_reopen(k);
+    RUN(k, "CREATE TABLE t(id INTEGER PRIMARY KEY); INSERT INTO t VALUES (1)",
+        "CREATE TABLE child(parent REFERENCES t ON DELETE CASCADE); INSERT INTO child VALUES (1)");
+    make_namesakes(k);
+
     RUN(k, "CREATE TABLE copy AS SELECT * FROM t");
     expect_write(k, "DROP TABLE t", "error table t was copied...");
     expect_write(k, "DROP \vTABLE \xef\xbb\xbft", "error table t was copied...");

@@ -1,0 +1,153 @@
+#include "storage/execute/run_children.h"
+
+#include <string.h>
+
+#include "storage/integrity/state.h"
+#include "storage/sqlite/foreign_keys.h"
+#include "storage/sqlite/statement.h"
+#include "storage/statement/sql_text.h"
+
+/* ---- foreign key actions ---- */
+
+void run_children_begin(struct run *run)
+{
+    run->change_clock = digest_change_clock(run->s->digest);
+}
+
+/* What the running statement has done to TABLE, or to any table if that is NULL. */
+static bool has_done(const struct run *run, const char *table, enum digest_change change)
+{
+    return digest_changed_at(run->s->digest, table, change) > run->change_clock;
+}
+
+static bool has_nested_changes(const struct run *run, const char *table)
+{
+    return has_done(run, table, DIGEST_NESTED_DELETE) || has_done(run, table, DIGEST_NESTED_UPDATE);
+}
+
+/* A DROP fires no trigger of its table, so each nested change begins with an action. */
+static bool has_changed_child(void *run, const struct foreign_key *key)
+{
+    return has_nested_changes(run, key->child);
+}
+
+/* SQLite does not tell an action from a trigger. So a trigger counts too, if it changes the child table as
+ * the action would, in a statement that has changed the parent table. */
+static bool has_acted(void *run, const struct foreign_key *key)
+{
+    bool deleted = has_done(run, key->parent, DIGEST_DELETE),
+         updated = has_done(run, key->parent, DIGEST_UPDATE);
+
+    return (deleted && key->delete_deletes && has_done(run, key->child, DIGEST_NESTED_DELETE)) ||
+           (((deleted && key->delete_updates) || (updated && key->update_updates)) &&
+            has_done(run, key->child, DIGEST_NESTED_UPDATE));
+}
+
+static int find_child(struct run *run, bool (*matches)(void *run, const struct foreign_key *key),
+                      char ret_child[FOREIGN_KEYS_NAME_MAX], struct error *e)
+{
+    sql_trust(run->s, true);
+    return run_end_trust(run, foreign_keys_find_action(run->s->db, matches, run, ret_child, e), e);
+}
+
+static int check_drop(struct run *run, struct error *e)
+{
+    char child[FOREIGN_KEYS_NAME_MAX] = "";
+
+    TRY(find_child(run, has_changed_child, child, e));
+    return child[0] == '\0'
+               ? 0
+               : run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
+                          "DROP TABLE cannot keep the rows of %s while this transaction violates "
+                          "a deferred foreign key: correct that first",
+                          child);
+}
+
+/* A connection that has set the PRAGMA itself knows its value. */
+static int check_lone_off(struct run *run, struct error *e)
+{
+    const unsigned keys = STREAM_EXPECTS_FOREIGN_KEYS | STREAM_FOREIGN_KEYS_ON | STREAM_FOREIGN_KEYS_OFF;
+    char child[FOREIGN_KEYS_NAME_MAX] = "";
+    bool has_off = false;
+
+    if ((run->s->settings.in_force & keys) != STREAM_EXPECTS_FOREIGN_KEYS || run->lacks_lone_off) {
+        return 0;
+    }
+    sql_trust(run->s, true);
+    TRY(run_end_trust(run, state_has_lone_off(run->s->db, run->account, &has_off, e), e));
+    run->lacks_lone_off = !has_off;
+    TRY(has_off ? find_child(run, has_acted, child, e) : 0);
+    return child[0] == '\0'
+               ? 0
+               : run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
+                          FOREIGN_KEYS_FAILED
+                          ": this would change rows of %s, because an earlier PRAGMA "
+                          "foreign_keys = OFF ended with its request: to keep them, use migrate(), or send "
+                          "both statements with executeMultiple(); to cascade, send PRAGMA foreign_keys = ON",
+                          child);
+}
+
+/* ---- new names ---- */
+
+/* Adds the tables that the digest does not know yet to RUN->new_tables. */
+static int note_new_tables(struct run *run, struct error *e)
+{
+    sqlite3_stmt *tables = NULL;
+    int rv = statement_new(
+        run->s->db, "SELECT name FROM main.sqlite_schema WHERE type = 'table' AND rootpage > 0", &tables, e);
+
+    while (statement_next(tables, "reading the schema", &rv, e)) {
+        const char *name = (const char *)sqlite3_column_text(tables, 0);
+
+        if (name == NULL) {
+            rv = error_set(e, Q_NOMEM, "out of memory for the name of a table");
+        } else if (digest_table_made(run->s->digest, name) == 0) {
+            buf_put_bytes(&run->new_tables, name, strlen(name) + 1);
+        }
+    }
+    sqlite3_finalize(tables);
+    return rv != 0 ? rv : buf_check(&run->new_tables, "the names of new tables", e);
+}
+
+int run_children_check_names(struct run *run, struct error *e)
+{
+    char child[FOREIGN_KEYS_NAME_MAX] = "";
+    const char *name = NULL;
+    int rv = 0;
+
+    for (size_t at = 0; rv == 0 && child[0] == '\0' && at < run->new_tables.len; at += strlen(name) + 1) {
+        name = (const char *)run->new_tables.data + at;
+        rv = foreign_keys_find_orphans(run->s->db, name, child, e);
+    }
+    if (rv != 0) {
+        rv = run_end_trust(run, rv, e);
+        sql_trust(run->s, true);
+        return rv;
+    }
+    return child[0] == '\0'
+               ? 0
+               : run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
+                          FOREIGN_KEYS_FAILED
+                          ": rows of %s would have no parent in the new table %s: fill it "
+                          "before it takes that name, or in the same transaction; or first delete those rows "
+                          "on a connection with PRAGMA foreign_keys = OFF",
+                          child, name);
+}
+
+int run_children_check_statement(struct run *run, sqlite3_stmt *statement, struct error *e)
+{
+    struct sql *s = run->s;
+
+    if (!sql_checks(s) || !sql_can(s, ABILITY_HARMLESS_DROP) || !foreign_keys_are_on(s->db)) {
+        return 0;
+    }
+    enum verb verb = sql_text_verb(sql_text_whole(sqlite3_sql(statement)));
+    if (has_nested_changes(run, NULL)) {
+        TRY(verb == VERB_DROP ? check_drop(run, e) : check_lone_off(run, e));
+    }
+    if ((verb & (VERB_CREATE | VERB_ALTER)) == 0 || s->stays_open) { /* the entry of its COMMIT checks it */
+        return 0;
+    }
+    sql_trust(s, true);
+    return run_end_trust(run, note_new_tables(run, e), e);
+}
