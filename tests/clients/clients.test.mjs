@@ -40,6 +40,24 @@ test("execute returns exact values, counts and codes", async () => {
   await assert.rejects(client.execute(insert(0.1)), { code: "SQLITE_CONSTRAINT" });
 });
 
+test("a transaction commits nothing after a statement has rolled it back", async () => {
+  await client.execute("CREATE TABLE undone (x UNIQUE ON CONFLICT ROLLBACK)");
+  const transaction = await client.transaction("write");
+  await transaction.execute("INSERT INTO undone VALUES (1)");
+  await assert.rejects(transaction.execute("INSERT INTO undone VALUES (1)"), { code: "SQLITE_CONSTRAINT" });
+  await assert.rejects(transaction.execute("INSERT INTO undone VALUES (2)"), { code: "SQLITE_ABORT" });
+  await assert.rejects(transaction.commit(), { code: "SQLITE_ABORT" });
+  assert.deepEqual(await column(other, "SELECT x FROM undone"), []);
+});
+
+test("a full disk in a retry leaves the outcome unknown", async () => {
+  const full = () => Response.json({ results: [{ type: "error", error: { code: "SQLITE_FULL" } }] });
+  const answers = [full(), new Response(null, { status: 502 })];
+  const ask = clusterFetch(urls, { timeout: 500, fetch: () => Promise.resolve(answers.shift() ?? full()) });
+  assert.equal((await ask(urls[0])).status, 200);
+  await assert.rejects(ask(urls[0]), { code: "OUTCOME_UNKNOWN" });
+});
+
 test("a batch is done whole or not at all", async () => {
   const insert = await newTable("batched");
   await assert.rejects(client.batch([insert(1n), insert(2n), insert(1n)], "write"), { code: "SQLITE_CONSTRAINT", statementIndex: 2 });
