@@ -3,8 +3,6 @@
 #include <string.h>
 
 static const struct log_event events[] = {
-    {"account_unsafe", "warn", LOG_ALWAYS, "the account at this position in the accounts file is unsafe",
-     NULL},
     {"apply_stopped", "error", LOG_ALWAYS,
      "a diverged node cannot apply further log entries, but still votes", NULL},
     {"archive_failed", "warn", LOG_BY_EVENT,

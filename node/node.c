@@ -25,7 +25,6 @@
 #include "env/env_uv.h"
 #include "env/machine_memory.h"
 #include "env/tls.h"
-#include "http/access/account_warning.h"
 #include "http/access/accounts.h"
 #include "http/api/admission.h"
 #include "http/server/server.h"
@@ -974,22 +973,10 @@ static int read_accounts(void *ctx, void **ret_accounts, struct error *e)
     return rv;
 }
 
-static void warn_of_accounts(struct quorate *node, const struct accounts *accounts)
-{
-    for (unsigned i = 0; accounts != NULL && i < accounts->count; i++) {
-        const char *why = account_warning(&accounts->account[i]);
-
-        if (why != NULL) {
-            say(node, "account_unsafe position=%u why=\"%s\"", i + 1, why);
-        }
-    }
-}
-
 static void take_accounts(void *ctx, void *accounts)
 {
     struct quorate *node = node_of(ctx);
 
-    warn_of_accounts(node, accounts);
     if (node->api != NULL) {
         service_set_accounts(node->api, accounts);
     } else { /* there is no HTTP service yet, because the node is still joining its cluster */
@@ -1020,7 +1007,6 @@ static int open_accounts(struct quorate *node, struct error *e)
         reload_add(node->reload, &set);
         node->has_reloads = true;
         rv = read_accounts(node, &accounts, e);
-        warn_of_accounts(node, accounts);
     }
     node->accounts = accounts;
     return rv;

@@ -99,6 +99,13 @@ static bool is_sound_hash(const char *hash)
            crypto_pwhash_str_needs_rehash(hash, crypto_pwhash_OPSLIMIT_MIN, crypto_pwhash_MEMLIMIT_MIN) >= 0;
 }
 
+/* True if PASSWORD has the form of a hash of another program, such as those of /etc/shadow. */
+static bool looks_like_hash(const char *password)
+{
+    return word_matches_any(password, WORD_LIST("$[1-7y]$*", "$2?$*", "$gy$*", "$apr1$*", "$argon2*$*",
+                                                "$scrypt$*", "*pbkdf2*$*", "{*SHA*}*"));
+}
+
 /* True if NAME is an rqlite permission for a feature that this node lacks. It is accepted, and ignored. */
 static bool is_of_rqlite(const char *name)
 {
@@ -195,6 +202,11 @@ static int take_member(struct reader *r, const char *at, struct account *a, cons
         if (a->hashed && !is_sound_hash(text)) {
             return refuse_at(r, at, "the password hash is damaged: make it with quorate account hash");
         }
+        if (!a->hashed && looks_like_hash(text)) {
+            return refuse_at(r, at,
+                             "the password looks like a hash other than Argon2id or bcrypt: replace it with "
+                             "the output of quorate account hash");
+        }
         a->password = n > 0 ? strdup(text) : NULL;
         a->owner->hash = a->hashed ? a->password : a->owner->hash;
         return n == 0 || a->password != NULL ? 0 : no_memory(r->e);
@@ -241,6 +253,27 @@ static void close_account(struct account *a)
     free(a->reduced);
 }
 
+/* Refuses the newest account A if its login would not protect its permissions. */
+static int check_login(struct reader *r, const char *at, const struct account *a)
+{
+    if (strcmp(a->name, ACCOUNTS_EVERYBODY) == 0 &&
+        (a->password != NULL || a->has_token || a->certificate != NULL)) {
+        return refuse_at(r, at,
+                         "every client has the permissions of the account *, without a login: give the "
+                         "account another name, or remove its password, token or certificate");
+    }
+    for (const struct account *earlier = a->owner->account; a->has_token && earlier < a; earlier++) {
+        if (earlier->has_token && memcmp(earlier->token, a->token, sizeof a->token) == 0 &&
+            strcmp(earlier->name, a->name) != 0) {
+            return refuse_at(r, at,
+                             "the account \"%.100s\" has the same token: create another one with quorate "
+                             "account token",
+                             earlier->name);
+        }
+    }
+    return 0;
+}
+
 /* Adds the account in the JSON OBJECT to ALL, without the member SKIPPED. AT is the object's position in the
  * file, for error messages. */
 static int take_account(struct reader *r, const char *at, struct accounts *all, json_t *object,
@@ -262,10 +295,7 @@ static int take_account(struct reader *r, const char *at, struct accounts *all, 
     {
         TRY(strcmp(key, skipped) != 0 ? take_member(r, at, a, key, value) : 0);
     }
-    for (const struct account *earlier = all->account; a->has_token && earlier < a; earlier++) {
-        a->repeats_token |= earlier->has_token && memcmp(earlier->token, a->token, sizeof a->token) == 0;
-    }
-    return a->name != NULL ? 0 : refuse_at(r, at, "the account has no \"username\"");
+    return a->name != NULL ? check_login(r, at, a) : refuse_at(r, at, "the account has no \"username\"");
 }
 
 /* Reads the next account. Its name must differ from the names of all earlier accounts. */

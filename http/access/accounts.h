@@ -42,7 +42,6 @@ struct account {
     char *name;
     char *password; /* the password or its hash; NULL if the account has none */
     bool hashed, has_token;
-    bool repeats_token;                  /* true if an earlier account in the file has the same token */
     uint8_t token[ACCOUNTS_TOKEN_BYTES]; /* the SHA-256 of the account's token */
     /* The subject alternative name with which a client certificate logs in to this account; NULL if none. */
     char *certificate;

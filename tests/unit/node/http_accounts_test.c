@@ -63,6 +63,32 @@ ACCOUNTS_TEST(a_file_of_rqlite_works_unchanged)
     assert_int_equal(a->everybody->rights.bits, RIGHT_STATUS | RIGHT_READY);
 }
 
+#define TOKEN "\"0000000000000000000000000000000000000000000000000000000000000001\""
+
+TEST_CASE(a_login_that_would_not_protect_its_account_is_refused)
+{
+    static const char *const cases[][2] = {
+        {"[{\"username\":\"*\",\"password\":\"p\"}]", "every client"},
+        {"[{\"token_sha256\":" TOKEN ",\"username\":\"*\"}]", "every client"},
+        {"[{\"username\":\"*\",\"certificate\":\"DNS:app\"}]", "every client"},
+        {"[{\"username\":\"a\",\"password\":\"$6$salt$hash\"}]", "quorate account hash"},
+        {"[{\"username\":\"a\",\"token_sha256\":" TOKEN "},{\"username\":\"b\",\"token_sha256\":" TOKEN "}]",
+         "same token"},
+    };
+    struct accounts *a;
+    struct error e;
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        assert_int_equal(accounts_parse(cases[i][0], strlen(cases[i][0]), "FILE", &a, &e), Q_INVALID);
+        assert_says(e.text, cases[i][1]);
+    }
+}
+
+ACCOUNTS_TEST(an_account_may_repeat_its_token_as_the_new_one)
+{
+    parse("[{\"username\":\"a\",\"token_sha256\":" TOKEN ",\"new_token_sha256\":" TOKEN "}]");
+}
+
 ACCOUNTS_TEST(an_account_may_do_what_everybody_may)
 {
     struct accounts *a = parse("[{\"username\":\"x\",\"perms\":[\"query\",\"call:a\"]},"
