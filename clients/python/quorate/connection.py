@@ -8,6 +8,7 @@ from __future__ import annotations
 import random
 import re
 import sqlite3
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -17,6 +18,7 @@ from . import endpoints, forks, look_alike, values
 from .cursor import AnyCursor, Cursor, RowFactory
 from .endpoints import File
 from .errors import OutcomeUnknown, error, from_answer, is_conflict, is_of_statement, misuse
+from .functions import IN_NODES, Registered
 from .statement import Statement, parse, script_parts, script_statements
 from .stream import Stream, chain, transaction_steps
 from .transport import Transport
@@ -37,11 +39,9 @@ def _unsupported(name: str, advice: str) -> Callable[..., NoReturn]:
     return method
 
 
-_MISSING = re.compile(r"no such (?:function|collation sequence): (\w+)")
 _MAY_BEGIN = re.compile(r"\b(BEGIN|SAVEPOINT)\b", re.IGNORECASE)
 _MAY_INSERT = re.compile(r"\b(INSERT|REPLACE)\b", re.IGNORECASE)
 _READS_ROWID = re.compile(r"\blast_insert_rowid\s*\(", re.IGNORECASE)
-_IN_NODES = "statements run in the nodes; use their functions and collations (docs/use/sql.md), or compute the value in Python"
 
 
 def pauses(attempts: int) -> Iterator[float]:
@@ -93,7 +93,7 @@ class Connection(look_alike.Connection):
         self._failed_commit: tuple[str, bool] | None = None  # its error, and whether it may have been done; until a rollback or new work
         self._last_rowid = 0
         self._restarts_at_rowid: int | None = None  # those of the stream when it last had the connection's last_insert_rowid(); None before any INSERT
-        self._registered: set[str] = set()  # names of functions and collations
+        self._registered = Registered()
         nodes = endpoints.resolve(database, user=user, password=password, token=token, ca_cert=ca_cert, cert=cert, cert_key=cert_key)
         self._stream = Stream(Transport(nodes, _NO_WAIT_SECONDS if timeout == 0 else timeout, prefer_first=prefer_first))
         self._closed = False
@@ -167,6 +167,8 @@ class Connection(look_alike.Connection):
         steps = transaction_steps([{"sql": statement.sql, **row} for statement, row in pairs])
         with self._lock:
             self._check_no_transaction("batch")
+            for statement, _ in pairs:
+                self._registered.check(statement.sql)
             self._check_rowid(statement for statement, _ in pairs)
             self._expect_rowid(any(statement.may_insert for statement, _ in pairs))
             response, = self._stream.send([{"type": "batch", "batch": {"steps": steps}}], commits=True)
@@ -237,21 +239,21 @@ class Connection(look_alike.Connection):
             raise
 
     def create_function(self, name: str, *_arguments: object, **_options: object) -> None:
-        """Statements run in the nodes, and get the function or collation of this name that the nodes have. If there is none, they fail."""
+        """The nodes cannot call it. So a statement that names it raises NotSupportedError, and so does this call if SQLite has that name itself."""
         self._check()
-        self._registered.add(name.lower())
+        self._registered.add(name, caller=sys._getframe(1).f_globals.get("__name__", ""))
 
     create_aggregate = create_collation = create_window_function = create_function
 
     backup = _unsupported("backup", "run quorate dump FILE")
     blobopen = _unsupported("blobopen", "read a part with substr(), and write the whole value")
     deserialize = _unsupported("deserialize", "run quorate load FILE")
-    enable_load_extension = _unsupported("enable_load_extension", _IN_NODES)
+    enable_load_extension = _unsupported("enable_load_extension", IN_NODES)
     getconfig = _unsupported("getconfig", "read the PRAGMA, or the option of the nodes")
     getlimit = _unsupported("getlimit", "see docs/reference/limits.md")
     interrupt = _unsupported("interrupt", "limit statements with the timeout of connect()")
     iterdump = _unsupported("iterdump", "run quorate dump --sql FILE")
-    load_extension = _unsupported("load_extension", _IN_NODES)
+    load_extension = _unsupported("load_extension", IN_NODES)
     serialize = _unsupported("serialize", "run quorate dump FILE")
     set_authorizer = _unsupported("set_authorizer", "give permissions to accounts (docs/run/security.md)")
     set_progress_handler = _unsupported("set_progress_handler", "limit statements with the timeout of connect()")
@@ -270,11 +272,6 @@ class Connection(look_alike.Connection):
         self._check()
         if self._stream.in_transaction or (self._begin_is_deferred and self._autocommit is not False):
             raise misuse(f"{name}() is a transaction of its own: call commit() or rollback() first")
-
-    def _explain(self, failure: sqlite3.Error) -> None:
-        missing = _MISSING.match(str(failure))
-        if missing and missing[1].lower() in self._registered:
-            failure.args = (f"{failure}: the program has registered it, but {_IN_NODES}",)
 
     def _defer_begin(self, sql: str) -> None:
         """Opens a transaction without a request: SQL is sent with its first statement."""
@@ -308,6 +305,7 @@ class Connection(look_alike.Connection):
             if statement.ends_transaction and (self.in_transaction or self._failed_commit):
                 self._end_transaction(statement)
                 return []
+            self._registered.check(statement.sql)
             self._check_rowid([statement])
             self._expect_rowid(statement.may_insert)
             if statement.is_several:
@@ -323,7 +321,7 @@ class Connection(look_alike.Connection):
                 if commits and not outside:
                     self._note_failed_commit(failure)
                 if isinstance(failure, sqlite3.OperationalError):
-                    self._explain(failure)
+                    self._registered.explain(failure)
                 raise
             finally:
                 if self._failed_commit and self.in_transaction and not self._stream.lost and (statement.is_dml or statement.keyword in ("BEGIN", "SAVEPOINT")):
@@ -415,6 +413,7 @@ class Connection(look_alike.Connection):
     def _execute_script(self, script: Statement) -> None:
         """A setting goes in a request of its own, which shows whether it has taken effect."""
         with self._lock:
+            self._registered.check(script.sql)
             self._check_rowid(script_statements(script.sql))
             self._expect_rowid(bool(_MAY_INSERT.search(script.sql)))
             if self._is_legacy() and self.in_transaction:

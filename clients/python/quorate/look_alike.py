@@ -45,6 +45,13 @@ else:
             return super().__new__(cls, _nameless, ())
 
 
+@functools.cache
+def built_in_names() -> frozenset[str]:
+    """The functions and collations of the SQLite in this process, in lower case."""
+    functions, collations = _local.execute("PRAGMA function_list"), _local.execute("PRAGMA collation_list")
+    return frozenset([*(row[0].lower() for row in functions), *(row[1].lower() for row in collations)])
+
+
 @functools.lru_cache(maxsize=128)
 def described_cursor(description: Description) -> Any:
     """A cursor of sqlite3 with these columns, for a program's own subclass of sqlite3.Row."""

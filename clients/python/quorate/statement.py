@@ -66,6 +66,15 @@ def _parse(sql: str) -> Statement:
     return Statement(sql, keyword, bool(_DEFERRED_BEGIN.fullmatch(head)), bool(_END.fullmatch(head)), is_several, setting[1] if setting else None)
 
 
+def called_names(sql: str) -> Iterator[str]:
+    """The names of the functions and collations that SQL uses, in lower case. An operator counts as its function."""
+    tokens = ["", *(token.lower() for token in _TOKEN.findall(sql) if token), ""]
+    for before, token, after in zip(tokens, tokens[1:], tokens[2:]):
+        is_call = after == "(" and before not in ("into", "table", "exists", "references")
+        if is_call or before == "collate" or token in ("like", "glob", "regexp", "match"):
+            yield token.strip("\"'`[]")
+
+
 def script_statements(script: str) -> Iterator[Statement]:
     """Splits SCRIPT at each semicolon outside of quotes and comments, also in the body of a trigger."""
     start = 0
