@@ -20,6 +20,13 @@ void run_rights_allow_own(const struct sql *s, bool owns)
     }
 }
 
+bool run_rights_guards_files(const struct sql *s)
+{
+    return s->transaction != NULL && sql_can(s, ABILITY_REFUSALS) &&
+           sqlite3_table_column_metadata(s->db, "main", "stored_files", "cookie_tag", NULL, NULL, NULL, NULL,
+                                         NULL) == SQLITE_OK;
+}
+
 void run_rights_guard_command(const struct run *run)
 {
     authorizer_guard(run->s->authorizer, run->rights != NULL ? &run->rights->bits : NULL);
@@ -27,7 +34,7 @@ void run_rights_guard_command(const struct run *run)
 
 static uint32_t rights_of_body(const struct procedure *p)
 {
-    return p->tables[0][0] != '\0' ? RIGHT_ALL : RIGHT_QUERY | RIGHT_EXECUTE;
+    return p->tables[0][0] != '\0' ? RIGHT_ALL : RIGHT_QUERY | RIGHT_EXECUTE | AUTHORIZER_WRITES_FILES;
 }
 
 void run_rights_guard_called(const struct run *run)
@@ -73,6 +80,16 @@ static int deny_call(struct run *run, const char *name, size_t n, const char *wh
                     (int)(n < PROCEDURES_NAME_MAX ? n : PROCEDURES_NAME_MAX), name, why);
 }
 
+/* True if CALL creates or deletes a stored file, and the sender has no permission for that. */
+static bool manages_files_unpermitted(const struct run *run, const struct call_statement *call)
+{
+    const struct cursor name = cursor_of(call->name, call->name_len);
+
+    return run->s->authorizer->guards_files &&
+           (cursor_is(&name, "file.create") || cursor_is(&name, "file.delete")) &&
+           !rights_have(run->rights, RIGHT_PROCEDURE) && !may_call(run->rights, call->name, call->name_len);
+}
+
 int run_rights_check_call(struct run *run, const struct call_statement *call, struct error *e)
 {
     const struct rights *rights = run->rights;
@@ -88,6 +105,9 @@ int run_rights_check_call(struct run *run, const struct call_statement *call, st
     }
     if (rights == NULL || (rights->bits & (RIGHT_ALL | special)) != 0) {
         return 0;
+    }
+    if (manages_files_unpermitted(run, call)) {
+        return deny_call(run, call->name, call->name_len, ": grant the account the permission procedure", e);
     }
     if (special == 0) {
         bool is_allowed = (rights->bits & RIGHT_EXECUTE) != 0 ||
@@ -107,10 +127,29 @@ int run_rights_check_call(struct run *run, const struct call_statement *call, st
     return deny_call(run, call->name, call->name_len, "", e);
 }
 
+/* True if the call of P with VALUES changes the job or a procedure of a retention rule. */
+static bool changes_rule(const struct procedure *p, struct cursor values)
+{
+    static const char prefix[] = "rule:";
+    struct cursor name;
+
+    if (strncmp(p->name, "job.", strlen("job.")) != 0 || cursor_left(&values) == 0) {
+        return false;
+    }
+    struct value job = command_parameter(&values, &name);
+    return job.type == VALUE_TEXT && cursor_left(&job.bytes) >= strlen(prefix) &&
+           memcmp(job.bytes.p, prefix, strlen(prefix)) == 0;
+}
+
 int run_rights_check_values(struct run *run, const struct procedure *p, struct cursor values, struct error *e)
 {
     struct cursor name;
 
+    if (run->rights != NULL && run->called == NULL && sql_checks(run->s) &&
+        sql_can(run->s, ABILITY_REFUSALS) && !rights_have(run->rights, RIGHT_PRIVACY) &&
+        changes_rule(p, values)) {
+        return deny_call(run, p->name, strlen(p->name), ": a retention rule needs the permission privacy", e);
+    }
     if (!run->may_only_follow || run->called != NULL) {
         return 0;
     }

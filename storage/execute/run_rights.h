@@ -9,6 +9,8 @@
 const struct rights *run_rights_of(const struct command *command);
 /* If OWNS, statements may write internal tables. That is for the procedures that maintain those tables. */
 void run_rights_allow_own(const struct sql *s, bool owns);
+/* Returns the value for the authorizer's guards_files. A client's own table stored_files is not guarded. */
+bool run_rights_guards_files(const struct sql *s);
 /* Makes the authorizer enforce the permissions of the command's sender. */
 void run_rights_guard_command(const struct run *run);
 /* Makes the authorizer enforce the permissions of run.called. The body of a client's procedure has the

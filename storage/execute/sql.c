@@ -469,6 +469,7 @@ static int run_guarded(struct sql *s, const struct command *command, const struc
     const struct rights *rights = run_rights_of(command);
     size_t result_max = result->max;
 
+    s->authorizer->guards_files = rights != NULL && run_rights_guards_files(s);
     authorizer_guard(s->authorizer, rights != NULL ? &rights->bits : NULL);
     int rv = run_command(s, command, script, timeout_ms, result, e);
     /* A call lowers the limit. If the result has exceeded it, it stays for the message of result_finish(). */
@@ -476,6 +477,7 @@ static int run_guarded(struct sql *s, const struct command *command, const struc
         result->max = result_max;
     }
     authorizer_guard(s->authorizer, NULL);
+    s->authorizer->guards_files = false;
     return rv;
 }
 

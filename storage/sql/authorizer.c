@@ -532,9 +532,25 @@ static bool is_own_trigger(const struct authorizer *a, const char *inside, const
            (!a->is_wider || matches_name(table, "stored_jobs"));
 }
 
+/* Nobody may change a file through a trigger, because any account with `execute` can have created that. */
+static int check_file_rights(struct authorizer *a, const char *table, const char *inside)
+{
+    static const char *const files[] = {"stored_files", "stored_file_pages", "stored_file_changes", NULL};
+
+    if (!a->guards_files || table == NULL || !is_one_of(files, table) ||
+        (inside == NULL && (a->held & (AUTHORIZER_WRITES_FILES | RIGHT_PROCEDURE | RIGHT_ALL)) != 0)) {
+        return SQLITE_OK;
+    }
+    return authorizer_refuse(a, "permission denied for table ", table,
+                             ": changing it needs the permission procedure, and no trigger may");
+}
+
 /* INSIDE names the enclosing view, trigger or common table expression; SQLite does not distinguish them. */
 static int check_table_rights(struct authorizer *a, const char *table, bool writes, const char *inside)
 {
+    if (writes && check_file_rights(a, table, inside) != SQLITE_OK) {
+        return SQLITE_DENY;
+    }
     for (size_t i = 0; table != NULL && i < COUNT(protected_tables); i++) {
         uint32_t needed = writes ? protected_tables[i].to_write : protected_tables[i].to_read;
 

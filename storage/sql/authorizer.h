@@ -15,6 +15,10 @@
 
 enum { AUTHORIZER_REASON_MAX = 200 };
 
+/* A permission beside those of enum right, for the body of a procedure: to write the stored files. */
+enum { AUTHORIZER_WRITES_FILES = 1 << 30 };
+static_assert(RIGHTS_COUNT < 30);
+
 /* Tables with this prefix, in upper or lower case, are the store's own. */
 #define AUTHORIZER_OWN_PREFIX "quorate_"
 
@@ -68,6 +72,7 @@ struct authorizer {
     bool sets_deferral;    /* ABILITY_KNOWN_STATE */
     bool is_wider;         /* ABILITY_WIDER_GUARDS */
     bool knows_unicode_17; /* ABILITY_UNICODE_17 */
+    bool guards_files;     /* True if the database has stored files, and writing them needs a permission. */
     bool gives_ids;        /* True if the statement may call INSERT_ID_FUNCTION (insert_form.h). */
     bool planner;          /* True if a compiled statement changes the schema or the planner's statistics. */
     bool statistics;       /* True if a compiled statement changes the statistics. */
