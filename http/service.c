@@ -15,6 +15,7 @@
 #include "http/api/params.h"
 #include "http/api/path_form.h"
 #include "http/api/refusal.h"
+#include "http/api/unsupported.h"
 #include "http/api/waiting.h"
 #include "http/data/blob_api.h"
 #include "http/data/subscribers.h"
@@ -235,15 +236,6 @@ static void take_large(struct api *api, struct http_request *r, struct http_sink
 
 /* ---- checks that run before a request's handler ---- */
 
-/* True if request R only reads, or its route supports the parameter dry_run. Any other route would ignore
- * dry_run and really make the change. */
-static bool allows_dry_run(struct http_request *r)
-{
-    const struct http_route *route = http_route_of(r);
-
-    return http_is_get(r) || (route != NULL && route->dry);
-}
-
 /* Returns the reason why the If-Match of a write can never match, or NULL if it can. */
 static const char *explain_weak_match(const struct http_request *r)
 {
@@ -268,11 +260,7 @@ bool service_gate(void *ctx, struct http_request *r)
         http_respond(r, 200, NULL, NULL);
         return true;
     }
-    if (params_dry_run(r) && !allows_dry_run(r)) {
-        refuse_request(r, ERROR_OF(Q_INVALID, "dry_run is for SQL and procedures: nothing was done"));
-        return true;
-    }
-    if (params_check(r, &e) != 0) {
+    if (unsupported_check(r, &e) != 0 || params_check(r, &e) != 0) {
         refuse_request(r, &e);
         return true;
     }

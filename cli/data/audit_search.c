@@ -17,7 +17,7 @@ static int count_rows(struct client *client, const char *subject, json_int_t *re
     percent_add(&in_path, "", subject);
     const struct client_request request = {
         .method = "POST",
-        .target = "/db/query?level=linearizable",
+        .target = "/db/query?level=linearizable&text_strings",
         .json = json_pack("[[s,s,s%]]", sql, subject, (const char *)in_path.data, in_path.len),
         .policy = CLIENT_REPEATABLE,
         .reads = true};

@@ -95,7 +95,8 @@ bool insert_is_full(const struct insert *in, unsigned rows, size_t bytes)
 
 /* ---- values as JSON ---- */
 
-/* True if rqlite may take the text for a blob: it is x'..' or X'..', apart from surrounding white space. */
+/* True if a node may refuse the text (sql_json.h): it is x'..' or X'..', apart from surrounding white space.
+ */
 static bool looks_like_blob(const char *p, size_t n)
 {
     while (n > 0 && isspace((unsigned char)p[0])) {
@@ -119,9 +120,9 @@ static void put_real(struct buf *b, double v)
 
 static void put_hex(struct buf *b, struct cursor bytes)
 {
-    buf_put_text(b, "\"x'");
+    buf_put_u8(b, '"');
     hex_put(b, bytes.p, cursor_left(&bytes));
-    buf_put_text(b, "'\"");
+    buf_put_u8(b, '"');
 }
 
 /* Appends V as a JSON parameter, and returns the SQL expression for its placeholder. */
@@ -138,12 +139,12 @@ static const char *put_parameter(struct buf *b, const struct value *v)
         put_real(b, isinf(v->real) ? copysign(1, v->real) : v->real);
         /* An infinity is sent as 1 or -1 and multiplied by 9e999 in SQL, because JSON has no infinity. */
         return isinf(v->real) ? "? * 9e999" : "?";
-    case VALUE_BLOB: put_hex(b, v->bytes); break;
+    case VALUE_BLOB: put_hex(b, v->bytes); return "unhex(?)";
     case VALUE_TEXT:
         if (looks_like_blob(text, n) || !json_text_put_string(b, text, n)) {
             put_hex(b, v->bytes);
             /* The unary + keeps SQLite from applying the CAST's affinity to the other rows of VALUES. */
-            return "+CAST(? AS TEXT)";
+            return "+CAST(unhex(?) AS TEXT)";
         }
     }
     return "?";

@@ -6,8 +6,8 @@
  *
  *     rows of the table with these keys | of them those with the same values
  *
- * rqlite's parameters cannot express a text that looks like x'00' (it is taken for a blob) or that is not
- * UTF-8. Such a text is sent as a blob and cast back to text.
+ * In JSON, a blob is sent as hexadecimal digits for unhex(). So is a text that looks like x'00' or is not
+ * UTF-8, which is then cast back to text.
  *
  * A packed body is a binary command (storage/command/command.h) instead of JSON. Its INSERT has placeholders
  * for one row, and runs once for each row. This is much faster for the node. */
@@ -68,7 +68,7 @@ struct insert {
     unsigned count;    /* the number of rows added to the INSERT */
 };
 
-/* True if TEXT has the form x'00ff', which SQL and rqlite's parameters take for a blob. */
+/* True if TEXT has the form x'00ff', which SQL takes for a blob. */
 bool insert_is_blob(const char *text, size_t n);
 void insert_init(struct insert *in);
 void insert_close(struct insert *in);

@@ -10,8 +10,8 @@
 static const struct args_option options[] = {
     {"file", ARGS_TEXTS, "FILE", .help = "run the statements of this file first; repeatable"},
     {"param", ARGS_TEXTS, "NAME=TEXT",
-     .help =
-         "value of :NAME, or of the first ? if NAME is 1; NAME:=5 for numbers, null and JSON; repeatable"},
+     .help = "value of :NAME, or of the first ? if NAME is 1; NAME:=5 for numbers, null, JSON and x'00ff'; "
+             "repeatable"},
     {"csv", .help = "the same as --mode csv"},
     {"list", .help = "the same as --mode list"},
     {"line", .help = "the same as --mode line"},

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/hex.h"
 #include "base/json.h"
 #include "cli/common/clock.h"
 #include "cli/common/input.h"
@@ -15,6 +16,7 @@
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/net/answer.h"
+#include "cli/records/insert.h"
 #include "cli/sql/broken_rules.h"
 #include "cli/sql/pager.h"
 #include "env/output.h"
@@ -79,6 +81,17 @@ void parameters_unset(struct parameters *p, const char *name)
     json_object_del(p->values, without_mark(name));
 }
 
+/* Returns the bytes of TEXT, which has the form x'00ff', as an array. Other values are never arrays. */
+static json_t *blob_of(const char *text)
+{
+    json_t *bytes = memory_or_end(json_array());
+
+    for (const char *p = text + strlen("x'"); *p != '\''; p += 2) {
+        done_or_end(json_array_append_new(bytes, json_integer(hex_digit(p[0]) << 4 | hex_digit(p[1]))) == 0);
+    }
+    return bytes;
+}
+
 int parameters_set_option(struct parameters *p, const char *option, struct error *e)
 {
     const char *equals = strchr(option, '=');
@@ -91,11 +104,15 @@ int parameters_set_option(struct parameters *p, const char *option, struct error
         return error_set(e, Q_INVALID, "--param: \"%s\" is not NAME=TEXT or NAME:=NUMBER", option);
     }
     snprintf(name, sizeof name, "%.*s", (int)(n - typed), option);
+    if (typed && insert_is_blob(equals + 1, strlen(equals + 1))) {
+        return parameters_set(p, name, blob_of(equals + 1), e);
+    }
     value = typed ? json_text_parameter(equals + 1, 0) : json_string(equals + 1);
     if (typed && value == NULL) {
-        return error_set(
-            e, Q_INVALID,
-            "--param: \"%s\": after := write a number, \"text\", true, false, null or other JSON", option);
+        return error_set(e, Q_INVALID,
+                         "--param: \"%s\": after := write a number, \"text\", true, false, null, other JSON, "
+                         "or a blob x'00ff'",
+                         option);
     }
     return parameters_set(p, name, value, e);
 }
@@ -119,7 +136,7 @@ json_t *parameters_literal(const char *text)
     if (strcasecmp(text, "NULL") == 0) {
         return json_null();
     }
-    return json_string(text);
+    return insert_is_blob(text, n) ? blob_of(text) : json_string(text);
 }
 
 /* ---- binding values to SQL parameters ---- */
@@ -422,9 +439,39 @@ static int wait_for_rows(struct sql_session *s, const struct client_request *req
     return error_set(e, Q_TIMEOUT, "no row after %.1f s", (double)s->wait_ms / 1000);
 }
 
+static bool uses_query_route(const struct sql_session *s, const struct nature *nature)
+{
+    return s->wait_ms != 0 || (s->may_only_read && nature->reads);
+}
+
+/* Converts BODY, the result of split(), to a command. In BODY, each string is text, and each array a blob. */
+static int encode(const char *body, enum command_op op, struct buf *to, uint32_t *ret_count, struct error *e)
+{
+    buf_clear(to);
+    return sql_json_parse(body, strlen(body), SQL_JSON_TEXT_STRINGS | SQL_JSON_BLOB_ARRAYS, op, 0, to,
+                          ret_count, e);
+}
+
+/* Makes REQUEST send BODY as the binary COMMAND if there are parameters: in JSON, a node of 0.6.0 would take
+ * the text x'41' for a blob. */
+static int put_values(const struct sql_session *s, const struct nature *nature, const char *body,
+                      struct buf *command, struct client_request *request, struct error *e)
+{
+    uint32_t count;
+
+    if (s->parameters.values != NULL) {
+        TRY(encode(body, uses_query_route(s, nature) ? COMMAND_SQL_QUERY : COMMAND_SQL_REQUEST, command,
+                   &count, e));
+        request->body = command->data;
+        request->len = command->len;
+        request->headers[0] = "Content-Type: " COMMAND_MEDIA_TYPE;
+    }
+    return 0;
+}
+
 static void put_target(const struct sql_session *s, const struct nature *nature, char to[TARGET_MAX])
 {
-    bool reads = s->wait_ms != 0 || (s->may_only_read && nature->reads);
+    bool reads = uses_query_route(s, nature);
     bool exports = nature->reads && s->client->patient && s->timeout_ms == 0 && s->wait_ms == 0;
 
     snprintf(to, TARGET_MAX, "/db/%s?level=%s%s%s%s%s%s", reads ? "query" : "request", s->level,
@@ -465,16 +512,23 @@ static int run_request(struct sql_session *s, struct nature *nature, const char 
         .statement = true,
         .timeout_ms = s->timeout_ms,
     };
-    int rv = s->wait_ms != 0 ? wait_for_rows(s, &request, &response, e)
+    struct buf command = {.max = SIZE_MAX};
+    int rv = put_values(s, nature, body, &command, &request, e);
+
+    if (rv == 0) {
+        rv = s->wait_ms != 0 ? wait_for_rows(s, &request, &response, e)
                              : client_call(s->client, &request, &response, e);
+    }
     if (rv == 0 && response.status == UNAUTHORIZED && nature->reads && !s->may_only_read) {
         /* The account may not use /db/request, so retry the read on /db/query, which it may be allowed to
          * use. */
         s->may_only_read = true;
         put_target(s, nature, target);
         client_response_close(&response);
-        rv = client_call(s->client, &request, &response, e);
+        rv = put_values(s, nature, body, &command, &request, e);
+        rv = rv == 0 ? client_call(s->client, &request, &response, e) : rv;
     }
+    buf_close(&command);
     if (rv != 0) {
         return rv;
     }
@@ -523,14 +577,13 @@ static int print_items(const struct sql_session *s, const struct nature *nature,
     return rv;
 }
 
-/* Runs the statements in BODY, JSON for /db/request, one by one on a stateful connection (sql_stream.h).
- * Parses BODY as a node would, so that parameters get the same values as with /db/request. */
+/* Runs the statements in BODY, JSON for /db/request, one by one on a stateful connection (sql_stream.h). */
 static int run_in_stream(struct sql_session *s, struct nature *nature, const char *body, struct error *e)
 {
     struct buf bytes = {.max = SIZE_MAX}, items = {.max = SIZE_MAX};
     struct command command;
     uint32_t count = 0, ran = 0;
-    int rv = sql_json_parse(body, strlen(body), COMMAND_SQL_REQUEST, 0, &bytes, &count, e);
+    int rv = encode(body, COMMAND_SQL_REQUEST, &bytes, &count, e);
 
     if (rv == 0) {
         rv = command_decode(bytes.data, bytes.len, &command, e);

@@ -27,9 +27,11 @@ void parameters_close(struct parameters *p);
  * on failure. Errors: Q_INVALID (no name, or not UTF-8). */
 [[nodiscard]] int parameters_set(struct parameters *p, const char *name, json_t *value, struct error *e);
 void parameters_unset(struct parameters *p, const char *name);
-/* Sets a parameter from --param: "name=text" is literal text, "name:=5" is JSON. Errors: Q_INVALID. */
+/* Sets a parameter from --param: "name=text" is literal text, "name:=5" is JSON, "name:=x'00'" a blob.
+ * Errors: Q_INVALID. */
 [[nodiscard]] int parameters_set_option(struct parameters *p, const char *option, struct error *e);
-/* Converts TEXT to a value: 5 and 1.5 are numbers, NULL is null, and anything else is text as it stands. */
+/* Converts TEXT to a value: 5 and 1.5 are numbers, NULL is null, x'00' is a blob, and anything else is text
+ * as it stands. */
 json_t *parameters_literal(const char *text);
 
 /* Returns SQL as /db/request takes it: a string, or an array of the SQL and its values. The caller releases

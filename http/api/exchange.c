@@ -7,7 +7,6 @@
 #include <strings.h>
 #include <xxhash.h>
 
-#include "base/spelling.h"
 #include "cluster/replica/replica_status.h"
 #include "cluster/requests/origin.h"
 #include "env/address.h"
@@ -137,32 +136,19 @@ int exchange_read_level(const struct exchange *x, enum read_level *ret_level, st
                                         [READ_LINEARIZABLE] = "linearizable",
                                         [READ_STRONG] = "strong"};
     const char *name = http_param(x->http, "level");
-    struct spelling meant = {.word = name, .n = name != NULL ? strlen(name) : 0};
-    struct replica_member own;
 
-    *ret_level = x->style == EXCHANGE_SQL ? READ_WEAK : READ_LINEARIZABLE;
-    if (meant.n == 0) {
-        return 0;
-    }
-    if (strcasecmp(name, "auto") == 0) {
-        bool is_standby = replica_member(x->api->config.replica, x->api->id, &own) && !own.voter;
-        *ret_level = is_standby ? READ_NONE : READ_WEAK;
+    *ret_level = READ_LINEARIZABLE;
+    if (name == NULL || *name == '\0' || strcasecmp(name, "auto") == 0) {
         return 0;
     }
     for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (strcasecmp(name, names[i]) == 0) {
-            *ret_level = (enum read_level)i;
+            /* gorqlite sends level=weak although its program has chosen no level. */
+            *ret_level = i == READ_WEAK && x->style == EXCHANGE_SQL ? READ_LINEARIZABLE : (enum read_level)i;
             return 0;
         }
     }
-    for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
-        spelling_try(&meant, names[i]);
-    }
-    /* For rqlite's clients, an unknown read level means the default. But a word that resembles a valid level
-     * is an error, so that a typo does not silently cause a weak read. */
-    return x->style == EXCHANGE_SQL && meant.best == NULL
-               ? 0
-               : error_set(e, Q_INVALID, "level must be none, weak, linearizable or strong");
+    return error_set(e, Q_INVALID, "level must be none, weak, linearizable or strong");
 }
 
 int exchange_read_wait(struct exchange *x, struct error *e)

@@ -116,9 +116,8 @@ void exchange_parse_body(struct exchange *x, int (*parse)(struct exchange *x, st
 void exchange_submit(struct exchange *x);
 /* Submits exchange X to the replica if RV is 0; otherwise answers its request with the error E. */
 void exchange_submit_if(struct exchange *x, int rv, const struct error *e);
-/* Reads the consistency level from the query parameter `level`. The default is linearizable, but weak on
- * rqlite's routes (EXCHANGE_SQL). Those also treat an unknown value as weak, unless it looks like a misspelt
- * level. Errors: Q_INVALID, whose text lists the levels. */
+/* Reads the consistency level from the query parameter `level`. The default and `auto` are linearizable, and
+ * so is `weak` on rqlite's routes (EXCHANGE_SQL). Errors: Q_INVALID, whose text lists the levels. */
 [[nodiscard]] int exchange_read_level(const struct exchange *x, enum read_level *ret_level, struct error *e);
 /* Sets x->wait_until_us, the deadline of a long poll, from the query parameter `wait` if that has a value.
  * Errors: Q_INVALID. */

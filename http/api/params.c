@@ -7,7 +7,6 @@
 
 #include "base/text.h"
 #include "base/word.h"
-#include "http/api/path_form.h"
 #include "http/api/routes.h"
 
 static const struct {
@@ -157,13 +156,6 @@ static bool is_on(const char *text)
 }
 
 bool params_flag(const struct http_request *r, const char *name)
-{
-    const char *text = http_param(r, name);
-
-    return path_form_is_v1(r) ? is_on(text) : text != NULL;
-}
-
-bool params_is_on(const struct http_request *r, const char *name)
 {
     return is_on(http_param(r, name));
 }

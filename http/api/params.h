@@ -10,13 +10,10 @@
  * text, for the first invalid one. A parameter with two different values is invalid. */
 [[nodiscard]] int params_check(const struct http_request *r, struct error *e);
 
-/* True if the flag NAME is present, whatever its value, as in rqlite. Under /v1/, the values false, 0, no and
- * off turn it off. */
+/* True if the flag NAME is present, and its value is not false, 0, no or off. */
 bool params_flag(const struct http_request *r, const char *name);
-/* True if R has the flag dry_run or dry-run. The values false, 0, no and off turn it off on any route. */
+/* True if R has the flag dry_run or dry-run. */
 bool params_dry_run(const struct http_request *r);
-/* True if R has the flag NAME. The values false, 0, no and off turn it off on any route. */
-bool params_is_on(const struct http_request *r, const char *name);
 /* True if the timeout of request R excludes the time in which its write executes (requester.h). If R has the
  * query parameter `patient`, returns true unless the value is false, 0, no or off. Otherwise returns false if
  * R has the parameter `timeout`, and else BY_DEFAULT. */

@@ -21,8 +21,8 @@ enum {
 #define OF_READS   " level freshness freshness_strict linearizable_timeout"
 #define OF_WAITING " wait"
 #define OF_SQL                                                                                               \
-    " dry_run patient transaction db_timeout timings associative blob_array exact packed raft_index "        \
-    "redirect" OF_ALL
+    " dry_run patient transaction db_timeout timings associative blob_array text_strings exact packed "      \
+    "raft_index atomic redirect" OF_ALL
 #define STATEMENTS "`[[SQL, VALUE, ...], SQL, ...]`"
 #define RESULTS    "`{\"results\":[...]}`"
 #define IN_COMMON  "wait" OF_ALL
@@ -278,7 +278,7 @@ static const struct http_route routes[] = {
      "wait redirect timeout", "`{\"id\":\"2\"}` as `application/json`, or none", ""},
     {"/remove", DELETE, RIGHT_REMOVE, cluster_api_remove,
      .help = "remove a member permanently, as rqlite does", "redirect timeout", "`{\"id\":\"4\"}`",
-     "200, also if there is no such member", .prefix = true},
+     "200; 404 if there is no such member", .prefix = true},
 
     {"/db/backup", GET, RIGHT_BACKUP, dump_api_backup, .help = "copy the database",
      "fmt tables vacuum compress noleader redirect", NULL, "an SQLite file, or SQL", .prefix = true,
@@ -344,7 +344,8 @@ static const struct route_parameter parameters[] = {
     {"all", "show removed members, too"},
     {"associative", "rows are objects, by column name"},
     {"at", "daily time at which the leader calls the procedure: `03:30` (UTC), `03:30+01:00`"},
-    {"blob_array", "BLOBs are arrays of numbers, not base64"},
+    {"atomic", "the same as `transaction`, for rqlite-js"},
+    {"blob_array", "BLOBs are [arrays of bytes](sql.md#values-in-json), in parameters and in rows"},
     {"compress", "compress the dump with gzip"},
     {"content", "declare this node's disputed data wrong (`discard`) or correct (`keep`)"},
     {"count",
@@ -358,7 +359,7 @@ static const struct route_parameter parameters[] = {
     {"every", "interval at which the leader calls the procedure, such as `1h`; `0` removes the schedule. "
               "Default: unchanged"},
     {"packed", "for `quorate sql`: an element of `values` may hold several rows in binary form, as base64"},
-    {"exact", "do not convert values by their column's type; a BLOB is `x'00ff'`"},
+    {"exact", "for display: a BLOB in a row is the string `x'00ff'`"},
     {"export", "restart `timeout` after each 4 MiB of rows, as the default timeout does; see [large "
                "results](../use/http.md#large-results)"},
     {"fmt", "`binary` (default), `delete` (an SQLite file without WAL mode) or `sql`"},
@@ -373,9 +374,9 @@ static const struct route_parameter parameters[] = {
      "interval between keep-alive comments in an event stream, from `100ms` to `1h`. Default: `15s`"},
     {"key", "only this part of the response, such as `store.leader`"},
     {"leader", "return 503 unless this node is the leader"},
-    {"level",
-     "[read level](../DURABILITY.md#read-levels): `none`, `weak`, `linearizable`, `strong`, or `auto` "
-     "(`none` on a standby, else `weak`). Default: `weak` for SQL, `linearizable` for keys"},
+    {"level", "[read level](../DURABILITY.md#read-levels): `linearizable` (the default, also `auto`), "
+              "`none`, `weak` or "
+              "`strong`"},
     {"like", "only writes that match this `LIKE` pattern, such as `%DROP TABLE%`"},
     {"limit", "maximum number of keys or rows. For keys, the default is 100 and the limit 10000"},
     {"linearizable_timeout", "timeout for a linearizable read's check with the other members"},
@@ -391,8 +392,8 @@ static const struct route_parameter parameters[] = {
     {"pretty", "indent the JSON"},
     {"q", "the SQL statement"},
     {"qualify_columns", "columns are named `table.column`"},
-    {"queue",
-     "after the write has committed, return `{\"results\":[],\"sequence_number\":N}` instead of its results"},
+    {"queue", "if all statements have committed, return `{\"results\":[],\"sequence_number\":N}`; otherwise "
+              "their results, and `error`"},
     {"raft_index", "include the write's log index"},
     {"redirect", "if another node is the leader, return 301 with its URL instead of forwarding the request"},
     {"replace_all",
@@ -405,6 +406,7 @@ static const struct route_parameter parameters[] = {
      "`INDEX-TERM` of the snapshot that contains the chunk, so that the node keeps that snapshot"},
     {"sync", "wait until the node has applied everything that was committed when the request arrived"},
     {"tables", "with `fmt=sql`: only these tables, comma separated; `*` is all but the keys and the audit"},
+    {"text_strings", "a parameter such as `x'00ff'` is text; without this flag it gets 400"},
     {"timeout", "time limit of the request, such as `500ms` or `1m30s`"},
     {"timings", "include each statement's duration"},
     {"transaction", "run all statements in one transaction"},

@@ -86,9 +86,6 @@ static void cluster_api_fail(struct change *c, const struct error *why)
 {
     if (!c->plain) {
         refuse_change(c->x.http, why);
-    } else if (!c->transfers && why->code == Q_NOT_FOUND) {
-        /* Removing a member that does not exist counts as success. */
-        http_respond(c->x.http, 200, NULL, NULL);
     } else {
         refuse_text(c->x.http, plain_status(c, why->code), why);
     }
@@ -426,9 +423,7 @@ void cluster_api_remove(void *ctx, struct http_request *r)
     if (text == NULL) {
         http_respond(r, 400, NULL, NULL);
     } else if (!known) {
-        /* Answer 200 as rqlite does: it accepts any text as an id, and removing an unknown member
-         * succeeds. */
-        http_respond(r, 200, NULL, NULL);
+        refuse_text(r, 404, ERROR_OF(Q_NOT_FOUND, "there is no such member: an id is a number of /nodes"));
     } else if (!redirected(ctx, r)) {
         cluster_api_begin(ctx, r, &change, true);
     }

@@ -198,6 +198,21 @@ static void refuse_answer(struct http_request *r, struct buf *body)
     }
 }
 
+/* True if the connection should close after R has failed. pyrqlite leaves the body of an error unread.
+ * Python's http.client, known by its Accept-Encoding, then sends the next request but raises an error, and
+ * pyrqlite sends it again: a write would run twice. */
+static bool may_leave_error_unread(const struct http_request *r)
+{
+    const struct connection *c = r->connection;
+
+    if (c == NULL || r->link.next != &c->line.requests || r->path == NULL ||
+        strncmp(r->path, "/db/", 4) != 0) {
+        return false;
+    }
+    const char *encoding = http_header(r, "Accept-Encoding");
+    return encoding != NULL && strcmp(encoding, "identity") == 0;
+}
+
 void http_respond(struct http_request *r, int status, const char *type, struct buf *body)
 {
     struct error why;
@@ -221,6 +236,7 @@ void http_respond(struct http_request *r, int status, const char *type, struct b
     if (type != NULL) {
         http_set_header(r, "Content-Type", type);
     }
+    r->close = r->close || (status >= 400 && may_leave_error_unread(r));
     if (!http_request_turn(r, body)) {
         refuse_answer(r, body);
         return;

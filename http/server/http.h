@@ -40,6 +40,8 @@ const char *http_param_bytes(const struct http_request *r, const char *name, siz
  * this function, http_param() or http_param_bytes(). */
 const char *http_param_next(const struct http_request *r, const char *name, const char *value,
                             size_t *ret_len);
+/* Returns the name of the query parameter at *AT, which starts as 0, and advances *AT. NULL at the end. */
+const char *http_param_name(const struct http_request *r, size_t *at);
 /* A fast test for repeated query parameters: true if a name occurs twice, but with some false positives. */
 bool http_params_may_repeat(const struct http_request *r);
 /* Returns the value of the header NAME, which is case-insensitive, or NULL if the header is absent. */
@@ -185,7 +187,7 @@ struct http_route {
     unsigned methods;
     uint32_t needs; /* the permissions that an account needs (routes.h); never 0 in the node's own routes */
     http_handler handler;
-    /* The following texts describe the route in docs/reference only. They are Markdown; each may be NULL. */
+    /* The following texts describe the route in docs/reference. They are Markdown; each may be NULL. */
     const char *help;
     const char *query; /* names of the query parameters, separated by blanks */
     const char *body, *answer;

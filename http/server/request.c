@@ -550,6 +550,18 @@ const char *http_param_next(const struct http_request *r, const char *name, cons
     return find_param(r, name, value + get_le32(value - 4) + 1, ret_len);
 }
 
+const char *http_param_name(const struct http_request *r, size_t *at)
+{
+    if (*at >= r->params.len) {
+        return NULL;
+    }
+    const uint8_t *name = r->params.data + *at + 4;
+    size_t n = get_le32(name - 4);
+
+    *at += n + get_le32(name + n + 1) + 10;
+    return (const char *)name;
+}
+
 bool http_params_may_repeat(const struct http_request *r)
 {
     uint64_t names = 0;

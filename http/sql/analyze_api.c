@@ -77,7 +77,7 @@ static int read_statements(struct analysis *a, struct command *ret_command, stru
 
     if (http_method(a->x.http) == HTTP_METHOD_POST) {
         const void *body = http_body(a->x.http, &n);
-        TRY(sql_json_parse(body, n, COMMAND_SQL_REQUEST, 0, &a->command, &count, e));
+        TRY(sql_json_parse(body, n, SQL_JSON_TEXT_STRINGS, COMMAND_SQL_REQUEST, 0, &a->command, &count, e));
     } else {
         const char *q = http_param_bytes(a->x.http, "q", &n);
         if (q == NULL) {

@@ -7,22 +7,17 @@
 #include "base/hex.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "http/sql/timestamp.h"
+#include "http/sql/parsed_type.h"
 #include "storage/command/statement_error.h"
 #include "storage/command/value_json.h"
 
 enum { PACKED_BYTES = 48 * 1024 };
 
-/* How the values of a column are formatted, which depends on its type. */
-enum look { LOOK_PLAIN, LOOK_TEXT, LOOK_BOOLEAN, LOOK_TIME };
-
 struct column {
     struct cursor name;
     /* The column's type name in lower case; static, or points into `types` of struct table. */
     struct cursor type;
-    enum look look;
-    /* True if the column has blobs, but is reported as text because all its blobs so far were valid UTF-8. */
-    bool holds_blobs;
+    bool is_parsed; /* true while the type is one of parsed_type.h */
 };
 
 struct table {
@@ -37,24 +32,11 @@ struct table {
     struct buf packed; /* binary rows that wait to be written as one base64 string (option `packed`) */
 };
 
-static enum look look_of(const struct cursor *type)
+/* True if clients take a string in a column of this TYPE for text, so that base64 would mislead them. */
+static bool is_text_type(struct cursor type)
 {
-    static const char *const prefixes[] = {"varchar",          "varying character", "nchar",
-                                           "native character", "nvarchar",          "clob"};
-    size_t n = cursor_left(type);
-
-    for (unsigned i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
-        if (n >= strlen(prefixes[i]) && memcmp(type->p, prefixes[i], strlen(prefixes[i])) == 0) {
-            return LOOK_TEXT;
-        }
-    }
-    if (n == 0 || cursor_is(type, "text") || cursor_is(type, "json")) {
-        return LOOK_TEXT;
-    }
-    if (cursor_is(type, "date") || cursor_is(type, "datetime") || cursor_is(type, "timestamp")) {
-        return LOOK_TIME;
-    }
-    return cursor_is(type, "boolean") ? LOOK_BOOLEAN : LOOK_PLAIN;
+    return cursor_left(&type) == 0 || cursor_is(&type, "json") || text_holds(type, "char") ||
+           text_holds(type, "clob") || text_holds(type, "text");
 }
 
 static void table_close(struct table *t)
@@ -72,7 +54,8 @@ static int no_memory(struct error *e)
 }
 
 /* Reads the column names and declared types. result_next_item() has checked that they are complete. */
-static int table_init(struct table *t, const struct result_sql *item, struct error *e)
+static int table_init(struct table *t, const struct result_sql *item,
+                      const struct result_json_options *options, struct error *e)
 {
     struct cursor c = item->column;
     size_t at = 0, n = cursor_left(&c);
@@ -92,7 +75,7 @@ static int table_init(struct table *t, const struct result_sql *item, struct err
         for (const uint8_t *p = type.p; p < type.end; p++) {
             t->types[at++] = text_lower((char)*p);
         }
-        column->look = look_of(&column->type);
+        column->is_parsed = !options->exact && parsed_type_is(column->type);
     }
     return 0;
 }
@@ -105,7 +88,7 @@ static bool is_text(const struct cursor *bytes)
 static void set_type(struct column *column, const char *type)
 {
     column->type = cursor_of(type, strlen(type));
-    column->look = look_of(&column->type);
+    column->is_parsed = parsed_type_is(column->type);
 }
 
 /* Returns a cursor at the values of the next row of ROWS, or NULL if there is none. */
@@ -116,30 +99,27 @@ static struct cursor *next_row(const struct table *t, struct cursor *rows)
     return result_next_row(c) ? c : NULL;
 }
 
-/* Gives each column without a declared type the type of its value in the first row. A blob counts as text if
- * all blobs of its column are UTF-8. */
+/* Gives each column without a declared type the type of its value in the first row, and each that the drivers
+ * parse a type that fits all its values. */
 static void infer_types(struct table *t, struct cursor rows)
 {
     static const char *const names[] = {
         [VALUE_NULL] = "",     [VALUE_INTEGER] = "integer", [VALUE_REAL] = "real",
-        [VALUE_TEXT] = "text", [VALUE_BLOB] = "text",
+        [VALUE_TEXT] = "text", [VALUE_BLOB] = "blob",
     };
-    bool first = true, blobs = false;
+    bool first = true, parsed = true;
 
-    for (struct cursor *c; (first || blobs) && (c = next_row(t, &rows)) != NULL; first = false) {
+    for (struct cursor *c; parsed && (c = next_row(t, &rows)) != NULL; first = false) {
+        parsed = false;
         for (uint32_t i = 0; i < t->count; i++) {
             struct column *column = &t->columns[i];
             struct value v = value_get(c);
+            const char *type = column->is_parsed ? parsed_type_for(column->type, &v) : NULL;
 
-            if (first && cursor_left(&column->type) == 0) {
-                set_type(column, names[v.type]);
-                column->holds_blobs = v.type == VALUE_BLOB;
-                blobs = blobs || column->holds_blobs;
+            if (type != NULL || (first && cursor_left(&column->type) == 0)) {
+                set_type(column, type != NULL ? type : names[v.type]);
             }
-            if (column->holds_blobs && v.type == VALUE_BLOB && !is_text(&v.bytes)) {
-                set_type(column, "blob");
-                column->holds_blobs = false;
-            }
+            parsed = parsed || column->is_parsed;
         }
     }
     result_spill_rewind(t->spill);
@@ -188,75 +168,31 @@ static int order_columns(struct table *t, struct error *e)
     return 0;
 }
 
-static void put_blob(struct json *j, const struct value *v, bool as_array)
+static void put_blob(struct json *j, struct cursor bytes, const struct column *column,
+                     const struct result_json_options *options)
 {
-    if (!as_array) {
-        js_base64(j, v->bytes.p, cursor_left(&v->bytes));
-        return;
+    if (options->exact && !options->blob_array) {
+        js_raw(j, "\"x'", 3);
+        hex_put(j->out, bytes.p, cursor_left(&bytes));
+        buf_put_text(j->out, "'\"");
+    } else if (options->blob_array || is_text_type(column->type)) {
+        js_begin_array(j);
+        for (const uint8_t *p = bytes.p; p < bytes.end; p++) {
+            js_integer(j, *p);
+        }
+        js_end_array(j);
+    } else {
+        js_base64(j, bytes.p, cursor_left(&bytes));
     }
-    js_begin_array(j);
-    for (const uint8_t *p = v->bytes.p; p < v->bytes.end; p++) {
-        js_integer(j, *p);
-    }
-    js_end_array(j);
 }
 
-/* For the option `exact`, writes a blob V as "x'00ff'", or a whole real below 2^63 with ".0". Returns false,
- * and writes nothing, for any other value. */
-static bool put_exact(struct json *j, const struct value *v)
-{
-    /* js_real() writes a whole number below 2^63 without an exponent, so ".0" can be appended. */
-    if (v->type == VALUE_REAL && v->real == trunc(v->real) && fabs(v->real) < 0x1p63) {
-        js_real(j, v->real);
-        buf_put_text(j->out, ".0");
-        return true;
-    }
-    if (v->type != VALUE_BLOB) {
-        return false;
-    }
-    js_raw(j, "\"x'", 3);
-    hex_put(j->out, v->bytes.p, cursor_left(&v->bytes));
-    buf_put_text(j->out, "'\"");
-    return true;
-}
-
-static void put_value(struct json *j, const struct value *v, enum look look,
+static void put_value(struct json *j, const struct value *v, const struct column *column,
                       const struct result_json_options *options)
 {
-    char text[TIMESTAMP_MAX];
-
-    if (options->exact) {
-        look = LOOK_PLAIN;
-        if (put_exact(j, v)) {
-            return;
-        }
-    }
-    switch (v->type) {
-    case VALUE_NULL: js_null(j); break;
-    case VALUE_INTEGER:
-        if (look == LOOK_BOOLEAN && (v->integer == 0 || v->integer == 1)) {
-            js_bool(j, v->integer == 1);
-        } else if (look == LOOK_TIME && timestamp_of_integer(v->integer, text)) {
-            js_string(j, text);
-        } else {
-            js_integer(j, v->integer);
-        }
-        break;
-    case VALUE_REAL: value_json_put(j, v); break;
-    case VALUE_TEXT:
-        if (look == LOOK_TIME && timestamp_of_text(v->bytes.p, cursor_left(&v->bytes), text)) {
-            js_string(j, text);
-        } else {
-            js_text(j, v->bytes.p, cursor_left(&v->bytes));
-        }
-        break;
-    case VALUE_BLOB:
-        if (look == LOOK_TEXT && is_text(&v->bytes)) {
-            js_text(j, v->bytes.p, cursor_left(&v->bytes));
-        } else {
-            put_blob(j, v, options->blob_array);
-        }
-        break;
+    if (v->type == VALUE_BLOB) {
+        put_blob(j, v->bytes, column, options);
+    } else {
+        value_json_put(j, v);
     }
 }
 
@@ -287,7 +223,7 @@ static void put_associative(struct json *j, struct table *t, struct cursor *rows
         for (uint32_t i = 0; i < t->shown; i++) {
             const struct column *column = &t->columns[t->order[i]];
             js_key_bytes(j, column->name.p, cursor_left(&column->name));
-            put_value(j, &t->row[t->order[i]], column->look, options);
+            put_value(j, &t->row[t->order[i]], column, options);
         }
         js_end_object(j);
         overflow_flush(options->overflow, j->out);
@@ -338,7 +274,7 @@ static void put_row(struct json *j, struct table *t, struct cursor *row,
     js_begin_array(j);
     for (uint32_t i = 0; i < t->count; i++) {
         struct value v = value_get(row);
-        put_value(j, &v, t->columns[i].look, options);
+        put_value(j, &v, &t->columns[i], options);
     }
     js_end_array(j);
     overflow_flush(options->overflow, j->out);
@@ -376,7 +312,7 @@ static int put_rows(struct json *j, const struct result_sql *item, struct cursor
                     const struct result_json_options *options, struct error *e)
 {
     struct table t;
-    int rv = table_init(&t, item, e);
+    int rv = table_init(&t, item, options, e);
 
     t.spill =
         options->overflow != NULL && options->overflow->spill.get != NULL ? &options->overflow->spill : NULL;

@@ -7,11 +7,10 @@
  * order (the last of several columns with one name wins), and a write has "rows":null.
  *
  * The type of a column is its declared type in lower case; without one, it is the type of the first row's
- * value, or "" if that is NULL or there is no row. The type also decides how values are written: a boolean
- * integer is true or false; date, datetime and timestamp are RFC 3339 (timestamp.h); a blob is base64 (or
- * with `blob_array` an array of numbers), but in a text-like or untyped column a plain string. With `exact`
- * values look as in SQL, whatever their column: a blob is "x'00ff'", as in parameters, and a real has a
- * decimal point.
+ * value, or "" if that is NULL or there is no row. parsed_type.h has an exception.
+ *
+ * Values are written as they are stored (value_json.h). A blob is base64; it is an array of bytes with
+ * `blob_array`, or if the type of its column says text or nothing. With `exact` it is "x'00ff'".
  *
  * With `packed` an element of "values" can be a string in place of a row: base64 of whole rows, each value as
  * value_put() writes it. Such rows have no blob, no infinity, and only valid UTF-8. */

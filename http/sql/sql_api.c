@@ -12,6 +12,7 @@
 #include "http/sql/result_json.h"
 #include "http/sql/sql_json.h"
 #include "storage/command/result.h"
+#include "storage/command/statement_error.h"
 #include "storage/command/statement_rights.h"
 #include "storage/command/transaction_control.h"
 
@@ -49,7 +50,7 @@ static void end_answer(struct sql_exchange *s, uint64_t raft_index)
         js_key(&s->x.json, "time");
         js_real(&s->x.json, (double)elapsed_us / 1e6);
     }
-    if (s->sequence != 0) {
+    if (s->sequence != 0 && s->failed.code == Q_OK) {
         js_key(&s->x.json, "sequence_number");
         js_integer(&s->x.json, s->sequence);
     }
@@ -63,6 +64,38 @@ static void end_answer(struct sql_exchange *s, uint64_t raft_index)
     overflow_respond(&x->overflow, x->http, s->type, &x->body);
 }
 
+/* Returns the error of the first failed statement in BODY, a RESULT_SQL. Its code is Q_OK if none failed. */
+static struct error first_failure(struct cursor body)
+{
+    struct error failed = {.code = Q_OK};
+    struct result_sql item;
+
+    while (failed.code == Q_OK && result_next_item(&body, &item)) {
+        if (item.item == RESULT_STATEMENT_ERROR) {
+            statement_error(&failed, item.text);
+        }
+        while (item.item == RESULT_ROWS && result_next_row(&body)) {
+            for (uint32_t i = 0; i < item.columns; i++) {
+                value_get(&body);
+            }
+        }
+    }
+    return failed;
+}
+
+/* A client of the queue may look only at the outer `error`, or only at the results. */
+static int render_queued(struct sql_exchange *s, struct cursor body, struct error *e)
+{
+    s->failed = first_failure(body);
+    if (s->failed.code == Q_OK) {
+        refusal_put_results(&s->x.json, NULL);
+        return 0;
+    }
+    TRY(result_json_write(&s->x.json, body, &s->options, e));
+    js_put_string(&s->x.json, "error", s->failed.text);
+    return 0;
+}
+
 static int render(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
 {
     struct sql_exchange *s = (struct sql_exchange *)x;
@@ -72,17 +105,15 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
     TRY(result_decode(&body, &kind, &failed, e));
     s->failed.code = Q_OK;
     begin_answer(s);
-    if (kind == RESULT_SQL && s->sequence == 0) {
-        return result_json_write(&s->x.json, body, &s->options, e);
+    if (kind == RESULT_SQL) {
+        return x->queued ? render_queued(s, body, e) : result_json_write(&s->x.json, body, &s->options, e);
     }
-    if (kind != RESULT_SQL && kind != RESULT_ERROR) {
+    if (kind != RESULT_ERROR) {
         return error_set(e, Q_CORRUPT, "the result is not one of an SQL command");
     }
-    refusal_put_results(&s->x.json, kind == RESULT_ERROR ? failed.text : NULL);
-    if (kind == RESULT_ERROR) {
-        js_put_string(&s->x.json, "error", failed.text);
-        s->failed = failed;
-    }
+    refusal_put_results(&s->x.json, failed.text);
+    js_put_string(&s->x.json, "error", failed.text);
+    s->failed = failed;
     return 0;
 }
 
@@ -100,7 +131,6 @@ static void answer_nothing(struct sql_exchange *s, const char *why)
     if (why != NULL && !s->refused) {
         js_put_string(&s->x.json, "error", why);
     }
-    s->sequence = why != NULL ? 0 : s->sequence;
     end_answer(s, 0);
     exchange_free(&s->x);
 }
@@ -161,8 +191,8 @@ static struct sql_exchange *new_exchange(struct api *api, struct http_request *r
 static int put_command(struct sql_exchange *s, enum command_op op, uint32_t *ret_statements, struct error *e)
 {
     struct http_request *r = s->x.http;
-    unsigned flags =
-        (params_flag(r, "transaction") ? COMMAND_TRANSACTION : 0) | (s->qualifies ? COMMAND_QUALIFY : 0);
+    bool is_atomic = params_flag(r, "transaction") || params_flag(r, "atomic");
+    unsigned flags = (is_atomic ? COMMAND_TRANSACTION : 0) | (s->qualifies ? COMMAND_QUALIFY : 0);
     size_t n;
     const void *body = http_body(r, &n);
 
@@ -181,7 +211,10 @@ static int put_command(struct sql_exchange *s, enum command_op op, uint32_t *ret
     if (has_type(r, "text/plain")) {
         return error_set(e, Q_INVALID, "invalid JSON body");
     }
-    return sql_json_parse(body, n, op, flags, &s->x.command, ret_statements, e);
+    unsigned forms = (s->options.blob_array ? SQL_JSON_BLOB_ARRAYS : 0) |
+                     (params_flag(r, "text_strings") ? SQL_JSON_TEXT_STRINGS : 0);
+
+    return sql_json_parse(body, n, forms, op, flags, &s->x.command, ret_statements, e);
 }
 
 /* Returns the next "sequence_number" for a write with rqlite's parameter `queue`. The counter starts from the

@@ -2,12 +2,11 @@
  *
  * Answers are 200, also when statements fail, with {"results":[...],"error":...,"time":...,
  * "sequence_number":...,"raft_index":...}, where all fields except results are omitted when they are empty.
- * An unknown value of the parameter `level` selects weak consistency, unless it looks like a misspelt level.
  *
  * A queued write (`queue`, with or without `wait`) is answered after it is applied, like any other write.
  * Group commit already makes the batches that rqlite's queue is for, and a crash could lose a write that was
- * acknowledged before it was durable. Only the form of the answer follows rqlite's queue: no results, a
- * sequence_number, and 408 when `timeout` expires. */
+ * acknowledged before it was durable. A success has the form of rqlite's queue: no results, and a
+ * sequence_number. A failure has the results and `error`, and an expired `timeout` gets 408. */
 #ifndef QUORATE_HTTP_SQL_SQL_API_H
 #define QUORATE_HTTP_SQL_SQL_API_H
 

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <math.h>
 #include <sodium.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/json_scan.h"
@@ -12,6 +13,7 @@
 
 /* A parameter's value stands in the array of its statement, and there perhaps in an object. */
 enum { STATEMENT_NESTING_MAX = JSON_SCAN_NESTING_MAX + 2 };
+enum { FILE_PAGE_BYTES = 4096, REAL_DIGITS_MAX = 309 };
 
 struct parser {
     struct buf *command;
@@ -20,6 +22,8 @@ struct parser {
     size_t values;               /* the number of its values so far, except those within JSON text */
     size_t room;                 /* how many more of its parameters go into the command */
     uint32_t statements;
+    unsigned forms;   /* of enum sql_json_forms */
+    bool writes_page; /* true if the current statement stores a page of a file */
     /* The error of a statement in valid JSON. Parsing goes on, because invalid JSON takes precedence. */
     int refusal;
     struct error *e;
@@ -80,24 +84,76 @@ static bool is_bytes(struct cursor array, struct buf *blob, size_t *count)
     return true;
 }
 
+/* Notes that a parameter is refused. A client of rqlite or of 0.6.0 may mean another value than it says. */
+static void refuse_value(struct parser *p, const char *why)
+{
+    p->refusal = p->refusal != 0 ? p->refusal : error_set(p->e, Q_INVALID, "%s", why);
+}
+
+static enum value_type type_of_string(struct parser *p, struct cursor text)
+{
+    if ((p->forms & SQL_JSON_TEXT_STRINGS) != 0 ||
+        !is_hex_blob((const char *)text.p, cursor_left(&text), &p->blob)) {
+        return VALUE_TEXT;
+    }
+    if (!p->writes_page || p->blob.len != FILE_PAGE_BYTES) {
+        refuse_value(p,
+                     "a parameter such as x'41' could be text or a blob: for text, add text_strings to the "
+                     "URL; for a blob, write unhex(?) and send 41; if quorate 0.6.0 sent it, upgrade that");
+    }
+    return VALUE_BLOB;
+}
+
+static int read_array(struct parser *p, struct cursor view, struct value *v)
+{
+    bool wants_blob = (p->forms & SQL_JSON_BLOB_ARRAYS) != 0;
+    size_t count = 0;
+
+    if (is_bytes(view, &p->blob, &count) != wants_blob) {
+        refuse_value(p, wants_blob
+                            ? "with blob_array, an array must have only integers from 0 to 255: send "
+                              "JSON text as a string"
+                            : "a parameter such as [1,2] or [] could be JSON text or a blob: for text, "
+                              "send it as a string; for a blob, add blob_array to the URL");
+    }
+    *v = (struct value){.type = wants_blob ? VALUE_BLOB : VALUE_TEXT, .bytes = view};
+    return wants_blob ? add_values(p, count) : 0;
+}
+
+/* True if REAL has all digits of the integer NUMBER, apart from its last zeros. JavaScript and Go write a
+ * REAL below 1e21 in that way. */
+static bool keeps_digits(struct cursor number, double real)
+{
+    char printed[REAL_DIGITS_MAX + sizeof ".e+308"];
+
+    number.p += *number.p == '-';
+    while (cursor_left(&number) > 1 && number.end[-1] == '0') {
+        number.end--;
+    }
+    size_t decimals = cursor_left(&number) - 1;
+    snprintf(printed, sizeof printed, "%.*e", (int)decimals, fabs(real));
+    return printed[0] == (char)number.p[0] && memcmp(printed + 2, number.p + 1, decimals) == 0;
+}
+
 /* Converts VIEW into V, which may borrow from P's buffers. The bytes of a blob are in p->blob. */
 static int read_value(struct parser *p, struct cursor view, struct value *v)
 {
-    size_t count = 0;
-
     if (json_scan_text(view, &p->text, &v->bytes)) {
-        bool is_blob = is_hex_blob((const char *)v->bytes.p, cursor_left(&v->bytes), &p->blob);
-
-        v->type = is_blob ? VALUE_BLOB : VALUE_TEXT;
+        v->type = type_of_string(p, v->bytes);
     } else if (json_scan_integer(view, &v->integer)) {
         v->type = VALUE_INTEGER;
     } else if (json_scan_real(view, &v->real)) {
         v->type = VALUE_REAL;
-        return isinf(v->real) ? invalid_json(p) : 0;
-    } else if (*view.p == '[' && is_bytes(view, &p->blob, &count)) {
-        v->type = VALUE_BLOB;
-        return add_values(p, count);
-    } else if (*view.p == '[' || *view.p == '{') {
+        if (isinf(v->real)) {
+            return invalid_json(p);
+        }
+        if (fabs(v->real) >= 0x1p63 && !json_scan_is_real(view) && !keeps_digits(view, v->real)) {
+            refuse_value(p, "an integer beyond 64 bits would be rounded: send it as a string, or as a REAL "
+                            "such as 1.5e19");
+        }
+    } else if (*view.p == '[') {
+        return read_array(p, view, v);
+    } else if (*view.p == '{') {
         *v = (struct value){.type = VALUE_TEXT, .bytes = view};
     } else {
         *v = (struct value){.type = *view.p == 'n' ? VALUE_NULL : VALUE_INTEGER, .integer = *view.p == 't'};
@@ -204,6 +260,16 @@ static bool takes_objects(struct cursor sql, size_t values)
     return takes;
 }
 
+/* True for the call with which `quorate run` stores a page (clients/file/store.sql). Its column takes only
+ * blobs, so the page's form x'...' has one meaning. */
+static bool is_page_call(struct cursor sql)
+{
+    static const char begin[] = "CALL \"file.", end[] = ".page\"";
+
+    return cursor_left(&sql) > strlen(begin) + strlen(end) && memcmp(sql.p, begin, strlen(begin)) == 0 &&
+           memcmp(sql.end - strlen(end), end, strlen(end)) == 0;
+}
+
 /* Appends a statement, unless its SQL is empty. PARAMETERS are checked in any case. */
 static int put_statement(struct parser *p, struct cursor sql, struct cursor parameters)
 {
@@ -213,6 +279,7 @@ static int put_statement(struct parser *p, struct cursor sql, struct cursor para
         s.objects > s.with_rows && n > 0 && memchr(sql.p, '?', n) != NULL && takes_objects(sql, s.values);
 
     p->values = p->room = 0;
+    p->writes_page = is_page_call(sql);
     TRY(add_values(p, 1 + s.values + s.objects));
     if (n > 0 && p->refusal == 0 && ++p->statements > COMMAND_STATEMENTS_MAX) {
         p->refusal =
@@ -260,6 +327,16 @@ static int read_statement(struct parser *p, struct cursor *body)
     return put_statement(p, sql, parameters);
 }
 
+/* REST begins with the closing bracket of the body. Statements behind it would not run. */
+static int check_end(struct parser *p, struct cursor rest)
+{
+    rest.p++;
+    return json_scan_peek(&rest) < 0 ? 0
+                                     : error_set(p->e, Q_INVALID,
+                                                 "invalid JSON body: text follows the array; put all "
+                                                 "statements into one array");
+}
+
 /* Copies one statement at a time, so that a long body does not exist twice in memory. */
 static int read_body(struct parser *p, struct cursor body)
 {
@@ -274,6 +351,7 @@ static int read_body(struct parser *p, struct cursor body)
     }
     body.p++;
     if (json_scan_peek(&body) == ']') {
+        TRY(check_end(p, body));
         return error_set(p->e, Q_NOT_FOUND, "no statements");
     }
     do {
@@ -281,15 +359,16 @@ static int read_body(struct parser *p, struct cursor body)
         next = json_scan_peek(&body);
         body.p += next == ',';
     } while (next == ',');
-    return next == ']' ? p->refusal : invalid_json(p);
+    TRY(next == ']' ? check_end(p, body) : invalid_json(p));
+    return p->refusal;
 }
 
-int sql_json_parse(const void *body, size_t n, enum command_op op, unsigned flags, struct buf *command,
-                   uint32_t *ret_statements, struct error *e)
+int sql_json_parse(const void *body, size_t n, unsigned forms, enum command_op op, unsigned flags,
+                   struct buf *command, uint32_t *ret_statements, struct error *e)
 {
     const struct buf empty = {.max = SIZE_MAX};
-    struct parser p = {command, .json = empty, .text = empty, .name = empty, .blob.max = command->max,
-                       .e = e};
+    struct parser p = {command,        .json = empty, .text = empty, .name = empty, .blob.max = command->max,
+                       .forms = forms, .e = e};
     size_t at = command->len;
     struct cursor text;
 

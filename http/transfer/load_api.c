@@ -670,8 +670,8 @@ static void take_scope(struct load *r)
 
     replica_status(r->x.api->config.replica, &status);
     r->brings_hidden = command_version_has(status.command_version_next, ABILITY_WHOLE_LOAD);
-    r->replaces_all = params_is_on(r->x.http, "replace_all");
-    r->scope.replaces_files = r->replaces_all || params_is_on(r->x.http, "replace_files");
+    r->replaces_all = params_flag(r->x.http, "replace_all");
+    r->scope.replaces_files = r->replaces_all || params_flag(r->x.http, "replace_files");
     if (r->scope.replaces_files) {
         buf_put_u8(&r->stream, r->replaces_all && r->brings_hidden ? LOAD_ALL : LOAD_FILES);
         buf_put_u32(&r->stream, 0);

@@ -4,7 +4,7 @@
 
 const PAGE_ROWS = 100;
 const sqlName = (name) => `"${name.replaceAll('"', '""')}"`;
-const sqlText = (text) => `'${text.replaceAll("'", "''")}'`; // as a parameter, the name x'00' would become a blob
+const sqlText = (text) => `'${text.replaceAll("'", "''")}'`; // as a parameter, the name x'00' would be refused
 const sqlColumn = (name) => `t.${sqlName(name)}`;            // without "t.", a dropped column would become a string
 
 let loading = new AbortController();

@@ -12,6 +12,8 @@ void value_json_put(struct json *j, const struct value *v)
             js_string(j, v->real > 0 ? "Infinity" : "-Infinity"); /* JSON has no such number */
         } else {
             js_real(j, v->real);
+            /* js_real() writes a whole number below 2^63 like an integer. */
+            buf_put_text(j->out, v->real == trunc(v->real) && fabs(v->real) < 0x1p63 ? ".0" : "");
         }
         break;
     case VALUE_TEXT: js_text(j, v->bytes.p, cursor_left(&v->bytes)); break;

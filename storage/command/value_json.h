@@ -5,7 +5,8 @@
 #include "base/json.h"
 #include "storage/command/command.h"
 
-/* A blob becomes base64, and an infinity becomes the string "Infinity" or "-Infinity". */
+/* A real has a fraction or an exponent, and an infinity becomes the string "Infinity" or "-Infinity". A blob
+ * becomes base64. */
 void value_json_put(struct json *j, const struct value *v);
 
 #endif

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/utf8.h"
 #include "cli/records/insert.h"
 #include "http/sql/sql_json.h"
@@ -34,6 +35,18 @@ static struct insert_value take_value(struct cursor *input)
     return v;
 }
 
+/* The statement casts such digits back to text. */
+static bool is_hex_of(struct cursor digits, struct cursor text)
+{
+    struct buf hex = {.max = SIZE_MAX};
+
+    hex_put(&hex, text.p, cursor_left(&text));
+    const struct cursor expected = cursor_of(hex.data, hex.len);
+    bool is_equal = cursor_equal(&digits, &expected);
+    buf_close(&hex);
+    return is_equal;
+}
+
 static void check_value(const struct insert_value *was, const struct value *is)
 {
     struct cursor text = cursor_of(was->text, was->len);
@@ -52,8 +65,8 @@ static void check_value(const struct insert_value *was, const struct value *is)
         }
         break;
     case INSERT_BLOB: break; /* not made here */
-    case INSERT_TEXT:        /* a BLOB is cast back by the statement */
-        FUZZ_CHECK((is->type == VALUE_TEXT || is->type == VALUE_BLOB) && cursor_equal(&is->bytes, &text),
+    case INSERT_TEXT:
+        FUZZ_CHECK(is->type == VALUE_TEXT && (cursor_equal(&is->bytes, &text) || is_hex_of(is->bytes, text)),
                    "a text keeps its bytes");
         break;
     }
@@ -68,7 +81,7 @@ static void check(const struct buf *body, const struct insert_value *values, uns
     struct error e;
 
     buf_init(&bytes, BODY_MAX);
-    FUZZ_CHECK(sql_json_parse(body->data, body->len, COMMAND_SQL_EXECUTE, 0, &bytes, &statements, &e) == 0,
+    FUZZ_CHECK(sql_json_parse(body->data, body->len, 0, COMMAND_SQL_EXECUTE, 0, &bytes, &statements, &e) == 0,
                "the body is understood");
     FUZZ_CHECK(statements == 1 && command_decode(bytes.data, bytes.len, &command, &e) == 0,
                "as one statement");

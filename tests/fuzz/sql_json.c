@@ -38,7 +38,7 @@ static void run(const uint8_t *p, size_t n)
     struct buf b;
 
     buf_init(&b, max);
-    int rv = sql_json_parse(input.p, cursor_left(&input), op, flags, &b, &statements, &e);
+    int rv = sql_json_parse(input.p, cursor_left(&input), choice >> 5 & 3, op, flags, &b, &statements, &e);
     if (rv == 0) {
         check(&b, statements, op, flags);
     } else {
@@ -55,13 +55,13 @@ static void seeds(struct seeds *s, struct buf *b)
         {"positional",
          "[[\"INSERT INTO t VALUES (?,?,?,?,?,?)\", 1, -2.5e3, true, null, \"x'00ff'\", [1,255]]]"},
         {"named",
-         "[[\"SELECT :a, $b, @c\", {\"a\": 9223372036854775807, \"b\": \"caf\\u00e9\", \"c\": [ ]}]] more"},
+         "[[\"SELECT :a, $b, @c\", {\"a\": 9223372036854775807, \"b\": \"caf\\u00e9\", \"c\": [ ]}]] "},
         {"empty", "[]"},
         {"surrogates",
          "[\"\\ud83d\\ude00 \\u0000\", [\"\"], [\"SELECT 1e999, 123456789012345678901\", 1e400]]"},
     };
     for (unsigned i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
-        buf_put_u8(b, 0);
+        buf_put_u8(b, (SQL_JSON_TEXT_STRINGS | SQL_JSON_BLOB_ARRAYS) << 5);
         buf_put_bytes(b, bodies[i][1], strlen(bodies[i][1]));
         seeds_take(s, bodies[i][0], b);
     }

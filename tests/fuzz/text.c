@@ -10,7 +10,7 @@
 #include "env/address.h"
 #include "http/api/params.h"
 #include "http/server/query.h"
-#include "http/sql/timestamp.h"
+#include "http/sql/parsed_type.h"
 #include "tests/fuzz/target.h"
 
 enum { BYTES_MAX = 8 * FUZZ_INPUT_MAX };
@@ -98,20 +98,13 @@ static void check_copy(const uint8_t *p, size_t n)
 
 static void check_times(const uint8_t *p, size_t n, const char *text)
 {
-    char time[TIMESTAMP_MAX], again[TIMESTAMP_MAX];
-    int64_t ns, v = 0;
+    const struct value v = {.type = VALUE_TEXT, .bytes = cursor_of(p, n)};
+    int64_t ns;
 
     params_parse_duration(text, &ns);
-    if (timestamp_of_text(p, n, time)) {
-        FUZZ_CHECK(timestamp_of_text(time, strlen(time), again) && strcmp(time, again) == 0,
-                   "a time that was written is read as it is");
-    }
-    if (n >= sizeof v) {
-        memcpy(&v, p, sizeof v);
-    }
-    if (timestamp_of_integer(v, time)) {
-        FUZZ_CHECK(timestamp_of_text(time, strlen(time), again), "a number that is a time is written as one");
-    }
+    FUZZ_CHECK(parsed_type_for(cursor_of("datetime", strlen("datetime")), &v) != NULL ||
+                   n >= strlen("2024-01-02 03:04:05"),
+               "only a whole time fits the type datetime");
 }
 
 static void check_places(const char *text)

@@ -110,8 +110,8 @@ INSERT_TEST(what_has_no_form_as_text_goes_as_bytes)
     ADD(text_of(" x'41'\n", 7), text_of("X''", 3));
 
     expect_body(
-        "[[\"INSERT OR REPLACE INTO \\\"t\\\"(\\\"a\\\",\\\"b\\\") VALUES (+CAST(? AS TEXT),?),"
-        "(+CAST(? AS TEXT),+CAST(? AS TEXT))\",\"x'ff61'\",\"b\",\"x'2078273431270a'\",\"x'582727'\"]]");
+        "[[\"INSERT OR REPLACE INTO \\\"t\\\"(\\\"a\\\",\\\"b\\\") VALUES (+CAST(unhex(?) AS TEXT),?),"
+        "(+CAST(unhex(?) AS TEXT),+CAST(unhex(?) AS TEXT))\",\"ff61\",\"b\",\"2078273431270a\",\"582727\"]]");
 }
 
 INSERT_TEST(a_statement_is_full_by_rows_bytes_or_parameters)

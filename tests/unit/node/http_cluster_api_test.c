@@ -279,7 +279,7 @@ API_TEST(leadership_moves_by_either_interface)
 
 API_TEST(remove_is_what_clients_of_rqlite_know)
 {
-    expect(del(w, "/remove", "{\"id\":\"node-3\"}"), 200, ""); /* nobody has such an id */
+    assert_int_equal(del(w, "/remove", "{\"id\":\"node-3\"}").status, 404); /* nobody has such an id */
     assert_int_equal(w->replica.changes, 0);
     expect(del(w, "/remove", "{\"id\":\"3\"}"), 200, "");
     expect_change(w, REPLICA_REMOVE, 3, 0, "");

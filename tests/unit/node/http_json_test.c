@@ -2,7 +2,6 @@
 
 #include <math.h>
 
-#include "http/sql/timestamp.h"
 #include "tests/unit/test.h"
 
 static struct buf out = {.max = 1024 * 1024};
@@ -182,87 +181,4 @@ TEST_CASE(a_full_buffer_fails_once_and_for_all)
     assert_int_equal(small.failed, Q_TOO_BIG);
     assert_true(small.len <= 10);
     buf_close(&small);
-}
-
-TEST_CASE(timestamps_of_text_follow_the_nine_formats)
-{
-    static const struct {
-        const char *from, *expected;
-    } cases[] = {
-        {"2024-01-02 03:04:05", "2024-01-02T03:04:05Z"},
-        {"2024-01-02T03:04:05", "2024-01-02T03:04:05Z"},
-        {"2024-01-02T03:04:05Z", "2024-01-02T03:04:05Z"},
-        {"2024-01-02 03:04", "2024-01-02T03:04:00Z"},
-        {"2024-01-02T03:04", "2024-01-02T03:04:00Z"},
-        {"2024-01-02", "2024-01-02T00:00:00Z"},
-        {"2024-01-02Z", "2024-01-02T00:00:00Z"},
-        {"2024-01-02 03:04:05.120", "2024-01-02T03:04:05.12Z"},
-        {"2024-01-02T03:04:05.123456789", "2024-01-02T03:04:05.123456789Z"},
-        {"2024-01-02T03:04:05.1234567899", "2024-01-02T03:04:05.123456789Z"},
-        {"2024-01-02 03:04:05.000+02:00", "2024-01-02T03:04:05+02:00"},
-        {"2024-01-02 03:04:05-07:30", "2024-01-02T03:04:05-07:30"},
-        {"2024-01-02T03:04:05+00:00", "2024-01-02T03:04:05Z"},
-        {"2024-02-29", "2024-02-29T00:00:00Z"},
-        {"2023-02-29", NULL},
-        {"2000-02-29", "2000-02-29T00:00:00Z"},
-        {"1900-02-29", NULL},
-        {"2024-13-01", NULL},
-        {"2024-00-01", NULL},
-        {"2024-01-00", NULL},
-        {"2024-01-02 25:00", NULL},
-        {"2024-01-02 3:04", "2024-01-02T03:04:00Z"},
-        {"2024-01-02 03:04:05.", NULL},
-        {"2024-01-02 03:04:05 ", NULL},
-        {"2024-01-02 03:04+02:00", NULL},
-        {"2024-1-2", NULL},
-        {"now", NULL},
-        {"", NULL},
-        {"2019-06-13 11:49:31.237 +00:00", NULL},
-        {"2024-01-02 03:04:05 UTC", NULL},
-        {"2024-01-02 03:04:05+0200", NULL},
-        {"2024-01-02 24:00:00", NULL},
-        {"03:04:05", NULL},
-        {"31/01/2024", NULL},
-        {"Z", NULL},
-    };
-    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        char to[TIMESTAMP_MAX];
-        bool read = timestamp_of_text(cases[i].from, strlen(cases[i].from), to);
-        assert_int_equal(read, cases[i].expected != NULL);
-        if (read) {
-            assert_string_equal(to, cases[i].expected);
-        }
-    }
-}
-
-TEST_CASE(timestamps_of_integers_are_seconds_or_milliseconds)
-{
-    static const struct {
-        int64_t from;
-        const char *expected;
-    } cases[] = {
-        {0, NULL},
-        {-5, NULL},
-        {2024, NULL},
-        {20240131, NULL},
-        {TIMESTAMP_LEAST_SECONDS, "1973-03-03T09:46:40Z"},
-        {-TIMESTAMP_LEAST_SECONDS, "1966-10-31T14:13:20Z"},
-        {1704164645, "2024-01-02T03:04:05Z"},
-        {1709164800, "2024-02-29T00:00:00Z"},
-        {1704164645123, "2024-01-02T03:04:05.123Z"},
-        {-1704164645500, "1915-12-31T20:55:54.5Z"},
-        {INT64_C(1000000000000), NULL},
-        {INT64_C(1704164645123456789), NULL},
-        {INT64_MAX, NULL},
-        {INT64_MIN, NULL},
-        {-62135596800, "0001-01-01T00:00:00Z"},
-    };
-    char to[TIMESTAMP_MAX];
-    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        bool read = timestamp_of_integer(cases[i].from, to);
-        assert_int_equal(read, cases[i].expected != NULL);
-        if (read) {
-            assert_string_equal(to, cases[i].expected);
-        }
-    }
 }

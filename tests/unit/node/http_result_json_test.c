@@ -143,8 +143,8 @@ RESULT_TEST(undeclared_types_are_those_of_the_first_row)
     end_rows();
     assert_string_equal(render(&plain),
                         "[{\"columns\":[\"i\",\"r\",\"t\",\"n\",\"b\"],"
-                        "\"types\":[\"integer\",\"real\",\"text\",\"\",\"text\"],"
-                        "\"values\":[[1,1.5,\"a\",null,\"AB\"],[\"QUI=\",\"QUI=\",\"AB\",\"AB\",9]]}]");
+                        "\"types\":[\"integer\",\"real\",\"text\",\"\",\"blob\"],"
+                        "\"values\":[[1,1.5,\"a\",null,\"QUI=\"],[\"QUI=\",\"QUI=\",[65,66],[65,66],9]]}]");
 }
 
 RESULT_TEST(values_keep_their_exact_value)
@@ -156,35 +156,63 @@ RESULT_TEST(values_keep_their_exact_value)
     assert_string_equal(
         render(&plain),
         "[{\"columns\":[\"a\",\"b\",\"c\",\"d\"],\"types\":[\"integer\",\"real\",\"text\",\"numeric\"],"
-        "\"values\":[[9223372036854775807,2,\"\\u003c\\ufffd\\u003e\",null],"
+        "\"values\":[[9223372036854775807,2.0,\"\\u003c\\ufffd\\u003e\",null],"
         "[-9223372036854775808,\"Infinity\",\"\",9007199254740993]]}]");
 }
 
-RESULT_TEST(booleans_and_times_look_like_what_they_were_declared)
+RESULT_TEST(booleans_and_times_come_back_as_they_are_stored)
 {
-    begin_rows(5, "b|BOOLEAN", "d|DATE", "dt|DateTime", "ts|TIMESTAMP", "x|DATETIME(6)");
-    row(), integer(1), text("2024-01-02"), text("2024-01-02 03:04:05"), integer(1704164645),
-        text("2024-01-02");
-    row(), integer(0), text("junk"), integer(1704164645123), real(1.5), integer(5);
-    row(), text("yes"), null(), blob("AB", 2), null(), null();
+    begin_rows(4, "b|BOOLEAN", "d|DATE", "dt|DateTime", "ts|TIMESTAMP");
+    row(), integer(1), text("2024-01-02"), text("2024-01-02 03:04:05"), integer(100000000000);
     end_rows();
-    assert_string_equal(
-        render(&plain),
-        "[{\"columns\":[\"b\",\"d\",\"dt\",\"ts\",\"x\"],"
-        "\"types\":[\"boolean\",\"date\",\"datetime\",\"timestamp\",\"datetime(6)\"],\"values\":["
-        "[true,\"2024-01-02T00:00:00Z\",\"2024-01-02T03:04:05Z\",\"2024-01-02T03:04:05Z\",\"2024-01-02\"],"
-        "[false,\"junk\",\"2024-01-02T03:04:05.123Z\",1.5,5],"
-        "[\"yes\",null,\"QUI=\",null,null]]}]");
+    assert_says(render(&plain), "[[1,\"2024-01-02\",\"2024-01-02 03:04:05\",100000000000]]");
+    assert_says(render(&associative),
+                "{\"b\":1,\"d\":\"2024-01-02\",\"dt\":\"2024-01-02 03:04:05\",\"ts\":100000000000}");
 }
 
-RESULT_TEST(blobs_are_base64_arrays_or_text_by_column_and_flag)
+RESULT_TEST(a_date_type_is_reported_only_if_the_drivers_can_parse_all_values)
 {
-    begin_rows(6, "a|BLOB", "b|TEXT", "c|JSON", "d|NVARCHAR(9)", "e|clob", "f|native character(3)");
-    row(), blob("\x00\xff", 2), blob("b", 1), blob("c", 1), blob("d", 1), blob("e", 1), blob("f", 1);
-    row(), blob("", 0), null(), null(), null(), null(), null();
+    static const char *const cases[][3] = {
+        {"c|DATETIME", "2024-01-02 03:04:05.12", "datetime"},
+        {"c|DATETIME", "2024-01-02T03:04:05-07:30", "datetime"},
+        {"c|DATETIME", "2024-01-02 03:04:05+00:00", "text"},
+        {"c|DATETIME", "2024-01-02", "text"},
+        {"c|TIMESTAMP", "2024-01-02T03:04:05.123456", "timestamp"},
+        {"c|TIMESTAMP", "2024-01-02 03:04:05", "text"},
+        {"c|DATE", "2024-01-02", "DATE"},
+        {"c|DATE", "2024-01-02T00:00:00Z", "date"},
+        {"c|DATE", "soon", "text"},
+    };
+    char expected[40];
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        buf_clear(&result);
+        begin_rows(1, cases[i][0]);
+        row(), null();
+        row(), text(cases[i][1]);
+        row(), text("2024-01-02T03:04:05Z");
+        end_rows();
+        snprintf(expected, sizeof expected, "\"types\":[\"%s\"]", cases[i][2]);
+        assert_says(render(&plain), expected);
+    }
+}
+
+RESULT_TEST(milliseconds_and_booleans_are_reported_as_integers_and_seconds_as_times)
+{
+    begin_rows(3, "s|DATETIME", "ms|DATETIME", "b|BOOLEAN");
+    row(), integer(1704164645), integer(100000000000), integer(1);
     end_rows();
-    assert_says(render(&plain), "\"values\":[[\"AP8=\",\"b\",\"c\",\"d\",\"e\",\"f\"],[\"\",");
-    assert_says(render(&blob_array), "\"values\":[[[0,255],\"b\",\"c\",\"d\",\"e\",\"f\"],[[],");
+    assert_says(render(&plain), "\"types\":[\"datetime\",\"integer\",\"integer\"]");
+}
+
+RESULT_TEST(a_blob_never_looks_like_the_text_of_a_text_column)
+{
+    begin_rows(5, "a|BLOB", "b|TEXT", "c|JSON", "d|NVARCHAR(9)", "e|");
+    row(), blob("a", 1), blob("b", 1), blob("c", 1), blob("\xff", 1), blob("e", 1);
+    row(), blob("", 0), null(), null(), null(), null();
+    end_rows();
+    assert_says(render(&plain), "\"values\":[[\"YQ==\",[98],[99],[255],\"ZQ==\"],[\"\",");
+    assert_says(render(&blob_array), "\"values\":[[[97],[98],[99],[255],[101]],[[],");
 }
 
 RESULT_TEST(exact_values_look_as_in_sql_whatever_their_column_declares)
@@ -202,20 +230,9 @@ RESULT_TEST(what_is_not_what_its_column_declares_stays_as_it_is)
     row(), integer(2), integer(5), blob("\xff\x00", 2), real(-INFINITY);
     row(), integer(-1), text("2019-06-13 11:49:31.237 +00:00"), blob("ab", 2), real(1e19);
     end_rows();
-    assert_says(render(&plain), "\"types\":[\"boolean\",\"date\",\"text\",\"real\"],\"values\":["
-                                "[2,5,\"/wA=\",\"-Infinity\"],"
-                                "[-1,\"2019-06-13 11:49:31.237 +00:00\",\"ab\",1e+19]]");
-}
-
-RESULT_TEST(a_column_of_blobs_without_a_type_is_text_only_if_all_of_them_are)
-{
-    begin_rows(2, "a|", "b|");
-    row(), blob("AB", 2), blob("AB", 2);
-    row(), text("x"), blob("AB", 2);
-    row(), blob("\xff", 1), blob("\xc3\xa4", 2);
-    end_rows();
-    assert_says(render(&plain), "\"types\":[\"blob\",\"text\"],\"values\":["
-                                "[\"QUI=\",\"AB\"],[\"x\",\"AB\"],[\"/w==\",\"\u00e4\"]]");
+    assert_says(render(&plain), "\"types\":[\"integer\",\"text\",\"text\",\"real\"],\"values\":["
+                                "[2,5,[255,0],\"-Infinity\"],"
+                                "[-1,\"2019-06-13 11:49:31.237 +00:00\",[97,98],1e+19]]");
 }
 
 RESULT_TEST(associative_rows_are_keyed_in_byte_order_and_the_last_of_a_name_counts)

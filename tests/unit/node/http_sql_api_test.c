@@ -7,26 +7,30 @@ API_TEST(parameters_reach_the_replica)
     static const struct {
         const char *level;
         enum read_level expected;
-    } levels[] = {{"none", READ_NONE},     {"NONE", READ_NONE}, {"weak", READ_WEAK},
-                  {"", READ_WEAK},         {"what", READ_WEAK}, {"Linearizable", READ_LINEARIZABLE},
-                  {"strong", READ_STRONG}, {"auto", READ_WEAK}};
+    } levels[] = {{"none", READ_NONE},
+                  {"NONE", READ_NONE},
+                  {"weak", READ_LINEARIZABLE},
+                  {"", READ_LINEARIZABLE},
+                  {"Linearizable", READ_LINEARIZABLE},
+                  {"strong", READ_STRONG},
+                  {"auto", READ_LINEARIZABLE}};
     char target[200];
     for (unsigned i = 0; i < sizeof levels / sizeof levels[0]; i++) {
         snprintf(target, sizeof target, "/db/query?q=SELECT+1&level=%s", levels[i].level);
         get(w, target);
         assert_int_equal(w->replica.seen.level, levels[i].expected);
     }
-    expect_part(get(w, "/db/query?q=SELECT+1&level=linearisable"), 400, "linearizable");
+    expect_part(get(w, "/db/query?q=SELECT+1&level=what"), 400, "linearizable");
     get(w, "/db/query?q=SELECT+1");
-    assert_int_equal(w->replica.seen.level, READ_WEAK);
+    assert_int_equal(w->replica.seen.level, READ_LINEARIZABLE);
     assert_int_equal(w->replica.seen.timeout_ms, 30000);
     assert_int_equal(w->replica.seen.sql_timeout_ms, 0);
     assert_int_equal(w->replica.seen.freshness_us, 0);
     assert_false(w->replica.seen.only_here);
     w->replica.status.members[0].voter = false;
     get(w, "/db/query?q=SELECT+1&level=auto");
-    assert_int_equal(w->replica.seen.level, READ_NONE);
-    get(w, "/db/query?q=SELECT+1&timeout=2s&db_timeout=1ms&freshness=1500us&level=none&redirect=no");
+    assert_int_equal(w->replica.seen.level, READ_LINEARIZABLE);
+    get(w, "/db/query?q=SELECT+1&timeout=2s&db_timeout=1ms&freshness=1500us&level=none&redirect");
     assert_int_equal(w->replica.seen.timeout_ms, 2000);
     assert_int_equal(w->replica.seen.sql_timeout_ms, 1);
     assert_int_equal(w->replica.seen.freshness_us, 1500);

@@ -4,6 +4,8 @@
 #include "stores/json_tree.h"
 #include "tests/unit/test.h"
 
+static unsigned forms;
+
 /* What a body becomes: SQL(parameters) SQL(parameters) ..., or CODE: text. */
 static const char *parse_bytes(const void *body, size_t n)
 {
@@ -16,7 +18,7 @@ static const char *parse_bytes(const void *body, size_t n)
 
     buf_init(&b, 16 * 1024 * 1024);
     buf_init(&text, sizeof shown - 1);
-    if (sql_json_parse(body, n, COMMAND_SQL_EXECUTE, 0, &b, &statements, &e) != 0) {
+    if (sql_json_parse(body, n, forms, COMMAND_SQL_EXECUTE, 0, &b, &statements, &e) != 0) {
         buf_printf(&text, "%s: %s", error_name((int)e.code), e.text);
     } else if (statements == 0) {
         assert_int_equal(b.len, 0);
@@ -97,9 +99,6 @@ TEST_CASE(statements_are_strings_or_arrays)
         {" \n[ \"a\" ]\t", "a()"},
         {"[\"\"]", "nothing"},
         {"[\"\",\"a\",[\"\",1]]", "a()"},
-        {"[\"a\"] and then some \"", "a()"},
-        {"[\"a\"]]", "a()"},
-        {"[\"a\"]\xff", "a()"},
         {"[\"\\u00e9\\\"]\"]", "\xc3\xa9\"]()"},
     };
     CHECK(rows);
@@ -145,28 +144,70 @@ TEST_CASE(parameters_bind_by_their_json_type)
         {"[[\"a\",0,-1,42]]", "a(0,-1,42)"},
         {"[[\"a\",9223372036854775807,-9223372036854775808]]", "a(9223372036854775807,-9223372036854775808)"},
         {"[[\"a\",9223372036854775808]]", "a(9.2233720368547758e+18R)"},
-        {"[[\"a\",-9223372036854775809]]", "a(-9.2233720368547758e+18R)"},
-        {"[[\"a\",123456789012345678901234567890,7]]", "a(1.2345678901234568e+29R,7)"},
+        {"[[\"a\",-123456789012345670000,100000000000000000000]]", "a(-1.2345678901234567e+20R,1e+20R)"},
         {"[\"a\\\"99999999999999999999\"]", "a\"99999999999999999999()"},
         {"[[\"99999999999999999999\",\"99999999999999999999\"]]",
          "99999999999999999999('99999999999999999999')"},
         {"[[\"a\",1.0,1e2,0.1,99999999999999999999.5]]", "a(1R,100R,0.10000000000000001R,1e+20R)"},
         {"[[\"a\",true,false,null]]", "a(1,0,NULL)"},
         {"[[\"a\",\"text\",\"\",\"a\\u0000b\"]]", "a('text','','a<0>b')"},
-        {"[[\"a\",\"x'4142'\",\"X'ff'\",\" x'00' \",\"x''\"]]", "a(x4142,xff,x00,x)"},
         {"[[\"a\",\"x'4'\",\"x'zz'\",\"x'41\",\"y'41'\",\"x'41'x\"]]",
          "a('x'4'','x'zz'','x'41','y'41'','x'41'x')"},
-        {"[[\"a\",[],[0],[1,255]]]", "a(x,x00,x01ff)"},
         {"[[\"a\",{\"k\":1,\"l\":\"v\"}]]", "a(k=1,l='v')"},
         {"[[\"a\",{\":k\":1,\"@l\":2,\"$m\":3}]]", "a(k=1,l=2,m=3)"},
         {"[[\"a\",{\"\":1}]]", "a(?=1)"},
         {"[[\"\\ud83d\\ude00\\\\ud800\",\"x\\udc80\\ud83d\",\"\\uD83D\\u0041\",1]]",
          "\xf0\x9f\x98\x80\\ud800('x\xef\xbf\xbd\xef\xbf\xbd','\xef\xbf\xbd"
          "A',1)"},
-        {"[[\"a\",1,{\"k\":2},{\"l\":[3]},4]]", "a(1,k=2,l=x03,4)"},
+        {"[[\"a\",1,{\"k\":2},{\"l\":3},4]]", "a(1,k=2,l=3,4)"},
         {"[[\"a\",{}]]", "a()"},
     };
     CHECK(rows);
+}
+
+TEST_CASE(a_value_that_could_be_text_or_a_blob_is_refused_with_the_way_out)
+{
+    static const struct row rows[] = {
+        {"[[\"a\",\"x'41'\"]]", "text_strings"},
+        {"[[\"a\",\" X'' \"]]", "text_strings"},
+        {"[\"b\",[\"a\",{\"k\":\"\\u0078'41'\"}]]", "text_strings"},
+        {"[[\"CALL \\\"file.shop.page\\\"\",{\"data\":\"x'41'\"}]]", "text_strings"},
+        {"[[\"a\",[]]]", "blob_array"},
+        {"[[\"a\",{\"k\":[1,2]}]]", "blob_array"},
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        assert_says(parse(rows[i].body), "invalid: ");
+        assert_says(parse(rows[i].body), rows[i].expected);
+    }
+}
+
+static const char *parse_with(unsigned chosen, const char *body)
+{
+    forms = chosen;
+    const char *shown = parse(body);
+    forms = 0;
+    return shown;
+}
+
+TEST_CASE(a_flag_gives_each_string_or_each_array_one_type)
+{
+    assert_string_equal(parse_with(SQL_JSON_TEXT_STRINGS, "[[\"a\",\"x'41'\"]]"), "a('x'41'')");
+    assert_string_equal(parse_with(SQL_JSON_BLOB_ARRAYS, "[[\"a\",[ ],[-0,255]]]"), "a(x,x00ff)");
+    assert_says(parse_with(SQL_JSON_BLOB_ARRAYS, "[[\"a\",[1,256]]]"), "invalid: with blob_array");
+    assert_says(parse_with(SQL_JSON_BLOB_ARRAYS, "[[\"a\",\"x'41'\"]]"), "text_strings");
+}
+
+TEST_CASE(an_integer_that_would_lose_digits_is_refused)
+{
+    assert_says(parse("[[\"a\",18446744073709551615]]"), "rounded");
+    assert_says(parse("[[\"a\",-9223372036854775809]]"), "rounded");
+}
+
+TEST_CASE(statements_behind_the_array_are_not_dropped)
+{
+    assert_says(parse("[\"a\"],[\"b\"]"), "invalid: invalid JSON body");
+    assert_says(parse("[][\"b\"]"), "invalid: invalid JSON body");
 }
 
 TEST_CASE(arrays_that_are_no_bytes_and_named_objects_are_json_text)
@@ -175,9 +216,9 @@ TEST_CASE(arrays_that_are_no_bytes_and_named_objects_are_json_text)
         {"[[\"a\",{\"k\":{}}]]", "a(k='{}')"},
         {"[[\"a\",[\"b\"],[1,256],[-1],[1.0],[[1]],[true],[null]]]",
          "a('[\"b\"]','[1,256]','[-1]','[1.0]','[[1]]','[true]','[null]')"},
-        {"[[\"a\",[ ],[ -0 , 255 ],[4294967296]]]", "a(x,x00ff,'[4294967296]')"},
-        {"[ [ \"a\" , { \"k\" : { \"b\" : [ 1, 2 ] } , \"l\" : [1], \"m\" : [ \"x y\" ] } , 7 ] , \"b\" ]",
-         "a(k='{\"b\":[1,2]}',l=x01,m='[\"x y\"]',7) b()"},
+        {"[[\"a\",[4294967296]]]", "a('[4294967296]')"},
+        {"[ [ \"a\" , { \"k\" : { \"b\" : [ 1, 2 ] } , \"l\" : [-1], \"m\" : [ \"x y\" ] } , 7 ] , \"b\" ]",
+         "a(k='{\"b\":[1,2]}',l='[-1]',m='[\"x y\"]',7) b()"},
         {"[[\"a\",[0.10,1e999,18446744073709551615],18446744073709551616]]",
          "a('[0.10,1e999,18446744073709551615]',1.8446744073709552e+19R)"},
         {"[[\"a\",[\"\\\"]\\\\\",\"\\u00e9\"]]]", "a('[\"\\\"]\\\\\",\"\\u00e9\"]')"},
@@ -204,7 +245,7 @@ TEST_CASE(an_object_is_a_value_only_where_question_marks_lack_one)
         {"[[\"?1,?1\",1,{\"a\":1}]]", "?1,?1(1,a=1)"},
         {"[[\"?,:a\",{\"a\":1}]]", "?,:a(a=1)"},
         {"[[\"'?' -- ?\",{\"a\":1}]]", "'?' -- ?(a=1)"},
-        {"[[\"?,?\",{\"[]\":[1]}]]", "?,?([]=x01)"},
+        {"[[\"?,?\",{\"[]\":1}]]", "?,?([]=1)"},
         {"[[\"?\",{\"a\":}]]", "invalid: invalid JSON body"},
     };
     CHECK(rows);
@@ -232,7 +273,9 @@ static void expect_long(char *text, int code, uint32_t statements, const char *l
     uint32_t count;
 
     buf_init(&command, SIZE_MAX);
-    assert_int_equal(sql_json_parse(text, strlen(text), COMMAND_SQL_EXECUTE, 0, &command, &count, &e), code);
+    assert_int_equal(sql_json_parse(text, strlen(text), SQL_JSON_BLOB_ARRAYS, COMMAND_SQL_EXECUTE, 0,
+                                    &command, &count, &e),
+                     code);
     if (code == 0) {
         assert_int_equal(count, statements);
         assert_int_equal(command_decode(command.data, command.len, &decoded, &e), 0);
@@ -251,11 +294,11 @@ static void expect_long(char *text, int code, uint32_t statements, const char *l
 /* Such bodies are read in pieces. */
 TEST_CASE(a_long_body_is_read_like_a_short_one)
 {
-    static const char row[] = "\n[\"a],[\\\"\", [1, 2], {\"k\": \"},\"}, 99999999999999999999 ] ,";
+    static const char row[] = "\n[\"a],[\\\"\", [1, 2], {\"k\": \"},\"}, 100000000000000000000 ] ,";
     const size_t times = 60000; /* more than three million bytes */
 
     expect_long(repeat("[", row, times, "\"\", \"z\"]"), 0, (uint32_t)times + 1, "z");
-    expect_long(repeat(" [", row, times, "\"z\"] and more"), 0, (uint32_t)times + 1, "z");
+    expect_long(repeat(" [", row, times, "\"z\"] and more"), Q_INVALID, 0, NULL);
     expect_long(repeat("[", row, times, "]"), Q_INVALID, 0, NULL);
     expect_long(repeat("[", row, times, ",\"z\"]"), Q_INVALID, 0, NULL);
     expect_long(repeat("[", row, times, "\"z\""), Q_INVALID, 0, NULL);
@@ -271,10 +314,8 @@ TEST_CASE(counts_have_limits)
     assert_string_equal(parse(text), "too_big: the request has more than 800000 statements");
     free(text);
     text = repeat("[[\"a\",[1", ",1", JSON_INPUT_VALUES_MAX, "]]]");
-    assert_string_equal(parse(text), "too_big: the body holds more than 2000000 values");
-    free(text);
-    text = repeat("[\"a\"]", ",1", JSON_INPUT_VALUES_MAX, "");
-    assert_string_equal(parse(text), "a()"); /* what is ignored does not count */
+    assert_string_equal(parse_with(SQL_JSON_BLOB_ARRAYS, text),
+                        "too_big: the body holds more than 2000000 values");
     free(text);
     text = repeat("[[\"a\",", "[", 100000, "");
     assert_string_equal(parse(text), "invalid: invalid JSON body");
@@ -293,7 +334,9 @@ TEST_CASE(a_statement_with_too_many_parameters_is_left_to_sqlite)
     struct error e;
     struct buf b;
     buf_init(&b, 16 * 1024 * 1024);
-    assert_int_equal(sql_json_parse(text, strlen(text), COMMAND_SQL_EXECUTE, 0, &b, &statements, &e), 0);
+    assert_int_equal(
+        sql_json_parse(text, strlen(text), SQL_JSON_BLOB_ARRAYS, COMMAND_SQL_EXECUTE, 0, &b, &statements, &e),
+        0);
     assert_int_equal(command_decode(b.data, b.len, &command, &e), 0);
     assert_int_equal(command_statement(&command.statement).parameters, COMMAND_PARAMETERS_MAX);
     buf_close(&b);
@@ -307,8 +350,9 @@ TEST_CASE(a_command_over_its_limit_is_too_big)
     uint32_t statements;
     char *text = repeat("[\"", "a", 5000, "\"]");
     buf_init(&b, 1000);
-    assert_int_equal(sql_json_parse(text, strlen(text), COMMAND_SQL_EXECUTE, 0, &b, &statements, &e),
-                     Q_TOO_BIG);
+    assert_int_equal(
+        sql_json_parse(text, strlen(text), SQL_JSON_BLOB_ARRAYS, COMMAND_SQL_EXECUTE, 0, &b, &statements, &e),
+        Q_TOO_BIG);
     buf_close(&b);
     free(text);
 }
