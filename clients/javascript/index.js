@@ -10,10 +10,11 @@ const SILENCE_MS = 1000; // then a second request asks whether the first still r
 const DEFAULT_MS = 30_000; // for the waits of a request, if the program has set no timeout
 const RESTARTS = 3; // of that time, after a node has failed during a long statement
 const AVOID_MS = 60_000; // after a failure: followers may reach a leader that this process cannot
-const DOUBT_MS =
-    50 * 60_000; // of retries after an attempt that may have run: later, its idempotency key may have expired
-// Errors that come only before a connection is ready. A reset, a timeout or an unreachable host can also come
-// after the request.
+const DOUBT_MS = 50 * 60_000; // of retries after an attempt that may have run: later, its idempotency key may have expired
+const TIMER_MAX_MS = 2 ** 31 - 1; // setTimeout() takes any more for 1 ms
+// The path of a route of libSQL's protocol, after that of the client's own URL.
+const BEFORE_ROUTE = /^(?!\/v1\/).*(?=\/v[23](-protobuf)?(\/pipeline|\/cursor)?$)/;
+// Errors that come only before a connection is ready. A reset, a timeout or an unreachable host can also come after the request.
 const CONNECT_CODES = new Set(["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN", "UND_ERR_CONNECT_TIMEOUT"]);
 const CERTIFICATE_CODES = /(^|_)(CERT|CERTIFICATE|CRL|CA|ISSUER|LEAF)(_|$)|^(INVALID_PURPOSE|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$/;
 
@@ -60,7 +61,7 @@ async function ask(send, node, path, init, call) {
   let timer;
   attempt.waitUntil = (deadline) => {
     clearTimeout(timer);
-    timer = setTimeout(() => attempt.control.abort(new Error("no answer in time")), deadline - Date.now());
+    timer = setTimeout(() => attempt.control.abort(new Error("no answer in time")), Math.min(deadline - Date.now(), TIMER_MAX_MS));
   };
   attempt.waitUntil(call.deadline);
   call.runsUntil = 0;
@@ -105,9 +106,13 @@ function leavesDoubt(answer) {
 }
 
 // A full disk cannot record that it has refused a write, so an earlier attempt may still arrive and do it.
-async function foundFullDisk(answer)
-{
-    return (await answer.clone().text()).includes('"code":"SQLITE_FULL"');
+async function foundFullDisk(answer) {
+  return (await answer.clone().text()).includes('"code":"SQLITE_FULL"');
+}
+
+// A proxy, a node that fails and one that refuses the login have not looked at the key. Their error says nothing about an earlier attempt.
+function ignoresKey(answer) {
+  return answer.status >= 300 && (answer.status >= 500 || [null, "denied"].includes(answer.headers.get("x-quorate-reason")));
 }
 
 // A name with several addresses fails with one error for each.
@@ -123,6 +128,7 @@ function restartTimeout(call) {
 
 export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = withHttp1(globalThis.fetch), preferFirst = false } = {}) {
   const timeout = chosenTimeout ?? DEFAULT_MS;
+  if (typeof timeout !== "number" || !(timeout > 0)) throw new TypeError(`invalid timeout "${timeout}": give a number of milliseconds above 0`);
   const nodes = parseNodes(urls);
   let preferred = 0;
 
@@ -135,10 +141,10 @@ export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = withH
   return async (input, options) => {
     const request = options === undefined && typeof input.arrayBuffer === "function" ? input : new Request(input, options);
     const url = new URL(request.url);
-    const path = url.pathname.replace(/^.*(?=\/v[23](-protobuf)?(\/|$))/, "") + url.search;
+    const path = url.pathname.replace(BEFORE_ROUTE, "") + url.search;
     const headers = new Headers([...request.headers]);
     if (!headers.has("idempotency-key")) headers.set("idempotency-key", crypto.randomUUID());
-    const body = request.method === "POST" ? withConcurrentBegin(await request.arrayBuffer()) : undefined;
+    const body = ["GET", "HEAD"].includes(request.method) ? undefined : withConcurrentBegin(await request.arrayBuffer());
     const init = { method: request.method, headers, body, signal: request.signal };
     const call = { deadline: Date.now() + timeout, hasOthers: nodes.length > 1, losses: 0, isPatient: chosenTimeout === undefined, runsUntil: 0, restarts: 0 };
     const problems = new Map();
@@ -153,11 +159,12 @@ export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = withH
         const waited = Date.now() - begun;
         const isBusy = answer.headers.get("x-quorate-reason") === "busy";
         const staysLocked = isBusy && !mayHaveRun && waited >= SILENCE_MS && Date.now() + waited >= call.deadline; // another wait would be cut off
-        if ((!REPEATED_STATUSES.has(answer.status) || staysLocked) &&
-            !(mayHaveRun && (await foundFullDisk(answer)))) {
-            if (!(preferFirst && at === 0))
-                moveToLeader(answer);
-            return answer;
+        const isFinal = (!REPEATED_STATUSES.has(answer.status) || staysLocked) && !(mayHaveRun && await foundFullDisk(answer));
+        if (isFinal && mayHaveRun && body !== undefined && ignoresKey(answer)) {
+          call.doubtEnd = 0;
+        } else if (isFinal) {
+          if (!(preferFirst && at === 0)) moveToLeader(answer);
+          return answer;
         }
         mayHaveRun ||= leavesDoubt(answer);
         const ranLong = waited > DEFAULT_MS / 2; // a node refuses a request that only waits after 10 s
@@ -170,16 +177,14 @@ export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = withH
         mayHaveRun ||= !isUnsent(error.cause ?? error);
         problems.set(node.base, error.cause?.message || error.message);
       }
-      if (mayHaveRun)
-          call.doubtEnd ??= Date.now() + DOUBT_MS;
+      if (mayHaveRun) call.doubtEnd ??= Date.now() + DOUBT_MS;
       node.avoidedUntil = Date.now() + AVOID_MS;
       if (preferred === at) preferred = (at + 1) % nodes.length;
       if (attempts % nodes.length === 0) await sleep(PAUSES_MS[Math.min(attempts / nodes.length, PAUSES_MS.length) - 1]);
       if (Date.now() >= Math.min(call.deadline, call.doubtEnd ?? Infinity)) {
-          const causes = [...problems ].map(([ base, problem ]) => `${base}: ${problem}`).join("; ");
-          const error = new Error(`no node served the request within ${timeout} ms${
-              mayHaveRun ? ", and its outcome is unknown" : ""} (${causes})`);
-          throw Object.assign(error, {code : mayHaveRun ? "OUTCOME_UNKNOWN" : "UNAVAILABLE"});
+        const causes = [...problems].map(([base, problem]) => `${base}: ${problem}`).join("; ");
+        const error = new Error(`no node served the request within ${timeout} ms${mayHaveRun ? ", and its outcome is unknown" : ""} (${causes})`);
+        throw Object.assign(error, { code: mayHaveRun ? "OUTCOME_UNKNOWN" : "UNAVAILABLE" });
       }
     }
   };

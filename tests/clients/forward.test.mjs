@@ -10,6 +10,7 @@ import { startCluster } from "./kit/cluster.mjs";
 import { block } from "./kit/pages.mjs";
 import { eventually, holdPort, listen, run, succeed } from "./kit/processes.mjs";
 import { FORWARD, startForwarder } from "./kit/proxies.mjs";
+import { clusterFetch } from "./node_modules/quorate-fetch/index.js";
 import { createForwarder } from "./node_modules/quorate-fetch/forward/server.js";
 
 const dead = `http://127.0.0.1:${await holdPort()}`;
@@ -54,6 +55,7 @@ test("it explains its options, and refuses wrong ones", async (t) => {
     [[...anyPort, dead, "--ca-cert", "missing.pem"], 2, "no such file"],
     [[...anyPort, dead, "--ca-cert", "package.json"], 2, "no certificate"],
     [[dead, "--listen", "4000"], 2, "HOST:PORT"],
+    [[dead, "--listen", "0.0.0.0:0"], 2, "add --insecure"],
     [[dead, "--listen", new URL((await standIn(t)).url).host], 1, "already in use"],
   ].map(async ([words, status, text]) => {
     const ended = await run(FORWARD, words);
@@ -127,6 +129,21 @@ test("if no node answers, it says whether the request may have been done", async
     assert.ok(json().message.includes(node));
     await started.prints(new RegExp(`request_failed code=${expected[0]}`));
   }));
+});
+
+test("a refused login after an attempt that may have run leaves the outcome unknown", async (t) => {
+  const resetting = await standIn(t, (response) => response.destroy());
+  const refusing = await standIn(t, (response) => response.writeHead(401, { "x-quorate-reason": "denied" }).end("wrong token"));
+  const send = (...nodes) => clusterFetch(nodes)(`${dead}/v2/pipeline`, { method: "POST", body: "{}" });
+  await assert.rejects(send(resetting.url, refusing.url), { code: "OUTCOME_UNKNOWN", message: /wrong token/ });
+  assert.equal((await send(dead, refusing.url)).status, 401);
+});
+
+test("clusterFetch keeps the path and the body of a PUT, and refuses a timeout that is no number", async (t) => {
+  const node = await standIn(t, (response) => response.end());
+  await clusterFetch([node.url], { timeout: Infinity })(`${dead}/v1/kv/app/v2`, { method: "PUT", body: "value" });
+  assert.deepEqual(node.got.map(({ url, body }) => [url, String(body)]), [["/v1/kv/app/v2", "value"]]);
+  assert.throws(() => clusterFetch([node.url], { timeout: "5000" }), TypeError);
 });
 
 test("when a client leaves, its request ends at the node, and a request that broke off is not sent", async (t) => {

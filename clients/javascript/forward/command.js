@@ -1,8 +1,10 @@
 #!/usr/bin/env node
 // The command quorate-forward: reads its options, starts the forwarder, and stops it at a signal.
 import { X509Certificate } from "node:crypto";
+import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { BlockList } from "node:net";
 import { parseArgs } from "node:util";
 import { clusterFetch } from "../index.js";
 import manifest from "../package.json" with { type: "json" };
@@ -18,6 +20,8 @@ The URLs of the nodes are the arguments, or else QUORATE_ENDPOINT. Each client s
 
 Options:
   --listen HOST:PORT  address for clients, with plain HTTP; port 0 takes a free one [127.0.0.1:4000]
+  --insecure          allow an address that is not loopback: tokens and data then cross the network
+                      unencrypted, and anyone can reach nodes that have no accounts
   --ca-cert FILE      CA of the nodes' certificates [QUORATE_CA_CERT, or else the CAs of Node.js]
   --timeout TIME      time limit for a request and its retries, such as 500ms, 30s or 2m. By default,
                       a request waits as long as a node is executing it, and otherwise 30 s
@@ -29,6 +33,7 @@ After SIGTERM or SIGINT, running requests have 5 s to end.`;
 
 const OPTIONS = {
   listen: { type: "string", default: "127.0.0.1:4000" },
+  insecure: { type: "boolean" },
   "ca-cert": { type: "string" },
   timeout: { type: "string" },
   "prefer-first": { type: "boolean" },
@@ -39,10 +44,17 @@ const UNITS_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 const TIMEOUT_MAX_MS = 24 * UNITS_MS.h;
 const STOP_MS = 5000;
 
-function parseAddress(text) {
+async function parseAddress(text, isInsecure) {
   const [, bracketed, name, port] = /^(?:\[(.+)\]|([^:/]+)):(\d+)$/.exec(text) ?? [];
   if (port === undefined || port > 65535) throw new Error(`invalid --listen "${text}": give HOST:PORT, such as 127.0.0.1:4000`);
-  return { host: bracketed ?? name, port: Number(port) };
+  const { address, family } = await lookup(bracketed ?? name);
+  const loopback = new BlockList();
+  loopback.addSubnet("127.0.0.0", 8);
+  loopback.addAddress("::1", "ipv6");
+  if (!isInsecure && !loopback.check(address, `ipv${family}`)) {
+    throw new Error(`--listen "${text}" would serve the network without HTTPS: listen on 127.0.0.1, or add --insecure`);
+  }
+  return { host: address, port: Number(port) };
 }
 
 function parseTimeout(text) {
@@ -71,7 +83,7 @@ function parseNodes(words) {
 }
 
 // Returns the address and the fetch for the nodes, or the text that the user has asked for.
-function configure() {
+async function configure() {
   const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
   if (values.help) return { text: USAGE };
   if (values.version) return { text: `quorate-forward ${manifest.version}` };
@@ -79,7 +91,8 @@ function configure() {
   const caFile = values["ca-cert"] ?? (process.env.QUORATE_CA_CERT || undefined);
   const transport = createTransport(caFile === undefined ? undefined : readCertificates(caFile));
   const timeout = values.timeout === undefined ? undefined : parseTimeout(values.timeout);
-  return { address: parseAddress(values.listen), send: clusterFetch(nodes, { timeout, fetch: transport, preferFirst: values["prefer-first"] }) };
+  const address = await parseAddress(values.listen, values.insecure);
+  return { address, send: clusterFetch(nodes, { timeout, fetch: transport, preferFirst: values["prefer-first"] }) };
 }
 
 function fail(status, message) {
@@ -104,7 +117,7 @@ async function serve({ address, send }) {
 
 let configuration;
 try {
-  configuration = configure();
+  configuration = await configure();
 } catch (error) {
   fail(2, error.code === "ERR_PARSE_ARGS_UNKNOWN_OPTION" ? `${error.message.split(". ")[0].replace(/^U/, "u")}: see --help` : error.message);
 }
