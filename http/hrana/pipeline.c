@@ -499,7 +499,11 @@ static int read_body(struct parser *p, struct cursor view)
         TRY(baton_read(&p->pipeline->baton, baton, p->e));
     }
     if (p->pipeline->is_cursor) {
-        return add_request(p, PIPELINE_BATCH, &m);
+        TRY(add_request(p, PIPELINE_BATCH, &m));
+        /* libSQL's client for Rust, and so pragma() of the npm package libsql, send a PRAGMA in this way.
+         * They close the stream with their next write. */
+        steps_mark_lone_setting(&p->pipeline->steps);
+        return 0;
     }
     if (!json_scan_exists(requests) || !json_scan_elements(requests, &requests)) {
         return invalid(p, "the body must have the array requests");

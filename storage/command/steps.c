@@ -25,6 +25,13 @@ void steps_add(struct steps *steps, unsigned options, struct cursor condition, s
     steps->count++;
 }
 
+void steps_mark_lone_setting(struct steps *steps)
+{
+    if (steps->count == 1 && steps->bytes.failed == Q_OK && steps->bytes.data[0] == STEP_SETTING) {
+        steps->bytes.data[1] |= STEP_MAY_BE_LOST;
+    }
+}
+
 void steps_add_script(struct steps *steps, unsigned options, struct cursor sql)
 {
     struct sql_text script = sql_text_in(sql), s;
@@ -166,7 +173,7 @@ static bool sets_keys(const struct step *step)
 int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct error *e)
 {
     struct steps_summary summary = {.unused_from = UINT32_MAX};
-    struct step step;
+    struct step step = {};
     uint32_t settings_from = 0;
     bool ends = false, has_keys = false;
 
@@ -186,7 +193,7 @@ int steps_check(struct cursor steps, struct steps_summary *ret_summary, struct e
             summary.writes_after_end = ends;
         }
     }
-    summary.is_lone_keys = has_keys && summary.unused_from == 0;
+    summary.is_lone_keys = has_keys && (summary.unused_from == 0 || (step.options & STEP_MAY_BE_LOST) != 0);
     *ret_summary = summary;
     return 0;
 }

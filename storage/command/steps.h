@@ -20,6 +20,8 @@ enum {
 enum step_options {
     STEP_DROPS_ROWS = 1, /* its outcome has the columns, but no rows */
     STEP_DESCRIBES = 2,  /* it is only compiled: its outcome has its columns and parameters */
+    STEP_MAY_BE_LOST =
+        4, /* a STEP_SETTING whose client may close the stream while its program relies on it */
 };
 
 enum condition_op : uint8_t {
@@ -47,6 +49,8 @@ void steps_add(struct steps *steps, unsigned options, struct cursor condition, s
                uint32_t parameters);
 /* Adds a step for each statement of SQL, which runs if the one before it succeeded. */
 void steps_add_script(struct steps *steps, unsigned options, struct cursor sql);
+/* Sets STEP_MAY_BE_LOST if STEPS are a single STEP_SETTING. */
+void steps_mark_lone_setting(struct steps *steps);
 /* Adds a step that rolls a transaction back if there is one. */
 void steps_add_close(struct steps *steps);
 
@@ -66,7 +70,7 @@ struct steps_summary {
     bool commits;           /* a step may commit one */
     uint32_t writes_before; /* no step of this number or a higher one may write */
     uint32_t unused_from;   /* from here to the stream's close, steps only prepare it; or UINT32_MAX */
-    bool is_lone_keys;      /* all steps are such steps, and one sets PRAGMA foreign_keys */
+    bool is_lone_keys;      /* all steps are such steps or may be lost, and one sets PRAGMA foreign_keys */
     bool writes_after_end;  /* a step that may write follows one that may end a transaction */
 };
 

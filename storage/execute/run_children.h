@@ -5,8 +5,9 @@
  *     DROP TABLE                     no foreign key action may change another table (run_drop.h)
  *     a write after a lone OFF       no foreign key action may change a row
  *
- * A *lone OFF* is a PRAGMA foreign_keys = OFF that ends with its request. Its sender believes that the keys
- * are off in its next requests. quorate_state records the account until that sends a lone ON.
+ * A *lone OFF* is a PRAGMA foreign_keys = OFF that ends with its request, or may be lost (steps.h). Its
+ * sender believes that the keys are off in its next requests. quorate_state records the account until that
+ * sends a lone ON.
  *
  * These are checks (docs/internals/frozen.md). The functions return as those of run.h. */
 #ifndef QUORATE_STORAGE_EXECUTE_RUN_CHILDREN_H

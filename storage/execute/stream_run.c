@@ -388,16 +388,18 @@ static bool has_set_keys(const struct stream_run *run)
 
 /* True if the log must record SETTING as a lone OFF (run_children.h), or as the ON that ends one. An ON after
  * the stream's own PRAGMA only ends that. */
-static bool needs_log(const struct stream_run *run, const struct step_setting *setting)
+static bool needs_log(const struct stream_run *run, const struct step *step,
+                      const struct step_setting *setting)
 {
-    unsigned flags = run->stream.settings.flags;
-
-    if (!setting->sets || setting->flag != STREAM_FOREIGN_KEYS_ON || !is_lone(run) || !run->logs_lone_keys ||
-        (flags & STREAM_EXPECTS_FOREIGN_KEYS) == 0 || !stream_run_may_write(run)) {
+    if (!setting->sets || setting->flag != STREAM_FOREIGN_KEYS_ON || !run->logs_lone_keys ||
+        (run->stream.settings.flags & STREAM_EXPECTS_FOREIGN_KEYS) == 0 || !stream_run_may_write(run)) {
         return false;
     }
-    return setting->on ? run->has_lone_off && !has_set_keys(run)
-                       : !has_set_keys(run) || is_on(run, STREAM_FOREIGN_KEYS_ON);
+    if ((step->options & STEP_MAY_BE_LOST) != 0) {
+        return run->stream.phase == STREAM_AUTOCOMMIT && (!setting->on || run->has_lone_off);
+    }
+    return is_lone(run) && (setting->on ? run->has_lone_off && !has_set_keys(run)
+                                        : !has_set_keys(run) || is_on(run, STREAM_FOREIGN_KEYS_ON));
 }
 
 /* True if SETTING would change the stream just before the stream ends. A client that only restores the
@@ -565,7 +567,10 @@ static bool run_without_database(struct stream_run *run, const struct step *step
     } else if ((step->options & STEP_DESCRIBES) != 0 && step->kind >= STEP_CALL) {
         describe(run, step);
     } else if (step->kind == STEP_SETTING && step_setting_of(step->statement.sql, &setting)) {
-        if (needs_log(run, &setting)) {
+        if (needs_log(run, step, &setting)) {
+            if ((step->options & STEP_MAY_BE_LOST) != 0) {
+                change_foreign_keys(run, setting.on);
+            }
             run->has_lone_off = true; /* for an ON in the same request */
             return false;
         }
