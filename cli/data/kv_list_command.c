@@ -338,6 +338,12 @@ static int clear(const struct args *a, struct client *client, struct error *e)
                                    .jobs = CONNECTIONS * DEPTH,
                                    .timeout_ms = (uint64_t)args_number(a, "timeout"),
                                    .attempt_ms = ATTEMPT_MS};
+
+    /* An unset variable of a script gives such a prefix. */
+    if (args_given(a, "prefix") && args_text(a, "prefix")[0] == '\0') {
+        error_set(e, Q_INVALID, "--prefix is empty: leave it out to delete all keys of the namespace");
+        return OUTCOME_USAGE;
+    }
     int rv = loader_new(&config, &loader, e);
 
     if (rv == 0) {

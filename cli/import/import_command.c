@@ -503,8 +503,6 @@ static bool is_script(const struct request *r)
 
 static void warn_of_unused(const struct args *a, const struct request *r)
 {
-    bool changes_types = (r->format == FORMAT_CSV || r->format == FORMAT_TSV) && args_given(a, "table");
-
     if (r->format == FORMAT_SQLITE || r->source.kind == SOURCE_BSON || r->source.kind == SOURCE_MONGODUMP) {
         command_warn_unused(a, "encoding", "with BSON and SQLite files");
     }
@@ -512,10 +510,18 @@ static void warn_of_unused(const struct args *a, const struct request *r)
         command_warn_unused(a, "connections", "here: the file is sent in one request");
         command_warn_unused(a, "progress", "here: the file is sent in one request");
     }
-    if (!changes_types && (args_given(a, "key") || r->format == FORMAT_DEB822)) {
-        command_warn_unused(a, "replace",
-                            "with a key: a row replaces the one with its key, and all others stay");
+}
+
+static int check_replace(const struct args *a, const struct request *r, struct error *e)
+{
+    bool changes_types = (r->format == FORMAT_CSV || r->format == FORMAT_TSV) && args_given(a, "table");
+
+    if (args_given(a, "replace") && !changes_types && (args_given(a, "key") || r->format == FORMAT_DEB822)) {
+        return error_set(e, Q_INVALID,
+                         "--replace deletes no rows that have a key: leave it out, and delete the old rows "
+                         "first if they must not stay");
     }
+    return 0;
 }
 
 static int import_run(const struct args *a, struct error *e)
@@ -534,7 +540,7 @@ static int import_run(const struct args *a, struct error *e)
     r.source.format = r.format;
     r.format = r.format != FORMAT_UNKNOWN ? r.format : input.suggested;
     int rv;
-    if (check_format(a, &r, e) != 0) {
+    if (check_format(a, &r, e) != 0 || check_replace(a, &r, e) != 0) {
         rv = OUTCOME_USAGE;
     } else {
         warn_of_unused(a, &r);

@@ -49,6 +49,12 @@ static int check_key(struct rows *r, struct error *e)
                               table, key, table, key);
 
     r->im->key_is_unique = rv == 0;
+    if (rv == Q_SQL && e->reason == REASON_NO_UNIQUE_INDEX && r->table.key != NULL) {
+        return error_set(e, Q_CONFLICT,
+                         "%s of table %s is not unique, so no row would be replaced: create a unique index "
+                         "on it, or leave out --key",
+                         key, table);
+    }
     if (rv == Q_SQL && e->reason == REASON_NO_UNIQUE_INDEX) {
         progress_note("%s of table %s is not unique: rows are added, also if they are there already", key,
                       table);
@@ -118,8 +124,10 @@ static int create_table(struct rows *r, struct error *e)
 
 static int begin_table(struct rows *r, struct error *e)
 {
-    int rv = create_table(r, e);
+    /* Refuse a key before the table is changed. */
+    int rv = r->table.key != NULL && r->table.existing > 0 ? check_key(r, e) : 0;
 
+    rv = rv == 0 ? create_table(r, e) : rv;
     r->begun = true;
     if (rv != 0) {
         return rv;

@@ -138,10 +138,12 @@ static int list_collections(struct source *s, struct error *e)
     } else if (databases.len > strlen(first) + 1) {
         rv = error_set(e, Q_INVALID, "%s has several databases: import each by its folder, such as %s/%s",
                        s->path, s->path, first);
+    } else if (has_oplog) {
+        rv = error_set(e, Q_INVALID,
+                       "%s has an oplog, whose writes an import would miss: dump again while nothing writes, "
+                       "or import %s/%s without them",
+                       s->path, s->path, first);
     } else {
-        if (has_oplog) {
-            progress_note("the oplog is not read: writes that ran during the dump may be missing");
-        }
         s->folder = path_of(s->path, first, "");
         buf_clear(&s->stems);
         rv = list_folder(s->folder, &s->stems, NULL, e);
