@@ -7,6 +7,7 @@
 #include "cli/common/progress.h"
 #include "cli/local/local_cluster.h"
 #include "cli/net/answer.h"
+#include "cli/net/credentials.h"
 
 /* The command tables, in the order of --help. Commands with the same first word are adjacent. */
 static const struct command *const tables[] = {
@@ -45,6 +46,12 @@ int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, str
     }
     if (list.count == 0) {
         TRY(endpoints_add(&list, set != NULL ? set : default_endpoint, e));
+    }
+    for (unsigned i = 0; credentials_header() != NULL && i < a->endpoint_count; i++) {
+        TRY(endpoints_check_schemes(a->endpoints[i], e));
+    }
+    if (credentials_header() != NULL && a->endpoint_count == 0 && set != NULL) {
+        TRY(endpoints_check_schemes(set, e));
     }
     *ret_endpoints = list;
     return 0;
@@ -95,12 +102,9 @@ static const struct {
     bool with;
     const char *other;
 } unused[] = {
-    {"user", true, "token-file"}, {"password-file", true, "token-file"},
-    {"values", true, "count"},    {"interval", false, "watch"},
-    {"wait", true, "no-wait"},    {"no-header", true, "json"},
-    {"nullvalue", true, "json"},  {"separator", true, "line"},
-    {"days", true, "account"},    {"days", true, "remove"},
-    {"days", true, "restore"},
+    {"values", true, "count"},   {"interval", false, "watch"}, {"wait", true, "no-wait"},
+    {"no-header", true, "json"}, {"nullvalue", true, "json"},  {"separator", true, "line"},
+    {"days", true, "account"},   {"days", true, "remove"},     {"days", true, "restore"},
 };
 
 static void warn_of_unused(const struct args *a)

@@ -38,6 +38,7 @@ static int key_new(const struct args *a, struct env *env, struct error *e)
                     "%s: key %s. Keep a copy in another place: without the key, encrypted data is lost.",
                     path, id);
     } else if (rv == 0) {
+        files_make_private(stdout);
         answer_tell(a, json_pack("{s:s,s:s}", "id", key_id_text(&key->id, id), "key", text), "%s", text);
     }
     explicit_bzero(text, sizeof text);

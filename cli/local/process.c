@@ -14,6 +14,7 @@
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
 #include "cli/common/memory.h"
+#include "cli/net/credentials.h"
 
 enum { STAT_MAX = 1024, CMDLINE_MAX = 64 * 1024 };
 
@@ -46,6 +47,7 @@ int process_spawn(char *const argv[], const char *log, pid_t *ret_pid, struct er
     FILE *output;
     pid_t pid;
 
+    credentials_clear_environment(); /* a node needs no login, and would keep it for its whole life */
     TRY(files_open_growing(log, true, FILES_PRIVATE, &output, e));
     posix_spawn_file_actions_init(&files);
     posix_spawn_file_actions_adddup2(&files, fileno(output), STDOUT_FILENO);

@@ -216,6 +216,10 @@ int credentials_take(const struct args *a, struct error *e)
     const char *token_file = args_text(a, "token-file"), *user = args_text(a, "user");
     char token[CREDENTIALS_TEXT_MAX] = "";
 
+    if (token_file != NULL && (user != NULL || args_text(a, "password-file") != NULL)) {
+        return error_set(e, Q_INVALID, "--token-file and --%s are two logins: leave one out",
+                         user != NULL ? "user" : "password-file");
+    }
     if (token_file != NULL) {
         TRY(read_file(token_file, token, e));
         return set_token(token, token_file, e);

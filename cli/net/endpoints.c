@@ -7,11 +7,14 @@
 #include "base/word.h"
 #include "cli/common/memory.h"
 #include "cli/net/credentials.h"
+#include "env/address.h"
 
 #define SCHEME "http://"
 #define HTTPS  "https://"
 
 enum { PORT_DIGITS_MAX = 5 };
+
+static const char between[] = ", \t\n"; /* separates the URLs of a list */
 
 static bool is_port(const char *p)
 {
@@ -90,7 +93,6 @@ static int add_one(struct endpoints *list, const char *url, size_t n, struct err
 
 int endpoints_add(struct endpoints *list, const char *urls, struct error *e)
 {
-    static const char between[] = ", \t\n";
     const char *p = urls + strspn(urls, between);
     int rv = *p != 0 ? 0 : add_one(list, p, 0, e);
 
@@ -100,6 +102,28 @@ int endpoints_add(struct endpoints *list, const char *urls, struct error *e)
         p += n + strspn(p + n, between);
     }
     return rv;
+}
+
+int endpoints_check_schemes(const char *urls, struct error *e)
+{
+    for (size_t n; *(urls += strspn(urls, between)) != '\0'; urls += n) {
+        char host[ENDPOINT_MAX];
+        struct address address;
+
+        n = strcspn(urls, between);
+        const char *at = memrchr(urls, '@', n), *first = at != NULL ? at + 1 : urls;
+        snprintf(host, sizeof host, "%.*s", (int)(urls + n - first), first);
+        host[strcspn(host, "/")] = '\0';
+        if (memmem(urls, n, "://", 3) == NULL &&
+            !(address_parse_host(host, &address) && address_is_loopback(&address))) {
+            return error_set(
+                e, Q_INVALID,
+                "endpoint \"%s\" has no scheme: write https:// before it, or http:// to send the "
+                "login in plain text",
+                host);
+        }
+    }
+    return 0;
 }
 
 void endpoint_split(const char *url, char ret_host[ENDPOINT_MAX], char ret_port[8])

@@ -366,6 +366,7 @@ class Quorate(Both, Base):
         self.assertRegex(self.fails(sqlite3.NotSupportedError, "SQLITE_MISUSE", self.db.execute, "SELECT twice(1)"), "twice.*registered")
         for endpoint in "", "db.sqlite3", ":memory:", "ftp://db1:4001", "http://app:secret@db1:port":
             self.assertNotIn("secret", self.fails(sqlite3.ProgrammingError, "SQLITE_MISUSE", quorate.connect, endpoint))
+        self.assertIn("no scheme", self.fails(sqlite3.ProgrammingError, "SQLITE_MISUSE", quorate.connect, "app:secret@0.0.0.0:1"))
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import functools
+import ipaddress
 import os
 import re
 import ssl
@@ -34,12 +35,24 @@ class Endpoint(NamedTuple):
         return f"{'https' if self.tls else 'http'}://{self.authority}{self.path}"
 
 
-def split(endpoints: str | Sequence[str]) -> list[urllib.parse.SplitResult]:
+def split(endpoints: str | Sequence[str], has_login: bool = False) -> list[urllib.parse.SplitResult]:
     """Takes URLs, or HOST:PORT for HTTP, as a list or with commas between them."""
     if isinstance(endpoints, os.PathLike):
         endpoints = os.fspath(endpoints)
     texts = [text.strip() for text in (endpoints.split(",") if isinstance(endpoints, str) else endpoints) if text.strip()]
-    return [_split_one(text) for text in texts or [""]]
+    urls = [_split_one(text) for text in texts or [""]]
+    if has_login or any(url.username for url in urls):
+        for text, url in zip(texts, urls):
+            if "://" not in text and not _is_loopback(url.hostname or ""):
+                raise misuse(f'endpoint "{text.rpartition("@")[2]}" has no scheme: write https:// before it, or http:// to send the login in plain text')
+    return urls
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"
 
 
 def _split_one(text: str) -> urllib.parse.SplitResult:
@@ -89,7 +102,8 @@ def _tls(*files: File | None) -> ssl.SSLContext:
 def resolve(endpoints: str | Sequence[str] | None, *, user: str | None, password: str | None, token: str | None, ca_cert: File | None, cert: File | None,
             cert_key: File | None) -> tuple[Endpoint, ...]:
     """Credentials come from the arguments, else from the first URL that has some, else from the environment."""
-    urls = split(endpoints if endpoints is not None else _variable("ENDPOINT") or f"http://127.0.0.1:{DEFAULT_PORT}")
+    has_login = bool(user or token or _variable("USER") or _variable("TOKEN"))
+    urls = split(endpoints if endpoints is not None else _variable("ENDPOINT") or f"http://127.0.0.1:{DEFAULT_PORT}", has_login)
     in_urls = (_authorization(urllib.parse.unquote(url.username), url.password and urllib.parse.unquote(url.password), None) for url in urls if url.username)
     authorization = _authorization(user, password, token) or next(in_urls, None) or _authorization(_variable("USER"), password, _variable("TOKEN"))
     files = (ca_cert or _variable("CA_CERT"), cert or _variable("CERT"), cert_key or _variable("CERT_KEY"))
