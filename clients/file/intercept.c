@@ -22,17 +22,19 @@
 #include "base/object.h"
 #include "clients/file/login.h"
 #include "clients/file/plain.h"
+#include "clients/file/rebind.h"
 
 static_assert(sizeof(struct stat) == sizeof(struct stat64),
               "the functions with 64 in their names are aliases");
 
+/* clang-format off */
 #define ORIGINALS(X)                                                                                         \
-    X(open)                                                                                                  \
-    X(openat)                                                                                                \
-    X(fopen) X(freopen) X(fileno) X(stat) X(lstat) X(fstat) X(fstatat) X(statx) X(syscall) X(linkat)         \
-        X(flock) X(execve) X(execv) X(execvp) X(execvpe) X(fexecve) X(execveat) X(system) X(popen)           \
-            X(posix_spawn) X(posix_spawnp) X(posix_spawn_file_actions_addclose)                              \
-                X(posix_spawn_file_actions_addclosefrom_np)
+    X(open) X(openat) X(fopen) X(freopen) X(fileno) X(linkat) X(flock)                                       \
+    X(stat) X(lstat) X(fstat) X(fstatat) X(statx) X(syscall) X(dlopen)                                       \
+    X(execve) X(execv) X(execvp) X(execvpe) X(fexecve) X(execveat) X(system) X(popen)                        \
+    X(posix_spawn) X(posix_spawnp) X(posix_spawn_file_actions_addclose)                                      \
+    X(posix_spawn_file_actions_addclosefrom_np)
+/* clang-format on */
 
 #define DECLARE(name) typeof(name) *original_##name;
 #define FIND(name)    originals.original_##name = (typeof(name) *)dlsym(RTLD_NEXT, #name);
@@ -294,6 +296,29 @@ REPLACE(long, syscall, long number, ...)
         correct_statx((int)(intptr_t)word[0], word[1], word[4]);
     }
     return rv;
+}
+
+/* ---- loading plug-ins ---- */
+
+static void *load_and_rebind(const char *path, int flags)
+{
+    void *handle = ORIGINAL(dlopen)(path, flags | RTLD_NOLOAD);
+
+    if (handle == NULL && (handle = ORIGINAL(dlopen)(path, flags)) != NULL) {
+        rebind_plug_in(handle);
+    }
+    return handle;
+}
+
+/* The original resolves any but an absolute path for the object that has called it, which it finds by the
+ * return address. So that call must be a tail call. */
+REPLACE(void *, dlopen, const char *path, int flags)
+{
+    if (is_started && (flags & RTLD_DEEPBIND) != 0 && path != NULL && path[0] == '/') {
+        return load_and_rebind(path, flags);
+    }
+    typeof(dlopen) *original = ORIGINAL(dlopen);
+    __attribute__((musttail)) return original(path, flags);
 }
 
 /* ---- starting programs ---- */
