@@ -4,6 +4,8 @@
  *
  * The loader can call them before any constructor, so this file is compiled without sanitizers, and they only
  * call the original until intercept_start(). */
+#undef _FORTIFY_SOURCE /* with which the headers define open() themselves */
+
 #include "clients/file/intercept.h"
 
 #include <alloca.h>
@@ -56,7 +58,7 @@ void intercept_start(void)
 
 #define ORIGINAL(name)                                                                                       \
     ((originals.original_##name == NULL ? find_originals() : (void)0), originals.original_##name)
-/* Defines the symbol NAME under another name in C, because headers define some of these names inline. */
+/* Defines the symbol NAME under another name in C, so that it need not match the headers' attributes. */
 #define REPLACE(type, name, ...)                                                                             \
     type replaced_##name(__VA_ARGS__) __asm__(#name);                                                        \
     type replaced_##name(__VA_ARGS__)

@@ -24,12 +24,12 @@ enum {
 
 /* What this process has last shown of a file of the cluster. */
 struct shown_file {
-    char name[CALLS_NAME_MAX + 1];
     /* CHANGED is when the process first saw the commit TAG. It is never before that commit, so an incremental
      * backup skips no change. */
     int64_t tag;
     struct timespec changed;
     bool has_wrong_size; /* true if stat() has reported the link's own size */
+    char name[CALLS_NAME_MAX + 1];
 };
 
 /* A temporary file with a database, and what fstat() reports for it. */
@@ -477,7 +477,7 @@ int plain_stream_descriptor(const FILE *stream)
         plain_suspend();
         int rv = make_copy(r, &e);
         plain_resume();
-        if (rv != 0) {
+        if (rv != 0 || r->fd < 0) {
             errno = refuse(r->pages->calls.name, &e);
             return -1;
         }
