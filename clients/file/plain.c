@@ -56,7 +56,8 @@ static atomic_uint copy_count;
 static struct list streams = {&streams, &streams};
 
 static struct calls *_Atomic idle_calls;
-static thread_local unsigned suspended;
+/* Volatile, because the headers promise the compiler that stat() never calls back into this file. */
+static thread_local volatile unsigned suspended;
 
 void plain_suspend(void)
 {
