@@ -321,7 +321,9 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
     if (!run->is_rolled_back && (savepoints || !any_failed)) {
         run_begin_string(run, command->statements);
         int rv = effect != command->recorded.effect ? refuse_effect(run, validates, e) : 0;
-        rv = rv == 0 ? check_all_foreign_keys(run, e) : rv;
+        if (rv == 0) {
+            rv = check_all_foreign_keys(run, e);
+        }
         rv = run_end_string(run, rv, e);
         if (rv > 0) {
             return rv;

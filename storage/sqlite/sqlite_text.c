@@ -34,7 +34,6 @@ static void free_arguments(const char *format, va_list values)
     for (const char *letter; (letter = next_conversion(&format, &flags)) != NULL;) {
         unsigned longs = 0;
 
-        /* NOLINTBEGIN(bugprone-branch-clone): the types of the arguments differ */
         for (; flags.p < flags.end; flags.p++) {
             longs += *flags.p == 'l';
             if (*flags.p == '*') {
@@ -44,7 +43,7 @@ static void free_arguments(const char *format, va_list values)
         bool is_integer = strchr("diuxXor", *letter) != NULL;
         if (*letter == 'z') {
             free(va_arg(values, char *));
-        } else if (strchr("sqQwpn", *letter) != NULL) {
+        } else if (strchr("sqQwpn", *letter) != NULL) { /* NOLINT(bugprone-branch-clone): other types */
             (void)va_arg(values, void *);
         } else if (strchr("feEgG", *letter) != NULL) {
             (void)va_arg(values, double);
@@ -57,7 +56,6 @@ static void free_arguments(const char *format, va_list values)
         } else if (*letter != '%') {
             return;
         }
-        /* NOLINTEND(bugprone-branch-clone) */
     }
 }
 

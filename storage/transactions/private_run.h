@@ -76,7 +76,7 @@ struct private_replay {
      * Otherwise it runs only the kept writes, and compares their effect (sql_effect()). */
     bool compares;
     bool compares_store_reads; /* true to run and compare the store reads, with or without COMPARES */
-    bool has_savepoints; /* true to create the open savepoints again */
+    bool has_savepoints;       /* true to create the open savepoints again */
     /* A long read before the first write is skipped if its tables have not changed since this index. With 0,
      * none is skipped. */
     uint64_t read_at;

@@ -26,7 +26,7 @@ def keeps_data(sql: str) -> bool:
 def run_plain(connection: Connection, lines: tuple[str, ...], answer: Answer, stops: bool, may_be_old: bool = False) -> tuple[list[Result], list[str]]:
     """The results, and the messages that were put. STOPS: the first error ends the request. Otherwise it stops before data can be lost, unless its nodes MAY_BE_OLD."""
     results: list[Result] = []
-    messages = []
+    messages: list[str] = []
     failed = [i for i, came in enumerate(answer.json.get("results", [])) if "error" in came]
     for i, sql in enumerate(lines):
         if not keeps_data(sql) and {line for line, result in zip(lines, results) if result.error} - {sql}:
