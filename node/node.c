@@ -45,6 +45,7 @@
 #include "node/lost_files.h"
 #include "node/metric_history.h"
 #include "node/node_metrics.h"
+#include "node/options/bootstrap_options.h"
 #include "node/options/paths.h"
 #include "node/options/settings.h"
 #include "node/options/small.h"
@@ -52,6 +53,7 @@
 #include "node/process_watch.h"
 #include "node/quorate.h"
 #include "node/reload.h"
+#include "node/stamp.h"
 #include "node/version.h"
 #include "storage/execute/gate.h"
 #include "storage/sql/build.h"
@@ -125,6 +127,8 @@ struct quorate {
     atomic_bool reload_asked;
     struct metrics metrics;
     struct node_metrics *own_metrics;
+    struct bootstrap_options bootstrap_options;
+    bool is_directory_trusted; /* true if the node renews its stamp; false while a copy is checked */
     struct last_start last_start;
     /* This libuv handle updates the startup statistics in each loop iteration, until they are final. */
     uv_prepare_t start_watch;
@@ -455,6 +459,24 @@ static bool renew_wal_index(void *ctx)
     return env_disk_renew_wal_index(env_uv_disk(node_of(ctx)->env));
 }
 
+static bool would_bootstrap(void *ctx)
+{
+    struct quorate *node = node_of(ctx);
+
+    return bootstrap_options_would_bootstrap(&node->bootstrap_options, &node->options);
+}
+
+/* The directory is this node's last state. A temporary one is never started again. */
+static void trust_directory(void *ctx)
+{
+    struct quorate *node = node_of(ctx);
+
+    node->is_directory_trusted = node->temporary == NULL;
+    if (node->is_directory_trusted) {
+        stamp_renew(node->settings.replica.dir);
+    }
+}
+
 /* Sets up the encryption of the data directory. Checks first for a running restore, which holds the
  * directory's lock, because restoring_check() gives a better message than the failed lock. */
 static int open_encryption(struct quorate *node, struct error *e)
@@ -493,8 +515,17 @@ static int open_replica(struct quorate *node, struct error *e)
     config.find_moved_file = find_moved_file;
     config.renew_wal_index = renew_wal_index;
     config.after_crash = events_show_crash(config.env, config.dir);
+    config.would_bootstrap = would_bootstrap;
+    config.is_copy = stamp_shows_copy(config.dir);
+    config.copy_checked = trust_directory;
     config.ctx = node;
-    TRY(replica_open(&config, &node->replica, e));
+    int rv = replica_open(&config, &node->replica, e);
+    if (config.is_copy) {
+        stamp_keep_suspect(config.dir);
+    } else if (rv == 0) {
+        trust_directory(node);
+    }
+    TRY(rv);
     node->settings.replica.id = replica_id(node->replica);
     TRY(feature_list_attach(node->replica, settings->backup_role, e));
     TRY(check_certified_id(node, e));
@@ -610,6 +641,9 @@ static void on_replica_stopped(void *ctx)
 
     events_save(node->events);
     metric_history_save(&node->metric_history, encryption_env(node->encryption), node->settings.replica.dir);
+    if (node->is_directory_trusted) {
+        stamp_renew(node->settings.replica.dir);
+    }
     free_replica(node);
     env_uv_close(node->env, NULL, node);
 }

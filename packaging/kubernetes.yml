@@ -5,7 +5,7 @@ metadata:
   name: quorate
 spec:
   clusterIP: None
-  # No node is ready before a majority has found each other.
+  # No node is ready before the nodes have found each other.
   publishNotReadyAddresses: true
   selector: {app: quorate}
   ports:

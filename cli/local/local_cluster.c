@@ -535,21 +535,35 @@ int local_node_find(const struct local_cluster *c, const struct local_node *node
     return 0;
 }
 
-/* Appends --members or --join to NODE's command line. An initial member lists all initial members, removed
- * ones included; a node that joined later lists the members that it can ask to join. */
-static void put_members(const struct local_cluster *c, const struct local_node *node, struct buf *line)
+bool local_cluster_has_grown(const struct local_cluster *c)
 {
-    const char *between = "";
-
-    buf_printf(line, node->joined ? "--join%c" : "--members%c", 0);
     for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
-        if (node->joined ? !n->removed && n != node : !n->joined) {
-            buf_put_text(line, between);
-            if (!node->joined) {
-                buf_printf(line, "%u=", n->id);
-            }
-            buf_printf(line, "127.0.0.1:%u", n->peer_port);
-            between = ",";
+        if (n->joined && !n->removed) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Appends --members with all initial members, removed ones included. */
+static void put_members(const struct local_cluster *c, struct buf *line)
+{
+    buf_printf(line, "--members%c", 0);
+    for (const struct local_node *n = c->nodes; n < c->nodes + c->count && !n->joined; n++) {
+        buf_printf(line, "%s%u=127.0.0.1:%u", n > c->nodes ? "," : "", n->id, n->peer_port);
+    }
+    buf_put_u8(line, 0);
+}
+
+/* Appends --join with the other members. An initial member then bootstraps no cluster after a lost disk. */
+static void put_join(const struct local_cluster *c, const struct local_node *node, struct buf *line)
+{
+    unsigned count = 0;
+
+    buf_printf(line, "--join%c", 0);
+    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
+        if (!n->removed && n != node) {
+            buf_printf(line, "%s127.0.0.1:%u", count++ > 0 ? "," : "", n->peer_port);
         }
     }
     buf_put_u8(line, 0);
@@ -566,7 +580,12 @@ static int spawn(const struct local_cluster *c, const struct local_node *node, p
     buf_printf(&line, "%s%c", c->program, 0);
     if (!local_flags_are_temporary(c->flags)) {
         buf_printf(&line, "--id%c%u%c--dir%c%s%c", 0, node->id, 0, 0, node->dir, 0);
-        put_members(c, node, &line);
+        if (!node->joined) {
+            put_members(c, &line);
+        }
+        if (node->joined || local_cluster_has_grown(c)) {
+            put_join(c, node, &line);
+        }
     }
     buf_printf(&line, "--http%c127.0.0.1:%u%c--secret-file%c%s%c", 0, node->http_port, 0, 0, c->secret, 0);
     if (node->joined) {

@@ -95,6 +95,8 @@ bool local_flags_are_temporary(const json_t *flags);
  * Errors: Q_TOO_BIG, Q_IO. */
 [[nodiscard]] int local_cluster_add(struct local_cluster *c, unsigned id, struct local_node **ret_node,
                                     struct error *e);
+/* True if a node that is not an initial member belongs to the cluster. */
+bool local_cluster_has_grown(const struct local_cluster *c);
 /* Undoes local_cluster_add() for a node that failed to join. */
 [[nodiscard]] int local_cluster_undo_add(struct local_cluster *c, struct error *e);
 /* Records in cluster.json that node ID is no longer a member. */

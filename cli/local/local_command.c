@@ -933,6 +933,22 @@ static int wait_replaced(const struct local_cluster *c, const struct local_node 
     return rv;
 }
 
+/* Restarts the first initial member, if it runs, so that it gets --join
+ * (cluster/membership/bootstrap_guard.h). */
+static int restart_first_member(struct local_cluster *c, struct work_limit limit, struct error *e)
+{
+    const struct local_node *first = c->nodes;
+    unsigned stopped = 0;
+
+    while (first->removed) {
+        first++;
+    }
+    if (!first->joined) {
+        TRY(stop_node(c, first, &stopped, e));
+    }
+    return stopped > 0 ? start_node(c, first, limit, e) : 0;
+}
+
 static int local_add(const struct args *a, struct local_cluster *c, const struct local_node *none UNUSED,
                      struct error *e)
 {
@@ -940,6 +956,7 @@ static int local_add(const struct args *a, struct local_cluster *c, const struct
     struct local_node *node;
     char url[ENDPOINT_MAX];
     unsigned id = 0;
+    bool is_first_change = !local_cluster_has_grown(c);
 
     if (local_flags_are_temporary(c->flags)) {
         return error_set(e, Q_INVALID, "cannot add a node in %s: a temporary node is a single node", c->dir);
@@ -950,7 +967,8 @@ static int local_add(const struct args *a, struct local_cluster *c, const struct
     TRY(next_id(c, &id, e));
     TRY(local_cluster_add(c, id, &node, e));
     node->replaces = old != NULL ? old->id : 0;
-    if (start_node(c, node, work_limit_of(a, "wait"), e) != 0) {
+    if ((is_first_change && old == NULL && restart_first_member(c, work_limit_of(a, "wait"), e) != 0) ||
+        start_node(c, node, work_limit_of(a, "wait"), e) != 0) {
         clean_up(c, node, e);
         return (int)e->code;
     }
@@ -958,6 +976,7 @@ static int local_add(const struct args *a, struct local_cluster *c, const struct
         TRY(wait_replaced(c, node, work_limit_of(a, "wait"), e));
         TRY(stop_node(c, old, NULL, e));
         TRY(local_cluster_mark_removed(c, old->id, e));
+        TRY(is_first_change ? restart_first_member(c, work_limit_of(a, "wait"), e) : 0);
     }
     return answer_tell(
         a, json_pack("{s:i,s:i,s:i}", "node", node->id, "http", node->http_port, "peers", node->peer_port),

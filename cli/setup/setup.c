@@ -847,16 +847,28 @@ static int put_keys(struct setup *s, struct error *e)
 
 /* ---- writing and deleting the files in each machine's folder ---- */
 
-/* Adds the option `join` if NODE bootstrapped the cluster alone, and now has peers. With both `members` and
- * `join` set, a node that has lost its disk refuses to start, instead of bootstrapping a second cluster. */
+/* True if NODE is the first of the initial members that are left, and another machine has joined them. */
+static bool is_first_of_grown(const struct setup *s, const struct setup_node *node)
+{
+    const struct setup_node *first = NULL;
+    bool has_grown = false;
+
+    for (const struct setup_node *other = s->node; other < s->node + s->count; other++) {
+        first = first == NULL && !other->joins ? other : first;
+        has_grown = has_grown || other->joins;
+    }
+    return has_grown && node == first;
+}
+
+/* Adds the option `join` if NODE could bootstrap a cluster without the machines that have joined. With both
+ * `members` and `join` set, a node that has lost its disk refuses to start. */
 static int forbid_bootstrap(struct setup *s, struct setup_node *node, const char *name, struct error *e)
 {
     struct options o;
     struct buf text;
     bool is_read = setup_options(s, node, &o, NULL) == 0;
-    const char *first = strchr(options_text(&o, OPTION_members), '=');
 
-    node->got_join = is_read && s->count > 1 && first != NULL && strchr(first + 1, '=') == NULL &&
+    node->got_join = is_read && is_first_of_grown(s, node) && has_option(&o, OPTION_members) &&
                      !has_option(&o, OPTION_join);
     options_close(&o);
     if (!node->got_join) {

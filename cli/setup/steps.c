@@ -128,7 +128,7 @@ static void print_trial_start(struct steps *t, const struct setup *s, const stru
  * (docs/internals/formats.md). */
 static const char own_names[] =
     "(lock|meta|members|charter|sqlite-versions|member-memory|joining|restoring|events|curves|restore-result|"
-    "ballast|"
+    "ballast|stamp|"
     "keys|keys.2|db.sqlite(-wal|-shm|-journal|-(temp-|vacuum|converted).*)?)(.new)*|"
     "(log(.new|.mended|.damaged)?|chunks|manifests|stage|spool|restore-test|recovery|recovered|"
     "before-recovery|" STAGE "|old[.].{6}|lost.found)/";

@@ -10,7 +10,7 @@ enum {
     LAGS_AT = 5,
     MEMORY_AT = 6,
     TABLE_AT = 14,
-    PREFERENCE_BYTES = 10, /* after the table */
+    TAIL_BYTES = 11, /* after the table */
     LAG_MS = 500,
     /* Disks that hang on the same entry are found within this time, so none of them is taken for fit. */
     HANG_SPREAD_MS = 500,
@@ -70,8 +70,8 @@ unsigned fitness_of(const struct fitness *f, uint64_t id)
 
 void fitness_up(struct fitness *f, uint64_t id)
 {
-    uint8_t body[TABLE_AT + MEMBER_MEMORY_TABLE_MAX + PREFERENCE_BYTES] = {(uint8_t)f->own.reasons,
-                                                                           [LAGS_AT] = f->own.lags};
+    uint8_t body[TABLE_AT + MEMBER_MEMORY_TABLE_MAX + TAIL_BYTES] = {(uint8_t)f->own.reasons,
+                                                                     [LAGS_AT] = f->own.lags};
 
     put_le32(body + 1, f->own.disk_wait_ms);
     put_le64(body + MEMORY_AT, f->context->config->memory_bytes);
@@ -80,6 +80,7 @@ void fitness_up(struct fitness *f, uint64_t id)
     n += sizeof(uint64_t);
     body[n++] = f->own.candidacy.state;
     body[n++] = f->own.candidacy.connections;
+    body[n++] = f->own.is_unsafe_guard;
     context_send(f->context, id, PEERS_URGENT, FRAME_FITNESS, body, n);
 }
 
@@ -105,6 +106,7 @@ int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size
     announced.preferred_leader = cursor_u64(&c);
     announced.candidacy.state = cursor_u8(&c);
     announced.candidacy.connections = cursor_u8(&c);
+    announced.is_unsafe_guard = cursor_left(&c) > 0 && cursor_u8(&c) != 0;
     if (c.bad) {
         return error_set(e, Q_CORRUPT, "a frame of %zu bytes about the fitness to lead is not understood", n);
     }
@@ -189,6 +191,14 @@ void fitness_set_candidacy(struct fitness *f, struct candidacy candidacy)
 {
     if (candidacy.state != f->own.candidacy.state || candidacy.connections != f->own.candidacy.connections) {
         f->own.candidacy = candidacy;
+        announce_change(f);
+    }
+}
+
+void fitness_set_unsafe_guard(struct fitness *f, bool is_unsafe)
+{
+    if (is_unsafe != f->own.is_unsafe_guard) {
+        f->own.is_unsafe_guard = is_unsafe;
         announce_change(f);
     }
 }

@@ -12,9 +12,9 @@
  * moves in a circle.
  *
  * FRAME_FITNESS, little-endian: u8 reasons, u32 disk_wait_ms, u8 lags, u64 memory_bytes, the table of
- * member_memory.h, u64 preferred_leader, u8 state and u8 connections of struct candidacy; further bytes are
- * ignored. A node sends it on each new connection, and after each change to the members that have sent one. A
- * member counts as fit until its first frame arrives.
+ * member_memory.h, u64 preferred_leader, u8 state and u8 connections of struct candidacy, u8 is_unsafe_guard
+ * (0.6.0 omits it); further bytes are ignored. A node sends it on each new connection, and after each change
+ * to the members that have sent one. A member counts as fit until its first frame arrives.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_FITNESS_H
@@ -51,6 +51,7 @@ struct member_fitness {
     bool lags;                 /* true if it applies committed entries late */
     uint64_t preferred_leader; /* the option of another member; 0: none */
     struct candidacy candidacy;
+    bool is_unsafe_guard; /* see cluster/membership/bootstrap_guard.h */
 };
 
 /* The owner provides the memory, which starts zeroed, and sets the first two fields. */
@@ -77,6 +78,7 @@ struct fitness {
 void fitness_set(struct fitness *f, enum unfit_reason reason, bool applies);
 void fitness_set_disk_wait(struct fitness *f, uint32_t ms);
 void fitness_set_candidacy(struct fitness *f, struct candidacy candidacy);
+void fitness_set_unsafe_guard(struct fitness *f, bool is_unsafe);
 /* This node leads at most to the extent of LIMIT, however fit it is. */
 void fitness_limit_claim(struct fitness *f, enum consensus_claim limit);
 void fitness_tick(struct fitness *f); /* call about every 50 ms */

@@ -55,7 +55,7 @@ struct replica_config {
         concurrent_max; /* of open concurrent and deferred transactions; 0: TRANSACTIONS_CONCURRENT_MAX */
     unsigned readers;
     uint64_t wal_max;      /* bytes of WAL at which a long read is ended; 0: only the disk limits it */
-    uint64_t bootstrap_ms; /* how long a majority of new nodes waits for the rest before a cluster begins */
+    uint64_t redial_wait_ms; /* as in struct consensus_config */
     unsigned election_ms, heartbeat_ms;
     uint16_t read_lease_ms;    /* at most half of ELECTION_MS, and BATCH_LEASE_MAX_MS; 0: no lease */
     unsigned batches_inflight; /* entries that may be replicated at once, 1 to 4 */
@@ -90,6 +90,11 @@ struct replica_config {
      * new one. May be NULL. */
     bool (*renew_wal_index)(void *ctx);
     bool after_crash; /* true if the last run of the node has ended without a stop */
+    /* True if the node's options would bootstrap MEMBERS from an empty directory (bootstrap_guard.h). Called
+     * often. NULL: they would not. */
+    bool (*would_bootstrap)(void *ctx);
+    bool is_copy; /* true if the directory was copied, and so may lack votes and entries (copy_check.h) */
+    void (*copy_checked)(void *ctx); /* called once, when a copy is known to lack nothing; may be NULL */
     void *ctx;
 };
 

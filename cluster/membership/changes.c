@@ -14,6 +14,7 @@ enum {
     RETRY_MS = 100,    /* between two attempts */
     WITHDRAW_MS = 100, /* wait for the leader's reply after a change was withdrawn */
     SERVED_MS = 3000,  /* longest wait of a change that another node has sent */
+    ANNOUNCE_MS = 500, /* until a member has announced a change of its configuration file */
     SERVED_MAX = 64,   /* requests of other nodes at once */
     BODY_MAX = 512,
     COMMAND_MAX = 4096,
@@ -87,6 +88,13 @@ static int check_and_write(struct proposal *p, const struct policy_view *view, s
     return 0;
 }
 
+/* A script may give the guard its option, and start the new node at once (bootstrap_guard.h). */
+static bool waits_for_guard(const struct proposal *p, const struct policy_view *view)
+{
+    return p->count == 0 && p->request.verb == REPLICA_ADD && view->unsafe_guard != 0 &&
+           env_now_ms(p->owner->context->env) < p->proposed_ms + ANNOUNCE_MS;
+}
+
 void changes_poll(struct changes *cs)
 {
     const struct policy_view *view;
@@ -100,6 +108,9 @@ void changes_poll(struct changes *cs)
         }
         int rv = cs->view(cs->context, &p->request, &view, &e);
         if (rv == Q_BUSY && env_now_ms(cs->context->env) < p->deadline_ms) {
+            return;
+        }
+        if (rv == 0 && waits_for_guard(p, view)) {
             return;
         }
         if (rv == 0) {
@@ -116,6 +127,7 @@ void changes_propose(struct changes *cs, struct proposal *p)
 {
     p->owner = cs;
     p->running = false;
+    p->proposed_ms = env_now_ms(cs->context->env);
     buf_init(&p->bytes, COMMAND_MAX);
     list_push(&cs->proposals, &p->link);
     schedule_poll(cs);

@@ -29,6 +29,7 @@ struct proposal {
     struct member_change change;
     unsigned count;
     uint64_t deadline_ms;
+    uint64_t proposed_ms; /* set by changes_propose() */
     /* Never called inside changes_propose(). FAILED is borrowed. If it is NULL, the change is applied on this
      * node or was already made, and INDEX and MEMBER are set. Errors: those of policy_check(), Q_NOT_LEADER,
      * Q_TIMEOUT (nothing was done); Q_UNKNOWN. */

@@ -270,6 +270,7 @@ static int get_view(void *ctx, const struct member_request *request, const struc
         return error_set(e, Q_BUSY, "the leader has not yet seen all that is decided about the members");
     }
     *ret_view = make_view(m, request, patience_ms(m, request != NULL));
+    m->view.unsafe_guard = request != NULL ? bootstrap_guard_find_unsafe(&m->guard) : 0;
     return 0;
 }
 
@@ -612,6 +613,7 @@ void membership_tick(struct membership *m)
         m->disconnected = true;
         connect_members(m);
     }
+    bootstrap_guard_tick(&m->guard);
     changes_tick(&m->changes);
     join_server_poll(&m->join_server);
     move_if_needed(m);

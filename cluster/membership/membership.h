@@ -10,6 +10,7 @@
 
 #include "cluster/context/context.h"
 #include "cluster/directory/members.h"
+#include "cluster/membership/bootstrap_guard.h"
 #include "cluster/membership/changes.h"
 #include "cluster/membership/join.h"
 #include "cluster/membership/policy.h"
@@ -21,6 +22,7 @@
 struct membership {
     struct context *context;
     void (*changed)(void *ctx); /* the member list may have changed; CTX is the context */
+    struct bootstrap_guard guard;
 
     struct changes changes;       /* for requests of this node and of others */
     struct reconciler reconciler; /* works on the leader; read-only for other modules */

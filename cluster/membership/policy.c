@@ -352,6 +352,14 @@ static int check_add(struct check *c, uint64_t id, uint64_t replaced, struct err
     if (m == NULL && c->view->count - (replaced != 0) >= c->view->max) {
         return error_set(e, Q_CONFLICT, "a cluster has at most %u members: remove one first", c->view->max);
     }
+    if (m == NULL && replaced == 0 && c->view->unsafe_guard != 0) {
+        return error_set(
+            e, Q_CONFLICT,
+            "the cluster cannot grow yet, because node %" PRIu64
+            " could start an empty cluster after a lost disk: add the option join = %s to that "
+            "node, and retry. A line in its configuration file counts at once; otherwise restart it",
+            c->view->unsafe_guard, request->address);
+    }
     /* A voter that answers waits for a successor that is to vote, also while that node is still starting. */
     const struct policy_member *old = policy_find(c->view, replaced);
     bool takes_vote = old != NULL && old->role == ROLE_VOTER && old->answers;

@@ -49,6 +49,7 @@ struct policy_view {
     unsigned count, max;                 /* members that are not removed, and how many there may be */
     const struct policy_member *members; /* borrowed; removed ones only where their ids matter */
     unsigned members_count;
+    uint64_t unsafe_guard; /* the member that keeps the cluster from growing (bootstrap_guard.h); 0: none */
 };
 
 enum replica_verb {

@@ -7,7 +7,8 @@
 #include "cluster/context/sqlite_versions.h"
 #include "cluster/directory/members.h"
 #include "cluster/membership/membership.h"
-#include "raft_glue/member/consensus_contact.h"
+#include "cluster/transport/peer.h"
+#include "raft_glue/member/consensus_copy.h"
 #include "storage/engine/store.h"
 
 /* ---- bootstrap: a node with a new directory waits to learn whether its cluster is new too ---- */
@@ -67,42 +68,78 @@ static void explain_foreign(const struct context *c, uint64_t other, struct erro
               "leader not found: this directory is new, but node %" PRIu64 " (%.80s) answers for another "
               "cluster. If it has your data, as after a restore or recovery, stop this node and replace it. "
               "If a majority of the disks is lost, first run quorate recover on one that is left. "
-              "To begin an empty cluster, stop node %" PRIu64 ", or give all nodes the same options and new "
-              "directories",
-              other, address_of(c, other), other);
+              "To begin an empty cluster, give all nodes the same options and new directories",
+              other, address_of(c, other));
+}
+
+/* Returns a founder that answers with another cluster id, or 0. It may have the data of this empty node,
+ * because a restore or a recovery changes that id. */
+static uint64_t find_foreign_founder(const struct context *c)
+{
+    const struct bootstrap *b = consensus_bootstrap(c->consensus);
+
+    for (unsigned i = 0; b->waits && consensus_compacted_index(c->consensus) == 0 && i < b->count; i++) {
+        if (peer_is_foreign(c->peers, b->others[i].id)) {
+            return b->others[i].id;
+        }
+    }
+    return 0;
+}
+
+/* True if a copied directory keeps this node from finding a leader. */
+static bool explain_copy(const struct context *c, struct error *ret_why)
+{
+    const struct copy_check *k = consensus_copy(c->consensus);
+    char missing[LIST_BYTES] = "";
+    size_t at = 0;
+
+    if (!k->is_suspect || consensus_leader(c->consensus) != 0 || consensus_recovering(c->consensus)) {
+        return false;
+    }
+    for (const struct copy_witness *w = k->others; w < k->others + k->count && at < LIST_BYTES; w++) {
+        if (w->is_voter && !(copy_check_waits(k) ? w->has_term : w->has_end)) {
+            at += (size_t)snprintf(missing + at, LIST_BYTES - at, "%s%" PRIu64 " (%s)",
+                                   at == 0 ? "node " : ", ", w->id, address_of(c, w->id));
+        }
+    }
+    error_set(
+        ret_why, Q_NO_LEADER,
+        "leader not found: this directory is a copy, which may lack writes, so it waits for %.120s. If a "
+        "voter is lost, and this node was only moved, delete the file stamp in its directory and restart "
+        "it; else run quorate recover on the newest node",
+        at > 0 ? missing : "a leader");
+    return true;
 }
 
 static bool explain_bootstrap(const struct context *c, struct error *ret_why)
 {
     const struct bootstrap *b = consensus_bootstrap(c->consensus);
-    uint64_t now = env_now_ms(c->env);
+    uint64_t foreign = find_foreign_founder(c);
     bool restored = consensus_compacted_index(c->consensus) > 0; /* a new log begins with entry 1 */
-    const char *kind = restored ? "restored" : "new";
     char missing[LIST_BYTES];
 
     if (!consensus_superseded(c->consensus) && sqlite_versions_block_bootstrap(c->sqlite_versions, ret_why)) {
         return true;
     }
-    if (!b->waits || consensus_removed(c->consensus)) {
+    if (consensus_removed(c->consensus)) {
         return false;
+    }
+    if (!b->waits) {
+        return explain_copy(c, ret_why);
     }
     list_missing(c, b, missing);
     if (consensus_superseded(c->consensus)) {
         explain_superseded(c, b, ret_why);
-    } else if (consensus_foreign_founder(c->consensus) != 0) {
-        explain_foreign(c, consensus_foreign_founder(c->consensus), ret_why);
-    } else if (b->begins_ms != 0) {
-        error_set(ret_why, Q_NO_LEADER,
-                  "leader not found: the %s cluster waits for node %s, and begins without it in %" PRIu64
-                  " s (--bootstrap-wait)%s",
-                  kind, missing, b->begins_ms > now ? (b->begins_ms - now + 999) / 1000 : 0,
-                  restored ? ""
-                           : ". If the cluster had data before, stop this node now, and start that one "
-                             "first: else an empty cluster begins");
+    } else if (foreign != 0) {
+        explain_foreign(c, foreign, ret_why);
     } else {
         error_set(ret_why, Q_NO_LEADER,
-                  "leader not found: the %s cluster waits for a majority of its members: node %s is missing",
-                  kind, missing);
+                  "leader not found: the %s cluster waits for node %s: it begins only when all its members "
+                  "have started%s",
+                  restored ? "restored" : "new", missing,
+                  restored ? ""
+                           : ". If the cluster had data before, start a node that still has it, and see "
+                             "docs/run/recovery.md");
     }
     return true;
 }
@@ -152,8 +189,11 @@ bool operator_log_waits_to_begin(void *ctx, struct error *ret_why)
 
 static enum bootstrap_reason bootstrap_reason_of(const struct context *c)
 {
+    if (!consensus_bootstrap(c->consensus)->waits && consensus_copy(c->consensus)->is_suspect) {
+        return BOOTSTRAP_COPY;
+    }
     if (!consensus_superseded(c->consensus)) {
-        return consensus_foreign_founder(c->consensus) != 0 ? BOOTSTRAP_FOREIGN : BOOTSTRAP_WAITING;
+        return find_foreign_founder(c) != 0 ? BOOTSTRAP_FOREIGN : BOOTSTRAP_WAITING;
     }
     return c->membership->id_holder.runs ? BOOTSTRAP_ID_IN_USE : BOOTSTRAP_SUPERSEDED;
 }
@@ -170,11 +210,16 @@ void operator_log_bootstrap(struct bootstrap_log *l, struct context *c)
     }
     if (l->next_ms == 0) { /* a normal start of all nodes takes less than a second, and is not logged */
         l->next_ms = now + FIRST_LOG_MS;
+        l->logged = reason == BOOTSTRAP_COPY ? reason : l->logged;
     }
     if (now >= l->next_ms || reason != l->logged) {
         l->next_ms = now + LOG_INTERVAL_MS;
         l->logged = reason;
-        context_log(c, "%s why=\"%s\"", superseded ? "superseded" : "bootstrap_waiting", why.text);
+        if (reason == BOOTSTRAP_COPY) {
+            context_log(c, "copy_waiting why=\"%s\"", why.text);
+        } else {
+            context_log(c, "%s why=\"%s\"", superseded ? "superseded" : "bootstrap_waiting", why.text);
+        }
     }
 }
 

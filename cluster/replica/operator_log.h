@@ -15,7 +15,13 @@ struct store_position;
 
 /* ---- bootstrap ---- */
 
-enum bootstrap_reason { BOOTSTRAP_WAITING, BOOTSTRAP_FOREIGN, BOOTSTRAP_SUPERSEDED, BOOTSTRAP_ID_IN_USE };
+enum bootstrap_reason {
+    BOOTSTRAP_WAITING,
+    BOOTSTRAP_FOREIGN,
+    BOOTSTRAP_SUPERSEDED,
+    BOOTSTRAP_ID_IN_USE,
+    BOOTSTRAP_COPY
+};
 
 struct bootstrap_log {
     uint64_t next_ms;             /* when the next line is due; 0: the node has not waited yet */

@@ -734,17 +734,6 @@ static void save_peer_state_if_due(struct replica *r)
     }
 }
 
-static void report_foreign_founder(struct context *c)
-{
-    const struct bootstrap *b = consensus_bootstrap(c->consensus);
-    uint64_t id = 0;
-
-    for (unsigned i = 0; b->waits && id == 0 && i < b->count; i++) {
-        id = peer_is_foreign(c->peers, b->others[i].id) ? b->others[i].id : 0;
-    }
-    consensus_set_foreign_founder(c->consensus, id);
-}
-
 static bool is_ready_to_lead(struct replica *r)
 {
     const struct context *c = &r->context;
@@ -783,7 +772,7 @@ void replica_on_tick(void *owner)
     sqlite_versions_tick(&r->sqlite_versions);
     replica_update_writes(r);
     version_raise_tick(&r->version_raise, &r->context);
-    report_foreign_founder(&r->context);
+    copy_watch_tick(&r->copy_watch, &r->context);
     operator_log_bootstrap(&r->bootstrap_log, &r->context);
     repair_poll(&r->repair);
     divergence_tick(&r->divergence);

@@ -27,6 +27,7 @@
 #include "cluster/integrity/repair.h"
 #include "cluster/membership/membership.h"
 #include "cluster/replica/confirmations.h"
+#include "cluster/replica/copy_watch.h"
 #include "cluster/replica/entry_watch.h"
 #include "cluster/replica/operator_log.h"
 #include "cluster/replica/replica.h"
@@ -96,6 +97,7 @@ struct replica {
     struct list waits; /* struct replica_wait */
 
     struct bootstrap_log bootstrap_log;
+    struct copy_watch copy_watch;
     struct entry_watch entry_watch;
     struct role_log role_log;
     struct clock_log clock;

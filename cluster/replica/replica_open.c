@@ -531,7 +531,8 @@ static int open_consensus(struct replica *r, struct error *e)
         .members = servers,
         .count = r->config.count,
         .bootstrap = true,
-        .bootstrap_ms = r->config.bootstrap_ms,
+        .redial_wait_ms = r->config.redial_wait_ms,
+        .is_copy = r->config.is_copy,
         .election_ms = r->config.election_ms,
         .heartbeat_ms = r->config.heartbeat_ms,
         .segment_bytes = r->config.segment_bytes,
@@ -825,6 +826,17 @@ static int lock_directory(struct replica *r, struct error *e)
     return env_lock(r->config.env, path, &r->lock, e);
 }
 
+/* Runs before the directory changes, so that the previous release can still start after a refusal. */
+static int open_bootstrap_guard(struct replica *r, struct error *e)
+{
+    r->membership.guard = (struct bootstrap_guard){
+        .context = &r->context,
+        .list = r->first,
+        .count = r->config.joined != NULL ? 0 : r->config.count + r->ignored_count,
+    };
+    return bootstrap_guard_check_start(&r->membership.guard, e);
+}
+
 static int open_steps(struct replica *r, const struct replica_config *config, struct error *e)
 {
     TRY(copy_config(r, config, e));
@@ -835,6 +847,7 @@ static int open_steps(struct replica *r, const struct replica_config *config, st
     TRY(space_open(&r->space, e)); /* before the steps that need disk space: it may release the ballast */
     TRY(open_members(r, e));
     TRY(open_cluster_info(r, e));
+    TRY(open_bootstrap_guard(r, e));
     TRY(open_consensus(r, e)); /* also opens the database */
     TRY(find_self(r, e));
     TRY(save_members(r, e));

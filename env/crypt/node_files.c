@@ -13,6 +13,7 @@ enum { NAMES_MAX = 256 * 1024 * 1024 };
 static const struct node_file files[] = {
     {"lock", 0, RENEW_NEVER},
     {"ballast", 0, RENEW_NEVER},
+    {"stamp", 0, RENEW_NEVER},
     {"db.sqlite*-shm", 0, RENEW_NEVER},
     /* SQLite's temporary files are unlinked once they are open, and their keys are not stored. */
     {"db.sqlite-temp-*", FILE_LOOSE, RENEW_NEVER},

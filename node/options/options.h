@@ -33,13 +33,14 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "1=host:port,2=host:port,3=host:port",                                                                 \
       "Ignored after the first start: use `quorate member`.")                                                \
     X(join, "join", OPTION_TEXT, "", 0, 4096, "host:port of members of an existing cluster to join",         \
-      "After joining, the node still uses them to find members whose addresses have changed.")               \
+      "Before a cluster grows, [set it on the first node](../run/machines.md#if-you-wrote-the-"              \
+      "configuration-yourself), too. A member uses it to find others whose addresses have changed.")         \
     X(replace, "replace", OPTION_NUMBER, "0", 1, INT64_MAX,                                                  \
       "with --join: id of a lost member that this machine replaces", "")                                     \
     X(join_timeout, "join-timeout", OPTION_TIME, "0", 0, 86400000,                                           \
       "with --join: give up after this long without a response; 0: never", "")                               \
     X(bootstrap_wait, "bootstrap-wait", OPTION_TIME, "15s", 0, INT64_C(365) * 86400000,                      \
-      "new cluster: how long a majority waits for missing members", "")                                      \
+      "ignored: a new cluster waits for all its members", "")                                                \
     X(cluster_name, "cluster-name", OPTION_TEXT, "quorate", 1, 255,                                          \
       "name of the cluster, the same on each node",                                                          \
       "Clusters that share a network and a secret need different names.")                                    \

@@ -15,6 +15,7 @@
 
 enum {
     HEARTBEATS_PER_ELECTION_MIN = 2,
+    REDIAL_WAIT_MS = 2000, /* members dial a missing member about once a second */
     /* The lowest allowed rate of snapshot transfers, in bytes per second. A request for a snapshot's manifest
      * may have to wait while SNAPSHOT_PART_BYTES are sent. At this rate, that takes well under the request's
      * timeout (SNAPSHOT_ASK_MS). */
@@ -165,8 +166,9 @@ static int check_identity(const struct options *o, bool settled, struct error *e
     if (members && join && !settled) {
         return error_set(
             e, Q_INVALID,
-            "options members and join do not go together: a new machine is one of the first "
-            "members or it joins them (for one with a new disk, use quorate setup DIR --replace NAME)");
+            "options members and join do not go together in a new directory: a new machine is one of the "
+            "first members or it joins them. If it has lost its disk, replace its member: quorate setup DIR "
+            "--replace NAME, quorate local add --replace ID, or --replace ID in place of --id and --members");
     }
     if (options_number(o, OPTION_replace) != 0 && !join) {
         return error_set(e, Q_INVALID,
@@ -347,6 +349,10 @@ static int settings_check(const struct options *o, struct settings *s, struct er
                          "old release first",
                          options_number(o, OPTION_max_rules), COMMAND_VERSION_MIN, COMMAND_VERSION_MIN);
     }
+    TRY(check_https(o, e));
+    TRY(check_node_certificates(o, e));
+    TRY(check_address(o, OPTION_listen, e));
+    TRY(check_address(o, OPTION_http, e));
     s->unprotected = unprotected(o);
     if (options_number(o, OPTION_secure) != 0 && s->unprotected != NULL) {
         return error_set(
@@ -356,10 +362,6 @@ static int settings_check(const struct options *o, struct settings *s, struct er
             "0.6.0 did by default, set secure = false (--secure=false, QUORATE_SECURE=false)",
             options_text(o, OPTION_http), s->unprotected);
     }
-    TRY(check_https(o, e));
-    TRY(check_node_certificates(o, e));
-    TRY(check_address(o, OPTION_listen, e));
-    TRY(check_address(o, OPTION_http, e));
     return check_http_advertise(o, e);
 }
 
@@ -370,14 +372,14 @@ static uint64_t chosen_number(const struct options *o, enum option option)
     return o->source[option] != FROM_DEFAULT ? (uint64_t)options_number(o, option) : 0;
 }
 
-/* True if the only member has a loopback address, and the option bootstrap-wait is not set. No other host can
- * belong to that cluster, so the node's first start does not wait for other members. */
-static bool is_local_single(const struct options *o, const struct settings *s)
+/* True if the only member has a loopback address. No other host can belong to that cluster, so the node's
+ * first start does not wait for other members. */
+static bool is_local_single(const struct settings *s)
 {
     struct address address;
 
-    return o->source[OPTION_bootstrap_wait] == FROM_DEFAULT && s->replica.count == 1 &&
-           address_parse(s->members[0].address, &address, NULL) == 0 && address_is_loopback(&address);
+    return s->replica.count == 1 && address_parse(s->members[0].address, &address, NULL) == 0 &&
+           address_is_loopback(&address);
 }
 
 static int make(const struct options *o, struct settings *s, struct error *e)
@@ -434,7 +436,7 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     s->replica.transaction_bytes = (uint64_t)options_number(o, OPTION_transaction_bytes);
     s->replica.wal_max = (uint64_t)options_number(o, OPTION_wal_max);
     s->replica.readers = (unsigned)options_number(o, OPTION_readers);
-    s->replica.bootstrap_ms = is_local_single(o, s) ? 0 : (uint64_t)options_number(o, OPTION_bootstrap_wait);
+    s->replica.redial_wait_ms = is_local_single(s) ? 0 : REDIAL_WAIT_MS;
     s->replica.read_lease_ms = (uint16_t)options_number(o, OPTION_read_lease);
     s->replica.election_ms = (unsigned)options_number(o, OPTION_election);
     s->replica.heartbeat_ms = (unsigned)options_number(o, OPTION_heartbeat);

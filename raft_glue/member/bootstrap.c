@@ -22,20 +22,9 @@ static unsigned count_new(const struct bootstrap *b)
     return n;
 }
 
-bool bootstrap_poll(struct bootstrap *b, uint64_t now_ms, uint64_t delay_ms, bool superseded)
+bool bootstrap_poll(struct bootstrap *b)
 {
-    unsigned others = count_new(b), all = b->count + 1;
-    bool majority = others + 1 >= all / 2 + 1 && !superseded;
-
-    if (!b->waits) {
-        return false;
-    }
-    if (!majority) {
-        b->begins_ms = 0;
-    } else if (b->begins_ms == 0) {
-        b->begins_ms = now_ms + delay_ms;
-    }
-    b->waits = others < b->count && (!majority || now_ms < b->begins_ms);
+    b->waits = b->waits && count_new(b) < b->count;
     return b->waits;
 }
 

@@ -8,9 +8,8 @@
  *     all others are new as well                    take part
  *     one has applied more, and remembers no other
  *       directory of this node                      the cluster has begun, this node is late: take part
- *     a majority is new, the others are silent      take part after a delay
- *       or fail authentication
- *     one answers for another cluster               wait while it does: it may have the restored data
+ *     one is silent, fails authentication, or       wait, without a timeout: it may have the data
+ *       answers for another cluster
  *     one remembers another directory of this node  superseded: this node lost its disk. It waits, also after
  *                                                   a restart, until all others are new
  *
@@ -31,13 +30,12 @@ struct bootstrap {
     } others[META_PEERS_MAX];
     unsigned count;
     uint64_t by; /* the member that remembers another directory of this node; 0: none since the start */
-    uint64_t begins_ms; /* env_now_ms() when the delay ends; 0: there is no majority */
 };
 
 /* Begins to wait for the other MEMBERS. A zeroed struct does not wait. */
 void bootstrap_begin(struct bootstrap *b, const struct raft_configuration *members, uint64_t self);
-/* True if the node must keep waiting: until B->begins_ms, or for another member if that is 0. */
-bool bootstrap_poll(struct bootstrap *b, uint64_t now_ms, uint64_t delay_ms, bool superseded);
+/* True if the node must keep waiting. */
+bool bootstrap_poll(struct bootstrap *b);
 /* Records that member ID is connected, and whether it is new. */
 void bootstrap_connected(struct bootstrap *b, uint64_t id, bool is_new, bool superseded);
 /* Records that member BY remembers another directory of this node, which is therefore superseded. */

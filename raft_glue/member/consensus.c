@@ -11,6 +11,7 @@
 #include "raft_glue/core/message.h"
 #include "raft_glue/member/compaction.h"
 #include "raft_glue/member/consensus_contact.h"
+#include "raft_glue/member/consensus_copy.h"
 #include "raft_glue/member/consensus_counters.h"
 #include "raft_glue/member/consensus_seed.h"
 #include "raft_glue/member/peer_memory.h"
@@ -24,8 +25,7 @@
 enum {
     CONSENSUS_MAGIC = 0x51c0de01,
     CONSENSUS_DIR_MAX = 4096,
-    REDIAL_WAIT_MS = 2000, /* members dial a missing member about once a second */
-    INFLIGHT_MAX = 8192,   /* entries sent to one follower and not acknowledged */
+    INFLIGHT_MAX = 8192, /* entries sent to one follower and not acknowledged */
     /* The payload limit of one AppendEntries. A message ends after the entry that passes it, so
      * MESSAGE_BYTES_MAX must also have space for the largest entry. */
     CONSENSUS_APPEND_BYTES = 1024 * 1024,
@@ -49,7 +49,7 @@ struct consensus {
     struct snapshot_install install;
     struct driver *driver; /* NULL before PHASE_RUNNING */
     struct bootstrap bootstrap;
-    uint64_t foreign_founder; /* see consensus_set_foreign_founder() */
+    struct copy_check copy;
     /* Until then a sole voter waits for another node to confirm its disk; 0: it does not wait. */
     uint64_t disk_check_until_ms;
     uint64_t applied; /* the last entry in the database at consensus_start() */
@@ -399,25 +399,34 @@ static void save_superseded(struct consensus *c, bool superseded)
     }
 }
 
-/* True if the driver must not start yet. Sets the timer. */
+/* True if the driver must not start yet. */
 static bool waits_for_members(struct consensus *c)
 {
-    struct bootstrap *b = &c->bootstrap;
-
-    if (!b->waits) {
-        return false;
-    }
-    bool needs_all = meta_state(c->files.meta)->superseded || c->foreign_founder != 0;
-    if (!bootstrap_poll(b, env_now_ms(c->config.env), c->config.bootstrap_ms, needs_all)) {
+    if (c->bootstrap.waits && !bootstrap_poll(&c->bootstrap)) {
         save_superseded(c, false);
-        return false;
     }
-    if (b->begins_ms > 0) {
-        env_timer_start(c->config.env, c->timer, b->begins_ms * 1000);
-    } else {
-        env_timer_stop(c->config.env, c->timer);
+    return c->bootstrap.waits || copy_check_waits(&c->copy);
+}
+
+/* A copy may have forgotten a vote in any term that the others have reached, so it grants none in those. */
+static int skip_forgotten_terms(struct consensus *c, struct error *e)
+{
+    struct meta_state state = *meta_state(c->files.meta);
+
+    if (c->copy.term > state.term || state.vote == 0) {
+        state.vote = c->config.id;
     }
-    return true;
+    state.term = c->copy.term > state.term ? c->copy.term : state.term;
+    return meta_save(c->files.meta, &state, e);
+}
+
+static void poll_copy(struct consensus *c)
+{
+    if (c->copy.is_suspect && c->phase == PHASE_RUNNING) {
+        uint64_t index = log_durable(c->files.log);
+
+        copy_check_poll(&c->copy, (struct log_position){log_term(c->files.log, index), index});
+    }
 }
 
 /* True if this node began an empty cluster alone, and no member was ever added. The first configuration of a
@@ -449,7 +458,7 @@ static int begin_waiting(struct consensus *c, struct error *e)
     bool first = c->config.bootstrap && consensus_is_new(c);
     bool knows_others = state.peers > 0 && !c->removed;
 
-    if (!first && !knows_others) {
+    if (!first && !knows_others && !c->copy.is_suspect) {
         return 0;
     }
     int rv = snapshot_meta_set(&state, c->files.log, log_last(c->files.log), e);
@@ -458,13 +467,12 @@ static int begin_waiting(struct consensus *c, struct error *e)
     }
     TRY(rv);
     TRY(snapshot_meta_get(&state, &newest, e));
+    copy_check_set_voters(&c->copy, &newest.configuration, c->config.id);
     if (knows_others && configuration_sole_voter(&newest.configuration, c->config.id)) {
         c->disk_check_until_ms = env_now_ms(c->config.env) + c->config.election_ms;
     }
     if (first && was_always_alone(c)) {
-        uint64_t wait_ms = c->config.bootstrap_ms < REDIAL_WAIT_MS ? c->config.bootstrap_ms : REDIAL_WAIT_MS;
-
-        c->disk_check_until_ms = env_now_ms(c->config.env) + wait_ms;
+        c->disk_check_until_ms = env_now_ms(c->config.env) + c->config.redial_wait_ms;
     } else if (first) {
         bootstrap_begin(&c->bootstrap, &newest.configuration, c->config.id);
     }
@@ -533,6 +541,9 @@ static int try_start_driver(struct consensus *c, struct error *e)
         env_timer_start(c->config.env, c->timer, c->disk_check_until_ms * 1000);
         return 0;
     }
+    if (c->copy.is_suspect) {
+        TRY(skip_forgotten_terms(c, e));
+    }
     return start_driver(c, e);
 }
 
@@ -597,6 +608,7 @@ static void on_durable(void *ctx, uint64_t index)
 
     if (takes_part(c)) {
         save_begun(c);
+        poll_copy(c);
         int rv = driver_durable(c->driver, env_now_ms(c->config.env), index, &e);
         settle_or_die(c, do_work(c, rv), &e, "durable entries", NOW);
     } else if (c->phase == PHASE_STARTING) {
@@ -899,6 +911,7 @@ static int open_member(struct consensus *c, const struct consensus_config *confi
     c->config.dir = c->dir;
     TRY(consensus_seed_open(&c->config, &c->files.meta, e));
     c->removed = meta_state(c->files.meta)->removed;
+    c->copy.is_suspect = config->is_copy && !c->removed;
     TRY(snapshot_install_resume(&c->install, &c->config, e));
     if (config->applied != NULL) {
         TRY(config->applied(config->ctx, &c->files.config.known_index, &c->files.config.known_term, e));
@@ -990,6 +1003,14 @@ static int receive_core(struct consensus *c, uint64_t from, const uint8_t *bytes
     snprintf(address, sizeof address, "%" PRIu64, from);
     TRY(message_decode(bytes, n, from, address, &message, e));
     peer_memory_note_message(&c->files, &message);
+    if (c->copy.is_suspect) {
+        copy_check_note_message(&c->copy, &message, driver_term(c->driver));
+        poll_copy(c);
+        if (!copy_check_admits(&c->copy, &message)) {
+            message_close(&message, false);
+            return 0;
+        }
+    }
     uint64_t lease_ms = lease_to_wait_out(c, &message);
     if (lease_ms > 0) {
         vote_delay_add(&c->votes, &message, env_now_ms(c->config.env), lease_ms);
@@ -1008,8 +1029,9 @@ static void end_bootstrap(struct consensus *c)
     }
 }
 
-/* Ends the bootstrap if the message is from a leader: the cluster has then begun. */
-static void look_for_leader(struct consensus *c, uint64_t from, const uint8_t *bytes, size_t n)
+/* Learns from a message that a member without a driver drops. One from a leader ends the bootstrap: the
+ * cluster has then begun. */
+static void overhear(struct consensus *c, uint64_t from, const uint8_t *bytes, size_t n)
 {
     struct raft_message message;
     struct error ignored;
@@ -1018,6 +1040,7 @@ static void look_for_leader(struct consensus *c, uint64_t from, const uint8_t *b
         if (message.type == RAFT_APPEND_ENTRIES || message.type == RAFT_INSTALL_SNAPSHOT) {
             end_bootstrap(c);
         }
+        copy_check_note_leader(&c->copy, &message);
         message_close(&message, false);
     }
 }
@@ -1040,8 +1063,8 @@ int consensus_receive(struct consensus *c, uint64_t from, const uint8_t *bytes, 
     uint8_t kind = cursor_u8(&cursor);
 
     if (!takes_part(c)) {
-        if (c->bootstrap.waits && kind == ENVELOPE_CORE) {
-            look_for_leader(c, from, bytes + 1, n - 1);
+        if ((c->bootstrap.waits || c->copy.is_suspect) && kind == ENVELOPE_CORE) {
+            overhear(c, from, bytes + 1, n - 1);
         }
         return 0; /* the message counts as lost */
     }
@@ -1443,6 +1466,12 @@ void consensus_record_peer(struct consensus *c, const struct meta_peer *life)
     const struct meta_peer *known = meta_find_peer(c->files.meta, life->id);
 
     update_bootstrap(c, life);
+    if (c->copy.is_suspect && c->driver == NULL) {
+        copy_check_connected(&c->copy, life->id, life->term);
+        if (c->phase == PHASE_STARTING) {
+            settle_soon(c);
+        }
+    }
     if (known != NULL && known->incarnation == life->incarnation) {
         meta_observe(c->files.meta, life);
     }
@@ -1521,19 +1550,17 @@ int consensus_check_own_disk(struct consensus *c, uint64_t from, const struct me
     return rv;
 }
 
-void consensus_set_foreign_founder(struct consensus *c, uint64_t id)
+const struct copy_check *consensus_copy(const struct consensus *c)
 {
-    bool is_empty = consensus_compacted_index(c) == 0;
-
-    if (c->phase == PHASE_STARTING && c->bootstrap.waits && is_empty && id != c->foreign_founder) {
-        c->foreign_founder = id;
-        settle_soon(c);
-    }
+    return &c->copy;
 }
 
-uint64_t consensus_foreign_founder(const struct consensus *c)
+void consensus_confirm_leader(struct consensus *c, uint64_t term)
 {
-    return c->bootstrap.waits ? c->foreign_founder : 0;
+    if (c->phase == PHASE_STARTING && c->copy.is_suspect) {
+        copy_check_confirm_leader(&c->copy, term);
+        settle_soon(c);
+    }
 }
 
 bool consensus_superseded(const struct consensus *c)

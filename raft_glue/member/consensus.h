@@ -24,6 +24,7 @@
  *     log_recovery        repairs a damaged log
  *     snapshot_install    replaces the database with another member's snapshot
  *     peer_memory         detects a disk that is an old copy
+ *     copy_check          keeps a copied directory from voting until it lacks nothing
  *     voters              validates changes of the members and of the leader
  *     bootstrap           makes a new cluster wait for its members
  *     read_index          confirms the leader with a majority, for reads

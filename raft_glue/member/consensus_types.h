@@ -48,11 +48,12 @@ struct consensus_config {
     /* The first configuration; borrowed until consensus_open() returns. */
     const struct consensus_server *members;
     unsigned count;
-    /* A founder with a new directory first connects to the other members, and waits BOOTSTRAP_MS for the rest
-     * when a majority is new (bootstrap.h). Needs consensus_check_own_disk() and consensus_record_peer().
-     */
+    /* A founder with a new directory first connects to the other members (bootstrap.h). Needs
+     * consensus_check_own_disk() and consensus_record_peer(). If it is the only founder, it waits
+     * REDIAL_WAIT_MS for members that have joined its cluster. */
     bool bootstrap;
-    uint64_t bootstrap_ms;
+    uint64_t redial_wait_ms;
+    bool is_copy; /* true if the directory may be older than the node's last state (copy_check.h) */
     unsigned election_ms, heartbeat_ms;
     uint64_t segment_bytes, cache_bytes;
     uint64_t append_bytes; /* payload after which an AppendEntries ends; at most 1 MiB, which 0 selects */

@@ -28,10 +28,10 @@ planted_in() { [ -d "$1" ] && { grep -rslaF PLANTED "$1" || true; } | sed -E "s|
 header_at() { [[ $1 == *-wal ]] && echo 32 || echo 0; }
 has_header() { [ "$(dd if="$1" bs=1 skip="$(header_at "$1")" count=8 2>/dev/null | tr -d '\0')" = QRTCRYP1 ]; }
 
-# not_encrypted DIR: the files that are not empty and have no header of encryption.
+# not_encrypted DIR: the files that are not empty and have no header of encryption. The stamp has no data.
 not_encrypted() {
     local file
-    find "$1" -type f ! -empty | sort | while read -r file; do
+    find "$1" -type f ! -name stamp ! -empty | sort | while read -r file; do
         has_header "$file" || [ ! -s "$file" ] || echo "${file#"$1"/}"
     done
 }

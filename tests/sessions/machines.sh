@@ -35,7 +35,16 @@ machine() { mkdir -p "$HOME/db${1##*[!0-9]}/etc" && echo "$HOME/db${1##*[!0-9]}"
 on_machine() { sed "s|/etc/quorate|$(machine "$1")/etc|g; s|/var/lib/quorate|$(machine "$1")/data|g; s|/etc/systemd|$(machine "$1")/systemd|g"; }
 
 # A machine with the file "away" does not answer.
-ssh() { [ ! -e "$(machine "$1")/away" ] && MACHINE=$(machine "$1") env -u QUORATE_BACKUP_KEY_FILE bash -e -c "$(on_machine "$1" <<<"${*:2}")"; }
+ssh() { [ ! -e "$(machine "$1")/away" ] && MACHINE=$(machine "$1") env -u QUORATE_BACKUP_KEY_FILE bash -e -c "$(on_machine "$1" <<<"${*:2}")" && show_join "$1"; }
+
+# show_join HOST: a running node has a copy of its configuration, and must see a new option join.
+show_join() {
+    local copy name
+    for copy in "$(machine "$1")"/node*.ini; do
+        name=${copy##*/node} && name=${name%.ini}
+        [ ! -e "$copy" ] || grep -q '^join' "$copy" || grep -s '^join' "${copy%/*}/etc/${name#-}/quorated.ini" >>"$copy" || true
+    done
+}
 
 scp() {
     local word words=()
@@ -71,7 +80,7 @@ chgrp() { ls "${@:2}" >/dev/null; }
 chown() { ls "${@: -1}" >/dev/null; }
 install() { if [ "$*" = "-d -o quorate ${*: -1}" ]; then mkdir -p "${@: -1}"; else command install "$@"; fi; }
 runuser() { "${@:4}"; }
-export -f machine on_machine ssh scp systemctl chgrp chown install runuser
+export -f machine on_machine ssh show_join scp systemctl chgrp chown install runuser
 
 # programs_on_path: makes programs of these functions, for the sh of quorate setup --run.
 programs_on_path() {

@@ -32,6 +32,9 @@ start_nodes() {
 # shellcheck disable=SC2046 # a word for each node
 nodes() { plan_nodes "$@" && start_nodes $(seq "$1"); }
 
+# let_grow [FLAG...]: restarts node 1 with the option join, without which no node is added. The flags are those of start_node.
+let_grow() { node_flags[1]+=" --join $(peer 2)" && stop_nodes 1 && start_node 1 "$@" && ready 1; }
+
 # signal_nodes SIGNAL N...
 signal_nodes() {
     local n

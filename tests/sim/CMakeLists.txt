@@ -13,7 +13,7 @@ target_link_libraries(quorate_judges PUBLIC quorate_cluster PRIVATE quorate_warn
 add_executable(quorate-sim
     administrator.c archivers.c backup_client.c backup_judge.c chain_counter.c clients.c coverage.c disk_keys.c fault.c fault_map.c invariants.c keeper.c leases.c life.c
     speculation_oracle.c liveness.c long_judge.c long_operator.c long_readers.c long_writers.c
-    mirror.c nemesis.c nemesis_core.c nemesis_disk.c nemesis_half_dead.c nemesis_net.c nemesis_power.c outages.c peek.c pool.c
+    mirror.c nemesis.c nemesis_core.c nemesis_disk.c nemesis_half_dead.c nemesis_net.c nemesis_power.c new_disks.c outages.c peek.c pool.c
     quorate_sim.c restores.c shrink.c sizes.c slow_statements.c stream_clients.c survey.c swarm.c thread_waits.c totals.c transaction.c
     transaction_oracle.c vacuums.c vault.c voters.c wide_client.c workers.c)
 target_include_directories(quorate-sim PRIVATE ${CMAKE_SOURCE_DIR})

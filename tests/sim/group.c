@@ -61,6 +61,20 @@ static const char *vfs_of(struct group_node *node)
     return sim_node_vfs(node->machine);
 }
 
+static bool would_bootstrap(void *ctx)
+{
+    const struct group_node *node = ctx;
+
+    return node->lacks_join;
+}
+
+static void on_copy_checked(void *ctx)
+{
+    struct group_node *node = ctx;
+
+    node->is_copy = false;
+}
+
 static struct replica_config config_of(struct group_node *node)
 {
     struct group *g = node->group;
@@ -85,6 +99,9 @@ static struct replica_config config_of(struct group_node *node)
         .compact_bytes = 64 * 1024,
         .log = on_log,
         .fatal = on_fatal,
+        .would_bootstrap = would_bootstrap,
+        .is_copy = node->is_copy,
+        .copy_checked = on_copy_checked,
         .ctx = node,
     };
 
@@ -274,7 +291,7 @@ void group_wipe(struct group_node *node)
     node->id = 0;
     node->voters = 0;
     node->founder = node->moved = false;
-    node->stale = node->damaged = node->bad_pages = node->broken = false;
+    node->stale = node->is_copy = node->damaged = node->bad_pages = node->broken = false;
 }
 
 void group_close(struct group *g)

@@ -31,6 +31,8 @@ struct group_node {
     bool broken;                  /* its replica called fatal(): it must be crashed and booted again */
     bool cut_short;               /* it lost power in the middle of an event: nobody saw what it did in it */
     bool stale;                   /* its disk was put back to what it was some time ago */
+    bool is_copy;                 /* its directory was copied file by file, and it has not checked that yet */
+    bool lacks_join;              /* a founder whose options would bootstrap again */
     bool has_failed_sync;         /* during a rotation of its key: it stops at its next write to that file */
     bool damaged;                 /* something damaged what its disk had: it must not be believed to start */
     bool bad_pages;               /* ... or its database, which it need not notice at its start */

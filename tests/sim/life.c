@@ -14,6 +14,7 @@
 #include "tests/sim/long_operator.h"
 #include "tests/sim/long_readers.h"
 #include "tests/sim/long_writers.h"
+#include "tests/sim/new_disks.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/peek.h"
 #include "tests/sim/sizes.h"
@@ -469,6 +470,9 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     sizes_count(&life->group, &life->ledger, &life->coverage);
     if (life->swarm.upgrade && has_version_risen(life)) {
         coverage_path(&life->coverage, PATH_VERSION_RAISED);
+    }
+    if (life->group.failure[0] == 0 && !life->swarm.ruthless) {
+        new_disks_play(&life->group, seed);
     }
     sum_up(life, ret_result);
     group_close(&life->group);

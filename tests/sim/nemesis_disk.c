@@ -191,13 +191,79 @@ static bool others_know_better(const struct nemesis *n, const struct group_node 
     return true;
 }
 
-/* At first a copy is taken, and a later time it is put back. */
+static void take_copy(struct nemesis *n, struct group_node *node)
+{
+    unsigned i = group_number(node);
+
+    group_say(n->group, "a copy of the disk of node %" PRIu64 " is taken", node->id);
+    sim_disk_copy_free(n->copies[i]);
+    n->copies[i] = sim_disk_copy(node->machine);
+    n->copied_lives[i] = node->lives;
+    n->copied_boots[i] = peek_boots(node->replica);
+    n->copied_bad_pages[i] = node->bad_pages;
+}
+
+/* The node is off. */
+static void put_copy_back(struct nemesis *n, struct group_node *node)
+{
+    node->stale = true;
+    node->bad_pages = n->copied_bad_pages[group_number(node)];
+    sim_disk_restore(node->machine, n->copies[group_number(node)]);
+    group_say(n->group, "the disk of node %" PRIu64 " is put back to the copy", node->id);
+}
+
+/* All nodes that run are killed, so that they forget the copied node's progress. That node starts first. */
+static void put_files_back(struct errand *errand)
+{
+    struct nemesis *n = errand->nemesis;
+    struct group_node *node = errand->node;
+
+    if (node->replica == NULL || node->broken || node->stale || node->boots != errand->number ||
+        !fault_map_give_up(n->fault_map, node)) {
+        return;
+    }
+    nemesis_begin(n, FAULT_STALE);
+    for (struct group_node *other = n->group->nodes; other < n->group->nodes + n->group->count; other++) {
+        keeper_take_down(n->keeper, other, DOWN_KILL,
+                         other == node ? 1000 : rng_between(&errand->rng, 1000, 8000000));
+    }
+    put_copy_back(n, node);
+    node->is_copy = true;
+    nemesis_finish(n, FAULT_STALE);
+}
+
+/* A minority is down while the node acknowledges entries that its copy lacks. Such a copy is made file by
+ * file, so the node can tell, although no member may remember more of it. */
+static void copy_files(struct nemesis *n, struct group_node *node)
+{
+    uint64_t after_us = nemesis_between(n, 100000, 1500000);
+    unsigned minority = (peek_voters(node->replica) - 1) / 2;
+    const struct group_node *leader = group_leader(n->group);
+
+    take_copy(n, node);
+    for (struct group_node *other = n->group->nodes; other < n->group->nodes + n->group->count; other++) {
+        if (minority > 0 && other != node && other != leader && other->replica != NULL) {
+            keeper_take_down(n->keeper, other, DOWN_KILL, after_us + 1000);
+            minority--;
+        }
+    }
+    struct errand *errand = errand_new(n, after_us, put_files_back);
+    errand->node = node;
+    errand->number = node->boots;
+}
+
+/* At first an image of the disk is taken, and a later time it is put back. Where the members never change, a
+ * copy of the files may take its place. */
 void act_STALE(struct nemesis *n)
 {
     struct group_node *node = nemesis_any(n);
     struct sim_disk_copy **copy = &n->copies[group_number(node)];
 
     if (node->replica == NULL || node->broken || node->stale) {
+        return;
+    }
+    if (n->swarm->member_request_us == 0 && peek_voters(node->replica) > 2 && nemesis_between(n, 0, 1)) {
+        copy_files(n, node);
         return;
     }
     if (*copy != NULL && n->copied_lives[group_number(node)] != node->lives) {
@@ -208,11 +274,7 @@ void act_STALE(struct nemesis *n)
         return; /* it would lead without a vote, and hear in time that it is old only by luck */
     }
     if (*copy == NULL) {
-        n->copied_lives[group_number(node)] = node->lives;
-        group_say(n->group, "a copy of the disk of node %" PRIu64 " is taken", node->id);
-        *copy = sim_disk_copy(node->machine);
-        n->copied_boots[group_number(node)] = peek_boots(node->replica);
-        n->copied_bad_pages[group_number(node)] = node->bad_pages;
+        take_copy(n, node);
         return;
     }
     if (!others_know_better(n, node) || !fault_map_give_up(n->fault_map, node)) {
@@ -220,10 +282,7 @@ void act_STALE(struct nemesis *n)
     }
     nemesis_begin(n, FAULT_STALE);
     keeper_take_down(n->keeper, node, DOWN_KILL, nemesis_between(n, 1000, 3000000));
-    node->stale = true;
-    node->bad_pages = n->copied_bad_pages[group_number(node)];
-    sim_disk_restore(node->machine, *copy);
-    group_say(n->group, "the disk of node %" PRIu64 " is put back to the copy", node->id);
+    put_copy_back(n, node);
     nemesis_finish(n, FAULT_STALE);
 }
 

@@ -100,6 +100,7 @@ class Majority(Nodes):
         self.members_option = "--members=" + ",".join(f"{node.number}={node.peer}" for node in self)
         for node in self:
             node.arguments = [word for word in node.arguments if not word.startswith(("--members=", "--join=", "--replace="))] + [self.members_option]
+            node.configuration.write_text("")
 
     def set_faulty(self, node: Node, undo: Callable[[], object], may_lead: bool = False) -> None:
         self.faulty, self.undo, self.may_lead = node, undo, may_lead

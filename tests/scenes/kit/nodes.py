@@ -29,6 +29,9 @@ class Node(Process):
         self.member = False  # only members are started, waited for and checked by Nodes
         self.connection = self.connect()
         self.environment["QUORATE_SECRET"] = SECRET
+        self.configuration = nodes.directory / f"node{number}.ini"
+        self.configuration.write_text("")
+        self.environment["QUORATE_CONFIG"] = str(self.configuration)
         self.arguments += [f"--dir={self.dir}", f"--http={self.http}", "--ballast-bytes=0", *nodes.options]
 
     def __repr__(self) -> str:
@@ -38,6 +41,9 @@ class Node(Process):
 
     def start(self, *arguments: str) -> None:
         self.connection.close()
+        words = [*self.arguments, *arguments]
+        if any(word.startswith("--join=") for word in words) and not any(word.startswith("--replace=") for word in words):
+            self.nodes.let_grow(self)
         super().start(*arguments)
 
     def stop(self) -> None:
@@ -189,6 +195,12 @@ class Nodes:
         node.arguments += [f"--listen={node.peer}", *arguments]
         self.all.append(node)
         return node
+
+    def let_grow(self, new: Node) -> None:
+        """Gives the first of the initial members the option join, without which NEW is not added."""
+        initial = [node for node in self if any(word.startswith("--members=") for word in node.arguments)]
+        if initial:
+            min(initial, key=lambda node: node.number).configuration.write_text(f"join = {new.peer}\n")
 
     def start(self, *options: str) -> None:
         """Adds the options, starts the members that do not run, and waits until all are ready."""

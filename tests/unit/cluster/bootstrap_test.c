@@ -6,15 +6,9 @@
 
 enum { WAIT_MS = 5000, NODES_MAX = 5 };
 
-static void tune(struct group_node *node, struct replica_config *config)
-{
-    config->bootstrap_ms = WAIT_MS;
-}
-
 static void start(uint64_t seed, unsigned nodes)
 {
     cluster_new(seed);
-    cluster.tune = tune;
     group_init(&cluster, cluster.sim, nodes);
 }
 
@@ -73,6 +67,33 @@ TEST_CASE(a_majority_that_lost_its_disks_begins_no_cluster_beside_the_data)
         client.a.request.level = READ_NONE;
         expect_failed(ask_get(&client.a, &cluster.nodes[nodes - 1], "key"), Q_NO_LEADER, "--replace");
         expect_shown(ask_get(&client.a, &cluster.nodes[0], "key"), "v1 value");
+        cluster_tear_down(state);
+    }
+}
+
+/* All that have the data are down for long, and return one by one. */
+TEST_CASE(a_majority_with_new_disks_waits_for_the_machines_that_are_down)
+{
+    for (unsigned nodes = 3; nodes <= NODES_MAX; nodes += 2) {
+        unsigned lost = nodes / 2;
+
+        start(50 + nodes, nodes);
+        put();
+        cluster_kill();
+        for (unsigned i = lost; i < nodes; i++) {
+            lose_disk(&cluster.nodes[i]);
+            group_boot(&cluster.nodes[i]);
+        }
+        cluster_run_ms(10 * WAIT_MS);
+        expect_failed(ask_put(&client.a, &cluster.nodes[lost], "key", "new"), Q_NO_LEADER,
+                      "waits for node 1");
+
+        for (unsigned i = 0; i < lost; i++) {
+            group_boot(&cluster.nodes[i]);
+            cluster_run_ms(WAIT_MS);
+        }
+        expect_no_other_cluster(lost);
+        assert_null(cluster_leader());
         cluster_tear_down(state);
     }
 }
@@ -160,32 +181,6 @@ TEST_CASE(all_disks_that_are_empty_are_a_new_cluster)
     cluster_tear_down(state);
 }
 
-TEST_CASE(a_new_cluster_begins_at_once_when_all_are_there_and_later_without_one)
-{
-    for (unsigned away = 0; away <= 3; away++) {
-        uint64_t began;
-
-        start(20 + away, 3);
-        for (unsigned i = 0; i < 3; i++) {
-            lose_disk(&cluster.nodes[i]);
-        }
-        began = sim_now_us(cluster.sim);
-        for (unsigned i = 0; i < 3; i++) {
-            if (i + 1 != away) {
-                group_boot(&cluster.nodes[i]);
-            }
-        }
-        put();
-        assert_true((sim_now_us(cluster.sim) - began < (uint64_t)WAIT_MS * 1000) == (away == 0));
-        if (away != 0) { /* it comes late, and is a member like the others */
-            group_boot(&cluster.nodes[away - 1]);
-        }
-        cluster_settled();
-        assert_int_equal(status_of(&cluster.nodes[0]).count, 3);
-        cluster_tear_down(state);
-    }
-}
-
 TEST_CASE(one_alone_waits_and_says_for_whom)
 {
     start(30, 3);
@@ -196,8 +191,8 @@ TEST_CASE(one_alone_waits_and_says_for_whom)
     cluster_run_ms(4 * WAIT_MS);
     expect_failed(ask_put(&client.a, &cluster.nodes[0], "key", "value"), Q_NO_LEADER,
                   "node 2 (node2:7000), 3 (node3:7000)");
-    group_boot(&cluster.nodes[1]); /* the wait for the third begins now */
-    cluster_run_ms(WAIT_MS - 1000);
+    group_boot(&cluster.nodes[1]);
+    cluster_run_ms(4 * WAIT_MS);
     assert_null(cluster_leader());
     group_boot(&cluster.nodes[2]);
     put();

@@ -214,13 +214,61 @@ NEWCOMERS_TEST(the_first_node_of_a_grown_cluster_does_not_lead_with_a_new_disk)
     struct group_node *first = old_disk_of_the_only_voter(31);
     cluster_run_ms(20000); /* the others dial it rarely by now */
 
-    newcomers.bootstrap_ms = 15000;
+    newcomers.redial_wait_ms = 2000;
     begin_again(first);
 
     CLUSTER_UNTIL(first->broken);
     assert_true(consensus_meta(first->replica->context.consensus)->superseded);
     assert_int_equal(consensus_meta(first->replica->context.consensus)->vote, 0);
     assert_int_equal(consensus_last(first->replica->context.consensus), 1);
+}
+
+NEWCOMERS_TEST(a_cluster_does_not_grow_while_its_first_node_would_bootstrap_again)
+{
+    for (unsigned founders = 1; founders <= 3; founders += 2) {
+        newcomers_start(33, founders);
+        machine(1)->lacks_join = true;
+        (void)cluster_transfer(machine(1), 2); /* with three, the leader knows it only by announcement */
+        cluster_run_ms(1000);
+
+        machine_join(machine(4), machine(1), 0, 0);
+        expect_refused(machine(4), Q_CONFLICT, "add the option join = node4:7000");
+
+        machine(1)->lacks_join = false;
+        cluster_run_ms(1000);
+        machine_joins(5, 1);
+        newcomers_tear_down(state);
+    }
+}
+
+NEWCOMERS_TEST(a_dead_member_is_replaced_although_the_cluster_may_not_grow)
+{
+    newcomers_start(34, 3);
+    machine(1)->lacks_join = true;
+    machine_kill(machine(3));
+
+    machine_join(machine(4), machine(1), 0, 3);
+
+    expect_members("1V 2V 4V");
+}
+
+NEWCOMERS_TEST(the_first_node_of_a_grown_cluster_starts_only_with_join)
+{
+    newcomers_start(35, 1);
+    machine_joins(2, 1);
+    machine_joins(3, 1);
+    expect_members("1V 2V 3V");
+    machine_kill(machine(1));
+
+    machine(1)->founder = machine(1)->lacks_join = true;
+    group_boot(machine(1));
+
+    assert_says(cluster.failure, "add the option join = node2:7000");
+    cluster.failure[0] = '\0';
+    sim_node_kill(machine(1)->machine);
+    machine(1)->lacks_join = false;
+    group_boot(machine(1));
+    expect_members("1V 2V 3V");
 }
 
 NEWCOMERS_TEST(a_cluster_that_shrank_to_its_first_node_ignores_who_knows_another_directory)

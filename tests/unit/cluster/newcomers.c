@@ -27,7 +27,7 @@ static void tune(struct group_node *node, struct replica_config *config)
 {
     config->voters = newcomers.voters;
     config->memory_bytes = newcomers.memory_bytes[node - cluster.nodes];
-    config->bootstrap_ms = newcomers.bootstrap_ms;
+    config->redial_wait_ms = newcomers.redial_wait_ms;
     config->elsewhere = newcomers.elsewhere;
     config->elsewhere_count = newcomers.elsewhere_count;
     config->advertise = newcomers.quiet ? NULL : node->address;

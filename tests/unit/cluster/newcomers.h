@@ -20,7 +20,7 @@ extern struct newcomers {
     unsigned voters;                                  /* target; 0: the default */
     char elsewhere[GROUP_MAX][PEERS_ADDRESS_MAX + 1]; /* who starts looks for the others there, too */
     unsigned elsewhere_count;
-    uint64_t bootstrap_ms;
+    uint64_t redial_wait_ms;
     uint64_t space_min_bytes;         /* 0: as in any simulated cluster */
     uint64_t memory_bytes[GROUP_MAX]; /* of each machine; 0: unknown */
     bool quiet;                       /* they do not say where they are */

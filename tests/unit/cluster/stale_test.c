@@ -228,3 +228,126 @@ TEST_CASE_WITH(one_damaged_slot_is_healed_and_two_are_refused, set_up, tear_down
 
     expect_boot_refused(node, "/node/meta: both slots are damaged");
 }
+
+/* ---- directories that are known to be copies ---- */
+
+static void boot_copy(struct group_node *node)
+{
+    node->is_copy = true;
+    group_boot(node);
+}
+
+/* Only the leader and the node of OLD_DISK have the last write. All are off, and remember nothing of it. */
+static void write_without(struct group_node *absent, struct group_node *copied)
+{
+    group_kill(absent);
+    old_disk = sim_disk_copy(copied->machine);
+    expect_shown(ask_put(&client.a, cluster_leader(), "last", "write"), "put 1");
+    group_kill(cluster_leader());
+    group_kill(copied);
+    sim_disk_restore(copied->machine, old_disk);
+}
+
+TEST_CASE_WITH(an_old_copy_elects_no_leader_that_lacks_an_acknowledged_write, set_up, tear_down)
+{
+    put(1);
+    struct group_node *leader = cluster_settled(), *absent = cluster_follower(0),
+                      *copied = cluster_follower(1);
+    write_without(absent, copied);
+
+    group_boot(absent);
+    boot_copy(copied);
+    cluster_run_ms(10000);
+    expect_failed(ask_get(&client.a, copied, "last"), Q_NO_LEADER, "is a copy");
+    assert_null(cluster_leader());
+
+    /* The only node with the write connects to the copy, and then stalls. */
+    sim_net_cut(sim_network(cluster.sim), leader->machine, absent->machine, true);
+    group_boot(leader);
+    CLUSTER_UNTIL(consensus_driver(copied->replica->context.consensus) != NULL);
+    sim_node_pause(leader->machine);
+    cluster_run_ms(10000);
+    assert_null(cluster_leader());
+
+    sim_node_resume(leader->machine);
+    cluster_cut(leader, false);
+    expect_shown(ask_get(&client.a, cluster_settled(), "last"), "v1 write");
+    CLUSTER_UNTIL(!copied->is_copy);
+}
+
+TEST_CASE_WITH(an_old_copy_acknowledges_nothing_to_a_leader_that_it_has_deposed, set_up, tear_down)
+{
+    put(1);
+    struct group_node *deposed = cluster_settled(), *copied = cluster_follower(0),
+                      *other = cluster_follower(1);
+    old_disk = sim_disk_copy(copied->machine);
+    sim_node_pause(deposed->machine);
+    CLUSTER_UNTIL(cluster_leader() != NULL);
+    expect_shown(ask_put(&client.a, cluster_leader(), "last", "write"), "put 1");
+    group_kill(other);
+    group_kill(copied);
+
+    sim_disk_restore(copied->machine, old_disk);
+    boot_copy(copied);
+    sim_node_resume(deposed->machine);
+    cluster_run_ms(5000);
+
+    assert_null(consensus_driver(copied->replica->context.consensus));
+    assert_null(cluster_leader());
+}
+
+/* One log is shorter than the others. */
+TEST_CASE(all_nodes_move_at_once_and_keep_their_writes)
+{
+    for (unsigned nodes = 2; nodes <= 5; nodes++) {
+        cluster_new(60 + nodes);
+        group_init(&cluster, cluster.sim, nodes);
+        put(1);
+        cluster_settled();
+        cluster_cut(cluster_follower(0), nodes > 2);
+        put(3);
+        cluster_kill();
+
+        for (unsigned i = 0; i < nodes; i++) {
+            cluster_cut(&cluster.nodes[i], false);
+            boot_copy(&cluster.nodes[i]);
+        }
+
+        expect_shown(ask_get(&client.a, cluster_settled(), "key"), "v4 value");
+        for (unsigned i = 0; i < nodes; i++) {
+            CLUSTER_UNTIL(!cluster.nodes[i].is_copy);
+        }
+        cluster_tear_down(state);
+    }
+}
+
+TEST_CASE_WITH(a_node_moves_while_another_of_five_is_down, NULL, tear_down)
+{
+    cluster_new(70);
+    group_init(&cluster, cluster.sim, 5);
+    put(1);
+    cluster_settled();
+    struct group_node *moved = cluster_follower(0), *down = cluster_follower(1);
+    group_kill(moved);
+    group_kill(down);
+    put(2);
+
+    boot_copy(moved);
+
+    CLUSTER_UNTIL(!moved->is_copy);
+    group_kill(cluster_leader());
+    put(1);
+}
+
+TEST_CASE_WITH(a_copy_of_the_only_voter_leads_at_once, NULL, tear_down)
+{
+    cluster_new(71);
+    group_init(&cluster, cluster.sim, 1);
+    put(1);
+    cluster_kill();
+
+    boot_copy(&cluster.nodes[0]);
+
+    put(1);
+    CLUSTER_UNTIL(!cluster.nodes[0].is_copy);
+}

@@ -71,9 +71,25 @@ static void close_scene(struct scene *s)
 
 #define SCENE_TEST(name) TEST_CASE_OPENED(name, struct scene, s, open_scene(s), close_scene(s))
 
+/* Starts the first node again with the option join. */
+static void let_grow(struct scene *s)
+{
+    embedded_stop(&s->first);
+    embedded_set(&s->first, "join", s->address[1]);
+    embedded_start(&s->first);
+}
+
+SCENE_TEST(no_node_joins_while_the_first_would_begin_an_empty_cluster)
+{
+    embedded_start(&s->first);
+
+    expect_start_refused(&s->second, QUORATE_CONFLICT, "add the option join");
+}
+
 SCENE_TEST(a_node_that_joins_has_what_the_others_have)
 {
     embedded_start(&s->first);
+    let_grow(s);
     embedded_execute(&s->first, "CREATE TABLE t (a); INSERT INTO t VALUES (7)");
     embedded_start(&s->second);
     assert_int_equal(embedded_number(&s->second, "SELECT a FROM t"), 7);
@@ -90,6 +106,7 @@ SCENE_TEST(a_transaction_works_at_a_node_that_does_not_lead)
     struct embedded *n = &s->second;
     struct quorate_transaction *t;
     embedded_start(&s->first);
+    let_grow(s);
     embedded_start(n);
 
     expect_ok(n, quorate_begin(n->node, 0, &t, &n->e));
@@ -153,6 +170,7 @@ SCENE_TEST(a_node_whose_port_is_taken_does_not_become_a_member)
     static const char *const options[] = {"http", "listen"};
     struct quorate_member_change out = {.verb = QUORATE_MEMBER_REMOVE, .id = 2};
     embedded_start(&s->first);
+    let_grow(s);
 
     for (unsigned i = 0; i < 2; i++) {
         embedded_set(&s->second, options[i], s->address[0]);
@@ -178,6 +196,7 @@ SCENE_TEST(a_member_that_is_removed_is_out_when_the_call_returns)
     struct quorate_member_change out = {.verb = QUORATE_MEMBER_REMOVE, .id = 2};
 
     embedded_start(&s->first);
+    let_grow(s);
     embedded_start(&s->second);
     expect_ok(&s->first, quorate_member_change(s->first.node, &out, READY_MS, &s->first.e));
     embedded_stop(&s->second);

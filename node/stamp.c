@@ -1,0 +1,149 @@
+#include "node/stamp.h"
+
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <stdio.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/crc32c.h"
+#include "env/descriptors.h"
+
+enum { STAMP_VERSION = 1, BIRTH_AT = 4, GENERATION_AT = 12, STAMP_SUM_AT = 16, STAMP_BYTES = 20 };
+
+constexpr uint64_t SECOND_NS = 1'000'000'000;
+/* Some file systems round a time down when they store it, so it is earlier after a remount. */
+constexpr uint64_t ROUNDING_NS = 2 * SECOND_NS;
+constexpr uint64_t IMPOSSIBLE_BIRTH_NS = 1;
+
+static const char stamp_name[] = "stamp", fresh_stamp_name[] = "stamp.new";
+
+struct file_birth {
+    uint64_t time_ns;
+    uint32_t generation;
+};
+
+static uint64_t timestamp_ns(struct statx_timestamp t)
+{
+    return t.tv_sec > 0 ? (uint64_t)t.tv_sec * SECOND_NS + t.tv_nsec : 0;
+}
+
+static struct file_birth birth_of(int fd)
+{
+    struct file_birth birth = {};
+    struct statx st;
+    long generation = 0;
+
+    if (statx(fd, "", AT_EMPTY_PATH, STATX_BTIME, &st) == 0 && (st.stx_mask & STATX_BTIME) != 0) {
+        birth.time_ns = timestamp_ns(st.stx_btime);
+    }
+    if (ioctl(fd, FS_IOC_GETVERSION, &generation) == 0) {
+        birth.generation = (uint32_t)generation;
+    }
+    return birth;
+}
+
+static bool is_another_file(struct file_birth recorded, struct file_birth found)
+{
+    bool has_times = recorded.time_ns != 0 && found.time_ns != 0;
+    bool has_generations = recorded.generation != 0 && found.generation != 0;
+
+    return (has_times &&
+            (found.time_ns > recorded.time_ns || recorded.time_ns - found.time_ns > ROUNDING_NS)) ||
+           (has_generations && found.generation != recorded.generation);
+}
+
+static int open_directory(const char *dir)
+{
+    return descriptor_above(open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+}
+
+/* Returns false if the directory AT has no valid stamp. */
+static bool read_stamp(int at, struct file_birth *ret_recorded, struct file_birth *ret_found)
+{
+    uint8_t bytes[STAMP_BYTES];
+    int fd = descriptor_above(openat(at, stamp_name, O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+
+    if (fd < 0) {
+        return false;
+    }
+    bool is_valid = read(fd, bytes, sizeof bytes) == STAMP_BYTES && get_le32(bytes) == STAMP_VERSION &&
+                    get_le32(bytes + STAMP_SUM_AT) == crc32c(0, bytes, STAMP_SUM_AT);
+    if (is_valid) {
+        *ret_recorded = (struct file_birth){get_le64(bytes + BIRTH_AT), get_le32(bytes + GENERATION_AT)};
+        *ret_found = birth_of(fd);
+    }
+    close(fd);
+    return is_valid;
+}
+
+static bool is_meta_born_after_its_write(int at)
+{
+    struct statx st;
+
+    return statx(at, "meta", 0, STATX_BTIME | STATX_MTIME, &st) == 0 && (st.stx_mask & STATX_BTIME) != 0 &&
+           timestamp_ns(st.stx_btime) > timestamp_ns(st.stx_mtime);
+}
+
+bool stamp_shows_copy(const char *dir)
+{
+    struct file_birth recorded, found;
+    int at = open_directory(dir);
+
+    if (at < 0) {
+        return false;
+    }
+    bool is_copy = faccessat(at, "meta", F_OK, 0) == 0 &&
+                   (read_stamp(at, &recorded, &found) ? is_another_file(recorded, found)
+                                                      : is_meta_born_after_its_write(at));
+    close(at);
+    return is_copy;
+}
+
+static bool write_fresh_stamp(int at, bool is_suspect)
+{
+    uint8_t bytes[STAMP_BYTES];
+
+    unlinkat(at, fresh_stamp_name, 0);
+    int fd = descriptor_above(openat(at, fresh_stamp_name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+    if (fd < 0) {
+        return false;
+    }
+    struct file_birth birth = is_suspect ? (struct file_birth){IMPOSSIBLE_BIRTH_NS, 0} : birth_of(fd);
+    put_le32(bytes, STAMP_VERSION);
+    put_le64(bytes + BIRTH_AT, birth.time_ns);
+    put_le32(bytes + GENERATION_AT, birth.generation);
+    put_le32(bytes + STAMP_SUM_AT, crc32c(0, bytes, STAMP_SUM_AT));
+    bool is_written = write(fd, bytes, sizeof bytes) == STAMP_BYTES && fsync(fd) == 0;
+    close(fd);
+    return is_written;
+}
+
+static void replace_stamp(const char *dir, bool is_suspect)
+{
+    int at = open_directory(dir);
+
+    if (at < 0) {
+        return;
+    }
+    if (!write_fresh_stamp(at, is_suspect) || renameat(at, fresh_stamp_name, at, stamp_name) != 0) {
+        unlinkat(at, fresh_stamp_name, 0);
+        unlinkat(at, stamp_name, 0);
+    }
+    fsync(at);
+    close(at);
+}
+
+void stamp_renew(const char *dir)
+{
+    replace_stamp(dir, false);
+}
+
+void stamp_keep_suspect(const char *dir)
+{
+    if (!stamp_shows_copy(dir)) {
+        replace_stamp(dir, true);
+    }
+}
