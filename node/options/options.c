@@ -324,6 +324,19 @@ static char *next_notice(struct options *o, size_t *ret_room)
     return o->notice + n;
 }
 
+/* Ignoring the first of two values would start another database or cluster, or admit other accounts. */
+static int check_not_repeated(const struct reading *r, enum option option, const char *value, struct error *e)
+{
+    bool allows_one = option == OPTION_dir || option == OPTION_members || option == OPTION_auth;
+
+    return allows_one && r->line[option] != 0 && differs(r->o, option, value, FROM_FILE)
+               ? error_set(e, Q_INVALID,
+                           "option %s has another value in line %u: keep one line (up to 0.6.0, the last one "
+                           "counted)",
+                           rows[option].name, r->line[option])
+               : 0;
+}
+
 static void note_repeated(struct reading *r, enum option option, const char *value, unsigned line)
 {
     size_t room;
@@ -378,6 +391,7 @@ static int on_pair(void *ctx, const struct ini_pair *pair, struct error *e)
         return refuse_name(pair->name, strlen(pair->name), "\"", "\"", e);
     }
     const char *value = value_of(option, pair);
+    TRY(check_not_repeated(r, option, value, e));
     note_repeated(r, option, value, pair->line);
     r->o->cut[option] = continues_list(option, pair->comment) ? pair->line : 0;
     return assign(r->o, option, value, FROM_FILE, e);

@@ -310,6 +310,12 @@ SCENE_TEST(an_option_that_a_file_gives_twice_is_named)
     assert_null(strstr(s->o.notice, "id"));
 }
 
+SCENE_TEST(a_file_with_two_lists_of_members_is_refused)
+{
+    assert_int_equal(read_text(s, "q.ini", "members = 1=a:1\nmembers = 2=b:1\n"), Q_INVALID);
+    assert_says(s->e.text, "another value in line 1");
+}
+
 SCENE_TEST(a_flag_that_is_given_twice_is_named_unless_the_values_are_the_same)
 {
     assert_int_equal(arguments(s, "--join=a:1", "--join=b:1", "--small", "--small=yes", "--http-memory=1G",
