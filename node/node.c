@@ -128,6 +128,7 @@ struct quorate {
     struct metrics metrics;
     struct node_metrics *own_metrics;
     struct bootstrap_options bootstrap_options;
+    bool is_directory_copy;
     bool is_directory_trusted; /* true if the node renews its stamp; false while a copy is checked */
     struct last_start last_start;
     /* This libuv handle updates the startup statistics in each loop iteration, until they are final. */
@@ -489,7 +490,13 @@ static int open_encryption(struct quorate *node, struct error *e)
         .ctx = node,
     };
     TRY(restoring_check(env_uv_env(node->env), config.dir, e));
-    return encryption_open(&config, &node->encryption, e);
+    node->is_directory_copy = stamp_shows_copy(config.dir);
+    TRY(node->is_directory_copy ? stamp_check_copy(config.dir, e) : 0);
+    int rv = encryption_open(&config, &node->encryption, e); /* may rewrite `meta` */
+    if (node->is_directory_copy) {
+        stamp_keep_suspect(config.dir);
+    }
+    return rv;
 }
 
 static int open_replica(struct quorate *node, struct error *e)
@@ -516,7 +523,7 @@ static int open_replica(struct quorate *node, struct error *e)
     config.renew_wal_index = renew_wal_index;
     config.after_crash = events_show_crash(config.env, config.dir);
     config.would_bootstrap = would_bootstrap;
-    config.is_copy = stamp_shows_copy(config.dir);
+    config.is_copy = node->is_directory_copy;
     config.copy_checked = trust_directory;
     config.ctx = node;
     int rv = replica_open(&config, &node->replica, e);
@@ -641,10 +648,10 @@ static void on_replica_stopped(void *ctx)
 
     events_save(node->events);
     metric_history_save(&node->metric_history, encryption_env(node->encryption), node->settings.replica.dir);
-    if (node->is_directory_trusted) {
-        stamp_renew(node->settings.replica.dir);
-    }
     free_replica(node);
+    if (node->is_directory_trusted) {
+        stamp_renew_stopped(node->settings.replica.dir);
+    }
     env_uv_close(node->env, NULL, node);
 }
 

@@ -88,3 +88,16 @@ SCENE_TEST(a_copy_from_an_older_release_stays_suspect_after_a_start)
 
     assert_true(stamp_shows_copy(s->node));
 }
+
+SCENE_TEST(a_wal_that_is_left_from_another_copy_is_refused)
+{
+    struct error e;
+
+    stamp_renew_stopped(s->node);
+    run(s, "echo frames >copy/db.sqlite-wal && cp -a node/. copy && rm -r node && mv copy node");
+    assert_int_equal(stamp_check_copy(s->node, &e), Q_CORRUPT);
+    assert_says(e.text, "rsync --delete");
+
+    run(s, "echo 'a start of an older release' >node/meta");
+    assert_int_equal(stamp_check_copy(s->node, &e), 0);
+}
