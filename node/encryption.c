@@ -10,6 +10,7 @@
 #include "base/log_line.h"
 #include "cluster/replica/replica.h"
 #include "cluster/replica/replica_snapshots.h"
+#include "cluster/replica/replica_status.h"
 #include "cluster/vacuum/vacuum.h"
 #include "env/crypt/key_rotation.h"
 #include "storage/sqlite/vfs_layer.h"
@@ -42,6 +43,7 @@ struct encryption {
     struct key_rotation *rotation; /* ROTATION is NULL if the data directory has no keyring. */
     struct replica *replica;       /* the node's replica; NULL while the node is not running */
     struct list waiting;           /* the callers that wait for the rotation (struct rotation_wait) */
+    bool has_plain_files; /* true from a start with a key until the rotation that encrypts them begins */
     struct key_rotation_view told;
     struct metric metrics[ENCRYPTION_METRICS];
 };
@@ -389,8 +391,25 @@ bool encryption_start(struct encryption *c, struct replica *replica, struct relo
     if (c->rotation == NULL) {
         return false;
     }
+    c->has_plain_files = c->told.state != DISK_ENCRYPTED && c->told.stale > 0 &&
+                         options_number(c->config.options, OPTION_encrypt) != 0;
     key_rotation_start(c->rotation);
     return watch_keys(c, reload);
+}
+
+void encryption_tick(struct encryption *c)
+{
+    struct replica_status status;
+    struct error ignored; /* the node stops */
+
+    if (!c->has_plain_files || c->replica == NULL) {
+        return;
+    }
+    replica_status(c->replica, &status);
+    if (status.ready) {
+        c->has_plain_files = false;
+        (void)encryption_rotate(c, NULL, &ignored);
+    }
 }
 
 void encryption_stop(struct encryption *c)

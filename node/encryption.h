@@ -43,6 +43,8 @@ const char *encryption_vfs(const struct encryption *c);
  * encryption_stop(). */
 bool encryption_start(struct encryption *c, struct replica *replica, struct reload *reload,
                       struct metrics *metrics);
+/* Begins a key rotation once the node is ready, if it has started with a key and unencrypted files. */
+void encryption_tick(struct encryption *c);
 /* Stops the key rotation. Call it before the replica stops. C may be NULL. */
 void encryption_stop(struct encryption *c);
 

@@ -782,6 +782,7 @@ static void on_tick(void *ctx)
     }
     process_watch_tick(&node->watch, &env_uv_disk(node->env)->descriptors, node->settings.replica.dir,
                        env_now_ms(env));
+    encryption_tick(node->encryption);
     drop_stuck_clients(node);
     if (node->ticks++ % CONDITION_TICKS == 0) {
         json_decref(node_conditions(node));

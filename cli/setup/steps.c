@@ -935,7 +935,7 @@ static void print_switch(struct steps *t, const struct setup *s)
         }
     }
     if (any) {
-        printf("Their present files stay plain until you run: quorate key rotate\n");
+        printf("Each node then encrypts its present files; quorate status shows when it has finished.\n");
     }
     if (any && !s->trial) {
         printf("If you changed backup-dir, finally repeat this quorate setup: it prints the commands that "
