@@ -12,7 +12,8 @@ extern const char *const own_folders[];
 
 /* True if the N bytes of NAME are in that list. */
 bool own_folders_include(const char *name, size_t n);
-/* Fails with CODE if PATH names such a folder of any node, or something in one. PATH need not exist. */
+/* Fails with CODE if PATH names such a folder of any node, or something in one, also through symbolic links.
+ * PATH need not exist. */
 [[nodiscard]] int own_folders_refuse(struct env *env, const char *path, enum error_code code,
                                      struct error *e);
 

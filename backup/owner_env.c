@@ -77,10 +77,9 @@ int owner_env_check_first_backup(const char *dir, struct error *e)
     }
     return error_set(
         e, Q_DENIED,
-        "the first backup in %.120s will belong to root, in a directory of user %u, and nodes of "
-        "that user cannot back up there afterwards: if they should, run it as that user, or run "
-        "chown -R %u:%u %.120s",
-        dir, (unsigned)st.st_uid, (unsigned)st.st_uid, (unsigned)st.st_gid, dir);
+        "the first backup in %.120s would belong to root, in a directory of user %u, whose nodes could not "
+        "back up there afterwards: run it as that user, or give the backups a directory that root owns",
+        dir, (unsigned)st.st_uid);
 }
 
 /* ---- the layer ---- */

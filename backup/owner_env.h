@@ -18,9 +18,8 @@
 [[nodiscard]] int owner_env_new(struct env *below, const char *dir, struct env **ret_env, struct error *e);
 void owner_env_free(struct env *env); /* accepts NULL */
 
-/* Checks a new backup in DIR before it begins. The caller only warns, because root may mean to keep the
- * backups private. Errors: Q_DENIED, with the cure, if root would begin backups of its own in another user's
- * directory. */
+/* Checks a new backup in DIR before it begins. Errors: Q_DENIED, with the cure, if root would begin backups
+ * of its own in another user's directory. */
 [[nodiscard]] int owner_env_check_first_backup(const char *dir, struct error *e);
 
 #endif

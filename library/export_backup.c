@@ -4,7 +4,6 @@
 
 #include "backup/backup_place.h"
 #include "backup/owner_env.h"
-#include "base/log_line.h"
 #include "cluster/replica/replica_snapshots.h"
 #include "library/export.h"
 #include "library/library.h"
@@ -54,7 +53,6 @@ static void take_enter(struct loop_queue_item *visit)
 {
     struct snapshot_call *c = CONTAINER_OF(visit, struct snapshot_call, call.visit);
 
-    encryption_check_backups(node_encryption(c->call.node));
     c->take = (struct replica_take){.keep_ms = SNAPSHOT_KEEP_MS, .done = on_taken};
     if (replica_take(node_replica(c->call.node), &c->take, &c->call.error) != 0) {
         call_end(&c->call);
@@ -174,7 +172,6 @@ static int write_backup(void *ctx, struct env *files, struct error *e)
     const struct options *options = node_options(job->node);
     struct backup_place *place = NULL;
     struct node_status status;
-    struct error warning;
     const struct backup_place_config config = {.env = files,
                                                .dir = job->dir,
                                                .credentials_file =
@@ -183,10 +180,9 @@ static int write_backup(void *ctx, struct env *files, struct error *e)
                                                .owner = &status.replica.position,
                                                .as_file_owner = true};
 
+    TRY(encryption_check_backups(options, Q_DENIED, e));
+    TRY(owner_env_check_first_backup(job->dir, e));
     TRY(call_status(job->node, &status, NULL, e));
-    if (owner_env_check_first_backup(job->dir, &warning) != 0) {
-        log_line(node_log, job->node, "backup_owned_by_root why=\"%s\"", warning.text);
-    }
     int rv = backup_place_open(&config, BACKUP_CREATE, &place, e);
     if (rv == 0) {
         rv = backup_open(place->env, place->dir, BACKUP_CREATE, &job->backup, e);

@@ -10,6 +10,7 @@
 #include "library/export.h"
 #include "library/library.h"
 #include "node/caller_files.h"
+#include "node/encryption.h"
 #include "node/output_path.h"
 
 enum { PIECE_BYTES = 1024 * 1024, TABLES_MAX = 4096 };
@@ -165,6 +166,11 @@ static int check_dump(const struct dump_job *job, enum quorate_dump_format forma
         return error_set(e, Q_INVALID,
                          "tables can be chosen with QUORATE_DUMP_SQL alone, in at most %d bytes",
                          TABLES_MAX - 1);
+    }
+    if (encryption_forbids_dumps(node_options(job->node))) {
+        return error_set(e, Q_DENIED,
+                         "this node encrypts, but a dump is not encrypted: use quorate_backup() with "
+                         "the option backup-key-file, or set the option backup-plain");
     }
     return 0;
 }

@@ -207,16 +207,32 @@ int encryption_rewrite_keyring(struct encryption *c, struct error *e)
     return c->dir.ring != NULL ? keyring_rewrite(c->dir.ring, e) : 0;
 }
 
-bool encryption_is_used(const struct encryption *c)
+static bool has_option(const struct options *o, enum option option)
 {
-    return c->rotation != NULL || has_backup_key(c);
+    return options_text(o, option)[0] != '\0';
 }
 
-void encryption_check_backups(const struct encryption *c)
+static bool encrypts_files(const struct options *o)
 {
-    if (encryption_view(c)->state != DISK_PLAIN && !has_backup_key(c)) {
-        say(c, "backup_not_encrypted missing=backup-key-file");
+    return options_number(o, OPTION_encrypt) != 0 &&
+           (has_option(o, OPTION_key_file) || has_option(o, OPTION_key) || has_option(o, OPTION_key_command));
+}
+
+bool encryption_forbids_dumps(const struct options *o)
+{
+    return (encrypts_files(o) || has_option(o, OPTION_backup_key_file)) &&
+           options_number(o, OPTION_backup_plain) == 0;
+}
+
+int encryption_check_backups(const struct options *o, enum error_code code, struct error *e)
+{
+    if (has_option(o, OPTION_backup_key_file) || !encryption_forbids_dumps(o)) {
+        return 0;
     }
+    return error_set(
+        e, code,
+        "this node encrypts its files, but has no key for backups: set backup-key-file (quorate key new "
+        "FILE) and use a new directory for the backups, or set backup-plain = true");
 }
 
 void encryption_put_status(const struct encryption *c, struct json *j)
@@ -310,6 +326,8 @@ static int open_directory(struct encryption *c, struct error *e)
 {
     const struct options *o = c->config.options;
     struct read_keys keys = {NULL, NULL};
+
+    TRY(options_number(o, OPTION_backup_every) > 0 ? encryption_check_backups(o, Q_INVALID, e) : 0);
     int rv = read_first_keys(c, &keys, e);
     const struct crypt_dir_config config = {
         .env = &c->config.disk->env,
@@ -384,9 +402,6 @@ bool encryption_start(struct encryption *c, struct replica *replica, struct relo
     metrics_register(metrics, c->metrics, ENCRYPTION_METRICS);
     if (c->told.stale > 0) {
         say(c, "key_rotation_needed disk=%s stale_files=%" PRIu64, state_names[c->told.state], c->told.stale);
-    }
-    if (options_number(c->config.options, OPTION_backup_every) > 0) {
-        encryption_check_backups(c);
     }
     if (c->rotation == NULL) {
         return false;

@@ -60,11 +60,11 @@ struct rotation_wait {
 [[nodiscard]] int encryption_rotate(struct encryption *c, struct rotation_wait *wait, struct error *e);
 /* Writes the files of the keyring again, if there is one. Blocks. Errors: those of keyring_rewrite(). */
 [[nodiscard]] int encryption_rewrite_keyring(struct encryption *c, struct error *e);
-/* Whether the node has a key for its files or for backups. */
-bool encryption_is_used(const struct encryption *c);
-/* Logs a warning if the node's files are encrypted but its backups are not. Call it if the node makes
- * backups. */
-void encryption_check_backups(const struct encryption *c);
+/* True if a node with the options O writes no dump, which is never encrypted, unless a client asks for a
+ * plain one. Any thread. */
+bool encryption_forbids_dumps(const struct options *o);
+/* Fails with CODE if such a node would write plain backups of encrypted files. Any thread. */
+[[nodiscard]] int encryption_check_backups(const struct options *o, enum error_code code, struct error *e);
 /* Appends the member "disk_encryption" to the open object of J. */
 void encryption_put_status(const struct encryption *c, struct json *j);
 

@@ -20,12 +20,6 @@ static const struct log_event events[] = {
     {"backup_hangs", "warn", LOG_ALWAYS, "the backup directory does not respond",
      "Repair its file system, or set another `backup-dir` and restart"},
     {"backup_made", "info", LOG_ALWAYS, "a backup is complete", NULL},
-    {"backup_not_encrypted", "warn", LOG_ALWAYS, "the node's files are encrypted, but its backups are not",
-     "Set [`backup-key-file`](../run/encryption.md#backups) and a new `backup-dir`"},
-    {"backup_owned_by_root", "warn", LOG_ALWAYS,
-     "root made the first backup in another user's directory with `quorate_backup()`, so that user cannot "
-     "use the backups",
-     "If that user's nodes back up there, run the `chown` that the line names"},
     {"backup_unchanged", "info", LOG_ALWAYS, "a backup was due, but nothing had changed", NULL},
     {"backups_moved", "warn", LOG_ALWAYS,
      "a copy of this cluster is writing to its backup directory, so this cluster backs up to a new folder",

@@ -1124,7 +1124,7 @@ static int open_api(struct quorate *node, struct error *e)
         .body_max = (uint64_t)settings_body_max(&node->options),
         .piece_bytes = (uint64_t)options_number(&node->options, OPTION_split_bytes) / 2,
         .allow_origin = options_text(&node->options, OPTION_http_allow_origin),
-        .encrypts = encryption_is_used(node->encryption),
+        .encrypts = encryption_forbids_dumps(&node->options),
         .accounts = node->accounts,
         .loop = &node->loop,
         .log = on_log,

@@ -1057,7 +1057,8 @@ int quorate_dump(struct quorate *node, const struct quorate_call_options *option
 /* Adds a backup for `quorate restore` to DIR, which has the syntax of the option backup-dir. DIR is created
  * if it is missing, but its parent must exist (QUORATE_NOT_FOUND). Only chunks that DIR lacks are written,
  * and no backup is removed. The node's options backup-key-file and backup-credentials apply.
- * QUORATE_DENIED: the node encrypts its files, and has neither backup-key-file nor backup-plain.
+ * QUORATE_DENIED: the node encrypts its files, and has neither backup-key-file nor backup-plain; or root
+ * would make the first backup in another user's directory.
  * QUORATE_CONFLICT: another backup is writing to DIR, or DIR is the directory of a node, or a folder that the
  * node uses there, such as log or spool. QUORATE_MISMATCH: DIR has backups of another cluster. After a
  * restore, or a start with empty disks, the backup goes to a subfolder of DIR (docs/run/backup.md). */

@@ -38,15 +38,16 @@ struct opened {
     bool *has_chunks;
 };
 
-/* Opens the backups in the directory that the command's first argument names: those of the present history
- * if the command has --history. The caller zeroes O before the call, and closes it even after an error. */
-static int open_backups(const struct args *a, struct env *env, enum backup_use use, struct opened *o,
-                        struct error *e)
+/* Opens the backups in the directory that the command's first argument names: with CHOOSES, those of the
+ * history that --history names, or else of the present one. The caller zeroes O before the call, and closes
+ * it even after an error. */
+static int open_backups(const struct args *a, struct env *env, enum backup_use use, bool chooses,
+                        struct opened *o, struct error *e)
 {
     const struct restore_target newest = {.index = 0};
 
-    TRY(args_knows(a, "history") ? place_open_history(a, env, a->words[0], &newest, use, &o->place, NULL, e)
-                                 : place_open(a, env, a->words[0], use, &o->place, e));
+    TRY(chooses ? place_open_history(a, env, a->words[0], &newest, use, &o->place, NULL, e)
+                : place_open(a, env, a->words[0], use, &o->place, e));
     TRY(restore_source_open(o->place, use, &o->source, e));
     TRY(whose_read(o->place, NULL, &o->whose, e));
     return whose_check(&o->whose, a, a->words[0], use, e);
@@ -204,7 +205,7 @@ static void list_json(const struct opened *o)
 static int run_list(const struct args *a, struct env *env, struct error *e)
 {
     struct opened o = {.place = NULL};
-    int rv = open_backups(a, env, BACKUP_READ, &o, e);
+    int rv = open_backups(a, env, BACKUP_READ, false, &o, e);
 
     if (rv == 0 || rv == Q_NOT_FOUND || rv == Q_MISMATCH) {
         place_note_databases(a, env, a->words[0]);
@@ -337,7 +338,7 @@ static int run_verify(const struct args *a, struct env *env, struct error *e)
                               .ctx = &f,
                               .remove_damaged = args_flag(a, "remove-damaged")};
     struct opened o = {.place = NULL};
-    int rv = open_backups(a, env, v.remove_damaged ? BACKUP_WRITE : BACKUP_READ, &o, e);
+    int rv = open_backups(a, env, v.remove_damaged ? BACKUP_WRITE : BACKUP_READ, true, &o, e);
 
     if (rv == 0) {
         progress_begin(&f.progress, "chunks", "verified");
@@ -383,7 +384,14 @@ static int run_prune(const struct args *a, struct env *env, struct error *e)
         }
         prune.before_ms = now > age ? now - age : 1;
     }
-    int rv = open_backups(a, env, BACKUP_WRITE, &o, e);
+    int rv = open_backups(a, env, BACKUP_WRITE, args_given(a, "history"), &o, e);
+    if (rv == 0 && o.place->has_others && !args_given(a, "history")) {
+        rv = error_set(
+            e, Q_CONFLICT,
+            "%.200s has the backups of several histories, and a prune covers one: choose it with --history "
+            "FOLDER, or --history . for the directory itself",
+            a->words[0]);
+    }
     if (rv == 0) {
         rv = pruning_run(o.source.backup, &prune, e);
     }
@@ -424,6 +432,7 @@ static const struct args_option prune_options[] = {
     {"keep", ARGS_NUMBER, "N", NULL, 1, 1000000, "keep the newest N backups, remove the others"},
     {"older-than", ARGS_TIME, "TIME", NULL, 0, INT64_C(3650) * 86400000,
      "remove backups that are older than this, such as 30d, except the newest"},
+    PLACE_HISTORY_OPTION,
     WHOSE_OPTION,
     PLACE_OPTIONS,
 };

@@ -908,16 +908,17 @@ static void put_made(const struct copy *c, uint64_t started_us, struct backup_ma
  * process has locked. */
 static int copy_and_prune(struct copy *c, struct error *e)
 {
-    struct error warning;
-
     TRY(read_from(c->config->from, &c->only, e));
     TRY(backup_place_check_name(c->config->dir, e));
     TRY(try_often(c, choose_node, e));
-    if (!c->config->purges && owner_env_check_first_backup(c->config->dir, &warning) != 0) {
-        fprintf(stderr, "warning: %s\n", warning.text);
-    }
+    TRY(c->config->purges ? 0 : owner_env_check_first_backup(c->config->dir, e));
     TRY(open_directory(c, e));
     await_leader(c);
+    if (c->acknowledged == 0 && c->only.count == 0) {
+        return error_set(e, Q_NO_LEADER,
+                         "no ready leader answers, so a backup could lack the newest writes: to "
+                         "accept that, name a node with --from URL");
+    }
     TRY(try_often(c, copy_snapshot, e));
     if (c->acknowledged == 0) {
         fprintf(stderr,

@@ -30,7 +30,7 @@ bool place_lacks_key(const struct args *a)
 
 static bool has_encrypted_files(const json_t *own)
 {
-    return own != NULL && strcmp(cluster_view_disk(own), "plain") != 0;
+    return json_object_get(own, "disk_encryption") != NULL && strcmp(cluster_view_disk(own), "plain") != 0;
 }
 
 /* True if OWN, from a node's /status, shows that the node has a key to encrypt backups. */
@@ -41,10 +41,8 @@ static bool has_backup_key(const json_t *own)
 
 int place_check_plain(const struct cluster_view *view, const char *dir, struct error *e)
 {
-    const struct node_view *encrypting = NULL;
-
     for (const struct node_view *node = view->nodes; node < view->nodes + view->count; node++) {
-        if (has_backup_key(node->own)) {
+        if (has_backup_key(node->own) || has_encrypted_files(node->own)) {
             return error_set(
                 e, Q_DENIED,
                 "node %" PRIu64 " encrypts, but no key is given for the backup in %.200s: give "
@@ -52,13 +50,6 @@ int place_check_plain(const struct cluster_view *view, const char *dir, struct e
                 "without encryption",
                 node->id, dir);
         }
-        encrypting = encrypting == NULL && has_encrypted_files(node->own) ? node : encrypting;
-    }
-    if (encrypting != NULL) {
-        fprintf(stderr,
-                "warning: node %" PRIu64 " has encrypted files, but the backup in %s is not encrypted: give "
-                "--backup-key-file FILE and a new directory, or --plain\n",
-                encrypting->id, dir);
     }
     return 0;
 }
@@ -147,7 +138,7 @@ struct history_mark place_owner(const json_t *own)
 int place_open_for(const struct args *a, struct env *env, const char *dir, const struct history_mark *owner,
                    enum backup_use use, struct backup_place **ret_place, struct error *e)
 {
-    bool is_plain = args_knows(a, "plain") && args_flag(a, "plain"), has_folders = false;
+    bool is_plain = owner != NULL && args_knows(a, "plain") && args_flag(a, "plain"), has_folders = false;
     struct backup_place_config config = place_config(a, env, dir);
 
     config.key_file = is_plain ? NULL : key_file(a);

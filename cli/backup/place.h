@@ -26,8 +26,8 @@
 
 /* True if a backup would be unencrypted although the command line A does not ask for that with --plain. */
 bool place_lacks_key(const struct args *a);
-/* Checks that an unencrypted backup of the cluster in VIEW may go to DIR. Warns on standard error if a node
- * encrypts its data files. Errors: Q_DENIED if a node has an encryption key for backups. */
+/* Checks that an unencrypted backup of the cluster in VIEW may go to DIR. Errors: Q_DENIED if a node
+ * encrypts its files or its backups. */
 [[nodiscard]] int place_check_plain(const struct cluster_view *view, const char *dir, struct error *e);
 
 /* Returns the configuration that opens DIR with the credentials of the command line A, and without a key. */

@@ -124,18 +124,20 @@ static void name_origin(const struct restore_database *d, uint8_t ret_origin[CLU
     buf_close(&text);
 }
 
-/* Warns if the old cluster had the option foreign-keys or sql-instructions and the new one does not. A
+/* Fails if the new cluster lacks the old one's option foreign-keys, and warns if it lacks sql-instructions. A
  * restore does not copy these options from the backup, because the operator must also give them to every
  * node. AT describes the restored database. */
-static void note_old_options(struct restore *r, const struct store_position *at)
+static int check_old_options(struct restore *r, const struct store_position *at, struct error *e)
 {
     uint64_t instructions;
     bool foreign_keys;
 
     cluster_semantics_read(r->database->manifest.semantics, &foreign_keys, &instructions);
-    if (foreign_keys && !r->foreign_keys) {
-        restore_note(r->notes, "the old cluster enforced foreign keys, and the new one does not: to keep "
-                               "them, restore again with --foreign-keys");
+    if (foreign_keys && !r->foreign_keys && at->keys == KEYS_AS_OPTION) {
+        return error_set(
+            e, Q_INVALID,
+            "the old cluster enforced foreign keys, and the new one would not: add --foreign-keys, also "
+            "to the nodes' options (PRAGMA cluster_foreign_keys = off turns them off later)");
     }
     if (instructions != 0 && r->instructions_max == 0 && at->instructions == INSTRUCTIONS_AS_OPTION) {
         restore_note(r->notes,
@@ -143,6 +145,7 @@ static void note_old_options(struct restore *r, const struct store_position *at)
                      "again with --sql-instructions %" PRIu64,
                      instructions);
     }
+    return 0;
 }
 
 static int from_backup(struct restore *r, struct seed_config *config, struct error *e)
@@ -198,22 +201,23 @@ static int hash_file(struct restore *r, uint8_t ret_hash[CLUSTER_ORIGIN_BYTES], 
     return rv;
 }
 
-/* Warns if the SQLite file being restored was written by a node, and since then its rows have changed or a
- * bit has flipped. Any other change, which leaves the rows the same, causes no warning. */
-static void note_pages(struct restore *r, const struct adopt_notes *notes)
+/* Fails if the SQLite file being restored was written by a node, and since then its rows have changed or a
+ * bit has flipped. Any other change leaves the rows the same. */
+static int check_pages(const struct restore *r, const struct adopt_notes *notes, struct error *e)
 {
     char flipped[80] = "";
 
     if (notes->pages.flipped != 0) {
         snprintf(flipped, sizeof flipped, "; one bit of page %" PRIu64 " has flipped", notes->pages.flipped);
     }
-    if (notes->differing[0] != '\0' || flipped[0] != '\0') {
-        restore_note(
-            r->notes,
-            "%s was changed after a node wrote it, by another program or by damage%s. SQLite finds it "
-            "sound, and it was taken as it is. Look at these tables: %s",
-            r->from, flipped, notes->differing[0] != '\0' ? notes->differing : "(none)");
+    if (r->accepts_changes || (notes->differing[0] == '\0' && flipped[0] == '\0')) {
+        return 0;
     }
+    return error_set(
+        e, Q_MISMATCH,
+        "%.100s was changed after a node wrote it, by another program or by damage%s. To take it as it "
+        "is, add --ignore-digests. Look at these tables: %s",
+        r->from, flipped, notes->differing[0] != '\0' ? notes->differing : "(none)");
 }
 
 bool restore_is_encrypted(const char *path)
@@ -290,7 +294,7 @@ static int adopt_unchanged_file(struct restore *r, struct seed_config *config, s
     TRY(prepare_dir(r, config, e));
     TRY(adopt_file(r, &notes, e));
     if (notes.pages.count > 0) {
-        note_pages(r, &notes);
+        TRY(check_pages(r, &notes, e));
     }
     if (notes.renewed[0] != '\0') {
         restore_note(
@@ -366,7 +370,7 @@ static int make_node(struct restore *r, struct error *e)
     r->at_index = at.index;
     r->at_term = at.term;
     if (r->database != NULL) {
-        note_old_options(r, &at);
+        TRY(check_old_options(r, &at, e));
     }
     note_digests(r, &notes);
     return restoring_end(r->env, r->dir, e);

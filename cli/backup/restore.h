@@ -34,6 +34,8 @@ struct restore {
     bool foreign_keys;
     /* If true, a database restored from a backup is read again, to verify its digest. */
     bool scan;
+    /* If true, FROM may be the file of a node whose rows no longer match its checksums. */
+    bool accepts_changes;
     struct restore_notes *notes; /* Warnings that do not stop the restore are added to this list. */
     /* The restore returns its results in the next fields. */
     uint64_t at_index, at_term;
@@ -50,8 +52,9 @@ struct restore {
 
 /* Creates a node's data directory DIR from backups or from the SQLite file FROM. The call blocks. Errors:
  * Q_NOT_FOUND if FROM does not exist; Q_CONFLICT if DIR is not empty, or FROM is in use or has data in its
- * WAL; Q_INVALID if FROM is empty; those of the callback OPEN_DIR, restore_database_make(), store_adopt() and
- * seed_make(). */
+ * WAL; Q_INVALID if FROM is empty, or the new cluster would stop enforcing foreign keys; Q_MISMATCH if FROM
+ * has changed since a node wrote it; those of the callback OPEN_DIR, restore_database_make(), store_adopt()
+ * and seed_make(). */
 [[nodiscard]] int restore_run(struct restore *r, struct error *e);
 
 /* True if PATH is a file of an encrypted node. Only a restore into a directory can read it. */

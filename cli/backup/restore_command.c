@@ -45,6 +45,7 @@ static const struct args_option options[] = {
     {"no-scan", .help = "do not check the restored database against its digest"},
     RESTORE_LOG_OPTIONS,
     NODE_KEY_OPTION,
+    {"plain", .help = "with --dir: write the files without encryption, although the backups are encrypted"},
     PLACE_OPTIONS,
 };
 
@@ -69,8 +70,8 @@ struct job {
 static const char *const moments[] = {"at", "before", "index", NULL};
 static const char *const results[] = {"file", "table", "dir", NULL};
 static const char *const of_table[] = {"as", "replace", NULL};
-static const char *const of_dir[] = {
-    "id", "members", "cluster-name", "foreign-keys", "no-scan", "sql-instructions", NULL};
+static const char *const of_dir[] = {"id",      "members",          "cluster-name", "foreign-keys",
+                                     "no-scan", "sql-instructions", "plain",        NULL};
 
 /* Returns a pointer to the first option in NAMES that is given, or to the NULL that ends NAMES. */
 static const char *const *first_given(const struct args *a, const char *const *names)
@@ -241,7 +242,6 @@ static int open_source(struct job *job, struct client *client, struct error *e)
     }
     TRY(check_is_database(job->from, &st, e));
     command_warn_unused(a, "history", "with an SQLite file");
-    command_warn_unused(a, "ignore-digests", "with an SQLite file");
     command_warn_unused(a, "backup-credentials", "with an SQLite file");
     command_warn_unused(a, "backup-key-file", "with an SQLite file");
     if (client != NULL && restore_is_encrypted(job->from)) {
@@ -323,14 +323,6 @@ static void tell_moment(const struct job *job)
     }
 }
 
-/* If the backups are encrypted, tells the user that the restored PATH is unencrypted, and appends ADVICE. */
-static void note_decrypted(const struct job *job, const char *path, const char *advice)
-{
-    if (job->of_backups && job->place->sealed != NULL) {
-        progress_note("the backups are encrypted, but %s is not%s", path, advice);
-    }
-}
-
 /* ---- the job ---- */
 
 /* Call job_close() also after an error. */
@@ -369,7 +361,9 @@ static int to_file(struct job *job, struct error *e)
     }
     TRY(open_source(job, NULL, e));
     TRY(restore_file(&job->database, job->env, path, &bytes, e));
-    note_decrypted(job, path, "");
+    if (job->place->sealed != NULL) {
+        progress_note("the backups are encrypted, but %s is not", path);
+    }
     if (args_flag(job->args, "json")) {
         return tell_json(job, json_pack("{s:s,s:I}", "file", path, "bytes", (json_int_t)bytes));
     }
@@ -552,7 +546,16 @@ static int open_directory(void *ctx, const char *dir, enum crypt_dir_use use, st
 {
     const struct job *job = ctx;
 
-    return node_directory_open(job->args, job->env, dir, use, ret_dir, e);
+    TRY(node_directory_open(job->args, job->env, dir, use, ret_dir, e));
+    if (job->of_backups && job->place->sealed != NULL && ret_dir->ring == NULL &&
+        !args_flag(job->args, "plain")) {
+        return error_set(
+            e, Q_DENIED,
+            "the backups are encrypted, but no key is given for %.200s: give --key-file FILE, or "
+            "--plain for a node without encryption",
+            dir);
+    }
+    return 0;
 }
 
 static int to_node(struct job *job, struct error *e)
@@ -571,6 +574,7 @@ static int to_node(struct job *job, struct error *e)
         .foreign_keys = args_flag(a, "foreign-keys"),
         .instructions_max = (uint64_t)args_number(a, "sql-instructions"),
         .scan = !args_flag(a, "no-scan"),
+        .accepts_changes = args_flag(a, "ignore-digests"),
         .notes = &job->notes,
     };
     int rv = take_members(a, members, &r, e) == 0 ? open_source(job, NULL, e) : OUTCOME_USAGE;
@@ -578,9 +582,6 @@ static int to_node(struct job *job, struct error *e)
     r.database = job->of_backups ? &job->database : NULL;
     if (rv == 0) {
         rv = restore_run(&r, e);
-    }
-    if (rv == 0 && !r.encrypted) {
-        note_decrypted(job, r.dir, ": --key-file encrypts a node's directory");
     }
     if (rv == 0 && args_flag(a, "json")) {
         tell_json(job, json_pack("{s:s,s:I,s:I,s:I,s:s,s:b,s:I,s:b}", "dir", r.dir, "id", (json_int_t)r.id,

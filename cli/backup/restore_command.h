@@ -19,7 +19,7 @@
     {"index", ARGS_TEXT, "BACKUP",                                                                           \
      .help = "exactly this backup, as quorate backup list names it, such as 1938-3, or its index"}
 #define RESTORE_LOG_OPTIONS                                                                                  \
-    {"ignore-digests", .help = "continue if the replayed log gives other data than the leader had"},        \
+    {"ignore-digests", .help = "continue if the log or the file gives other data than the cluster had"},    \
     LEFT_OUT_OPTION, PLACE_HISTORY_OPTION, WHOSE_OPTION
 // clang-format on
 

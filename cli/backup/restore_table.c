@@ -625,33 +625,27 @@ static int put_last_request(const struct table_runs *all, struct buf *body, stru
     return 0;
 }
 
-/* Runs the transaction that puts the restored tables in place. If it fails to rebuild a full text index,
- * warns and retries without that rebuild. A rebuild can fail because the index does not fit the restored
- * table, or reads a view that needs a missing table. */
+/* Runs the transaction that puts the restored tables in place. It also fails if a full text index does not
+ * fit the restored table, or reads a view that needs a missing table. */
 static int execute_last(struct table_runs *all, struct error *e)
 {
-    json_t *rebuilt = all->r->rebuilt;
+    const json_t *rebuilt = all->r->rebuilt;
     unsigned before = insert_count(&all->last);
+    struct buf body = {.max = SIZE_MAX};
+    int rv = put_last_request(all, &body, e);
 
-    for (;;) {
-        struct buf body = {.max = SIZE_MAX};
-        int rv = put_last_request(all, &body, e);
-
-        all->last_was_sent = rv == 0;
-        if (rv == 0) {
-            rv = execute(all->r->client, &body, CLIENT_KEYED, LONG_WRITE_MS, e);
-        }
-        buf_close(&body);
-        if (rv != Q_SQL || e->number <= before || e->number - before > json_array_size(rebuilt)) {
-            return rv;
-        }
-        size_t failed = e->number - before - 1;
-        const char *name = json_string_value(json_array_get(rebuilt, failed));
-        progress_note("warning: the full text index %s cannot be rebuilt (%s), and will not fit its table: "
-                      "drop it, or remove the cause and run INSERT INTO \"%s\"(\"%s\") VALUES ('rebuild')",
-                      name, e->text, name, name);
-        json_array_remove(rebuilt, failed);
+    all->last_was_sent = rv == 0;
+    if (rv == 0) {
+        rv = execute(all->r->client, &body, CLIENT_KEYED, LONG_WRITE_MS, e);
     }
+    buf_close(&body);
+    if (rv == Q_SQL && e->number > before && e->number - before <= json_array_size(rebuilt)) {
+        const struct error why = *e;
+
+        error_set(e, Q_SQL, "the full text index %s cannot be rebuilt (%s): drop it first, or use --as NAME",
+                  json_string_value(json_array_get(rebuilt, why.number - before - 1)), why.text);
+    }
+    return rv;
 }
 
 /* True if NAME occurs in the SQL of a trigger that was restored with the table. */
@@ -668,47 +662,92 @@ static bool feeds(const struct table_run *run, const char *name)
     return false;
 }
 
-/* Warns if the rebuilt index NAME had other words in the file than the rows of its content table give. */
-static void note_changed_index(const struct table_source *s, const char *name)
+/* Fails if the index NAME, which will be rebuilt, has other words in the file than the rows of its content
+ * table give. It may leave out rows on purpose. */
+static int check_same_words(const struct table_source *s, const char *name, struct error *e)
 {
-    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only a restored table causes a rebuild */
     for (const struct schema_object *o = s->list.object; o < s->list.object + s->list.count; o++) {
-        struct error ignored;
+        struct error unusable; /* the file's index is then no reason to keep that of the cluster as it is */
         bool differs;
 
         if (o->kind == SCHEMA_VIRTUAL && sqlite3_stricmp(o->name, name) == 0 &&
-            full_text_source_compare(s->db, o, &differs, &ignored) == 0 && differs) {
-            progress_note("warning: in the backup, the full text index %s leaves out or changes rows of its "
-                          "content table; now it finds all rows: if that is wrong, fill it again",
-                          name);
+            full_text_source_compare(s->db, o, &differs, &unusable) == 0 && differs) {
+            return error_set(
+                e, Q_INVALID,
+                "in the backup, the full text index %s differs from the rows of its content table, so a "
+                "rebuild would find other rows: drop the index, restore the table without it, and fill "
+                "it again",
+                name);
         }
     }
+    return 0;
 }
 
-static void note_full_text(const struct table_run *run)
+/* Fails if triggers connect the full text table OBJECT, which is not restored, with the table of RUN. */
+static int check_fed_table(const struct table_run *run, const json_t *object, struct error *e)
 {
     const json_t *objects = run->all->cluster.objects;
+    const char *name = object_text(object, OBJECT_NAME);
+    bool was_fed = full_text_is_fed_by(objects, object, run->name), is_fed = feeds(run, name);
 
-    for (size_t i = 0; i < json_array_size(objects); i++) {
-        const json_t *object = json_array_get(objects, i);
-        const char *name = object_text(object, OBJECT_NAME);
+    if (was_fed && !is_fed) {
+        return error_set(
+            e, Q_INVALID,
+            "the restored table %s would have no triggers for the full text table %s: drop those "
+            "triggers first, or use --as NAME and copy the rows that you need",
+            run->name, name);
+    }
+    if (is_fed && !full_text_indexes(objects, object, run->name)) {
+        return error_set(
+            e, Q_INVALID,
+            "the full text table %s, which triggers of %s fill, would not match its rows: restore both "
+            "(--table %s,%s --replace), or use --as NAME and copy the rows that you need",
+            name, run->name, run->name, name);
+    }
+    return 0;
+}
 
-        if (!definition_is_full_text(object_text(object, OBJECT_SQL))) {
-            continue;
+/* Fails if RUN restores a full text table with its own text, which triggers of an unchanged table fill. */
+static int check_feeding_table(const struct table_run *run, const json_t *object, struct error *e)
+{
+    const json_t *objects = run->all->cluster.objects,
+                 *own = find_object(&run->all->cluster, run->name, false);
+    const char *name = object_text(object, OBJECT_NAME);
+
+    if (own == NULL || run->source.content != TABLE_HAS_ROWS || !full_text_is_fed_by(objects, own, name)) {
+        return 0;
+    }
+    return error_set(
+        e, Q_INVALID,
+        "the full text table %s would not match the rows of %s, whose triggers fill it: restore both "
+        "(--table %s,%s --replace), or use --as NAME",
+        run->name, name, name, run->name);
+}
+
+/* Fails if the restore would leave a full text index that does not match its table. */
+static int check_full_text(const struct table_runs *all, struct error *e)
+{
+    const json_t *objects = all->cluster.objects, *rebuilt = all->r->rebuilt;
+
+    for (const struct table_run *run = all->first; run != NULL; run = run->next) {
+        if (run->source.content == TABLE_IS_INDEX) {
+            TRY(check_same_words(&run->source, run->source.table->name, e));
         }
-        bool was_fed = full_text_is_fed_by(objects, object, run->name), is_fed = feeds(run, name);
-        if (was_fed && !is_fed) {
-            progress_note(
-                "warning: %s has no triggers for the full text table %s any more: create them again",
-                run->name, name);
+        for (size_t i = 0; run == all->first && i < json_array_size(rebuilt); i++) {
+            TRY(check_same_words(&run->source, json_string_value(json_array_get(rebuilt, i)), e));
         }
-        if ((was_fed || is_fed) && run_of(run->all, name) == NULL &&
-            !full_text_indexes(objects, object, run->name)) {
-            progress_note("warning: the full text table %s, which triggers of %s fill, is unchanged: restore "
-                          "it too, or fill it again",
-                          name, run->name);
+        for (size_t i = 0; i < json_array_size(objects); i++) {
+            const json_t *object = json_array_get(objects, i);
+
+            if (strcmp(object_text(object, OBJECT_TYPE), "table") == 0 &&
+                run_of(all, object_text(object, OBJECT_NAME)) == NULL) {
+                TRY(definition_is_full_text(object_text(object, OBJECT_SQL))
+                        ? check_fed_table(run, object, e)
+                        : check_feeding_table(run, object, e));
+            }
         }
     }
+    return 0;
 }
 
 /* ---- running the restore ---- */
@@ -828,9 +867,7 @@ static void note_differences(const struct table_run *run)
     }
     if (run->source.content == TABLE_IS_INDEX) {
         progress_note("%s was rebuilt from the present rows of its content table", run->name);
-        note_changed_index(&run->source, run->source.table->name);
     }
-    note_full_text(run);
     note_rules(run);
 }
 
@@ -958,7 +995,6 @@ static void report(const struct table_runs *all)
         const char *name = json_string_value(json_array_get(r->rebuilt, i));
 
         buf_printf(&r->lines, "rebuilt the full text index %s\n", name);
-        note_changed_index(&all->first->source, name);
     }
 }
 
@@ -970,13 +1006,14 @@ static int restore_all(struct table_runs *all, const char *path, struct error *e
     for (unsigned i = 0; i < r->count; i++) {
         TRY(add_runs(all, path, r->tables[i], e));
     }
+    choose_rebuilds(all);
+    TRY(check_full_text(all, e));
     TRY(drop_leftovers(all, e));
     for (struct table_run *run = all->first; run != NULL; run = run->next) {
         TRY(warn_of_stored_columns(&run->source, e));
         TRY(choose_method(run, e));
     }
     TRY(put_transactions(all, e));
-    choose_rebuilds(all);
     return copy_tables(all, e);
 }
 

@@ -117,7 +117,7 @@ int whose_check(const struct whose *w, const struct args *a, const char *dir, en
 /* Checks that backups of the database W may be restored into a node's cluster. OWN comes from that node's
  * /status. NAME is the database that the user has selected, or NULL. */
 static int compare_with_node(const struct whose *w, const json_t *own, const char *name, const char *dir,
-                             struct error *e)
+                             bool replaces, struct error *e)
 {
     char database[DATABASE_CLUSTER_MAX], id[2 * sizeof w->cluster_id + 1];
     bool is_named = databases_of_cluster(answer_text(own, "cluster_name"), database);
@@ -131,6 +131,13 @@ static int compare_with_node(const struct whose *w, const json_t *own, const cha
     }
     if (strcmp(database, w->database) != 0) {
         return refuse(w, dir, database, e);
+    }
+    if (replaces) {
+        return error_set(
+            e, Q_MISMATCH,
+            "%.200s has the backups of another cluster of %.100s: of this one before a restore, or of an "
+            "unrelated one. To replace data from there, confirm with --backups-of %.64s",
+            dir, w->text, w->database);
     }
     progress_note("%s has the backups of another cluster of %s: of this one before a restore, or of an "
                   "unrelated one with the same name",
@@ -151,7 +158,7 @@ int whose_check_cluster(const struct whose *w, const struct args *a, const char 
     }
     int rv = answer_fetch(client, &request, &status, e);
     if (rv == 0) {
-        rv = compare_with_node(w, json_object_get(status, "quorate"), name, dir, e);
+        rv = compare_with_node(w, json_object_get(status, "quorate"), name, dir, args_flag(a, "replace"), e);
     } else if (rv == Q_DENIED) {
         /* Access to /status is denied, but a restore must not need that permission. So check without the
          * node's help that the backups belong to the right database. */

@@ -38,6 +38,7 @@ static const struct args_option dump_options[] = {
      .help = "with --sql: only these tables; '*': all but the keys and the audit"},
     {"vacuum", .help = "leave out unused pages"},
     {"local", .help = "copy what the node has, even if there is no leader"},
+    {"plain", .help = "write the dump, which is never encrypted, although the nodes encrypt"},
     {"replace", .help = "replace FILE even if it is not an earlier dump"},
 };
 static const struct args_option load_options[] = {
@@ -68,8 +69,9 @@ static int put_target(const struct args *a, char target[TARGET_LONGEST], struct 
     int rv;
 
     buf_init(&b, TARGET_LONGEST - 1);
-    buf_printf(&b, "/db/backup%s%s%s", args_flag(a, "sql") ? "&fmt=sql" : "",
-               args_flag(a, "vacuum") ? "&vacuum" : "", args_flag(a, "local") ? "&noleader" : "");
+    buf_printf(&b, "/db/backup%s%s%s%s", args_flag(a, "plain") ? "&plain" : "",
+               args_flag(a, "sql") ? "&fmt=sql" : "", args_flag(a, "vacuum") ? "&vacuum" : "",
+               args_flag(a, "local") ? "&noleader" : "");
     percent_add(&b, "&tables=", args_text(a, "tables"));
     buf_put_u8(&b, 0);
     rv = buf_check(&b, "the names of tables", e);

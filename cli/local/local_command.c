@@ -55,6 +55,7 @@ static const struct args_option start_options[] = {
     {"index", ARGS_TEXT, "BACKUP", .help = "with --restore: exactly this backup"},
     {"history", ARGS_TEXT, "FOLDER",
      .help = "with --restore: use the history in this subfolder of the backups"},
+    {"plain", .help = "with --restore: no encryption, although the backups are encrypted"},
 };
 
 /* ---- what the commands share ---- */
@@ -385,6 +386,9 @@ static int restore_first(const struct args *a, const struct local_cluster *c, st
     if (databases_chosen(a) != NULL && text_file_line(path, cluster, sizeof cluster)) {
         argv[n++] = "--cluster-name";
         argv[n++] = cluster;
+    }
+    if (args_flag(a, "plain")) {
+        argv[n++] = "--plain";
     }
     argv[n] = flag_value(a, "--foreign-keys") != NULL ? "--foreign-keys" : NULL;
     if (process_run((char *const *)argv, NULL) != 0) {

@@ -338,9 +338,6 @@ static int transfer_run(struct transfer *t, uint64_t bytes, struct error *e)
     curl_easy_setopt(t->curl, CURLOPT_XFERINFODATA, t);
     int rv = ask_in_turn(t, e);
     progress_end(&t->progress);
-    if (rv == 0 && curl_answer_header(t->curl, "X-Quorate-Decrypted") != NULL) {
-        progress_note("the node encrypts its files or backups, but %s is not encrypted", config->file);
-    }
     curl_slist_free_all(headers);
     XXH3_freeState(t->of_written);
     XXH3_freeState(t->of_received);

@@ -341,6 +341,9 @@ static void put_restore(const struct steps *t, const struct setup *s, const stru
     buf_put_text(command, t->moment);
     if (key_option(o, OPTION_key_file)[0] != '\0') {
         put_option(command, "key-file", options_text(o, OPTION_key_file));
+    } else if (args_given(s->args, "backup-key-file") ||
+               options_text(source, OPTION_backup_key_file)[0] != '\0') {
+        buf_put_text(command, " --plain"); /* the node's configuration decides whether it gets a key */
     }
     put_source(t, s, source, command);
 }

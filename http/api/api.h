@@ -63,7 +63,7 @@ struct api_config {
     /* The user accounts; NULL allows every request. The API takes ownership, even if its creation fails. */
     struct accounts *accounts;
     struct uv_loop_s *loop; /* the event loop, borrowed; needed only to check logins to accounts */
-    bool encrypts;          /* true if the node has an encryption key for its files or for backups */
+    bool encrypts;          /* true if a dump needs the parameter plain */
     unsigned waiting_max;   /* limit of reads that wait for a change; 0: WAITING_MAX (waiting.h) */
 };
 

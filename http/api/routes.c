@@ -281,7 +281,7 @@ static const struct http_route routes[] = {
      "200; 404 if there is no such member", .prefix = true},
 
     {"/db/backup", GET, RIGHT_BACKUP, dump_api_backup, .help = "copy the database",
-     "fmt tables vacuum compress noleader redirect", NULL, "an SQLite file, or SQL", .prefix = true,
+     "fmt tables vacuum compress noleader plain redirect", NULL, "an SQLite file, or SQL", .prefix = true,
      .group = "The whole database"},
     {"/db/load", POST, RIGHT_LOAD, load_api_load,
      .help = "replace the database with an SQLite file, or run SQL as one transaction",
@@ -392,6 +392,7 @@ static const struct route_parameter parameters[] = {
     {"pretty", "indent the JSON"},
     {"q", "the SQL statement"},
     {"qualify_columns", "columns are named `table.column`"},
+    {"plain", "allow an unencrypted copy. Otherwise a node that has a key returns 400"},
     {"queue", "if all statements have committed, return `{\"results\":[],\"sequence_number\":N}`; otherwise "
               "their results, and `error`"},
     {"raft_index", "include the write's log index"},

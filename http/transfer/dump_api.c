@@ -232,9 +232,6 @@ static void dump_api_respond(struct backup *b, const char *type, uint64_t index,
 {
     b->bytes = bytes;
     http_set_number(b->x.http, "X-Quorate-Index", index);
-    if (b->x.api->config.encrypts) {
-        http_set_header(b->x.http, "X-Quorate-Decrypted", "true");
-    }
     b->stream = (struct http_stream){
         .length = b->options.compress ? UINT64_MAX : bytes, .wanted = on_wanted, .ended = on_ended};
     if (!http_respond_stream(b->x.http, 200, type, &b->stream)) {
@@ -453,6 +450,13 @@ void dump_api_backup(void *ctx, struct http_request *r)
     struct exchange *x;
 
     if (!read_options(r, &options)) {
+        return;
+    }
+    if (api->config.encrypts && !params_flag(r, "plain")) {
+        refuse_text(r, 400,
+                    ERROR_OF(Q_INVALID,
+                             "this node encrypts, but a dump is not encrypted: use quorate backup create "
+                             "with --backup-key-file, or quorate dump --plain (the parameter plain)"));
         return;
     }
     replica_role(api->config.replica, &role);

@@ -230,6 +230,8 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "interval at which a node tests the backups by restoring them; 0: never", "")                          \
     X(backup_key_file, "backup-key-file", OPTION_TEXT, "", 0, 4000,                                          \
       "file with the master key that encrypts the backups", "")                                              \
+    X(backup_plain, "backup-plain", OPTION_FLAG, "false", 0, 1,                                              \
+      "allow unencrypted backups and dumps, although this node has a key", "")                               \
     X(backup_credentials, "backup-credentials", OPTION_TEXT, "", 0, 4000,                                    \
       "file with the keys for an object store, or role:eks, role:ecs or role:ec2 (default: "                 \
       "AWS_ACCESS_KEY_ID and so on)",                                                                        \

@@ -593,7 +593,7 @@ class Files(unittest.TestCase):
         """Sets the cluster back to before LOST, which self.db does. Then a new connection does LATER."""
         quorate("dump", f"{self.name}.dump")
         self.db.executescript(lost)
-        quorate("load", "--replace-files", f"{self.name}.dump")
+        quorate("load", "--replace-all", f"{self.name}.dump")
         cluster_sql("UPDATE stored_files SET owner = NULL")
         self.connect().executescript(later)
 
@@ -609,7 +609,7 @@ class Files(unittest.TestCase):
         self.db.executescript("PRAGMA cache_size = 2; BEGIN IMMEDIATE")
         quorate("dump", "begun.dump")
         self.db.execute(FILL, [300])
-        quorate("load", "--replace-files", "begun.dump")
+        quorate("load", "--replace-all", "begun.dump")
 
         self.fails("IOERR_FSYNC", self.db, "COMMIT")
 

@@ -40,7 +40,7 @@ open() {
 
 # open_restored FROM [OPTION...]: likewise on what quorate restore makes of these backups or this dump.
 open_restored() {
-    quorate restore --from "$1" --dir "of-$1" --id 1 --members "$(members 1)" "${@:2}"
+    quorate restore --from "$1" --dir "of-$1" --id 1 --members "$(members 1)" --plain "${@:2}"
     open "of-$1"
 }
 

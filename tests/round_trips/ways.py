@@ -44,8 +44,7 @@ def make_source(path: Path, steps: list[Step]) -> None:
 
 def notice_of(part: Part) -> str | None:
     """The words with which a command must say that it does not keep PART."""
-    return {"words": f"the full text index {part.name} leaves out or changes rows", "triggers": "the copy has no triggers",
-            "parents": "the copy has no foreign keys to other tables"}.get(part.aspect)
+    return {"triggers": "the copy has no triggers", "parents": "the copy has no foreign keys to other tables"}.get(part.aspect)
 
 
 def of_tables(content: Content, tables: list[str]) -> Content:
@@ -158,8 +157,8 @@ class Trip:
         """The words of each refusal that WAY may give, and whether the source has its cause."""
         ways_in: Causes = {"foreign key": lambda: self.options and self.finds("PRAGMA foreign_key_check"), f"would hold the rowid {2**63 - 1}": self.has_last_rowid}
         by_rows = ways_in | {"does not keep its text": lambda: self.finds("SELECT 1 FROM sqlite_schema WHERE instr(sql, 'content = ' || quote(''))")}
-        imports = by_rows | {"differs from the rows of its content table": self.has_stale_index, "has no tables": lambda: not self.tables,
-                             "has a comma in its name": lambda: any("," in name for name in self.tables)}
+        by_rows["differs from the rows of its content table"] = self.has_stale_index
+        imports = by_rows | {"has no tables": lambda: not self.tables, "has a comma in its name": lambda: any("," in name for name in self.tables)}
         causes: dict[str, Causes] = {
             "load": ways_in,
             "load_sql": {"writable_schema": lambda: any(part.kind == "virtual" for part in self.source)},

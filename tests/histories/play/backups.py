@@ -173,7 +173,7 @@ def restore_tables(world: World, step: Step) -> None:
         if not world.plain.can_follow_all(new) or (world.plain.foreign_keys and (orphans.rows or orphans.error)):
             return
         new.execute("COMMIT")
-    world.cluster.command("restore", *source(world, moment), "--replace", *(f"--table={table}" for table in tables))
+    world.cluster.command("restore", *source(world, moment), "--replace", "--backups-of=default", *(f"--table={table}" for table in tables))
 
 
 def lose_nodes(world: World) -> None:

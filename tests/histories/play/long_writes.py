@@ -37,7 +37,7 @@ class Read:
 
 
 def count_in_copy(connection: Connection, sql: str, path: Path) -> int | None:
-    if not (answer := connection.ask("GET", "/db/backup")) or answer.status != 200 or not answer.body:
+    if not (answer := connection.ask("GET", "/db/backup?plain")) or answer.status != 200 or not answer.body:
         return None
     path.write_bytes(answer.body)
     with contextlib.closing(sqlite3.connect(path)) as copy:

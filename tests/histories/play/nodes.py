@@ -70,7 +70,7 @@ def clock(world: World, step: Step) -> None:
 
 @verb
 def checkpoint(world: World, step: Step) -> None:
-    request = Request("GET", "/db/backup") if "backup" in step.words else Request("POST", "/reap")
+    request = Request("GET", "/db/backup?plain") if "backup" in step.words else Request("POST", "/reap")
     world.downloads += "backup" in step.words
     for node in world.nodes.answering() if "all" in step.words else [world.nodes.leader()]:
         connection = node.connect()

@@ -200,7 +200,7 @@ class Cluster:
             assert "replace" in text, text
             self.replace(self.victims[0])
         elif "quorate dump FILE" in text:
-            self.nodes.shell("quorate dump saved.db", at=self.victims[:1])
+            self.nodes.shell("quorate dump --plain saved.db", at=self.victims[:1])
             self.restore("saved.db")
         elif "quorate restore --from DIR/db.sqlite" in text or "a new cluster of what is there" in text:
             self.has_foreign_row = "what is there" in text
@@ -298,7 +298,7 @@ def use_after_kill(cluster: Cluster, act: str, encrypted: bool) -> None:
     """A write to a stopped node is damage, so that only its log or other nodes have the right content."""
     is_damage = act == "writes" and not encrypted
     if is_damage and cluster.scope is not Scope.ONE:
-        cluster.nodes.shell("quorate backup create --to backup")
+        cluster.nodes.shell("quorate backup create --plain --to backup")
     with ExitStack() as shells:
         if act == "reads":  # these have opened the files of the running nodes, and are the last to close them
             for node in cluster.victims[::2]:
@@ -425,7 +425,7 @@ def delete_files(nodes: Nodes, kind: Kind, moment: Moment, scope: Scope, encrypt
 def delete_after_kill(cluster: Cluster, kind: Kind, paths: list[Path]) -> None:
     needs_backup = kind.last_copy and cluster.scope is not Scope.ONE
     if needs_backup:
-        cluster.nodes.shell("quorate backup create --to backup")
+        cluster.nodes.shell("quorate backup create --plain --to backup")
     for node in cluster.victims:
         node.kill()
 

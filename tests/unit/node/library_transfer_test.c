@@ -277,6 +277,10 @@ LIBRARY_TEST(an_encrypted_node_encrypts_the_rows_that_wait_and_its_backups_and_n
     embedded_set(n, "backup-key-file", out.path);
     embedded_set(n, "request-timeout", "60s");
     embedded_start(n);
+    assert_int_equal(dump(n, QUORATE_DUMP_SQLITE, NULL, "refused.db"), QUORATE_DENIED);
+    embedded_stop(n);
+    embedded_set(n, "backup-plain", "true");
+    embedded_start(n);
     quorate_db_open(n->node, &db);
     exec_ok(db, "CREATE TABLE t (x); INSERT INTO t VALUES ('Ada')");
     struct quorate_stmt *s = prepare(db, "SELECT 7, 'Ada Lovelace', zeroblob(5000000)");
