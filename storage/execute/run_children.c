@@ -2,7 +2,9 @@
 
 #include <string.h>
 
+#include "storage/execute/shadow_guard.h"
 #include "storage/integrity/state.h"
+#include "storage/older/table_rebuilds.h"
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/statement.h"
 #include "storage/statement/sql_text.h"
@@ -50,17 +52,32 @@ static int find_child(struct run *run, bool (*matches)(void *run, const struct f
     return run_end_trust(run, foreign_keys_find_action(run->s->db, matches, run, ret_child, e), e);
 }
 
+/* A node of 0.6.0 would run such a DROP, so the command must stay out of the log. */
+static int refuse_older_drop(struct run *run, const char *child, struct error *e)
+{
+    error_set(e, Q_SQL,
+              "DROP TABLE would delete or change rows of %s: to keep them, finish the upgrade of all nodes, "
+              "or run " TABLE_REBUILDS_COMMAND "; to cascade, first delete the table's rows",
+              child);
+    shadow_guard_refuse(run->s->shadows, e);
+    return run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e, "%s", e->text);
+}
+
 static int check_drop(struct run *run, struct error *e)
 {
     char child[FOREIGN_KEYS_NAME_MAX] = "";
 
     TRY(find_child(run, has_changed_child, child, e));
-    return child[0] == '\0'
-               ? 0
-               : run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
-                          "DROP TABLE cannot keep the rows of %s while this transaction violates "
-                          "a deferred foreign key: correct that first",
-                          child);
+    if (child[0] == '\0') {
+        return 0;
+    }
+    if (!sql_can(run->s, ABILITY_HARMLESS_DROP)) {
+        return refuse_older_drop(run, child, e);
+    }
+    return run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e,
+                    "DROP TABLE cannot keep the rows of %s while this transaction violates a deferred "
+                    "foreign key: correct that first",
+                    child);
 }
 
 /* A connection that has set the PRAGMA itself knows its value. */
@@ -138,10 +155,13 @@ int run_children_check_statement(struct run *run, sqlite3_stmt *statement, struc
 {
     struct sql *s = run->s;
 
-    if (!sql_checks(s) || !sql_can(s, ABILITY_HARMLESS_DROP) || !foreign_keys_are_on(s->db)) {
+    if (!sql_checks(s) || !foreign_keys_are_on(s->db)) {
         return 0;
     }
     enum verb verb = sql_text_verb(sql_text_whole(sqlite3_sql(statement)));
+    if (!sql_can(s, ABILITY_HARMLESS_DROP)) {
+        return s->shadows != NULL && verb == VERB_DROP ? check_drop(run, e) : 0;
+    }
     if (has_nested_changes(run, NULL)) {
         TRY(verb == VERB_DROP ? check_drop(run, e) : check_lone_off(run, e));
     }

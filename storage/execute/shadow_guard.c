@@ -83,6 +83,11 @@ bool shadow_guard_end(struct shadow_guard *g, struct sql *s, struct error *e)
     return g->refusal.code != Q_OK;
 }
 
+void shadow_guard_refuse(struct shadow_guard *g, const struct error *why)
+{
+    g->refusal = *why;
+}
+
 bool shadow_guard_may_matter(const char *sql)
 {
     const struct cursor text = cursor_of(sql, strlen(sql));

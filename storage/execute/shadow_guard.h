@@ -26,6 +26,8 @@ bool shadow_guard_end(struct shadow_guard *g, struct sql *s, struct error *e);
 /* Call it after a statement has changed the schema. The authorizer must trust the caller. Errors: Q_INVALID
  * the statement has added a user of a shadow table, and the command is refused; SQLite's. */
 [[nodiscard]] int shadow_guard_check_result(struct shadow_guard *g, sqlite3 *db, struct error *e);
+/* Keeps the running command out of the log for another reason, WHY. */
+void shadow_guard_refuse(struct shadow_guard *g, const struct error *why);
 /* False if the statement SQL cannot add such a user to an R-tree. */
 bool shadow_guard_may_matter(const char *sql);
 void shadow_guard_close(struct shadow_guard *g);
