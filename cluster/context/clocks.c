@@ -7,8 +7,12 @@
 #include "raft_glue/applier.h"
 
 enum {
-    STEADY_AT = 8,
-    CLOCK_FRAME_BYTES = STEADY_AT + 1,
+    FALLEN_AT = 8,
+    FALLEN = 2,
+    CLOCK_FRAME_BYTES = FALLEN_AT + 1,
+    REPORT_LATE_MS = 2 * CLOCKS_REPORT_MS,
+    /* A leader that is just near the reference writes a time that the reference must survive. */
+    BEFORE_LOG_MS = 3 * CLOCKS_FAR_MS,
     CLOCK_JUMP_MS = 1000,  /* a larger step of this node's clock is reported at once */
     CLOCK_GRACE_MS = 1000, /* clocks that jump together have all reported that by then */
 };
@@ -44,30 +48,56 @@ static int64_t running_ms(const struct clocks *k)
 
 struct clock_reading {
     int64_t ms;
-    bool is_steady;
+    bool has_fallen;
 };
 
 static struct clock_reading read_own_clock(const struct clocks *k, int64_t own_ms)
 {
-    int64_t step_ms = own_ms - (int64_t)env_now_ms(k->context->env) - k->reported_offset_ms;
+    int64_t fall_ms = k->agreed_offset_ms - (own_ms - (int64_t)env_now_ms(k->context->env));
 
-    return (struct clock_reading){own_ms, k->was_steady && !has_gap(k) && llabs(step_ms) < CLOCK_JUMP_MS};
+    return (struct clock_reading){own_ms, k->has_agreed && fall_ms > CLOCKS_FAR_MS};
 }
 
-/* Reads the known clocks of the other voters that are connected, or of those that are not. Returns their
- * number. */
-static unsigned read_other_clocks(const struct clocks *k, bool connected,
-                                  struct clock_reading ret_clocks[PEERS_MAX])
+static bool is_other_voter(const struct clocks *k, unsigned slot)
 {
-    const struct context *c = k->context;
+    return k->slots.id[slot] != 0 && consensus_is_voter(k->context->consensus, k->slots.id[slot]);
+}
+
+/* Reads the known clocks of the other voters that are connected. Returns their number. A report is soon due,
+ * so a fast monotonic clock of this node cannot carry them far ahead. */
+static unsigned read_connected_clocks(const struct clocks *k, struct clock_reading ret_clocks[PEERS_MAX])
+{
     unsigned n = 0;
 
     for (unsigned i = 0; i < PEERS_MAX; i++) {
-        uint64_t id = k->slots.id[i];
+        const struct member_clock *m = &k->members[i];
+        int64_t since_ms = running_ms(k) - m->heard_ms;
 
-        if (id != 0 && consensus_is_voter(c->consensus, id) && connected == peers_connected(c->peers, id)) {
-            ret_clocks[n++] =
-                (struct clock_reading){running_ms(k) + k->members[i].offset_ms, k->members[i].is_steady};
+        if (is_other_voter(k, i) && peers_connected(k->context->peers, k->slots.id[i])) {
+            ret_clocks[n++] = (struct clock_reading){
+                m->ms + (since_ms < REPORT_LATE_MS ? since_ms : REPORT_LATE_MS), m->has_fallen};
+        }
+    }
+    return n;
+}
+
+/* The same for the voters that reported last. The clock of one that has been down for longer would only
+ * repeat this node's. */
+static unsigned read_last_clocks(const struct clocks *k, struct clock_reading ret_clocks[PEERS_MAX])
+{
+    int64_t last_ms = 0;
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < PEERS_MAX; i++) {
+        if (is_other_voter(k, i) && k->members[i].heard_ms > last_ms) {
+            last_ms = k->members[i].heard_ms;
+        }
+    }
+    for (unsigned i = 0; i < PEERS_MAX; i++) {
+        const struct member_clock *m = &k->members[i];
+
+        if (is_other_voter(k, i) && last_ms - m->heard_ms <= REPORT_LATE_MS) {
+            ret_clocks[n++] = (struct clock_reading){m->ms + running_ms(k) - m->heard_ms, m->has_fallen};
         }
     }
     return n;
@@ -75,28 +105,25 @@ static unsigned read_other_clocks(const struct clocks *k, bool connected,
 
 static bool wins_tie(struct clock_reading a, struct clock_reading b)
 {
-    if (a.is_steady != b.is_steady) {
-        return a.is_steady;
-    }
-    return a.is_steady ? a.ms > b.ms : a.ms < b.ms;
+    return a.has_fallen != b.has_fallen ? b.has_fallen : a.ms < b.ms;
 }
 
 /* Returns OWN_MS, or the reference if that is far from it. */
 static int64_t correct_time(const struct clocks *k, int64_t own_ms)
 {
     struct clock_reading all[PEERS_MAX + 1], reference = read_own_clock(k, own_ms);
-    unsigned n = read_other_clocks(k, true, all), best = 0;
+    unsigned n = read_connected_clocks(k, all), best = 0;
     uint64_t log_ms = applier_position(k->context->applier)->time_ms;
 
     if (n == 0) { /* a jump ends all connections, and the leader may still append an entry */
-        n = read_other_clocks(k, false, all);
+        n = read_last_clocks(k, all);
     }
     if (consensus_is_voter(k->context->consensus, k->context->id)) {
         all[n++] = reference;
     }
     for (unsigned i = 0; i < n; i++) {
         /* The log's time decides only between clocks with equal support. */
-        unsigned score = all[i].ms >= 0 && (uint64_t)all[i].ms + CLOCKS_FAR_MS >= log_ms;
+        unsigned score = all[i].ms >= 0 && (uint64_t)all[i].ms + BEFORE_LOG_MS >= log_ms;
 
         for (unsigned j = 0; j < n; j++) {
             score += are_near(all[i].ms, all[j].ms) ? 2 : 0;
@@ -135,7 +162,7 @@ void clocks_report(const struct clocks *k, uint64_t id)
     uint64_t own_ms = env_wall_ms(k->context->env);
 
     put_le64(body, own_ms);
-    body[STEADY_AT] = read_own_clock(k, (int64_t)own_ms).is_steady;
+    body[FALLEN_AT] = read_own_clock(k, (int64_t)own_ms).has_fallen ? FALLEN : 0;
     context_send(k->context, id, PEERS_URGENT, FRAME_CLOCK, body, sizeof body);
 }
 
@@ -146,7 +173,8 @@ int clocks_received(struct clocks *k, uint64_t from, const uint8_t *body, size_t
     }
     unsigned i = member_slots_take(&k->slots, k->context->members, from);
     if (i < PEERS_MAX) {
-        k->members[i] = (struct member_clock){(int64_t)get_le64(body) - running_ms(k), body[STEADY_AT] == 1};
+        k->members[i] =
+            (struct member_clock){(int64_t)get_le64(body), running_ms(k), body[FALLEN_AT] == FALLEN};
     }
     return 0;
 }
@@ -172,13 +200,16 @@ static void report_if_due(struct clocks *k, uint64_t now)
 
 static void watch_own_clock(struct clocks *k)
 {
-    struct clock_reading others[PEERS_MAX], own = read_own_clock(k, (int64_t)env_wall_ms(k->context->env));
-    unsigned n = read_other_clocks(k, true, others);
+    struct clock_reading others[PEERS_MAX];
+    int64_t own_ms = (int64_t)env_wall_ms(k->context->env);
+    unsigned n = read_connected_clocks(k, others);
 
     for (unsigned i = 0; i < n; i++) {
-        own.is_steady = own.is_steady || (are_near(own.ms, others[i].ms) && !clocks_is_wrong(k));
+        if (are_near(own_ms, others[i].ms) && !clocks_is_wrong(k)) {
+            k->has_agreed = true;
+            k->agreed_offset_ms = own_ms - (int64_t)env_now_ms(k->context->env);
+        }
     }
-    k->was_steady = own.is_steady;
     k->running_ms = running_ms(k);
     k->tick_ms = env_now_ms(k->context->env);
 }

@@ -1,18 +1,19 @@
 /* clocks: compares this node's clock with those of the voters, and gives log entries the majority's time.
  *
  * Each node reports its clock on each new connection, every CLOCKS_REPORT_MS, and after a jump. The receiver
- * keeps the distance to its own monotonic clock, so it can compute the other clock at any moment: also just
- * after its own clock has jumped. Absent members count only while no other voter is connected.
+ * adds what its monotonic clock has counted since, so it can compute the other clock at any moment: also just
+ * after its own clock has jumped. While no other voter is connected, those that reported last count.
  *
  * The reference is the voter's clock that has the most voters' clocks within CLOCKS_FAR_MS. At a tie, as
- * between two nodes whose third is down, it is a clock that is not far before the time of the log:
- *   - The latest steady one. A clock is steady if it has not jumped since it agreed with another voter's. A
- *     node sees each jump of its own clocks, but not that they stood still in a paused machine.
- *   - Otherwise the earliest one: an early time deletes nothing.
+ * between two nodes whose third is down, it is the earliest one, because an early time deletes nothing. Only
+ * a clock that is known to be behind loses the tie:
+ *   1. one that is far before the time of the log;
+ *   2. one that has fallen: it has jumped far back since it last agreed with another voter's.
  * A node that is far from the reference uses the reference's time, and is unfit to lead (fitness.h). A sole
  * voter is its own reference.
  *
- * FRAME_CLOCK, little-endian: u64 Unix time in ms, then u8 1 if the clock is steady.
+ * FRAME_CLOCK, little-endian: u64 Unix time in ms, then u8 2 if the clock has fallen, else 0. Release 0.6.0
+ * sends 0 or 1.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_CLOCKS_H
@@ -32,14 +33,15 @@ struct clocks {
     struct context *context;
     struct member_slots slots;
     struct member_clock {
-        int64_t offset_ms; /* its clock minus running_ms() */
-        bool is_steady;
+        int64_t ms, heard_ms; /* its last report, and running_ms() at that moment */
+        bool has_fallen;
     } members[PEERS_MAX];       /* by slot */
     int64_t reported_offset_ms; /* of this node, at REPORTED_MS */
     uint64_t reported_ms;
     uint64_t tick_ms;      /* env_now_ms() at the last tick */
     int64_t running_ms;    /* running_ms() at the last tick */
-    bool was_steady;       /* at the last tick */
+    bool has_agreed;
+    int64_t agreed_offset_ms; /* of this node, when it last agreed with another voter */
     uint64_t far_since_ms; /* 0: the clock was right at the last tick */
 };
 

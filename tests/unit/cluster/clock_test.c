@@ -124,31 +124,73 @@ NEWCOMERS_TEST(of_two_clocks_none_counts_that_is_far_before_the_log)
     expect_leader_to_give_way(-400 * DAY_MS);
 }
 
-/* The machine of NODE is paused, and both of its clocks lose 54 seconds. */
-static void pause_machine(struct group_node *node)
+/* One node is down. Both clocks of FAST gain two minutes, and no step of them is large enough to be a jump.
+ * By the right clock, the data has 80 seconds left at the end. */
+static void run_fast_beside(struct group_node *fast, struct group_node *right)
 {
-    sim_node_pause(node->machine);
-    sim_node_clock_rate(node->machine, 100);
-    cluster_run_ms(60000);
-    sim_node_clock_rate(node->machine, 1000);
-    sim_node_wall_jump(node->machine, -54000);
-    sim_node_resume(node->machine);
+    write_sql(right, "CALL kv.put('n', 'k', 'v', ttl => '320s')");
+    write_sql(right, "CALL rule.add('old', 'events', 'at', 'ms', '320s', confirm => 1, every => '10s')");
+    sim_node_clock_rate(fast->machine, 1500);
+    for (unsigned i = 1; i <= 2400; i++) {
+        cluster_run_ms(100);
+        sim_node_wall_jump(fast->machine, 50);
+        if (i % 100 == 0) {
+            put_key(right);
+        }
+    }
+    sim_node_clock_rate(fast->machine, 1000);
 }
 
-NEWCOMERS_TEST(a_dead_member_does_not_support_the_clock_of_a_paused_machine)
+static void expect_time_of(struct group_node *right, struct group_node *fast)
+{
+    CLUSTER_UNTIL(cluster_leader() != NULL);
+    uint64_t now_ms = sim_wall_ms(cluster.sim);
+    put_key(fast);
+
+    assert_in_range(status_of(cluster_leader()).position.time_ms, now_ms - 5000, now_ms + 15000);
+    expect_rows_and_keys("rows 2");
+    assert_true(replica_clock_is_wrong(fast->replica));
+    assert_false(replica_clock_is_wrong(right->replica));
+}
+
+NEWCOMERS_TEST(a_leader_whose_clock_runs_fast_deletes_nothing_while_a_node_is_down)
 {
     start_with_data(3);
-    struct group_node *paused = cluster_leader(), *right = cluster_follower(0);
+    struct group_node *fast = cluster_leader(), *right = cluster_follower(0);
     machine_kill(cluster_follower(1));
 
-    pause_machine(paused);
-    cluster_run_ms(10000);
+    run_fast_beside(fast, right);
 
-    assert_true(replica_clock_is_wrong(paused->replica));
-    assert_false(replica_clock_is_wrong(right->replica));
-    uint64_t now_ms = sim_wall_ms(cluster.sim);
-    put_key(paused);
-    assert_in_range(status_of(cluster_leader()).position.time_ms, now_ms - 5000, now_ms + 5000);
+    expect_time_of(right, fast);
+}
+
+NEWCOMERS_TEST(a_follower_whose_clock_runs_fast_deletes_nothing_when_the_other_node_restarts)
+{
+    start_with_data(3);
+    struct group_node *right = cluster_leader(), *fast = cluster_follower(0);
+    machine_kill(cluster_follower(1));
+    run_fast_beside(fast, right);
+
+    machine_kill(right);
+    cluster_run_ms(2000);
+
+    assert_true(replica_clock_is_wrong(fast->replica)); /* the node that died first does not support it */
+    machine_restart(right);
+    expect_time_of(right, fast);
+}
+
+NEWCOMERS_TEST(of_two_clocks_none_counts_that_has_jumped_back)
+{
+    start_with_data(3);
+    write_sql(cluster_leader(), "CALL rule.delete('old')");
+    struct group_node *wrong = cluster_leader();
+    machine_kill(cluster_follower(1));
+    cluster_run_ms(60000);
+
+    sim_node_wall_jump(wrong->machine, -50000);
+    cluster_run_ms(1000);
+
+    assert_true(replica_clock_is_wrong(wrong->replica));
 }
 
 NEWCOMERS_TEST(a_dead_member_does_not_support_a_clock_that_jumps)
