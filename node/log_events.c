@@ -279,6 +279,8 @@ static const struct log_event events[] = {
      "[Check whether it reads a store's tables](../use/transactions.md#stores-and-procedures)"},
     {"transaction_failed", "warn", LOG_BY_REASON, "the leader has rolled back an open transaction",
      "[See its limits](../use/transactions.md#limits)"},
+    {"time_zone", "info", LOG_ALWAYS,
+     "the cluster gets this [time zone](../use/sql.md#time), or new rules for it", NULL},
     {"transfer", "info", LOG_HISTORY,
      "the leader transfers leadership, because of a problem with its disk or clock", NULL},
     {"transfer_begun", "info", LOG_HISTORY,

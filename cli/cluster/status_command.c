@@ -160,6 +160,16 @@ static void print_history(const struct cluster_view *view)
     }
 }
 
+static void print_time_zone(const struct cluster_view *view)
+{
+    const struct node_view *leader = cluster_view_leader(view);
+    const json_t *own = leader != NULL ? leader->own : NULL;
+
+    if (answer_text(own, "time_zone")[0] != '\0') {
+        printf("time zone: %s\n", answer_text(own, "time_zone"));
+    }
+}
+
 /* Only the leader's option has an effect. A condition reports other values. */
 static void print_preferred_leader(const struct cluster_view *view)
 {
@@ -354,6 +364,7 @@ static int print_table(const struct cluster_view *view, struct error *e)
     TRY(table_end(&t, e));
     print_history(view);
     print_backup_folder(view);
+    print_time_zone(view);
     print_preferred_leader(view);
     for (unsigned i = 0; i < view->count; i++) {
         print_notes(&view->nodes[i]);
@@ -401,7 +412,9 @@ static json_t *json_of(const struct cluster_view *view, const json_t *listing)
                 json_object_get(own, "preferred_leader"), "preferred_leader_waits",
                 json_object_get(own, "preferred_leader_waits")));
     }
-    return json_pack("{s:I,s:I,s:o,s:O*,s:O*,s:o,s:O*,s:O*}", "leader", (json_int_t)view->leader, "term",
+    const struct node_view *leading = cluster_view_leader(view);
+    return json_pack("{s:I,s:O*,s:I,s:o,s:O*,s:O*,s:o,s:O*,s:O*}", "leader", (json_int_t)view->leader,
+                     "time_zone", json_object_get(leading != NULL ? leading->own : NULL, "time_zone"), "term",
                      (json_int_t)view->term, "nodes", nodes, "transaction", transaction, "long_writes",
                      long_writes_of(view), "conditions", conditions_of(view), "files",
                      json_object_get(listing, "files"), "more_files", json_object_get(listing, "more"));

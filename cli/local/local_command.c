@@ -600,6 +600,19 @@ static int start_again(const struct args *a, struct local_cluster *c, struct err
                : 0;
 }
 
+/* The nodes have this process's environment. A configuration file may name another zone, which they log. */
+static void print_time_zone(const struct args *a)
+{
+    const char *chosen = flag_value(a, "--time-zone");
+    char rules[ZONE_RULES_TEXT_MAX];
+
+    chosen = chosen != NULL ? chosen : getenv("QUORATE_TIME_ZONE");
+    zone_rules_of_machine(rules);
+    if (chosen != NULL || (flag_value(a, "--config") == NULL && getenv("QUORATE_CONFIG") == NULL)) {
+        printf(SETUP_ZONE_NOTE, chosen != NULL ? chosen : zone_rules_id(rules).name);
+    }
+}
+
 static int start_new(const struct args *a, const char *dir, struct local_cluster *c, struct error *e)
 {
     bool restores = args_given(a, "restore");
@@ -618,10 +631,15 @@ static int start_new(const struct args *a, const char *dir, struct local_cluster
     }
     if (rv != 0) {
         local_cluster_undo_create(c);
-    } else if (chooses_deferred(a) && !args_flag(a, "json")) {
+        return rv;
+    }
+    if (chooses_deferred(a) && !args_flag(a, "json")) {
         puts(SETUP_DEFERRED_NOTE);
     }
-    return rv;
+    if (!restores && !args_flag(a, "json")) {
+        print_time_zone(a);
+    }
+    return 0;
 }
 
 static int local_start(const struct args *a, struct error *e)

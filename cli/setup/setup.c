@@ -317,6 +317,17 @@ bool setup_chooses_deferred(const struct setup *s)
     return s->state == SETUP_NEW && !is_named(s);
 }
 
+struct zone_id setup_time_zone(const struct setup *s)
+{
+    char rules[ZONE_RULES_TEXT_MAX];
+    struct error unknown;
+
+    zone_rules_of_machine(rules);
+    const struct zone_id zone = zone_rules_id(rules);
+    bool has_name = strcmp(zone.name, "localtime") != 0 && zone_rules_find(zone.name, rules, &unknown) == 0;
+    return s->state == SETUP_NEW && has_name ? zone : (struct zone_id){};
+}
+
 static void put_line(struct buf *text, const char *option, const char *value)
 {
     buf_printf(text, strpbrk(value, "#;") != NULL ? "%s = \"%s\"\n" : "%s = %s\n", option, value);
@@ -404,6 +415,12 @@ static int put_new(const struct setup *s, const struct setup_node *node, struct 
     buf_put_text(text,
                  "\n# Do not start with a port open to other machines that lacks encryption or accounts.\n");
     put_common_option(model, OPTION_secure, "true", "", text);
+    const struct zone_id zone = setup_time_zone(s);
+    if (zone.name[0] != '\0') {
+        buf_put_text(text, "\n# Of 'localtime' in SQL. After the first start, PRAGMA " TIME_ZONE_PRAGMA
+                           " changes it.\n");
+        put_line(text, "time-zone", zone.name);
+    }
     if (setup_chooses_deferred(s)) {
         buf_put_text(
             text,

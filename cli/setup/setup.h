@@ -129,6 +129,9 @@ void setup_put_join(const struct setup *s, const struct setup_node *node, struct
 bool setup_node_has(const struct setup *s, const struct setup_node *node, const char *file);
 /* True if the directory of S, or NODE's folder in it, has a master key for the node's files. */
 bool setup_has_node_key(const struct setup *s, const struct setup_node *node);
+/* Returns the time zone that `quorate setup` gives S: this machine's. Its name is empty if S exists, or if
+ * other machines could not find the zone by its name. */
+struct zone_id setup_time_zone(const struct setup *s);
 /* True if `quorate setup` writes the option "transactions = deferred", which it does for a new cluster.
  * Machines and databases that are added later inherit the option. */
 bool setup_chooses_deferred(const struct setup *s);

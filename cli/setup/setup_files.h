@@ -10,9 +10,12 @@
 #include "base/buf.h"
 #include "base/error.h"
 #include "env/tls_certificate.h"
+#include "storage/functions/zone_rules.h"
 
 /* `quorate setup` and `quorate local start` print this line to explain a new cluster's transaction mode. */
 #define SETUP_DEFERRED_NOTE "The new cluster has transactions = deferred: readers run beside the one writer."
+/* They print this one with its time zone. */
+#define SETUP_ZONE_NOTE "The new cluster has the time zone %s; PRAGMA " TIME_ZONE_PRAGMA " changes it.\n"
 
 enum { SETUP_TEXT_MAX = 64 * 1024 };
 

@@ -1042,6 +1042,11 @@ int steps_install(struct steps *t, const struct setup *s, struct error *e)
     bool any = false;
 
     printf("%s: %u files written, %u kept\n", s->dir, s->files.written, s->files.kept);
+    if (s->state == SETUP_NEW) {
+        const struct zone_id zone = setup_time_zone(s);
+
+        printf(SETUP_ZONE_NOTE, zone.name[0] != '\0' ? zone.name : "of its first leader's machine");
+    }
     if (setup_chooses_deferred(s)) {
         puts(SETUP_DEFERRED_NOTE);
     }

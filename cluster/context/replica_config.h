@@ -41,6 +41,8 @@ struct replica_config {
     bool adopt_sqlite;           /* true to accept a database or snapshot of another SQLite */
     bool foreign_keys;           /* the same on all members */
     bool keys_by_client;         /* true if no option sets FOREIGN_KEYS: a new cluster has KEYS_BY_CLIENT */
+    const char *time_zone;       /* kept; as in struct store_config */
+    bool has_chosen_zone;        /* true if an option names TIME_ZONE */
     bool has_accounts;           /* true if clients of this node have accounts */
     uint64_t instructions_max;   /* as in struct store_config; the same on all members */
     uint64_t memory_bytes;       /* that this process may use; 0: unknown */

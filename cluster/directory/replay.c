@@ -234,7 +234,8 @@ static size_t without_refusals(const uint8_t *p, size_t n)
 {
     struct batch batch;
 
-    return batch_decode(p, n, &batch, NULL) == 0 ? (size_t)(batch.command.end - p) : n;
+    bool has_refusals = batch_decode(p, n, &batch, NULL) == 0 && batch.has_refusals;
+    return has_refusals ? n - sizeof(uint32_t) - cursor_left(&batch.refusals) : n;
 }
 
 int replay_add(struct replayer *r, uint64_t index, uint64_t term, const void *p, size_t n, struct error *e)

@@ -773,6 +773,7 @@ void replica_on_tick(void *owner)
     replica_update_writes(r);
     version_raise_tick(&r->version_raise, &r->context);
     copy_watch_tick(&r->copy_watch, &r->context);
+    first_zone_tick(&r->first_zone, &r->context);
     operator_log_bootstrap(&r->bootstrap_log, &r->context);
     repair_poll(&r->repair);
     divergence_tick(&r->divergence);

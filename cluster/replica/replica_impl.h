@@ -29,6 +29,7 @@
 #include "cluster/replica/confirmations.h"
 #include "cluster/replica/copy_watch.h"
 #include "cluster/replica/entry_watch.h"
+#include "cluster/replica/first_zone.h"
 #include "cluster/replica/operator_log.h"
 #include "cluster/replica/replica.h"
 #include "cluster/replica/version_raise.h"
@@ -66,6 +67,7 @@ struct replica {
     struct membership membership;
     struct member_versions versions;
     struct version_raise version_raise;
+    struct first_zone first_zone;
     uint8_t logged_version; /* the command version that was logged last */
     struct sqlite_versions sqlite_versions;
     struct fitness fitness;

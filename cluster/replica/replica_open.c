@@ -440,6 +440,14 @@ static bool is_database_doubted(struct replica *r)
            bytes > (has_lost_wal(r) ? PAGE_BYTES : 0);
 }
 
+static enum zone_scope zone_scope_of(const struct replica_config *config)
+{
+    if (config->has_chosen_zone) {
+        return ZONE_FOR_ANY;
+    }
+    return config->joined == NULL ? ZONE_FOR_NEW : ZONE_FOR_NONE;
+}
+
 static int open_store(struct replica *r, struct error *e)
 {
     struct store_config config = {
@@ -449,6 +457,8 @@ static int open_store(struct replica *r, struct error *e)
         .result_max = r->config.result_max,
         .foreign_keys = r->config.foreign_keys,
         .extensions = r->config.extensions,
+        .time_zone = r->config.time_zone,
+        .zone_scope = zone_scope_of(&r->config),
         .keys_by_client = r->config.keys_by_client && r->config.joined == NULL,
         .instructions_max = r->config.instructions_max,
         .cache_bytes = r->config.sqlite_cache_bytes,

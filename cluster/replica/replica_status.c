@@ -191,6 +191,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->sqlite = store_sqlite(r->context.store);
     sqlite_versions_describe(&r->sqlite_versions, s->sqlite_differs);
     s->sqlite_kept = metric_get(&r->sqlite_versions.gauges[SQLITE_GAUGE_KEPT]) != 0;
+    s->time_zone = store_time_zone(r->context.store, at);
     s->clock_wrong = replica_clock_is_wrong(r);
     s->count = members_count(r->context.members);
     for (unsigned i = 0; i < s->count; i++) {

@@ -80,6 +80,7 @@ struct replica_status {
     enum which_sqlite sqlite;            /* as replica_sqlite() */
     char sqlite_differs[ERROR_TEXT_MAX]; /* which member has which SQLite; "" if all have the same */
     bool sqlite_kept;                    /* true if the built-in SQLite cannot take over */
+    struct zone_id time_zone;            /* store_time_zone() */
     bool clock_wrong;                    /* as replica_clock_is_wrong() */
     unsigned voters;                     /* the wanted number of voters */
     uint64_t preferred_leader;           /* the option; 0: none */

@@ -320,6 +320,9 @@ static void put_facts(struct json *j, const struct api *api, const struct replic
         js_put_string(j, "sqlite_differs", status->sqlite_differs);
     }
     js_put_bool(j, "sqlite_kept", status->sqlite_kept);
+    if (status->time_zone.name[0] != '\0') {
+        js_put_string(j, "time_zone", status->time_zone.name);
+    }
     js_put_bool(j, "clock_wrong", status->clock_wrong);
     js_put_unsigned(j, "preferred_leader", status->preferred_leader);
     if (status->preference_obstacle != NULL) {

@@ -111,6 +111,10 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "turn foreign keys on or off by default for all clients; the same on each node",                       \
       "Without it, only clients of libSQL have them on. After the first start, use [`PRAGMA "                \
       "cluster_foreign_keys`](../use/sql.md#foreign-keys).")                                                 \
+    X(time_zone, "time-zone", OPTION_TEXT, "", 0, 63,                                                        \
+      "time zone that the cluster gets if it has none, such as Europe/Berlin",                               \
+      "Without it, a new cluster gets the zone of its first leader's machine. To change the zone, use "      \
+      "[`PRAGMA cluster_time_zone`](../use/sql.md#time).")                                                   \
     X(extensions, "extensions", OPTION_TEXT, "", 0, 4000,                                                    \
       "comma-separated SQLite extension files; only reads may call their functions",                         \
       "Set it on every node. See [extensions](../use/sql.md#extensions).")                                   \

@@ -423,6 +423,13 @@ static int make(const struct options *o, struct settings *s, struct error *e)
     }
     s->replica.foreign_keys = options_number(o, OPTION_foreign_keys) != 0;
     s->replica.keys_by_client = o->source[OPTION_foreign_keys] == FROM_DEFAULT;
+    s->replica.has_chosen_zone = is_given(o, OPTION_time_zone);
+    if (!s->replica.has_chosen_zone) {
+        zone_rules_of_machine(s->time_zone);
+    } else if (zone_rules_find(options_text(o, OPTION_time_zone), s->time_zone, e) != 0) {
+        e->code = Q_INVALID;
+        return error_wrap(e, "option time-zone");
+    }
     s->replica.extensions = options_text(o, OPTION_extensions);
     s->replica.instructions_max = chosen_number(o, OPTION_sql_instructions);
     s->replica.write_time_max_ms = (uint64_t)options_number(o, OPTION_write_time_max);
@@ -470,6 +477,7 @@ int settings_make(const struct options *o, struct settings *ret_settings, struct
         ret_settings->replica.members = ret_settings->members;
         ret_settings->replica.elsewhere = ret_settings->join;
         ret_settings->replica.secrets = &ret_settings->secrets;
+        ret_settings->replica.time_zone = ret_settings->time_zone;
     }
     explicit_bzero(&made, sizeof made);
     return rv;

@@ -7,6 +7,7 @@
 #include "cluster/replica/replica.h"
 #include "node/options/options.h"
 #include "node/options/secret.h"
+#include "storage/functions/zone_rules.h"
 
 /* SETTINGS_RESULT_MAX limits the bytes of one result. It affects the outcome of commands, so it must be the
  * same on every node, and is not an option. */
@@ -24,6 +25,7 @@ struct settings {
      * NULL if there is nothing to warn about. */
     const char *unprotected;
     enum backup_role backup_role;
+    char time_zone[ZONE_RULES_TEXT_MAX];
     /* The replica's configuration. Its strings point into the options and into this struct. Its env and
      * callbacks are not set. */
     struct replica_config replica;

@@ -41,6 +41,30 @@ static int corrupt(struct error *e)
     return error_set(e, Q_CORRUPT, "the batch's bytes do not follow its format");
 }
 
+void batch_put_zones(struct buf *b, struct cursor first_zone, struct cursor zones)
+{
+    size_t n = cursor_left(&first_zone) + cursor_left(&zones);
+
+    if (n > 0) {
+        buf_put_u32(b, (uint32_t)(1 + sizeof(uint32_t) + n));
+        buf_put_u8(b, BATCH_ZONES);
+        buf_put_blob(b, first_zone.p, cursor_left(&first_zone));
+        buf_put_bytes(b, zones.p, cursor_left(&zones));
+    }
+}
+
+/* Reads the field time_zones, if it is next. */
+static void take_zones(struct cursor *c, struct batch *batch)
+{
+    struct cursor after = *c, field = cursor_blob(&after);
+
+    if (!after.bad && cursor_left(&field) > 0 && cursor_u8(&field) == BATCH_ZONES) {
+        batch->first_zone = cursor_blob(&field);
+        batch->zones = field;
+        *c = field.bad ? field : after;
+    }
+}
+
 int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error *e)
 {
     struct cursor c = cursor_of(p, n);
@@ -85,6 +109,9 @@ int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error 
         cursor_blob(&c);
     }
     batch.command.end = c.p;
+    if (cursor_left(&c) > 0 && command_version_has(batch.command_version, ABILITY_TIME_ZONE)) {
+        take_zones(&c, &batch);
+    }
     batch.has_refusals = cursor_left(&c) > 0 && command_version_has(batch.command_version, ABILITY_REFUSALS);
     if (batch.has_refusals) {
         batch.refusals = cursor_blob(&c);

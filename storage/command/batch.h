@@ -29,6 +29,11 @@
  *     u64 limit           only with BATCH_AT_LIMIT, which a leader writes unless the budget is below its
  *                         limit (instruction_limit.h): a command that needs more instructions fails
  *     then each command: blob (command.h)
+ *     blob time_zones     with ABILITY_TIME_ZONE, only if the leader's run has read its tzdata:
+ *         u8 BATCH_ZONES      no refusals begin with this byte
+ *         blob first_zone     empty, or the rules (zone_rules.h) that a database without a time zone gets
+ *                             before the commands
+ *         the rest: a blob with the rules of each zone that a command sets by its name
  *     blob refusals       with ABILITY_REFUSALS, once the leader has run the entry (refusals.h). Without
  *                         this field, each node checks the statements itself */
 #ifndef QUORATE_STORAGE_COMMAND_BATCH_H
@@ -50,6 +55,8 @@ enum {
     BATCH_LONG = 64,
     BATCH_SAVES = 128, /* added to a budget: freed pages are not overwritten, which saves disk space */
     BATCH_LEASE_MAX_MS = 2000, /* a candidate waits that long, within the longest election (driver.c) */
+    BATCH_ZONES = 0x7a,
+    BATCH_ZONES_BYTES_MAX = 64 * 1024,
     DIGEST_BYTES = 16,
 };
 
@@ -69,10 +76,13 @@ struct batch {
     struct cursor command;  /* the first of them; borrowed. Walk with cursor_blob() */
     bool has_refusals;      /* true if the leader has appended them, even if there are none */
     struct cursor refusals; /* borrowed */
+    struct cursor first_zone, zones; /* borrowed */
 };
 
 /* Appends the header. The caller then appends each command with buf_put_blob(). */
 void batch_put_header(struct buf *b, const struct batch *batch);
+/* Appends the field time_zones, unless both of its parts are empty. */
+void batch_put_zones(struct buf *b, struct cursor first_zone, struct cursor zones);
 /* Checks the header and that the commands' lengths fill the bytes exactly. Commands themselves are not
  * decoded. Errors: Q_MISMATCH, Q_CORRUPT. */
 [[nodiscard]] int batch_decode(const void *p, size_t n, struct batch *ret_batch, struct error *e);

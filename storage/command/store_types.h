@@ -10,6 +10,7 @@
 #include "storage/command/foreign_keys_default.h"
 #include "storage/command/history_id.h"
 #include "storage/command/touched.h"
+#include "storage/command/zone_id.h"
 #include "storage/sqlite/dispatch.h"
 
 enum { KEYED_HASH_BYTES = 32 };
@@ -47,6 +48,8 @@ struct store_config {
     bool keys_by_client; /* if the database has had no batch yet, its first ones ask for KEYS_BY_CLIENT */
     const char
         *extensions; /* files for sqlite3_load_extension(), with commas between them; kept. May be NULL */
+    const char *time_zone; /* the rules of this node's own zone (zone_rules.h); kept. NULL: UTC */
+    enum zone_scope zone_scope;
     /* The option of instruction_limit.h, from STORE_INSTRUCTIONS_MIN, or 0. It also limits the commands of
      * entries that carry no limit. */
     uint64_t instructions_max;
@@ -101,6 +104,7 @@ struct store_shared {
     _Atomic uint64_t shown;            /* store_shown_index() */
     _Atomic uint64_t database_bytes;   /* store_database_bytes() */
     _Atomic uint64_t instructions_max; /* store_instructions_max() */
+    _Atomic uint64_t zone;             /* the hash of store_time_zone() */
     _Atomic enum foreign_keys_default keys; /* store_foreign_keys() */
     _Atomic enum which_sqlite sqlite;       /* of the writer; other connections follow it */
     struct touched touched;                 /* the tables that each entry changes */
@@ -119,6 +123,7 @@ struct store_position {
     uint64_t instructions; /* the setting of instruction_limit.h */
     bool has_lone_off;     /* of any account (run_children.h) */
     uint16_t lease_ms;     /* of the last batch (batch.h) */
+    struct zone_id zone;
 };
 /* An entry to be applied: the arguments of store_apply() and its outcome. */
 struct store_entry {

@@ -27,6 +27,7 @@ struct reader {
     struct sql sql;
     struct procedures procedures; /* used by SQL */
     struct kv kv;
+    struct cluster_zone zone; /* used by SQL */
     struct reader *next_free;
     bool is_own; /* true after reader_pool_begin_own(), while it is lent */
     /* The snapshot that INDEX holds, after a read and until the next one. */
@@ -74,6 +75,7 @@ static int open_reader(const struct reader_pool *pool, struct reader *r, struct 
         .db = r->db,
         .authorizer = &r->authorizer,
         .procedures = &r->procedures,
+        .zone = &r->zone,
         .config = config,
         .ends = &pool->shared->ends,
     };
@@ -87,6 +89,7 @@ static void close_reader(struct reader *r)
 {
     WITH_SQLITE(r->sqlite);
     kv_close(&r->kv);
+    cluster_zone_close(&r->zone);
     procedures_close(&r->procedures);
     sqlite3_finalize(r->index);
     int rc = sqlite3_close(r->db);
@@ -284,11 +287,14 @@ static int run_on_snapshot(struct store_shared *shared, struct reader *reader, s
                            struct error *e)
 {
     const struct command *command = q->command;
+    uint64_t zone = atomic_load(&shared->zone); /* the snapshot is not older */
 
     TRY(use_settings(shared, reader, command->stream.flags, e));
     TRY(begin_snapshot(shared, reader, e));
     if (command_is_sql(command->op)) {
         reader->sql.instructions_max = atomic_load(&shared->instructions_max);
+        TRY(cluster_zone_use(&reader->zone, reader->db, reader->sql.config, zone, e));
+        WITH_LOCAL_TIME(&reader->zone.local);
         return run_sql(&reader->sql, q, e);
     }
     if (command_reads(command->op)) {

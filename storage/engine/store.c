@@ -103,6 +103,7 @@ static void publish_position(struct store *s, const struct commit_news *news)
     }
     pthread_mutex_unlock(&s->position_lock);
     atomic_store(&s->shared.shown, s->position.index);
+    atomic_store(&s->shared.zone, store_time_zone(s, &s->position).hash);
     bool will_be_by_client =
         s->config.keys_by_client && !command_version_has(s->position.command_version, ABILITY_STREAMS);
     atomic_store(&s->shared.keys, will_be_by_client
@@ -154,6 +155,11 @@ enum foreign_keys_default store_foreign_keys(const struct store *s)
 bool store_has_lone_off(const struct store *s)
 {
     return atomic_load(&s->shared.has_lone_off);
+}
+
+struct zone_id store_time_zone(const struct store *s, const struct store_position *position)
+{
+    return cluster_zone_in_force(&s->config, position);
 }
 
 bool store_begins_keys_by_client(const struct store *s)

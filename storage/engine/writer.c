@@ -49,6 +49,7 @@ struct writer {
     bool takes_back;    /* true while a write runs that is rolled back in any case */
     bool is_before_log; /* true while a write runs at the head, or in a trial */
     bool is_spoiled;
+    bool lacks_zone; /* true if such a write must not use local time (ZONE_MISSING) */
     struct determinism *determinism;
     struct journal_vfs *journal;   /* below the VFS of DETERMINISM */
     struct authorizer *authorizer; /* owned by DETERMINISM */
@@ -60,6 +61,7 @@ struct writer {
     uint64_t instructions_max; /* limit of a command whose entry carries none */
     struct sql sql;
     struct procedures procedures; /* used by SQL */
+    struct cluster_zone zone;     /* used by SQL */
     struct kept_statements kept;
     struct shadow_guard shadows;
     struct given_ids ids;
@@ -162,6 +164,7 @@ static int open_writer(struct writer *w, const struct store_config *config, cons
         .kept = &w->kept,
         .procedures = &w->procedures,
         .changes = &w->changes,
+        .zone = &w->zone,
         .config = config,
     };
     stream_settings_init(&w->sql.settings, w->db, w->digest,
@@ -320,6 +323,7 @@ void writer_free(struct writer *w)
     buf_close(&w->undone);
     buf_close(&w->noted.bytes);
     buf_close(&w->recounted);
+    cluster_zone_close(&w->zone);
     w->magic = 0;
     free(w);
 }
@@ -783,9 +787,15 @@ static int run_guarded(struct writer *w, const struct cursor *bytes, struct erro
         return run_within_stack(w, bytes, e);
     }
     TRY(shadow_guard_begin(&w->shadows, &w->sql, op_of(*bytes) != COMMAND_LOAD, e));
+    w->zone.local.is_missing = w->lacks_zone;
+    w->zone.local.was_missed = false;
     int rv = run_within_stack(w, bytes, e);
+    w->zone.local.is_missing = false;
     bool is_refused = shadow_guard_end(&w->shadows, &w->sql, rv == 0 ? e : NULL);
     TRY(rv);
+    if (w->zone.local.was_missed) { /* a replay would use UTC, and succeed */
+        return error_set(e, Q_SQL, CLUSTER_ZONE_MISSING);
+    }
     return is_refused ? (int)e->code : 0;
 }
 
@@ -994,6 +1004,7 @@ static int read_settings(struct writer *w, struct entry *entry, struct error *e)
     entry->state.keys = saved.keys;
     entry->state.instructions = saved.instructions;
     entry->state.has_lone_off = saved.has_lone_off;
+    entry->state.zone = saved.zone;
     return 0;
 }
 
@@ -1038,6 +1049,17 @@ static int watch_next(const struct writer *w, const struct entry *entry, uint32_
     return 0;
 }
 
+/* Gives the connection the zone that the database has at STATE. */
+static int use_zone_of(struct writer *w, const struct store_position *state, struct error *e)
+{
+    uint64_t in_force = w->is_before_log ? cluster_zone_in_force(w->sql.config, state).hash : ZONE_UNSET;
+    bool assumes_own = w->role == WRITER_OF_TRIAL && in_force == ZONE_PENDING;
+
+    w->lacks_zone = in_force == ZONE_MISSING;
+    w->zone.is_replay = !w->is_before_log;
+    return cluster_zone_use(&w->zone, w->db, w->sql.config, assumes_own ? ZONE_PENDING : state->zone.hash, e);
+}
+
 /* Runs the commands of an entry in the transaction that is open, which may then be lost. */
 static int run_commands(struct writer *w, struct entry *entry, struct error *e)
 {
@@ -1061,6 +1083,8 @@ static int run_commands(struct writer *w, struct entry *entry, struct error *e)
     w->sql.copied = entry->batch.has_refusals ? &w->copied : NULL;
     w->authorizer->follows_leader = entry->batch.has_refusals;
     use_keys_of(w, &entry->state);
+    w->zone.carried = entry->batch.zones;
+    TRY(use_zone_of(w, &entry->state, e));
     TRY(cover_side_effects(w, entry, e));
     for (uint32_t i = 0; i < entry->batch.commands && !transaction_lost(&w->transaction); i++) {
         struct cursor bytes = cursor_blob(&commands);
@@ -1157,6 +1181,16 @@ static int flush_pages(struct writer *w, struct error *e)
     return rc == SQLITE_OK ? 0 : sql_error(w->db, rc, "writing what it changed", e);
 }
 
+static int read_first_zone(struct writer *w, struct entry *entry, struct error *e)
+{
+    struct store_position saved;
+
+    w->state_sum.known = false;
+    TRY(state_read(w->db, &saved, NULL, NULL, e));
+    entry->state.zone = saved.zone;
+    return 0;
+}
+
 /* Makes one attempt at the whole entry. *RET_DONE is true if it is committed, or ready to be taken back. It
  * is false if the transaction was lost. */
 static int attempt_entry(struct writer *w, struct entry *entry, bool *ret_done, struct error *e)
@@ -1169,6 +1203,11 @@ static int attempt_entry(struct writer *w, struct entry *entry, bool *ret_done, 
         w->state_sum.known = false;
         TRY(state_save_lease(w->db, entry->state.lease_ms, e));
     }
+    if (cursor_left(&entry->batch.first_zone) > 0 && w->state.zone.hash == ZONE_UNSET) {
+        TRY(state_save_zone(w->db, entry->batch.first_zone, e));
+        TRY(read_first_zone(w, entry, e));
+    }
+    TRY(use_zone_of(w, &entry->state, e)); /* the node's own writes can fire clients' triggers */
     if (draws_history(entry)) {
         TRY(record_history(w, entry, e));
     }
@@ -1451,6 +1490,7 @@ static int read_entry(const struct store_position *before, const struct store_en
         .keys = before->keys,
         .instructions = before->instructions,
         .has_lone_off = before->has_lone_off,
+        .zone = before->zone,
         .lease_ms = from->n > 0 ? batch->lease_ms : before->lease_ms,
     };
     if (batch->keys_by_client &&
@@ -1489,7 +1529,8 @@ static bool can_share_transaction(const struct writer *w, const struct entry *en
     *ret_sql = false;
     if (entry->batch.commands == 0 || entry->batch.is_long ||
         entry->state.command_version != w->state.command_version || draws_history(entry) ||
-        entry->fell_from_ms != 0 || entry->state.lease_ms != w->state.lease_ms) {
+        cursor_left(&entry->batch.first_zone) > 0 || entry->fell_from_ms != 0 ||
+        entry->state.lease_ms != w->state.lease_ms) {
         return false;
     }
     for (uint32_t i = 0; i < entry->batch.commands; i++) {
@@ -1613,6 +1654,7 @@ int writer_apply_some(struct writer *w, struct store_entry *entries, unsigned co
                       unsigned *ret_applied, struct error *e)
 {
     WITH_SQLITE(w->sqlite);
+    WITH_LOCAL_TIME(&w->zone.local);
     bool shares = count > 1 && entries->index > w->alone_until_index && w->alone_ns == 0;
 
     assert(w->magic == WRITER_MAGIC);
@@ -1668,12 +1710,22 @@ static int run_noting(struct writer *w, struct entry *entry, struct buf *refusal
     if (!command_version_has(entry->batch.command_version, ABILITY_REFUSALS)) {
         return run_entry(w, entry, e);
     }
+    struct store_position raised = w->state;
+    raised.command_version = entry->state.command_version;
+    if (cluster_zone_in_force(w->sql.config, &raised).hash == ZONE_PENDING) {
+        entry->batch.first_zone = cursor_of(w->sql.config->time_zone, strlen(w->sql.config->time_zone));
+    }
+    struct buf zones = {.max = SIZE_MAX};
+    w->zone.noted = &zones;
     w->sql.noted = &w->noted;
     int rv = run_entry(w, entry, e);
     w->sql.noted = NULL;
+    w->zone.noted = NULL;
     if (rv == 0) {
+        batch_put_zones(refusals, entry->batch.first_zone, cursor_of(zones.data, zones.len));
         buf_put_blob(refusals, w->noted.bytes.data, w->noted.bytes.len);
     }
+    buf_close(&zones);
     buf_clear_keeping(&w->noted.bytes, RESULT_KEPT_BYTES);
     return rv;
 }
@@ -1683,6 +1735,7 @@ int writer_run_speculatively(struct writer *w, const struct store_entry *from,
                              struct speculative_outcome *ret_outcome, struct error *e)
 {
     WITH_SQLITE(w->sqlite);
+    WITH_LOCAL_TIME(&w->zone.local);
     struct early_run early = {.limits = limits};
     struct entry entry = {.early = &early, .results = results};
     struct write_cost *cost = &ret_outcome->cost;
@@ -1749,6 +1802,7 @@ static int run_trial(struct writer *w, const struct trial_limits *limits, const 
     }
     budget_limit(&w->budget, limits->instructions != 0 ? limits->instructions : w->instructions_max);
     TRY(transaction_begin(&w->transaction, e));
+    TRY(use_zone_of(w, &w->state, e));
     determinism_begin(w->determinism, limits->time_ms, seed, 0);
     buf_clear(&w->result);
     TRY(run_guarded(w, bytes, e));
@@ -1759,6 +1813,7 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
                struct trial *ret_trial, struct error *e)
 {
     WITH_SQLITE(w->sqlite);
+    WITH_LOCAL_TIME(&w->zone.local);
     const struct cursor bytes = cursor_of(p, n);
     uint64_t began_ns = store_now_ns(w->sql.config);
     bool skipped = false, needs_journal = false, is_over = false;

@@ -149,6 +149,10 @@ int run_fail_sqlite(struct run *run, int rc, struct error *e)
         run->is_node_stopping = s->ends != NULL && atomic_load(s->ends);
         reason = "query timeout";
         run->code = SQLITE_INTERRUPT;
+    } else if (reason == NULL && s->zone->local.was_missed &&
+               strcmp(sqlite3_errmsg(s->db), "local time unavailable") == 0) {
+        reason = CLUSTER_ZONE_MISSING;
+        run->code = rc;
     } else {
         run->code = reason != NULL ? SQLITE_AUTH : rc;
     }

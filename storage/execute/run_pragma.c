@@ -99,6 +99,7 @@ static int check_setting(struct run *run, const struct authorizer_pragma *pragma
 {
     static const char *const names[] = {[SETTING_KEYS] = FOREIGN_KEYS_DEFAULT_PRAGMA,
                                         [SETTING_LIMIT] = INSTRUCTION_LIMIT_PRAGMA,
+                                        [SETTING_ZONE] = TIME_ZONE_PRAGMA,
                                         [SETTING_TABLE_REBUILDS] = TABLE_REBUILDS_PRAGMA};
 
     if (run->rights != NULL && !rights_have(run->rights, RIGHT_ALL)) {
@@ -120,11 +121,18 @@ static int check_setting(struct run *run, const struct authorizer_pragma *pragma
     return 0;
 }
 
+static int save_zone(const struct sql *s, const char *value, struct error *e)
+{
+    return value != NULL ? cluster_zone_set(s->zone, s->db, value, e)
+                         : error_set(e, Q_NOMEM, "out of memory for a time zone");
+}
+
 static int save_setting(const struct run *run, const struct authorizer_pragma *pragma, struct error *e)
 {
     sqlite3 *db = run->s->db;
 
     switch (pragma->setting) {
+    case SETTING_ZONE: return save_zone(run->s, pragma->zone, e);
     case SETTING_KEYS: return state_save_keys(db, pragma->keys, e);
     case SETTING_LIMIT: return state_save_instructions(db, pragma->limit, e);
     case SETTING_NONE: return state_save_lone_off(db, run->account, pragma->foreign_keys == 0, e);
@@ -150,6 +158,9 @@ static int change_state(struct run *run, const struct authorizer_pragma *pragma,
     int rv = save_setting(run, pragma, e);
     int code = rv == 0 ? determinism_set_counters(run->s->determinism, &counters) : SQLITE_OK;
     sql_trust(run->s, false);
+    if (rv == Q_INVALID) {
+        return run_fail_with(run, e);
+    }
     return code == SQLITE_OK ? rv : run_fail_sqlite(run, code, e);
 }
 

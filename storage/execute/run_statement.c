@@ -102,6 +102,8 @@ int run_statement_compile(struct run *run, struct cursor *sql, const struct comm
         .rebuilds_sql = rebuilds_sql(run->s),
         .shows_limit = run->s->transaction == NULL,
         .instructions_max = run->s->instructions_max,
+        .shows_zone = sql_can(run->s, ABILITY_TIME_ZONE),
+        .pending_zone = run->s->zone->pending,
     };
     int rc;
 
@@ -400,6 +402,9 @@ int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *giv
         TRY(check_write(run, statement, e));
     }
     TRY(run_begin_step(run, e));
+    if (s->zone->may_change && cluster_zone_reload(s->zone, s->db, e) != 0) {
+        return run_end_trust(run, (int)e->code, e);
+    }
     if (!reads) {
         run_children_begin(run);
     }

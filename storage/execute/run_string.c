@@ -195,6 +195,7 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
         s->kept->suspended = true;
     }
     s->authorizer->pragma = NULL;
+    free(pragma.zone);
     s->authorizer->gives_ids = false;
     authorizer_take_reason(s->authorizer); /* clears the reason, which would be stale */
     sql_trust(s, true);

@@ -7,6 +7,7 @@
 #include "storage/command/abilities.h"
 #include "storage/command/refusals.h"
 #include "storage/command/store_types.h"
+#include "storage/execute/cluster_zone.h"
 #include "storage/execute/kept_statements.h"
 #include "storage/execute/reads.h"
 #include "storage/execute/stream_settings.h"
@@ -37,6 +38,7 @@ struct sql {
     uint8_t command_version;           /* of the running command (abilities.h); 0 on a reader */
     const struct store_config *config; /* for its clock */
     struct procedures *procedures;     /* of this connection */
+    struct cluster_zone *zone;         /* of this connection */
     struct changes *changes;           /* of the writer; NULL on a reader */
     uint64_t index, time_ms;           /* of the entry that the writer applies */
     uint32_t position;                 /* of the running command in that entry */

@@ -561,6 +561,7 @@ int determinism_set_version(struct determinism *d, uint8_t command_version, stru
     d->authorizer.sets_keys = command_version_has(command_version, ABILITY_KEYS_DEFAULT);
     d->authorizer.sets_limit = command_version_has(command_version, ABILITY_CHANGING_LIMIT);
     d->authorizer.sets_rebuilds = command_version_has(command_version, ABILITY_TABLE_REBUILDS);
+    d->authorizer.sets_zone = command_version_has(command_version, ABILITY_TIME_ZONE);
     d->authorizer.knows_unicode_17 = command_version_has(command_version, ABILITY_UNICODE_17);
     d->command_version = command_version;
     return 0;

@@ -1,6 +1,6 @@
 /* determinism: makes one SQLite connection give the same rows on every replica:
  * - Its clock is the entry's time (vfs_layer.h), so datetime('now'), CURRENT_TIMESTAMP, column defaults and
- *   triggers all agree. Its time zone is UTC.
+ *   triggers all agree. Its time zone is that of time_zone.h.
  * - random() and randomblob() use a generator that is seeded by (seed, position of the command).
  * - total_changes(), changes() and last_insert_rowid() start from 0 with each command.
  * - Other functions are those of functions.h.

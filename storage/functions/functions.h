@@ -60,8 +60,8 @@ void excerpt_highlight(const Fts5ExtensionApi *api, Fts5Context *fts, sqlite3_co
 void excerpt_snippet(const Fts5ExtensionApi *api, Fts5Context *fts, sqlite3_context *context, int n,
                      sqlite3_value **arguments);
 
-/* Makes UTC the local time of SQLite's date functions ('localtime', 'utc'). It takes over DB's trace
- * callback. Any thread. Errors: Q_MISMATCH if this build of SQLite has no such hook. */
+/* Makes UTC the local time of SQLite's date functions, unless another zone is selected (time_zone.h). It
+ * takes over DB's trace callback. Any thread. Errors: Q_MISMATCH if this build of SQLite has no such hook. */
 [[nodiscard]] int time_zone_attach(sqlite3 *db, struct error *e);
 
 /* Replaces the functions of extensions, including those that override SQLite's, with functions that fail, so

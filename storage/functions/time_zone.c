@@ -1,13 +1,15 @@
 /* SQLite has one hook for the time zone, for the whole process: an alternative to localtime() for its own
- * tests. Ours answers UTC on a thread that has run a statement of an attached connection (they say so through
- * the statement trace), and asks the C library on all others. So an application that drives connections of
- * its own in a thread that also drives attached ones gets UTC in both. */
-#include "storage/functions/functions.h"
+ * tests. Ours uses the zone that the thread has selected. Without one, it returns UTC on a thread that has
+ * run a statement of an attached connection (they say so through the statement trace), and asks the C library
+ * on all others. */
+#include "storage/functions/time_zone.h"
 
 #include <pthread.h>
 #include <time.h>
 
 #include "base/object.h"
+#include "storage/functions/calendar.h"
+#include "storage/functions/functions.h"
 #include "storage/sqlite/dispatch.h"
 #include "storage/sqlite/sql_error.h"
 
@@ -16,14 +18,55 @@
 enum zone { ZONE_OF_MACHINE, ZONE_UTC, ZONE_PROBE };
 
 static thread_local enum zone zone;
+static thread_local struct local_time *selected;
 
 enum { PROBE_SECONDS = 1234 };
+
+struct local_time *time_zone_select(struct local_time *local)
+{
+    struct local_time *before = selected;
+
+    selected = local;
+    return before;
+}
+
+void time_zone_restore(struct local_time *const *before)
+{
+    selected = *before;
+}
+
+static void split_time(int64_t seconds, struct tm *ret_tm)
+{
+    int64_t days = calendar_divide(seconds, CALENDAR_DAY_S);
+    int clock = (int)(seconds - days * CALENDAR_DAY_S);
+    struct calendar_date date = calendar_date(days);
+
+    *ret_tm = (struct tm){.tm_year = date.year - 1900,
+                          .tm_mon = date.month - 1,
+                          .tm_mday = date.day,
+                          .tm_hour = clock / CALENDAR_HOUR_S,
+                          .tm_min = clock / 60 % 60,
+                          .tm_sec = clock % 60};
+}
+
+static int selected_time(int64_t utc, struct tm *ret_tm)
+{
+    if (selected->rules == NULL && selected->is_missing) {
+        selected->was_missed = true;
+        return 1;
+    }
+    split_time(utc + (selected->rules != NULL ? zone_rules_offset(selected->rules, utc) : 0), ret_tm);
+    return 0;
+}
 
 static int local_time(const void *seconds, void *ret_tm)
 {
     time_t t = *(const time_t *)seconds;
     const struct tm *done = NULL;
 
+    if (selected != NULL && zone != ZONE_PROBE) {
+        return selected_time(t, ret_tm);
+    }
     switch (zone) {
     case ZONE_OF_MACHINE: done = localtime_r(&t, ret_tm); break;
     case ZONE_PROBE: t += PROBE_SECONDS; [[fallthrough]];

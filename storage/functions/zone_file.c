@@ -173,6 +173,20 @@ int zone_file_read(const char *name, struct zone_file **ret_zone, struct error *
                              "unknown time zone \"%s\": not in " ZONE_DIRECTORY " (package tzdata)", name);
 }
 
+bool zone_file_of_rule(const char *rule, struct zone_file **ret_zone)
+{
+    struct zone_file *z = calloc(1, sizeof *z);
+    char line[200];
+
+    snprintf(line, sizeof line, "\n%s\n", rule);
+    if (z == NULL || rule[0] == '\0' || !read_rule(z, line)) {
+        free(z);
+        return false;
+    }
+    *ret_zone = z;
+    return true;
+}
+
 /* ---- offsets ---- */
 
 /* What clocks show just before change C of YEAR. */

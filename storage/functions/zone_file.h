@@ -16,6 +16,9 @@ struct zone_file;
 [[nodiscard]] int zone_file_read(const char *name, struct zone_file **ret_zone, struct error *e);
 /* The same for the N bytes of a file, which are copied. Errors: Q_INVALID, Q_NOMEM. */
 [[nodiscard]] int zone_file_decode(const void *p, size_t n, struct zone_file **ret_zone, struct error *e);
+/* The same for a POSIX rule such as CET-1CEST,M3.5.0,M10.5.0/3. Returns false if RULE is none, or without
+ * memory. */
+bool zone_file_of_rule(const char *rule, struct zone_file **ret_zone);
 
 /* Seconds that the zone's clocks are ahead of UTC at the time UTC. */
 int zone_file_offset(const struct zone_file *z, int64_t utc);

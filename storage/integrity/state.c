@@ -2,9 +2,11 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "storage/command/instruction_limit.h"
+#include "storage/functions/zone_rules.h"
 #include "storage/integrity/state_sum.h"
 #include "storage/sql/build.h"
 #include "storage/sqlite/statement.h"
@@ -97,6 +99,25 @@ static int read_instructions(sqlite3_stmt *row, uint64_t *ret_setting, struct er
                : error_set(e, Q_CORRUPT, "quorate_state has invalid instructions");
 }
 
+static int read_zone(sqlite3_stmt *row, struct zone_id *ret_zone, struct error *e)
+{
+    if (sqlite3_column_type(row, 1) != SQLITE_TEXT) {
+        return error_set(e, Q_CORRUPT, "quorate_state has an invalid time_zone");
+    }
+    const char *text = (const char *)sqlite3_column_text(row, 1);
+    if (text == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory to read quorate_state");
+    }
+    struct zone_rules *rules = NULL;
+    int rv = zone_rules_decode(text, &rules, e);
+    free(rules);
+    if (rv != 0) {
+        return rv == Q_INVALID ? error_set(e, Q_CORRUPT, "quorate_state has an invalid time_zone") : rv;
+    }
+    *ret_zone = zone_rules_id(text);
+    return 0;
+}
+
 int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_digest, struct buf *ret_sqlite,
                struct error *e)
 {
@@ -107,6 +128,7 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
     uint64_t instructions = INSTRUCTIONS_AS_OPTION;
     bool has_lone_off = false;
     uint16_t lease_ms = 0;
+    struct zone_id zone = {.hash = ZONE_UNSET};
     size_t digest_at = ret_digest != NULL ? ret_digest->len : 0;
     sqlite3_stmt *rows = NULL;
     int rv = statement_new(db, "SELECT key, value FROM quorate_state", &rows, e);
@@ -138,6 +160,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
             rv = read_instructions(rows, &instructions, e);
         } else if (key != NULL && strcmp(key, "foreign_keys_off") == 0) {
             has_lone_off = true;
+        } else if (key != NULL && strcmp(key, "time_zone") == 0) {
+            rv = read_zone(rows, &zone, e);
         } else if (key != NULL && strcmp(key, "lease_ms") == 0) {
             lease_ms = (uint16_t)sqlite3_column_int(rows, 1);
         }
@@ -164,7 +188,8 @@ int state_read(sqlite3 *db, struct store_position *ret_state, struct buf *ret_di
                                          .keys = keys,
                                          .instructions = instructions,
                                          .has_lone_off = has_lone_off,
-                                         .lease_ms = lease_ms};
+                                         .lease_ms = lease_ms,
+                                         .zone = zone};
     return 0;
 }
 
@@ -387,6 +412,12 @@ int state_has_lone_off(sqlite3 *db, uint64_t account, bool *ret_has, struct erro
     *ret_has = statement_next(row, "reading quorate_state", &rv, e);
     sqlite3_finalize(row);
     return rv;
+}
+
+int state_save_zone(sqlite3 *db, struct cursor rules, struct error *e)
+{
+    return statement_run_with(db, "REPLACE INTO quorate_state VALUES ('time_zone', ?1)",
+                              "writing quorate_state", e, "t", &rules);
 }
 
 int state_save_lease(sqlite3 *db, uint16_t lease_ms, struct error *e)

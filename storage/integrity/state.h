@@ -24,6 +24,7 @@
  *     table_rebuilds  Counts in COMMAND_VERSION_5 and 6: 'on', or no row (storage/older/table_rebuilds.h).
  *     foreign_keys_off  From COMMAND_VERSION_7 on: the accounts with a lone OFF (run_children.h), each as
  *                   16 hexadecimal digits and a blank. The row is missing if there is none.
+ *     time_zone     From COMMAND_VERSION_7 on: the rules of the time zone (zone_rules.h), if one is set.
  *     lease_ms      From COMMAND_VERSION_6 on: the read lease of the last batch. A missing row means 0.
  *   quorate_kv (ns, key, version, value): the KV store
  *   quorate_kv_floor (ns, version): the highest version that a deleted key of the namespace had
@@ -99,6 +100,10 @@ enum state_other_sqlite {
  * 0 has one if any account has, and its ON ends all. Errors: SQLite's. */
 [[nodiscard]] int state_save_lone_off(sqlite3 *db, uint64_t account, bool is_off, struct error *e);
 [[nodiscard]] int state_has_lone_off(sqlite3 *db, uint64_t account, bool *ret_has, struct error *e);
+
+/* Records the RULES of the time zone in the open transaction. */
+[[nodiscard]] int state_save_zone(sqlite3 *db, struct cursor rules, struct error *e);
+#define STATE_ZONE_SQL "SELECT value FROM main.quorate_state WHERE key = 'time_zone'"
 
 /* Records the read lease of a batch in the open transaction. */
 [[nodiscard]] int state_save_lease(sqlite3 *db, uint16_t lease_ms, struct error *e);

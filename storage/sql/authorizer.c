@@ -9,6 +9,7 @@
 #include "base/stack.h"
 #include "storage/command/instruction_limit.h"
 #include "storage/command/pragma_value.h"
+#include "storage/command/zone_id.h"
 #include "storage/sql/expansion.h"
 #include "storage/sql/function_list.h"
 #include "storage/sql/insert_form.h"
@@ -252,6 +253,10 @@ static bool take_setting(const struct authorizer *a, const char *name, const cha
     if (is_limit) {
         taken->setting = SETTING_LIMIT;
         taken->limit = instruction_setting_read(value);
+    } else if (a->sets_zone && sqlite3_stricmp(name, TIME_ZONE_PRAGMA) == 0) {
+        taken->setting = SETTING_ZONE;
+        free(taken->zone);
+        taken->zone = strdup(value);
     } else if (a->sets_keys && sqlite3_stricmp(name, FOREIGN_KEYS_DEFAULT_PRAGMA) == 0) {
         taken->setting = SETTING_KEYS;
     } else if (a->sets_rebuilds && sqlite3_stricmp(name, TABLE_REBUILDS_PRAGMA) == 0) {
@@ -267,7 +272,7 @@ static bool take_setting(const struct authorizer *a, const char *name, const cha
 static const char *why_unknown(const struct authorizer *a, const char *pragma)
 {
     static const char *const settings[] = {FOREIGN_KEYS_DEFAULT_PRAGMA, TABLE_REBUILDS_PRAGMA,
-                                           INSTRUCTION_LIMIT_PRAGMA, NULL};
+                                           INSTRUCTION_LIMIT_PRAGMA, TIME_ZONE_PRAGMA, NULL};
 
     if (!a->writer && is_one_of(settings, pragma)) {
         return " can be set only by a write";

@@ -29,7 +29,7 @@ static_assert(RIGHTS_COUNT < 30);
 
 enum { AUTHORIZER_OPTIMIZE_LISTS = 1, AUTHORIZER_OPTIMIZE_ANALYZE = 2 }; /* of the mask of PRAGMA optimize */
 
-enum authorizer_setting { SETTING_NONE, SETTING_KEYS, SETTING_LIMIT, SETTING_TABLE_REBUILDS };
+enum authorizer_setting { SETTING_NONE, SETTING_KEYS, SETTING_LIMIT, SETTING_ZONE, SETTING_TABLE_REBUILDS };
 
 /* The effects of a PRAGMA statement that the caller must apply or refuse, because SQLite does not. */
 struct authorizer_pragma {
@@ -42,6 +42,7 @@ struct authorizer_pragma {
     enum authorizer_setting setting; /* the setting of the cluster that it changes */
     enum foreign_keys_default keys;  /* the value, also of table rebuilds; KEYS_AS_OPTION: it is invalid */
     uint64_t limit;                  /* the value for instruction_limit.h; 0: it is invalid */
+    char *zone; /* the value for the time zone, which the caller frees; NULL: out of memory */
     bool changes;                    /* True if it changes the content. */
     bool optimizes;                  /* True for PRAGMA optimize with MASK, which SQLite does not run. */
     int mask;
@@ -69,6 +70,7 @@ struct authorizer {
     bool sets_keys;        /* ABILITY_KEYS_DEFAULT */
     bool sets_limit;       /* ABILITY_CHANGING_LIMIT */
     bool sets_rebuilds;    /* ABILITY_TABLE_REBUILDS */
+    bool sets_zone;        /* ABILITY_TIME_ZONE */
     bool sets_deferral;    /* ABILITY_KNOWN_STATE */
     bool is_wider;         /* ABILITY_WIDER_GUARDS */
     bool knows_unicode_17; /* ABILITY_UNICODE_17 */

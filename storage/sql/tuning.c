@@ -1,8 +1,10 @@
 #include "storage/sql/tuning.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "storage/command/instruction_limit.h"
+#include "storage/command/zone_id.h"
 #include "storage/statement/token.h"
 
 static const struct tuning {
@@ -102,6 +104,16 @@ bool tuning_replace(const char **sql, const char *end, const struct tuning_setti
     }
     if (settings->rebuilds_sql != NULL && value.n == 0 && token_is(&name, TABLE_REBUILDS_PRAGMA)) {
         buf_printf(out, "%s AS " TABLE_REBUILDS_PRAGMA "%c", settings->rebuilds_sql, 0);
+        *sql = at;
+        return true;
+    }
+    if (settings->shows_zone && value.n == 0 && token_is(&name, TIME_ZONE_PRAGMA)) {
+        const char *pending = settings->pending_zone != NULL ? settings->pending_zone : "";
+
+        buf_printf(out,
+                   "SELECT ifnull((SELECT substr(value, 1, instr(value, ' ') - 1) FROM main.quorate_state"
+                   " WHERE key = 'time_zone'), nullif('%.*s', '')) AS " TIME_ZONE_PRAGMA "%c",
+                   (int)strcspn(pending, " "), pending, 0);
         *sql = at;
         return true;
     }

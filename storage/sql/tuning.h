@@ -17,6 +17,8 @@ struct tuning_settings {
     const char *rebuilds_sql;       /* the SELECT for TABLE_REBUILDS_PRAGMA; NULL: the same */
     bool shows_limit;               /* false: the same; the limit in force differs between nodes */
     uint64_t instructions_max;
+    bool shows_zone;          /* true to replace the PRAGMA of the time zone */
+    const char *pending_zone; /* the rules that count if the database has none; may be NULL */
 };
 
 /* Returns true if the first statement from *SQL to END is such a PRAGMA. OUT then has a NUL-terminated

@@ -24,6 +24,7 @@ struct pin {
     uint8_t command_version;        /* at that index */
     enum foreign_keys_default keys; /* at that index */
     uint64_t instructions_max;      /* at that index */
+    uint64_t zone;                  /* at that index, as in struct store_shared */
     uint64_t changes;               /* the store's count of changes at that index (store_types.h) */
     uint64_t ids_clock;             /* row_ids_clock() at that index */
     unsigned users;

@@ -62,6 +62,7 @@ void private_connection_free(struct private_connection *c)
     table_use_close_names(&c->names);
     transaction_close(&c->transaction);
     digest_free(c->digest);
+    cluster_zone_close(&c->zone);
     determinism_detach(c->determinism);
     int rc = sqlite3_close(c->db);
     assert(rc == SQLITE_OK);
@@ -115,6 +116,7 @@ static int open_connection(struct private_connection *c, struct error *e)
         .determinism = c->determinism,
         .config = c->config,
         .procedures = &c->procedures,
+        .zone = &c->zone,
         .digest = c->digest,
         .kept = &c->kept,
     };
@@ -164,6 +166,7 @@ static int begin_transaction(struct private_connection *c, struct error *e)
     stream_settings_use_default(&c->writes.settings, c->pin->keys);
     c->reads.settings.keys = c->pin->keys;
     c->reads.instructions_max = c->pin->instructions_max;
+    TRY(cluster_zone_use(&c->zone, c->db, c->config, c->pin->zone, e));
     TRY(digest_follow(c->digest, e));
     TRY(state_give_layouts(c->db, c->digest, e));
     return transaction_begin(&c->transaction, e);
@@ -219,6 +222,7 @@ int private_connection_run(struct private_connection *c, const struct command *c
 {
     struct authorizer *authorizer = c->writes.authorizer;
     bool reads = command->op == COMMAND_SQL_QUERY;
+    WITH_LOCAL_TIME(&c->zone.local);
 
     assert(c->transaction.depth > 0);
     if (reads) {

@@ -39,6 +39,7 @@ struct private_connection {
     sqlite3 *db;
     sqlite3_stmt *read_index, *read_base, *read_unused;
     struct digest *digest;
+    struct cluster_zone zone;
     struct procedures procedures;
     struct store_names names;
     struct kept_statements kept;

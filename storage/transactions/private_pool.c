@@ -233,6 +233,7 @@ static int take_pin(struct private_pool *pool, struct pin **ret_pin, struct erro
     pin->index = pool->position->index;
     pin->command_version = pool->position->command_version;
     pin->keys = atomic_load(&pool->shared->keys);
+    pin->zone = atomic_load(&pool->shared->zone);
     pin->instructions_max = atomic_load(&pool->shared->instructions_max);
     pin->changes = atomic_load(&pool->shared->changes);
     pin->ids_clock = row_ids_clock(pool->shared->row_ids);

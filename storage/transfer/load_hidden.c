@@ -11,7 +11,9 @@
 
 #define TWIN(name) " main." DIGEST_TWIN_PREFIX name " "
 #define VERSION    "version INTEGER NOT NULL CHECK(version BETWEEN 1 AND 1 << 53)"
-#define IS_COPIED  "(" INVENTORY_IS_SETTING " OR key = 'next_id' AND typeof(value) = 'integer')"
+#define IS_COPIED                                                                                            \
+    "(" INVENTORY_IS_SETTING " OR key = 'time_zone' OR key = 'next_id' AND typeof(value) = 'integer')"
+#define SAME_ZONE(a, b) "substr(" a ", 1, instr(" a ", ' ')) = substr(" b ", 1, instr(" b ", ' '))"
 #define RAISE      " ON CONFLICT DO UPDATE SET version = max(version, excluded.version);"
 #define WAY_OUT    "use quorate load --replace-all, or the parameter replace_all"
 
@@ -94,12 +96,18 @@ int load_hidden_check(const struct load_scope *scope, struct error *e)
     return 0;
 }
 
+/* Each new cluster has a time zone, so that counts only if there are tables that may have used it. */
 static int check_settings(struct sql *w, struct error *e)
 {
     static const char sql[] =
-        "SELECT ifnull(min(key), '') FROM main.quorate_state AS s WHERE " INVENTORY_IS_SETTING
+        "SELECT ifnull(min(key), '') FROM main.quorate_state AS s WHERE (" INVENTORY_IS_SETTING
+        " OR key = 'time_zone' AND EXISTS(SELECT 1 FROM main.sqlite_schema WHERE tbl_name NOT GLOB "
+        "'quorate_*'"
+        " AND tbl_name NOT GLOB 'sqlite_*'))"
         " AND EXISTS(SELECT 1 FROM" TWIN("quorate_state") "AS t"
-                                                          " WHERE t.key = s.key AND t.value IS NOT s.value)";
+                                                          " WHERE t.key = s.key AND t.value IS NOT s.value"
+                                                          " AND NOT (t.key = 'time_zone' AND " SAME_ZONE(
+                                                              "t.value", "s.value") "))";
     char name[STORES_NAME_MAX];
 
     TRY(statement_ask_text(w->db, sql, "reading the settings", name, sizeof name, e));
@@ -197,18 +205,20 @@ static int install_audit_settings(struct sql *w, struct error *e)
         "INSERT OR IGNORE INTO main.quorate_audit_settings SELECT * FROM" TWIN("quorate_audit_settings"), e);
 }
 
-/* The stores of the dump have ids up to its next_id, even if that cluster's clock was ahead. */
+/* The stores of the dump have ids up to its next_id, even if that cluster's clock was ahead. Its rules for
+ * the cluster's own zone may be out of date. */
 static int install_state(struct sql *w, struct error *e)
 {
     struct store_position state;
 
-    w->has_changed_setting = true;
+    w->has_changed_setting = w->zone->may_change = true;
     TRY(statement_once(w->db,
                        "INSERT INTO main.quorate_state SELECT key, value FROM" TWIN(
                            "quorate_state") "WHERE 1"
                                             " ON CONFLICT DO UPDATE SET value = iif(key = 'next_id', "
                                             "max(value, excluded.value),"
-                                            " excluded.value)",
+                                            " excluded.value) WHERE NOT (key = 'time_zone' AND " SAME_ZONE(
+                                                "value", "excluded.value") ")",
                        e));
     int rv = state_read(w->db, &state, nullptr, nullptr, e);
     return rv == Q_CORRUPT && sqlite3_errcode(w->db) != SQLITE_CORRUPT

@@ -6,6 +6,7 @@
 #include "storage/command/statement_error.h"
 #include "storage/command/syntax.h"
 #include "storage/functions/determinism.h"
+#include "storage/functions/time_zone.h"
 #include "storage/sql/expansion.h"
 #include "storage/sql/shadow_tables.h"
 #include "storage/sqlite/connection.h"
@@ -185,6 +186,7 @@ int script_file_make(struct script_reader *script, const char *path, const char 
                      atomic_bool *is_cancelled, bool *ret_is_dump, struct error *e)
 {
     struct script_run m = {.taken = taken, .is_dump = true};
+    struct local_time local = {.is_missing = true};
     struct vfs_layer *temps = NULL;
     int rv = temp_vfs_new(vfs, path, &temps, e);
 
@@ -197,7 +199,12 @@ int script_file_make(struct script_reader *script, const char *path, const char 
     }
     if (rv == 0) {
         connection_may_give_up(m.db, is_cancelled);
+        WITH_LOCAL_TIME(&local);
         rv = run_all(&m, script, e);
+    }
+    if (local.was_missed) { /* only a log entry has the cluster's time zone */
+        m.is_dump = false;
+        rv = 0;
     }
     sqlite3_close(m.db);
     vfs_layer_free(temps);
