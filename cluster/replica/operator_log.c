@@ -104,9 +104,9 @@ static bool explain_copy(const struct context *c, struct error *ret_why)
     }
     error_set(
         ret_why, Q_NO_LEADER,
-        "leader not found: this directory is a copy, which may lack writes, so it waits for %.120s. If a "
-        "voter is lost, and this node was only moved, delete the file stamp in its directory and restart "
-        "it; else run quorate recover on the newest node",
+        "leader not found: this directory is a copy, which may lack writes, so it waits for %.120s. If it "
+        "was only moved, and a voter is lost or has moved too, delete the file stamp in it and restart; "
+        "else run quorate recover on the newest node",
         at > 0 ? missing : "a leader");
     return true;
 }

@@ -10,6 +10,7 @@
 #include "cluster/transport/peer.h"
 #include "cluster/transport/rivals.h"
 #include "raft_glue/member/consensus_contact.h"
+#include "raft_glue/member/consensus_copy.h"
 
 enum {
     FOLLOWER_PACE_US = 10 * 1000,    /* see applier_pace() */
@@ -315,6 +316,12 @@ static int on_peer_check(void *ctx, uint64_t id, const struct meta_peer *seen, s
     return consensus_check_own_disk(replica_of(ctx)->context.consensus, id, seen, e);
 }
 
+/* No leader may come to spread the new addresses before a copied directory has heard all voters. */
+static bool needs_all_peers(void *ctx)
+{
+    return consensus_copy(replica_of(ctx)->context.consensus)->is_suspect;
+}
+
 static void on_peer_met(void *ctx, uint64_t id, const struct meta_peer *reported)
 {
     struct meta_peer peer = *reported;
@@ -506,6 +513,7 @@ int replica_start(struct replica *r, struct error *e)
         .count = membership_peers(&r->membership, members),
         .elsewhere = r->config.elsewhere,
         .elsewhere_count = r->config.elsewhere_count,
+        .needs_all = needs_all_peers,
         .version_frame_type = FRAME_COMMAND_VERSION,
         .received = replica_on_received,
         .arriving = on_frame_arriving,

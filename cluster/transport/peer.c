@@ -68,8 +68,9 @@ static unsigned first_place(const struct peer *p)
 static unsigned next_place(const struct peer *p)
 {
     const struct peers *peers = p->peers;
-    bool alone = metric_get(&peers->metrics[TRANSPORT_CONNECTED]) == 0;
-    unsigned places = PEER_ELSEWHERE + (alone ? peers->config.elsewhere_count : 0), next = p->place + 1;
+    bool searches = metric_get(&peers->metrics[TRANSPORT_CONNECTED]) == 0 ||
+                    (peers->config.needs_all != NULL && peers->config.needs_all(peers->self.ctx));
+    unsigned places = PEER_ELSEWHERE + (searches ? peers->config.elsewhere_count : 0), next = p->place + 1;
 
     while (next >= PEER_ELSEWHERE && next < places &&
            strcmp(peers->config.elsewhere[next - PEER_ELSEWHERE], peers->address) == 0) {

@@ -71,6 +71,7 @@ all_return() {
 # two_return FIRST ROWS: that node and node 3 are a majority. The last entry of node 1 is committed if ROWS is 1.
 # Command version 7 waits for the other node, which returns later.
 two_return() {
+    rm -f node?/stamp && touch node?/meta # these stand for the disks themselves: copies would wait for the third node
     start_nodes "$1" 3
     has_content 6
     at 3 sql "INSERT INTO undecided VALUES ('after the upgrade')"

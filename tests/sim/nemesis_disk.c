@@ -286,13 +286,21 @@ void act_STALE(struct nemesis *n)
     nemesis_finish(n, FAULT_STALE);
 }
 
-/* Only where somebody is there to replace the member. */
+/* Where nobody is there to replace the member, a copy of its files is put back. */
 void act_LOSE_DISK(struct nemesis *n)
 {
     struct group_node *node = nemesis_victim(n);
 
-    if (n->swarm->member_request_us == 0 || node->replica == NULL || node->broken ||
-        !fault_map_give_up(n->fault_map, node)) {
+    if (node->replica == NULL || node->broken) {
+        return;
+    }
+    if (n->swarm->member_request_us == 0) {
+        if (!node->stale && peek_voters(node->replica) > 2) {
+            copy_files(n, node);
+        }
+        return;
+    }
+    if (!fault_map_give_up(n->fault_map, node)) {
         return;
     }
     nemesis_begin(n, FAULT_LOSE_DISK);

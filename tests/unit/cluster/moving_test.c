@@ -201,6 +201,28 @@ NEWCOMERS_TEST(all_move_at_once_and_meet_where_they_are_told_to_look)
     }
 }
 
+NEWCOMERS_TEST(all_are_copied_to_new_addresses_at_once_and_find_each_other)
+{
+    for (uint64_t seed = 220; seed < 226; seed++) {
+        newcomers_start(seed, 3);
+        for (unsigned i = 1; i <= 3; i++) {
+            machine_kill(machine(i));
+            machine(i)->is_copy = true;
+            snprintf(machine(i)->address, sizeof machine(i)->address, "node%u:7777", i);
+            snprintf(newcomers.elsewhere[i - 1], sizeof newcomers.elsewhere[i - 1], "node%u:7777", i);
+        }
+        newcomers.elsewhere_count = 3;
+
+        for (unsigned i = 1; i <= 3; i++) {
+            machine_restart(machine(i));
+        }
+
+        CLUSTER_UNTIL(cluster_leader() != NULL && members_settled());
+        expect_all_keys();
+        newcomers_tear_down(state);
+    }
+}
+
 /* Node 1 starts with an empty disk, and with the list of members that it began with. */
 static void begin_again(struct group_node *first)
 {
