@@ -81,16 +81,16 @@ static const char references_sql[] =
     " AND k.\"table\" = ?1 COLLATE NOCASE GROUP BY m.rowid, k.id";
 
 /* KEY is a row of references_sql. PRAGMA foreign_key_check would need the parent's unique index, which a
- * migration creates only after the table. */
+ * migration creates only after the table. Unlike a subquery, a join gets an automatic index then. */
 static int has_orphan(sqlite3 *db, sqlite3_stmt *key, const char *parent, bool *ret_has, struct error *e)
 {
     const unsigned char *child = sqlite3_column_text(key, 0), *is_set = sqlite3_column_text(key, 1),
                         *matches = sqlite3_column_text(key, 2);
     char *sql = child == NULL || is_set == NULL || matches == NULL
                     ? NULL
-                    : sqlite3_mprintf("SELECT 1 FROM main.\"%w\" AS c WHERE %s AND NOT EXISTS "
-                                      "(SELECT 1 FROM main.\"%w\" AS p WHERE %s)",
-                                      child, is_set, parent, matches);
+                    : sqlite3_mprintf("SELECT 1 FROM main.\"%w\" AS c LEFT JOIN main.\"%w\" AS p ON %s"
+                                      " WHERE %s AND (%s) IS NULL",
+                                      child, parent, matches, is_set, matches);
     sqlite3_stmt *rows = NULL;
 
     if (sql == NULL) {
