@@ -665,10 +665,13 @@ KIT_TEST(a_call_leaves_last_insert_rowid_and_changes_as_they_were, set_up)
         "(changes()); END");
     expect_answer(k,
                   REQUEST("INSERT INTO t VALUES (2), (3), (4)", "CALL queue.put('q', 1)",
-                          "CALL queue.put('q', NULL)", "CALL queue.cancel(0)",
-                          "SELECT last_insert_rowid(), changes()", "DELETE FROM t WHERE id = 2",
-                          "SELECT changes(), n FROM seen"),
+                          "CALL queue.cancel(0)", "SELECT last_insert_rowid(), changes()",
+                          "DELETE FROM t WHERE id = 2", "SELECT changes(), n FROM seen"),
                   "...; rows ... | 4,3; write 4/1; rows ... | 1,0");
+    expect_answer(k,
+                  REQUEST("INSERT INTO t VALUES (5), (6)", "CALL queue.put('q', NULL)",
+                          "SELECT last_insert_rowid(), changes()"),
+                  "...; error invalid...; rows ... | 6,2");
     expect_answer(k, REQUEST("CALL queue.put('q', 1); SELECT last_insert_rowid(), changes()"), "... | 0,0");
     expect_answer(k, /* so many rows are restored in another way */
                   REQUEST("WITH RECURSIVE n(i) AS (VALUES(11) UNION ALL SELECT i + 1 FROM n WHERE i < 1011)"

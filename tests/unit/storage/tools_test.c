@@ -225,7 +225,7 @@ KIT_TEST(a_statement_that_is_no_text_fails_alone, open_loose_family)
     buf_init(&b, SIZE_MAX);
     command_put_sql(&b, COMMAND_SQL_EXECUTE, 0, 3);
     command_put_statement(&b, "DELETE FROM p\0WHERE u = 7", 25, 0);
-    command_put_statement(&b, "DELETE FROM p WHERE u = '\xff'", 27, 0);
+    command_put_statement(&b, "INSERT INTO u VALUES ('\xff')", 26, 0);
     command_put_statement(&b, "INSERT INTO u VALUES (2)", 24, 0);
     expect_answer(k, b, "error the SQL text holds a NUL byte; error the SQL text is not UTF-8; write 2/1");
     expect_read(k, "SELECT count(*) AS n FROM p", "rows n | 1");
