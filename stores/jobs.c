@@ -592,6 +592,15 @@ static void query_ready(struct jobs *j, struct job *job)
 
 /* ---- the table ---- */
 
+/* True for a store's procedure that needs a permission of its own, such as audit.configure. The leader calls
+ * jobs with all permissions, and `procedure` suffices to insert any name into stored_jobs. */
+static bool is_restricted(const char *name, size_t n)
+{
+    struct stores_procedure builtin;
+
+    return rights_of_procedure(name, n) != 0 && stores_find(name, n, &builtin);
+}
+
 static struct job *find_or_add_job(struct jobs *j, const struct value *name, bool of_store)
 {
     size_t n = cursor_left(&name->bytes);
@@ -603,7 +612,8 @@ static struct job *find_or_add_job(struct jobs *j, const struct value *name, boo
             return job;
         }
     }
-    if (of_store || j->count == JOBS_MAX || n > PROCEDURES_NAME_MAX) {
+    if (of_store || j->count == JOBS_MAX || n > PROCEDURES_NAME_MAX ||
+        is_restricted((const char *)name->bytes.p, n)) {
         return NULL;
     }
     struct job *job = &j->job[j->count++];

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/json_scan.h"
+#include "http/access/accounts.h"
 #include "http/api/exchange.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
@@ -335,9 +336,14 @@ static int put_one(struct exchange *x, struct error *e)
 
 static int put_delete(struct deploy_exchange *d, struct error *e)
 {
+    const struct account *account = http_client(d->x.http);
     struct definition def = {.condition = KV_ALWAYS};
 
     TRY(read_target(d, &def, e));
+    if (account != NULL && strncmp(d->procedure[0].name, "rule:", strlen("rule:")) == 0 &&
+        !rights_have(&account->rights, RIGHT_PRIVACY)) {
+        return error_set(e, Q_DENIED, "permission denied: a retention rule needs the permission privacy");
+    }
     const struct value name = call_sql_text(d->procedure[0].name);
     put_condition(d, 0, &def);
     put_step(d, ROLE_DELETE, 0, "DELETE FROM " PROCEDURES_TABLE " WHERE name = ?", &name, 1);
