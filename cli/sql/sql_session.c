@@ -526,7 +526,9 @@ static int run_request(struct sql_session *s, struct nature *nature, const char 
         put_target(s, nature, target);
         client_response_close(&response);
         rv = put_values(s, nature, body, &command, &request, e);
-        rv = rv == 0 ? client_call(s->client, &request, &response, e) : rv;
+        if (rv == 0) {
+            rv = client_call(s->client, &request, &response, e);
+        }
     }
     buf_close(&command);
     if (rv != 0) {

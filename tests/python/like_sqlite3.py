@@ -81,20 +81,6 @@ class Both:
             self.db.execute(f"PRAGMA recursive_triggers = {value}")
             self.assertEqual(self.db.execute("PRAGMA recursive_triggers").fetchone(), (is_on,), value)
 
-    def test_a_function_of_the_program_is_never_replaced_by_that_of_the_nodes(self):
-        self.fails(sqlite3.NotSupportedError, "SQLITE_MISUSE", self.db.create_function, "LOWER", 1, str.lower)
-        self.fails(sqlite3.NotSupportedError, "SQLITE_MISUSE", self.db.create_collation, "nocase", min)
-        self.db.create_function("regexp", 2, lambda pattern, text: pattern in text.lower())
-        self.db.create_function("reverse", 1, sorted)
-        self.assertEqual(self.db.execute("SELECT 'regexp' AS reverse").fetchone(), ("regexp",))
-        for sql in "SELECT 'B' REGEXP 'b'", 'SELECT "Reverse" /**/ (1)':
-            for run in self.db.execute, self.db.executescript, lambda one: self.db.batch([one]):
-                self.fails(sqlite3.NotSupportedError, "SQLITE_MISUSE", run, sql)
-
-    def test_sqlalchemy_may_register_the_functions_that_the_nodes_have(self):
-        exec("db.create_function('floor', 1, int); db.create_function('regexp', 2, min)", {"__name__": "sqlalchemy.dialects.sqlite.pysqlite", "db": self.db})
-        self.assertEqual(self.db.execute("SELECT 'abc' REGEXP 'b', floor(1.5)").fetchone(), (1, 1))
-
     def test_other_values_become_values_of_sqlite(self):
         given = (True, enum.IntEnum("E", "A B").B, enum.Enum("S", {"A": "a"}, type=str).A, float("nan"), bytearray(b"a"), memoryview(b"b"))
         self.assertEqual(repr(self.db.execute("SELECT ?, ?, ?, ?, ?, ?", given).fetchone()), repr((1, 2, "a", None, b"a", b"b")))
@@ -359,6 +345,20 @@ class Quorate(Both, Base):
         self.assertEqual((quorate.SQLITE_BUSY, quorate.dbapi2.adapters), (5, sqlite3.adapters))
         self.db.row_factory = sqlite3.Row
         self.assertEqual(pickle.loads(pickle.dumps(self.db.execute("SELECT 1 AS a").fetchone()))["a"], 1)
+
+    def test_a_function_of_the_program_is_never_replaced_by_that_of_the_nodes(self):
+        self.fails(sqlite3.NotSupportedError, "SQLITE_MISUSE", self.db.create_function, "LOWER", 1, str.lower)
+        self.fails(sqlite3.NotSupportedError, "SQLITE_MISUSE", self.db.create_collation, "nocase", min)
+        self.db.create_function("regexp", 2, lambda pattern, text: pattern in text.lower())
+        self.db.create_function("reverse", 1, sorted)
+        self.assertEqual(self.db.execute("SELECT 'regexp' AS reverse").fetchone(), ("regexp",))
+        for sql in "SELECT 'B' REGEXP 'b'", 'SELECT "Reverse" /**/ (1)':
+            for run in self.db.execute, self.db.executescript, lambda one: self.db.batch([one]):
+                self.fails(sqlite3.NotSupportedError, "SQLITE_MISUSE", run, sql)
+
+    def test_sqlalchemy_may_register_the_functions_that_the_nodes_have(self):
+        exec("db.create_function('floor', 1, int); db.create_function('regexp', 2, min)", {"__name__": "sqlalchemy.dialects.sqlite.pysqlite", "db": self.db})
+        self.assertEqual(self.db.execute("SELECT 'abc' REGEXP 'b', floor(1.5)").fetchone(), (1, 1))
 
     def test_what_cannot_work_says_what_does(self):
         self.assertIn("quorate dump", self.fails(sqlite3.NotSupportedError, "SQLITE_MISUSE", self.db.iterdump))
