@@ -70,7 +70,8 @@ static const struct {
     {INVENTORY_AUDIT, "quorate_audit_settings"},
     {INVENTORY_BOOKKEEPING, "quorate_members quorate_answers quorate_load quorate_parts"},
     {INVENTORY_BOOKKEEPING, "_imports _import_files _import_rows"},
-    /* Rows of quorate_state. */
+    /* Rows of quorate_state. Each cluster has a time zone, so no probe counts it. */
+    {INVENTORY_SETTINGS, "time_zone"},
     {INVENTORY_BOOKKEEPING,
      "format index term time_ms digest sqlite base history lease_ms next_id table_rebuilds foreign_keys_off"},
 };
