@@ -125,9 +125,11 @@ static int create_table(struct rows *r, struct error *e)
 static int begin_table(struct rows *r, struct error *e)
 {
     /* Refuse a key before the table is changed. */
-    int rv = r->table.key != NULL && r->table.existing > 0 ? check_key(r, e) : 0;
+    if (r->table.key != NULL && r->table.existing > 0) {
+        TRY(check_key(r, e));
+    }
+    int rv = create_table(r, e);
 
-    rv = rv == 0 ? create_table(r, e) : rv;
     r->begun = true;
     if (rv != 0) {
         return rv;

@@ -25,7 +25,7 @@ struct pages {
     struct calls calls;
     struct lease lease;
     struct pages_state state;
-    int64_t size; /* the file's size in bytes, including the transaction's writes */
+    int64_t size;              /* the file's size in bytes, including the transaction's writes */
     uint64_t begin_timeout_ms; /* how long pages_begin() tries; the caller may change it */
     /* The fields below are private to this module. */
     uint64_t checked_ms; /* At this time, the cached file state was last known to be current; 0 if never. */
