@@ -162,14 +162,12 @@ static void set_one_foreign_key(struct group_node *node, struct replica_config *
     config->foreign_keys = node->id == 3;
 }
 
-CLUSTER_TEST(a_member_with_other_semantics_does_not_join, set_up)
+CLUSTER_TEST(no_cluster_begins_with_a_member_of_other_semantics, set_up)
 {
     cluster.tune = set_one_foreign_key;
     group_init(&cluster, cluster.sim, 3);
-    CLUSTER_UNTIL(cluster_leader() != NULL);
-    put(cluster_leader(), "key", "x");
     cluster_run_ms(3000);
-    assert_int_equal(status_of(&cluster.nodes[2]).leader, 0);
+    assert_null(cluster_leader());
     assert_in_range(status_of(&cluster.nodes[2]).applied, 0, 1); /* the member list */
     assert_false(status_of(&cluster.nodes[2]).ready);
 }

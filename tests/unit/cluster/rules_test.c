@@ -222,9 +222,10 @@ CLUSTER_TEST(a_new_cluster_is_ready_without_an_entry, set_up)
     assert_true(all_have_version(0));
 }
 
-CLUSTER_TEST(a_new_cluster_writes_with_the_pinned_sqlite_before_its_last_member_has_started, set_up)
+CLUSTER_TEST(a_new_cluster_writes_with_the_pinned_sqlite_while_a_member_is_down, set_up)
 {
     group_init(&cluster, cluster.sim, 3);
+    CLUSTER_UNTIL(cluster_leader() != NULL);
     group_kill(&cluster.nodes[2]);
     restart(1, false);
     restart(2, false);

@@ -13,10 +13,19 @@ static int change(struct embedded *n, enum quorate_member_verb verb, uint64_t id
     return quorate_member_change(n->node, &c, wait_ms, &n->e);
 }
 
+/* Starts the node again with the option join, without which no member is added. */
+static void let_grow(struct embedded *n)
+{
+    embedded_stop(n);
+    embedded_set(n, "join", nowhere());
+    embedded_start(n);
+}
+
 STARTED_TEST(a_new_member_stands_by)
 {
     char moved[24], sql[128];
 
+    let_grow(n);
     snprintf(moved, sizeof moved, "127.0.0.1:%u", nowhere_port());
     expect_ok(n, change(n, QUORATE_MEMBER_ADD, 4, 0, nowhere(), 0));
     assert_int_equal(embedded_number(n, "SELECT count(*) FROM quorate_members WHERE id = 4"), 1);
@@ -29,6 +38,7 @@ STARTED_TEST(a_new_member_stands_by)
 
 STARTED_TEST(a_member_that_was_removed_is_gone_when_the_call_returns)
 {
+    let_grow(n);
     expect_ok(n, change(n, QUORATE_MEMBER_ADD, 4, 0, nowhere(), 0));
     expect_ok(n, change(n, QUORATE_MEMBER_REMOVE, 4, 0, NULL, WAIT_MS));
     expect_error(n, change(n, QUORATE_MEMBER_ADD, 4, 0, nowhere(), 0), QUORATE_CONFLICT, "is not used again");
@@ -43,6 +53,7 @@ STARTED_TEST(what_would_do_harm_is_refused_with_the_reason)
 
 STARTED_TEST(what_is_not_done_in_time_is_decided_and_says_so)
 {
+    let_grow(n);
     /* Nobody is at that address: it never catches up. */
     expect_error(n, change(n, QUORATE_MEMBER_ADD, 4, 0, nowhere(), SHORT_MS), QUORATE_TIMEOUT, "is decided");
     assert_int_equal(embedded_number(n, "SELECT count(*) FROM quorate_members WHERE id = 4"), 1);
