@@ -151,12 +151,14 @@ void quorate_free(void *memory);
  *   id, members  for the first start of a new cluster: "2" and "1=db1:7001,2=db2:7001,3=db3:7001". Each
  *                member needs the same list. Later starts ignore members
  *   join, listen instead of id and members, for the first start of a node that joins a cluster: addresses of
- *                members, "db1:7001,db2:7001", and the node's own address, "db4:7001". First restart the
- * first node of members with join, too http         "127.0.0.1:4001" by default. Set it to "" if only this
- * program is to reach the database small        "true" on small hosts: 1 MB of disk instead of 112 MB, and
- * less memory. It is set per node. While a small node leads, the statements that write in an open transaction
- * may total 8 MiB (option transaction-bytes) temporary    "true", for tests, instead of dir, secret, id and
- * members: a single node in a directory in TMPDIR, which quorate_stop() deletes
+ *                members, "db1:7001,db2:7001", and the node's own address, "db4:7001". Before a cluster
+ *                grows, restart the first node of members with join, too
+ *   http         "127.0.0.1:4001" by default. Set it to "" if only this program is to reach the database
+ *   small        "true" on small hosts: 1 MB of disk instead of 112 MB, and less memory. It is set per node.
+ *                While a small node leads, the statements that write in an open transaction may total 8 MiB
+ *                (option transaction-bytes)
+ *   temporary    "true", for tests, instead of dir, secret, id and members: a single node in a directory in
+ *                TMPDIR, which quorate_stop() deletes
  *
  * The sole member of a cluster needs no fixed port: set members to "1=127.0.0.1:1", and listen to
  * "127.0.0.1:0". */

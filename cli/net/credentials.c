@@ -253,7 +253,7 @@ int credentials_take(const struct args *a, struct error *e)
 void credentials_clear_environment(void)
 {
     static const char *const names[] = {"QUORATE_TOKEN", "QUORATE_USER", "QUORATE_PASSWORD",
-                                        "QUORATE_FILE_LOGIN", LOGIN_PAD_VARIABLE};
+                                        LOGIN_PAD_VARIABLE};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         unsetenv(names[i]);

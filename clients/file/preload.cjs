@@ -46,19 +46,16 @@ function setsNodeOptions(file) {
 }
 
 // Node.js ignores the NODE_OPTIONS of --env-file if the environment has that variable, and it is too late to apply them here.
-function refuseHiddenOptions()
-{
-    if (process.env.NODE_OPTIONS?.replace(/--require \S+\/quorate\/preload\.cjs/g, "").trim())
-        return; // the user's own hide them, too
-    process.execArgv.forEach((word, i) => {
-        const option = /^--env-file(?:-if-exists)?(?:=(.*))?$/.exec(word);
-        const file = option && (option[1] ?? process.execArgv[i + 1]);
-        if (file && setsNodeOptions(file)) {
-            process.stderr.write(`quorate: NODE_OPTIONS in ${
-                file} has no effect under quorate run: set it in the environment\n`);
-            process.exit(2);
-        }
-    });
+function refuseHiddenOptions() {
+  if (process.env.NODE_OPTIONS?.replace(/--require \S+\/quorate\/preload\.cjs/g, "").trim()) return; // the user's own hide them, too
+  process.execArgv.forEach((word, i) => {
+    const option = /^--env-file(?:-if-exists)?(?:=(.*))?$/.exec(word);
+    const file = option && (option[1] ?? process.execArgv[i + 1]);
+    if (file && setsNodeOptions(file)) {
+      process.stderr.write(`quorate: NODE_OPTIONS in ${file} has no effect under quorate run: set it in the environment\n`);
+      process.exit(2);
+    }
+  });
 }
 
 refuseHiddenOptions();

@@ -72,8 +72,6 @@ static void read_settings(void)
         error_set(&settings.wrong, Q_INVALID, "QUORATE_ENDPOINT must name 1 to 32 nodes");
     }
     settings.login = login_receive();
-    /* A server that release 0.6.0 has started has this variable, and its new children load this library. */
-    settings.login = settings.login != NULL ? settings.login : text_of("QUORATE_FILE_LOGIN");
     settings.token = text_of("QUORATE_TOKEN");
     settings.user = text_of("QUORATE_USER");
     settings.password = text_of("QUORATE_PASSWORD");
