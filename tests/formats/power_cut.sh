@@ -3,7 +3,8 @@
 
 # rows_of N: the results of ./queries in the database of node N, a line for each.
 rows_of() {
-    answers "$1" 200 '/db/query?level=none' -H 'Content-Type: application/json' -d "[$(sed 's/\\/&&/g; s/.*/"&"/' queries | paste -sd,)]" | sed 's/{"columns"/\n&/g'
+    answers "$1" 200 '/db/query?level=none' -H 'Content-Type: application/json' -d "[$(sed 's/\\/&&/g; s/.*/"&"/' queries | paste -sd,)]" |
+        comparable | sed 's/{"columns"/\n&/g'
 }
 
 # unpack_nodes NAME [GOES_ON...]: unpacks the directories of nodes 1 to 3. They have other addresses now, so each names the others with --join.

@@ -6,6 +6,10 @@
 # unpack COMMIT [GOES_ON...]: unpacks the data of that release. The command GOES_ON continues what the release has added to the stores.
 unpack() {
     tar -xJf "$SOURCE/tests/formats/$1.tar.xz" || return
+    local recorded
+    for recorded in before */before; do
+        [ ! -e "$recorded" ] || { comparable <"$recorded" >converted && mv converted "$recorded"; } || return
+    done
     additions_go_on=("${@:2}")
     [ ! -e shop.db ] || sed -i "s|^path .*|path $(pwd -P)/shop.db|" shop.db
     # Keys, leases and delays in the data end after some hours, so all programs run a minute after it was made.

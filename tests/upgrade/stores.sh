@@ -70,13 +70,15 @@ list_tables() {
         AND name NOT IN ('stored_jobs', 'stored_rule_status') ORDER BY 1" >tables
 }
 
+comparable() { python3 -B "$SOURCE/tests/upgrade/comparable"; }
+
 # content: the keys, and the rows of these tables, as node 1 answers.
 content() {
     local table queries=('"SELECT ns, key, value, version FROM quorate_kv"')
     for table in $(<tables); do
         queries+=("\"SELECT * FROM $table\"")
     done
-    post '/db/query?level=linearizable' "[$(IFS=, && echo "${queries[*]}")]" | sed 's/{"columns"/\n&/g'
+    post '/db/query?level=linearizable' "[$(IFS=, && echo "${queries[*]}")]" | comparable | sed 's/{"columns"/\n&/g'
 }
 
 # without_feeds [FILE]: such content without the recorded changes. They begin anew with a load, and with the first write after a restore.

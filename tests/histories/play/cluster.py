@@ -39,10 +39,15 @@ def is_settled(answer: Answer | None) -> bool:
     return answer is not None and answer.status != 503 and not answer.outcome_unknown
 
 
+def rows_of(result: dict) -> list[list]:
+    """With each blob in base64. In a column whose type says text or nothing, a blob is an array of bytes."""
+    return [[base64.b64encode(bytes(value)).decode() if isinstance(value, list) else value for value in row] for row in result.get("values", [])]
+
+
 def db_results(answer: Answer) -> list[Result]:
     """Of a route below /db/."""
     require(answer.status == 200 and "results" in answer.json, "a request is served", answer)
-    return [Result(r["error"]) if "error" in r else Result("", r.get("values", []), r.get("rows_affected", 0)) for r in answer.json["results"]]
+    return [Result(r["error"]) if "error" in r else Result("", rows_of(r), r.get("rows_affected", 0)) for r in answer.json["results"]]
 
 
 def may_be_dropped(results: list[Result]) -> bool:
