@@ -18,6 +18,7 @@
 #include "stores/job_batch.h"
 #include "stores/job_piece.h"
 #include "stores/job_times.h"
+#include "stores/key_recorder.h"
 #include "stores/rule_metrics.h"
 
 enum {
@@ -72,6 +73,8 @@ struct jobs {
     bool leads;
     uint64_t paused_until_ms, look_ms, looked_at; /* LOOKED_AT: the applied index at the last table read */
     struct rule_metrics rule_metrics;             /* only while this node leads */
+
+    struct key_recorder keys_recorder;
 
     bool busy;           /* true exactly while REQUEST is under way */
     struct job *running; /* the job of REQUEST, unless that reads the table */
@@ -779,6 +782,17 @@ static void begin_to_lead(struct jobs *j)
     remove_unlisted_jobs(j);
 }
 
+/* Returns 0 if no job is a rule. */
+static uint64_t hash_rules(const struct jobs *j)
+{
+    uint64_t sum = 0;
+
+    for (const struct job *job = j->job; job < j->job + j->count; job++) {
+        sum += job->version[0] != '\0' ? XXH3_64bits(job->version, strlen(job->version)) : 0;
+    }
+    return sum;
+}
+
 static void on_tick(struct replica_part *part)
 {
     struct jobs *j = CONTAINER_OF(part, struct jobs, part);
@@ -797,6 +811,9 @@ static void on_tick(struct replica_part *part)
     }
     if (!is_paused && should_read_table(j)) {
         read_job_table(j);
+        return;
+    }
+    if (key_recorder_tick(&j->keys_recorder, hash_rules(j), now_ms(j))) {
         return;
     }
     struct job *job = next_job(j, is_paused);
@@ -851,6 +868,7 @@ static void on_free(struct replica_part *part)
 {
     struct jobs *j = CONTAINER_OF(part, struct jobs, part);
 
+    key_recorder_close(&j->keys_recorder);
     rule_metrics_close(&j->rule_metrics);
     buf_close(&j->command);
     buf_close(&j->keys);
@@ -894,6 +912,7 @@ int jobs_attach(struct replica *r, struct error *e)
     buf_init(&j->command, COMMAND_MAX);
     buf_init(&j->keys, COMMAND_MAX);
     memcpy(j->counters, counter_table, sizeof counter_table);
+    j->keys_recorder = (struct key_recorder){.replica = r, .has_accounts = j->config->has_accounts};
     add_store_jobs(j);
     replica_attach(r, &j->part);
     return 0;

@@ -12,7 +12,6 @@
 #include "cli/common/clock.h"
 #include "cli/common/local_files.h"
 #include "cli/common/progress.h"
-#include "cli/data/audit_search.h"
 #include "cli/data/log_filler.h"
 #include "cli/net/answer.h"
 
@@ -472,7 +471,7 @@ int purge_check(const struct args *a, struct client *client, struct error *e)
     return rv;
 }
 
-int purge_run(const struct args *a, struct client *client, json_t *forgotten, struct error *e)
+int purge_run(const struct args *a, struct client *client, json_t *forgotten, bool is_whole, struct error *e)
 {
     uint64_t index = answer_number(forgotten, "index");
     struct cluster_view view;
@@ -484,18 +483,16 @@ int purge_run(const struct args *a, struct client *client, json_t *forgotten, st
     if (rv == 0) {
         rv = purge_nodes(client, &view, index, (uint64_t)args_number(a, "timeout"), e);
     }
-    json_object_set_new(forgotten, "purged", json_boolean(rv == 0));
+    json_object_set_new(forgotten, "purged", json_boolean(rv == 0 && is_whole));
     if (rv != 0) {
         error_wrap(e, "not purged, repeat the command");
-    } else if (!args_flag(a, "json")) {
+    } else if (is_whole && !args_flag(a, "json")) {
         printf("purged: logs, database files and snapshots of %u node%s\n", view.count,
                view.count == 1 ? "" : "s");
     }
     if (rv == 0) {
-        json_object_set_new(forgotten, "audit", audit_search(client, a->words[0]));
-        if (!args_flag(a, "json")) {
-            audit_search_print(json_object_get(forgotten, "audit"));
-        }
+        json_object_set_new(forgotten, "audit",
+                            is_whole ? json_pack("{s:i}", "rows", 0) : json_object()); /* as in 0.6.0 */
         rv = handle_backups(a, client, &view, forgotten, e);
     }
     cluster_view_close(&view);

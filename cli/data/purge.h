@@ -9,9 +9,11 @@
 /* Checks that each directory of --backups and --purge-backups can be read. Errors: as backup_open() and
  * cluster_view_fetch(). */
 [[nodiscard]] int purge_check(const struct args *a, struct client *client, struct error *e);
-/* Purges deleted data from members' files and from backups. Adds "purged", "audit" and "backups" to
+/* Purges deleted data from members' files and from backups. Adds "purged" and "backups" to
  * FORGOTTEN, the answer of POST /v1/forget, and prints them unless --json is given. An error names the node
- * that failed; copies of the deleted data may then remain anywhere. */
-[[nodiscard]] int purge_run(const struct args *a, struct client *client, json_t *forgotten, struct error *e);
+ * that failed; copies of the deleted data may then remain anywhere. IS_WHOLE is false if that request has
+ * failed in part. */
+[[nodiscard]] int purge_run(const struct args *a, struct client *client, json_t *forgotten, bool is_whole,
+                            struct error *e);
 
 #endif

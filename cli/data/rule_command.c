@@ -327,21 +327,31 @@ static int rule_forget(const struct args *a, struct client *client, struct error
         rv = ask_to_forget(a, client, &root, e);
     }
     if (keeps_pages && json_object_get(root, "warning") != NULL) {
-        progress_note(
-            "warning: the old pages of the stored files stay for 10 minutes, so repeat the purge then: %s",
-            unswept.text);
+        rv = rv != 0
+                 ? rv
+                 : error_set(
+                       e, unswept.code,
+                       "the old pages of the stored files stay for 10 minutes, so repeat the purge then: %s",
+                       unswept.text);
+    }
+    if (rv == 0 && purges && !answer_flag(root, "cleaned")) {
+        rv = error_set(e, Q_MISMATCH,
+                       "a node of 0.6.0 leaves deleted data in indexes and in the audit: finish the upgrade, "
+                       "and repeat the command");
     }
     if (has_rules(root) && !args_flag(a, "json")) {
         print_forgotten(a, root);
     }
-    purges = purges && (rv == 0 || has_rules(root));
+    purges = purges && (rv == 0 || json_object_get(root, "index") != NULL);
     if (purges) {
         if (rv == 0 && check_found(a, root, &later) != 0) {
             progress_note("nothing of this subject was found now; the purge removes what was deleted before");
         }
-        int failed = purge_run(a, client, root, rv == 0 ? e : &later);
+        int failed = purge_run(a, client, root, rv == 0, rv == 0 ? e : &later);
         if (rv != 0 && failed != 0) {
             error_wrap(e, "%s", later.text);
+        } else if (rv != 0) {
+            error_wrap(e, "not purged");
         }
         if (rv == 0) {
             rv = failed;
@@ -373,11 +383,11 @@ const struct command rule_commands[] = {
     {"rule confirm", "NAME", "apply a rule from now on, at its interval", .words_min = 1, .ask = confirm},
     {"rule delete", "NAME", "delete a rule", .words_min = 1, .ask = delete_rule},
     {"forget", "SUBJECT", "erase a person's data: apply the retention rules to all rows of SUBJECT now",
-     "Only confirmed rules with a --subject apply. The command fails if no row has this subject. If a rule\n"
-     "is broken, it applies the others, and then fails. `quorate call rule.subject` adds keys, messages\n"
-     "and records. The rows in the files of `quorate file list` are not covered.\n\n"
-     "--purge writes up to 5 segments of log to replace the old ones, vacuums each node, and deletes\n"
-     "snapshots and stored responses. It needs all members, and is idempotent. Backups and the archived\n"
+     "The rules with a --subject apply. The command fails if no row has this subject. If a rule is broken\n"
+     "or not confirmed, it applies the others, and then fails. `quorate call rule.subject` adds keys,\n"
+     "messages and records. The rows in the files of `quorate file list` are not covered.\n\n"
+     "--purge also cleans indexes, the audit and stored responses, replaces the log files, vacuums each\n"
+     "node, and deletes snapshots. It needs all members, and is idempotent. Backups and the archived\n"
      "log keep the data unless --purge-backups names them. See docs/PRIVACY.md.\n",
      COMMAND_OPTIONS(forget_options), .words_min = 1, .ask = rule_forget},
     {.name = NULL},

@@ -1,7 +1,6 @@
 /* Opens a replica: checks its identity against the directory, and creates its modules. Also frees it. */
 #include <assert.h>
 #include <inttypes.h>
-#include <openssl/hmac.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +9,7 @@
 #include "base/whole_file.h"
 #include "cluster/context/lease_setting.h"
 #include "cluster/directory/cluster_info.h"
+#include "cluster/replica/pseudonym_key.h"
 #include "cluster/replica/replica_impl.h"
 #include "cluster/requests/forwarded.h"
 #include "raft_glue/log/meta.h"
@@ -22,21 +22,12 @@ enum { VOTERS_DEFAULT = 3 };
 
 enum { IGNORED_TEXT_MAX = 512 };
 
-/* The keyed hash of struct store_config. Its key derives from the cluster secret, which every member has and
- * no database contains. Any thread. */
+/* The keyed hash of struct store_config. Any thread. */
 static bool hash_with_secret(void *ctx, const void *p, size_t n, uint8_t ret_hash[KEYED_HASH_BYTES])
 {
-    static const char purpose[] = "quorate pseudonym"; /* the handshake uses the secret, too */
-    struct replica *r = replica_of(ctx);
-    const struct peers_secret *first = r->secrets.secret;
-    uint8_t key[KEYED_HASH_BYTES];
-    unsigned len;
+    struct pseudonym_key key;
 
-    pthread_mutex_lock(&r->secrets_lock);
-    bool has_key = r->secrets.count > 0 && HMAC(EVP_sha256(), first->bytes, (int)first->len,
-                                                (const uint8_t *)purpose, sizeof purpose, key, &len) != NULL;
-    pthread_mutex_unlock(&r->secrets_lock);
-    return has_key && HMAC(EVP_sha256(), key, sizeof key, p, n, ret_hash, &len) != NULL;
+    return pseudonym_key_of(replica_of(ctx), 0, &key) && pseudonym_key_hash(&key, p, n, ret_hash);
 }
 
 static bool is_in_first_list(const struct replica *r, uint64_t id)

@@ -200,6 +200,9 @@ int exchange_read_condition(const struct http_request *r, enum kv_condition *ret
 
 void exchange_free(struct exchange *x)
 {
+    if (x->close != NULL) {
+        x->close(x);
+    }
     waiting_end(&x->waiting, !x->unchanged);
     overflow_close(&x->overflow);
     buf_close(&x->command);
@@ -613,6 +616,11 @@ size_t exchange_name_sender(struct api *api, const struct http_request *r,
 
 /* Collects the metadata of the request's command, such as its permissions and idempotency key. The result
  * points into the buffer SENDER, which gets the client's name for the audit log. */
+static const struct rights *rights_of(const struct exchange *x, const struct account *account)
+{
+    return x->own_rights != NULL ? x->own_rights : &account->rights;
+}
+
 static struct origin origin_of(struct exchange *x, char sender[COMMAND_SENDER_MAX])
 {
     const struct account *account = http_client(x->http);
@@ -620,7 +628,7 @@ static struct origin origin_of(struct exchange *x, char sender[COMMAND_SENDER_MA
     size_t named = command_takes_key(&x->command) ? exchange_name_sender(x->api, x->http, sender) : 0;
 
     return (struct origin){
-        .rights = account != NULL ? &account->rights : NULL,
+        .rights = account != NULL ? rights_of(x, account) : NULL,
         .dry = params_dry_run(x->http),
         .key = keyed ? http_header(x->http, "Idempotency-Key") : NULL,
         .method = http_method_name(x->http),

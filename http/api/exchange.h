@@ -57,6 +57,7 @@ struct exchange {
      * command of the request carries the key. If `only_rows` is true, a result is cached under the key only
      * if it has rows, so a retry after an empty result runs the command again. */
     bool unkeyed, only_rows;
+    const struct rights *own_rights; /* for SQL that the node has made; NULL: those of the account */
     struct error failed; /* the error from parsing the request body or rendering the response */
     bool tags;           /* true if the ETag is a hash of the body; the callback RENDER may clear this */
     char tag[ETAG_MAX];  /* the answer's ETag, or "" if it has none */
@@ -90,6 +91,7 @@ struct exchange {
     /* Runs on the loop after a successful RENDER, and answers with http_respond(). The default sends BODY as
      * JSON. */
     void (*finish)(struct exchange *x, const struct replica_answer *answer);
+    void (*close)(struct exchange *x); /* frees what the handler has added to X; may be NULL */
 };
 
 /* Allocates SIZE zeroed bytes that begin with the exchange. Fills the request from the parameters timeout,

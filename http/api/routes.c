@@ -140,11 +140,12 @@ static const struct http_route routes[] = {
      "not recorded; 410 if they were deleted. An [event stream](../use/changes.md#procedures) never gets 410 "
      "or 5xx"},
     {"/v1/forget", POST, RIGHT_PRIVACY, forget_api_forget,
-     .help = "erase one subject: apply every confirmed rule with a `subject` to its rows and recorded "
+     .help = "erase one subject: apply every rule with a `subject` to its rows and recorded "
              "changes; idempotent. Files of `quorate run` are not covered, and cause a `warning`",
      "redirect" OF_ALL,
      "`{\"subject\":TEXT}`, or a number. `\"dry_run\":true` only counts the rows. `\"answers\":true` also "
-     "deletes responses that are stored for retries and contain the subject",
+     "removes its copies from indexes, changes, the audit and stored responses, as step 1 of a "
+     "[purge](retention.md#a-purge-over-http)",
      "`{\"rules\":[{\"name\":NAME,\"rows\":N}],\"changes\":N,\"found\":BOOLEAN,\"index\":N}`, and `stores` "
      "in the form of `rules` for [keys, messages and records](../PRIVACY.md#keys-messages-and-records). If a "
      "rule fails, the others are still applied; the status is 400, and that rule has an `error`",
@@ -343,7 +344,8 @@ static const struct route_parameter parameters[] = {
     {"after_base64", "like `after`, with the key in base64"},
     {"all", "show removed members, too"},
     {"associative", "rows are objects, by column name"},
-    {"at", "daily time at which the leader calls the procedure: `03:30` (UTC), `03:30+01:00`"},
+    {"at",
+     "daily time at which the leader calls the procedure: `03:30 UTC`, `03:30 localtime`, `03:30+01:00`"},
     {"atomic", "the same as `transaction`, for rqlite-js"},
     {"blob_array", "BLOBs are [arrays of bytes](sql.md#values-in-json), in parameters and in rows"},
     {"compress", "compress the dump with gzip"},

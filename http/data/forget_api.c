@@ -5,23 +5,27 @@
 #include <string.h>
 
 #include "http/api/exchange.h"
+#include "http/api/params.h"
 #include "http/api/routes.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/store_tables.h"
 #include "stores/call_sql.h"
 #include "stores/json_input.h"
 #include "stores/json_tree.h"
+#include "stores/key_chain.h"
+#include "stores/leftovers.h"
 
-enum { RULES_MAX = 200, SUBJECT_MAX = 1000, FORMS_MAX = 3, FAILURE_MAX = 200 };
+enum { RULES_MAX = 200, SUBJECT_MAX = 1000, PLAIN_FORMS_MAX = 3, FAILURE_MAX = 400, SQL_NAME_MAX = 100 };
 
 /* The steps of erasing the data of a subject, such as one user. The request first lists the retention rules.
  * For each rule, and then for each store in enum place, it alternates between finding a batch of rows on a
- * reader thread and changing them. A dry run only finds them. */
-enum forget_step { LISTING, FINDING, CHANGING };
+ * reader thread and changing them. A dry run only finds them. A purge ends with the commands of leftovers.h.
+ */
+enum forget_step { LISTING, FINDING, CHANGING, PURGING };
 
 /* The queries that run before anything is erased. They look up the retention rules, the built-in stores (such
  * as queues) to search, and whether the cluster holds files of `quorate file`. */
-enum listing { LIST_RULES, LIST_SUBJECTS, LIST_FILES, LISTS };
+enum listing { LIST_RULES, LIST_SUBJECTS, LIST_FILES, LIST_KEYS, LISTS };
 
 /* The built-in stores, such as key-value entries and queues, that may hold a person's data. The order
  * matters: deletions add entries to the log of row changes, so that log must be erased after them. */
@@ -45,6 +49,8 @@ static const struct {
 struct forget_rule {
     char name[PROCEDURES_NAME_MAX + 1];
     uint64_t rows;
+    bool is_confirmed;
+    char has_pseudonyms[2 * SQL_NAME_MAX + 100]; /* a query; "" if its names are too long */
     char failed[FAILURE_MAX]; /* why erasing under this retention rule failed; "" if it did not */
 };
 
@@ -54,8 +60,12 @@ struct forget_exchange {
     char subject[SUBJECT_MAX];
     /* The person's id in each SQL type to search for: text, blob and, if the id is numeric, number. A column
      * without a type treats '42', x'3432' and 42 as different values. */
-    struct value form[FORMS_MAX];
+    struct value form[PLAIN_FORMS_MAX];
     unsigned forms;
+    /* Its pseudonym by each key that is or was in use. */
+    char pseudonym[KEY_CHAIN_MAX][PSEUDONYM_LENGTH + 1];
+    struct key_chain chain;
+    struct leftovers *leftovers; /* NULL unless the request is a part of a purge */
     bool dry, has_files;
     /* The progress of each retention rule, followed by that of each built-in store. */
     struct forget_rule rule[RULES_MAX + PLACES];
@@ -69,6 +79,8 @@ struct forget_exchange {
 
 /* ---- building the commands that find and erase rows ---- */
 
+static const struct rights reads_tables = {.bits = RIGHT_QUERY | RIGHT_PRIVACY};
+
 /* Builds the command that finds or erases (STEP) a batch of rows, for the current retention rule or built-in
  * store. */
 static void put_step(struct forget_exchange *f, enum forget_step step)
@@ -79,6 +91,9 @@ static void put_step(struct forget_exchange *f, enum forget_step step)
     /* Search a retention rule's table for the person's id as text, as a blob and, if it is numeric, as a
      * number. Search built-in stores, such as queues, only for the text. */
     unsigned forms = is_rule ? f->forms : 1;
+    bool has_rows = is_rule || f->at == f->count + CHANGES || f->at == f->count + CHANGED_KEYS;
+    unsigned pseudonyms = has_rows ? f->chain.count : 0;
+    bool checks_lost = is_rule && f->chain.lost[0] != '\0';
 
     snprintf(sql, sizeof sql, "CALL \"%s%s%s\"", is_rule ? "rule:" : "",
              is_rule ? f->rule[f->at].name : places[f->at - f->count].procedure,
@@ -94,12 +109,19 @@ static void put_step(struct forget_exchange *f, enum forget_step step)
         call_sql_put_named(command, sql, arguments, 2);
         return;
     }
-    command_put_sql(command, COMMAND_SQL_QUERY, COMMAND_TRANSACTION, forms);
-    for (unsigned i = 0; i < forms; i++) {
+    command_put_sql(command, COMMAND_SQL_QUERY, COMMAND_TRANSACTION, forms + pseudonyms + checks_lost);
+    for (unsigned i = 0; i < forms + pseudonyms; i++) {
         const struct call_argument arguments[] = {
-            {"subject", f->form[i]}, {"position", {.type = VALUE_INTEGER, .integer = f->position}}};
+            {"subject", i < forms ? f->form[i] : call_sql_text(f->pseudonym[i - forms])},
+            {"position", {.type = VALUE_INTEGER, .integer = f->position}}};
 
         call_sql_put_named(command, sql, arguments, f->more ? 2 : 1);
+    }
+    if (checks_lost) {
+        f->x.own_rights = &reads_tables;
+        const char *query = f->rule[f->at].has_pseudonyms;
+
+        call_sql_put_statement(command, query[0] != '\0' ? query : "SELECT 1", NULL, 0);
     }
 }
 
@@ -108,14 +130,21 @@ static void put_step(struct forget_exchange *f, enum forget_step step)
 static int take_names(struct forget_exchange *f, struct cursor *body, struct error *e)
 {
     while (result_next_row(body)) {
-        struct value name = value_get(body);
+        struct value name = value_get(body), confirmed = value_get(body), query = value_get(body);
 
         if (f->count == RULES_MAX) {
-            return error_set(e, Q_INVALID, "there are more than %d confirmed rules with a subject",
-                             RULES_MAX);
+            return error_set(e, Q_INVALID, "there are more than %d rules with a subject", RULES_MAX);
         }
-        snprintf(f->rule[f->count++].name, sizeof f->rule[0].name, "%.*s", (int)cursor_left(&name.bytes),
+        struct forget_rule *rule = &f->rule[f->count++];
+        snprintf(rule->name, sizeof rule->name, "%.*s", (int)cursor_left(&name.bytes),
                  (const char *)name.bytes.p);
+        if (cursor_left(&query.bytes) < sizeof rule->has_pseudonyms) {
+            memcpy(rule->has_pseudonyms, query.bytes.p, cursor_left(&query.bytes));
+        }
+        rule->is_confirmed = confirmed.integer != 0;
+        if (!rule->is_confirmed) {
+            snprintf(rule->failed, FAILURE_MAX, "it is not confirmed (quorate rule confirm)");
+        }
     }
     f->searches[CHANGES] = f->count > 0;
     return 0;
@@ -137,14 +166,35 @@ static void take_stores(struct forget_exchange *f, struct cursor *body, uint32_t
     f->searches[CHANGED_KEYS] = f->searches[CHANGES] || f->searches[KEYS];
 }
 
-/* Reads the result of the query that lists the retention rules, the stores to search, or the stored files;
- * LIST says which. A failure counts as an empty list, because the tables do not exist before their first
- * use. */
+static int take_pseudonyms(struct forget_exchange *f, struct cursor rows, struct error *e)
+{
+    key_chain_read(&f->chain, rows);
+    for (unsigned i = 0; i < f->chain.count; i++) {
+        if (!key_chain_pseudonym(&f->chain, i, f->form[0].bytes, f->pseudonym[i])) {
+            return error_set(e, Q_NOMEM, "out of memory for a pseudonym");
+        }
+    }
+    return 0;
+}
+
+/* Reads the result of one query of enum listing. The tables do not exist before their first use. */
 static int take_list(struct forget_exchange *f, enum listing list, const struct result_sql *item,
                      struct cursor *body, struct error *e)
 {
     if (item->item != RESULT_ROWS) {
-        return 0;
+        struct error why;
+
+        statement_error(&why, item->text);
+        if (why.reason != Q_NOT_FOUND && why.reason != REASON_NO_SUCH_TABLE) {
+            return error_set(e, Q_SQL, "the rules cannot be listed: %s", why.text);
+        }
+        return list == LIST_KEYS ? take_pseudonyms(f, (struct cursor){}, e) : 0;
+    }
+    if (list == LIST_KEYS) {
+        const struct cursor rows = *body;
+
+        result_skip_rows(body, item);
+        return take_pseudonyms(f, rows, e);
     }
     if (list == LIST_RULES) {
         return take_names(f, body, e);
@@ -238,9 +288,18 @@ static void take_failure(struct forget_exchange *f, const struct cursor *why)
     f->more = false;
 }
 
-static int render(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+static void note_lost_secret(struct forget_exchange *f)
 {
-    struct forget_exchange *f = (struct forget_exchange *)x;
+    snprintf(f->rule[f->at].failed, FAILURE_MAX,
+             "its table may have pseudonyms of an earlier secret, which this node lacks: give the nodes that "
+             "secret as their second one until this has succeeded (option secret-file-2); if it is lost, "
+             "delete such rows by hand, and run DELETE FROM stored_rule_subjects WHERE name = '%s'",
+             f->chain.lost);
+}
+
+static int take_rows(struct forget_exchange *f, const uint8_t *result, size_t n, struct error *e)
+{
+    struct exchange *x = &f->x;
     json_t *found = json_array();
     struct result_sql item;
     struct cursor body;
@@ -261,6 +320,10 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
         }
         if (item.item == RESULT_WRITE) {
             f->rule[f->at].rows += item.rows_affected;
+        } else if (item.item == RESULT_ROWS && item.columns == 1) {
+            if (result_skip_rows(&body, &item) > 0) {
+                note_lost_secret(f);
+            }
         } else if (item.item == RESULT_ROWS) {
             has_memory = take_found(f, &body, item.columns, found) && has_memory;
         }
@@ -275,6 +338,30 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
     return buf_check(&x->body, "the rows of a rule", e);
 }
 
+static int render(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
+{
+    struct forget_exchange *f = (struct forget_exchange *)x;
+
+    return f->step == PURGING ? leftovers_take(f->leftovers, result, n, e) : take_rows(f, result, n, e);
+}
+
+static bool continue_purge(struct forget_exchange *f)
+{
+    f->step = PURGING;
+    buf_clear(&f->x.command);
+    f->x.own_rights = f->leftovers != NULL ? leftovers_next(f->leftovers, &f->x.command) : NULL;
+    if (f->x.own_rights == NULL) {
+        return false;
+    }
+    exchange_submit(&f->x);
+    return true;
+}
+
+static bool is_skipped(const struct forget_exchange *f)
+{
+    return f->at < f->count ? !f->rule[f->at].is_confirmed : !f->searches[f->at - f->count];
+}
+
 static bool continues(struct exchange *x)
 {
     struct forget_exchange *f = (struct forget_exchange *)x;
@@ -282,15 +369,19 @@ static bool continues(struct exchange *x)
     if (http_client_left(x->http)) {
         return false;
     }
+    if (f->step == PURGING) {
+        return continue_purge(f);
+    }
+    x->own_rights = NULL;
     if (f->step == FINDING && f->x.body.len > 0) {
         put_step(f, CHANGING);
     } else {
         f->at += f->step != LISTING && !f->more;
-        while (f->at >= f->count && f->at < f->count + PLACES && !f->searches[f->at - f->count]) {
+        while (f->at < f->count + PLACES && is_skipped(f)) {
             f->at++;
         }
         if (f->at == f->count + PLACES) {
-            return false;
+            return continue_purge(f);
         }
         if (f->at == f->count + KEYS && !f->dry) {
             /* Search the key-value store from the start again: its position is an offset among the matching
@@ -317,6 +408,11 @@ static void tell_failures(const struct forget_exchange *f, struct buf *text)
     if (text->len > 0) {
         buf_printf(text, "all other rules %s. Add each failed rule again, or delete it, and repeat this",
                    f->dry ? "would be applied" : "were applied");
+    }
+    struct cursor left = f->leftovers != NULL ? leftovers_failures(f->leftovers) : (struct cursor){};
+    if (cursor_left(&left) > 0) {
+        buf_printf(text, "%s%.*sall other places are purged", text->len > 0 ? "; " : "",
+                   (int)cursor_left(&left), (const char *)left.p);
     }
 }
 
@@ -382,6 +478,9 @@ static void forget_api_finish(struct exchange *x, const struct replica_answer *a
         rows += f->rule[i].rows;
     }
     js_put_bool(j, "found", rows > 0);
+    if (f->leftovers != NULL) {
+        js_put_bool(j, "cleaned", !failed);
+    }
     js_put_unsigned(j, "index", answer->index);
     if (f->has_files) {
         js_put_string(j, "warning", "forget does not reach the rows in files (quorate file list)");
@@ -446,24 +545,37 @@ static int read_body(struct forget_exchange *f, struct error *e)
         rv = error_set(e, Q_INVALID, "answers must be true or false");
     } else {
         set_subject(f, &subject);
+        if (f->searches[ANSWERS] && !f->dry && !params_dry_run(f->x.http) &&
+            (f->leftovers = leftovers_new(f->form[0].bytes)) == NULL) {
+            rv = error_set(e, Q_NOMEM, "out of memory for a purge");
+        }
     }
     buf_close(&subject);
     json_decref(root);
     return rv;
 }
 
+static void close_forget(struct exchange *x)
+{
+    leftovers_free(((struct forget_exchange *)x)->leftovers);
+}
+
 void forget_api_forget(void *ctx, struct http_request *r)
 {
-    static const char rules[] =
-        "SELECT r.name FROM stored_rules r JOIN stored_jobs j ON j.name = 'rule:' || r.name"
-        " WHERE r.subject IS NOT NULL ORDER BY r.name";
+    static const char rules[] = "SELECT r.name, j.name IS NOT NULL,"
+                                " printf('SELECT 1 FROM main.\"%w\" WHERE \"%w\" GLOB ''" PSEUDONYM_PREFIX
+                                "*'' LIMIT 1', source, subject)"
+                                " FROM stored_rules r LEFT JOIN stored_jobs j ON j.name = 'rule:' || r.name"
+                                " WHERE r.subject IS NOT NULL ORDER BY r.name";
     static const char subjects[] = "CALL rule.subjects()";
+    static const struct rights all = {.bits = RIGHT_ALL};
     struct forget_exchange *f = exchange_new(sizeof *f, ctx, r, EXCHANGE_JSON);
     struct error e;
 
     if (f == NULL) {
         return;
     }
+    f->x.close = close_forget;
     if (read_body(f, &e) != 0) {
         exchange_refuse(&f->x, &e);
         return;
@@ -476,5 +588,8 @@ void forget_api_forget(void *ctx, struct http_request *r)
     command_put_statement(&f->x.command, rules, strlen(rules), 0);
     command_put_statement(&f->x.command, subjects, strlen(subjects), 0);
     command_put_statement(&f->x.command, STORE_TABLES_FILES_SQL, strlen(STORE_TABLES_FILES_SQL), 0);
+    command_put_statement(&f->x.command, KEY_CHAIN_SQL, strlen(KEY_CHAIN_SQL), 0);
+    key_chain_init(&f->chain, f->x.api->config.replica);
+    f->x.own_rights = &all;
     exchange_submit(&f->x);
 }

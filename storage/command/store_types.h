@@ -104,6 +104,7 @@ struct store_shared {
     _Atomic uint64_t shown;            /* store_shown_index() */
     _Atomic uint64_t database_bytes;   /* store_database_bytes() */
     _Atomic uint64_t instructions_max; /* store_instructions_max() */
+    _Atomic int64_t clock_ahead_ms;    /* store_correct_clock() */
     _Atomic uint64_t zone;             /* the hash of store_time_zone() */
     _Atomic enum foreign_keys_default keys; /* store_foreign_keys() */
     _Atomic enum which_sqlite sqlite;       /* of the writer; other connections follow it */

@@ -65,6 +65,7 @@ static int open_reader(const struct reader_pool *pool, struct reader *r, struct 
     TRY(connection_open(pool->place, CONNECTION_READ, &r->db, e));
     TRY(extensions_load(r->db, config->extensions, e));
     TRY(determinism_attach_reader(&r->authorizer, r->db, e));
+    TRY(call_functions_correct_now(r->db, &pool->shared->clock_ahead_ms, e));
     if (config->hash != NULL) {
         TRY(call_functions_add_pseudonym(r->db, config->hash, config->hash_ctx, e));
     }

@@ -157,6 +157,11 @@ bool store_has_lone_off(const struct store *s)
     return atomic_load(&s->shared.has_lone_off);
 }
 
+void store_correct_clock(struct store *s, int64_t ahead_ms)
+{
+    atomic_store(&s->shared.clock_ahead_ms, ahead_ms);
+}
+
 struct zone_id store_time_zone(const struct store *s, const struct store_position *position)
 {
     return cluster_zone_in_force(&s->config, position);

@@ -97,6 +97,8 @@ uint64_t store_instructions_max(const struct store *s);
 uint64_t store_database_bytes(const struct store *s);
 /* True if the database was new when it was opened, and the configuration has KEYS_BY_CLIENT. */
 bool store_begins_keys_by_client(const struct store *s);
+/* Tells reads how far this machine's clock is ahead, so that they hide no key early. Any thread. */
+void store_correct_clock(struct store *s, int64_t ahead_ms);
 /* Returns the time zone that reads use at POSITION. Any thread. */
 struct zone_id store_time_zone(const struct store *s, const struct store_position *position);
 

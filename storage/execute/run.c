@@ -150,7 +150,7 @@ int run_fail_sqlite(struct run *run, int rc, struct error *e)
         reason = "query timeout";
         run->code = SQLITE_INTERRUPT;
     } else if (reason == NULL && s->zone->local.was_missed &&
-               strcmp(sqlite3_errmsg(s->db), "local time unavailable") == 0) {
+               strcmp(sqlite3_errmsg(s->db), TIME_ZONE_UNAVAILABLE) == 0) {
         reason = CLUSTER_ZONE_MISSING;
         run->code = rc;
     } else {

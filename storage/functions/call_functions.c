@@ -14,6 +14,7 @@
 
 #include "base/object.h"
 #include "storage/functions/functions.h"
+#include "storage/functions/pseudonym.h"
 #include "storage/sqlite/statement.h"
 
 enum {
@@ -200,6 +201,20 @@ int call_functions_attach_reader(sqlite3 *db, struct error *e)
     return add_functions(db, NULL, e);
 }
 
+static void sql_corrected_now_ms(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_value **arguments)
+{
+    const _Atomic int64_t *ahead_ms = sqlite3_user_data(context);
+
+    sqlite3_result_int64(context, now_ms(sqlite3_context_db_handle(context)) - *ahead_ms);
+}
+
+int call_functions_correct_now(sqlite3 *db, _Atomic int64_t *ahead_ms, struct error *e)
+{
+    const struct sql_function now = {"now_ms", 0, sql_corrected_now_ms, ahead_ms, 0};
+
+    return function_list_add(db, &now, 1, SQLITE_UTF8 | SQLITE_INNOCUOUS, e);
+}
+
 struct hasher {
     keyed_hash hash;
     void *ctx;
@@ -207,11 +222,9 @@ struct hasher {
 
 static void sql_pseudonym(sqlite3_context *context, UNUSED int n, sqlite3_value **arguments)
 {
-    static const char begin[] = "anon_";
-    enum { PREFIX = sizeof begin - 1, SHOWN = 12, LENGTH = PREFIX + 2 * SHOWN };
     const struct hasher *h = sqlite3_user_data(context);
     uint8_t hash[KEYED_HASH_BYTES];
-    char name[LENGTH + 1];
+    char name[PSEUDONYM_LENGTH + 1];
 
     if (sqlite3_value_type(arguments[0]) == SQLITE_NULL) {
         return;
@@ -227,13 +240,12 @@ static void sql_pseudonym(sqlite3_context *context, UNUSED int n, sqlite3_value 
                              -1);
         return;
     }
-    if (len == LENGTH && memcmp(text, begin, PREFIX) == 0) {
+    if (len == PSEUDONYM_LENGTH && memcmp(text, PSEUDONYM_PREFIX, sizeof PSEUDONYM_PREFIX - 1) == 0) {
         sqlite3_result_value(context, arguments[0]);
         return;
     }
-    memcpy(name, begin, PREFIX);
-    hex_text(hash, SHOWN, name + PREFIX);
-    sqlite3_result_text(context, name, LENGTH, SQLITE_TRANSIENT);
+    pseudonym_format(hash, name);
+    sqlite3_result_text(context, name, PSEUDONYM_LENGTH, SQLITE_TRANSIENT);
 }
 
 int call_functions_add_pseudonym(sqlite3 *db, keyed_hash hash, void *ctx, struct error *e)

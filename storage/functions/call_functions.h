@@ -42,5 +42,7 @@ void call_functions_detach(struct call_functions *f);
 
 /* Makes pseudonym() work. HASH and CTX are kept until sqlite3_close(). Errors: SQLite's. */
 [[nodiscard]] int call_functions_add_pseudonym(sqlite3 *db, keyed_hash hash, void *ctx, struct error *e);
+/* Makes now_ms() of a reader subtract *AHEAD_MS, which is kept, from the machine's time. */
+[[nodiscard]] int call_functions_correct_now(sqlite3 *db, _Atomic int64_t *ahead_ms, struct error *e);
 
 #endif

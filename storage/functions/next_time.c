@@ -4,8 +4,8 @@
  *     0,30 8-18 * * mon-fri       minute, hour, day of the month, month, day of the week, as in crontab(5)
  *     @daily                      also @hourly, @midnight, @weekly, @monthly, @yearly and @annually
  *
- * Times are in UTC, unless an offset such as +01:00 follows. There are no named zones: their rules differ
- * between machines. */
+ * Times are in UTC, unless an offset such as +01:00 follows, or "localtime" for the cluster's zone. A local
+ * time that occurs twice counts the first time, and one that the clocks skip comes that much later. */
 #include "storage/functions/functions.h"
 
 #include <stdarg.h>
@@ -14,6 +14,7 @@
 
 #include "storage/command/abilities.h"
 #include "storage/functions/calendar.h"
+#include "storage/functions/time_zone.h"
 
 enum {
     MINUTE_MS = 60 * 1000,
@@ -45,11 +46,13 @@ struct schedule {
     uint64_t values[FIELDS]; /* a bit for each */
     bool either_day;         /* neither field of days begins with a star: it is enough that one fits */
     int offset;              /* minutes ahead of UTC */
+    bool is_local;
 };
 
 struct parser {
     const char *at;
     bool is_revised; /* ABILITY_REVISED_STORES */
+    bool knows_zone; /* ABILITY_TIME_ZONE */
     char wrong[160]; /* the first cause; "": none so far */
 };
 
@@ -225,6 +228,8 @@ static void take_offset(struct parser *p, struct schedule *s)
         next_time_check(p, hours >= 0 && hours <= OFFSET_HOURS_MAX && *p->at == ':',
                         "the offset must be -14:00 to +14:00");
         s->offset = sign * (hours * HOUR_MINUTES + take_minute(p));
+    } else if (p->knows_zone && TAKE(p, "localtime")) {
+        s->is_local = true;
     } else if (!TAKE(p, "UTC")) {
         TAKE(p, "Z");
     }
@@ -278,6 +283,32 @@ static bool find_minute(const struct schedule *s, int64_t from, int64_t *ret_min
     return false;
 }
 
+static int64_t offset_minutes(int64_t minute)
+{
+    int offset = 0;
+
+    (void)time_zone_offset(minute * 60, &offset);
+    return offset / 60;
+}
+
+/* As find_minute(), with FROM and the result in UTC, for a schedule in local time. No zone changes its clocks
+ * twice in two days. */
+static bool find_local_minute(const struct schedule *s, int64_t from, int64_t *ret_minute)
+{
+    int64_t now = offset_minutes(from), earlier = offset_minutes(from - DAY_MINUTES);
+
+    for (int64_t local = from + (earlier < now ? earlier : now); find_minute(s, local, &local); local++) {
+        int64_t before = offset_minutes(local - DAY_MINUTES), after = offset_minutes(local + DAY_MINUTES);
+        bool is_after = offset_minutes(local - before) != before && offset_minutes(local - after) == after;
+
+        *ret_minute = local - (is_after ? after : before);
+        if (*ret_minute >= from) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void sql_next_time(sqlite3_context *context, int n, sqlite3_value **arguments)
 {
     if (function_has_null(n, arguments)) {
@@ -293,6 +324,8 @@ static void sql_next_time(sqlite3_context *context, int n, sqlite3_value **argum
                                      command_version_has((unsigned)*command_version, ABILITY_REVISED_STORES)};
     struct schedule s = {.offset = 0};
 
+    p.knows_zone = command_version == NULL || *command_version < 0 ||
+                   command_version_has((unsigned)*command_version, ABILITY_TIME_ZONE);
     if (text == NULL && sqlite3_errcode(sqlite3_context_db_handle(context)) == SQLITE_NOMEM) {
         sqlite3_result_error_nomem(context);
         return;
@@ -305,8 +338,14 @@ static void sql_next_time(sqlite3_context *context, int n, sqlite3_value **argum
                         SCHEDULE_MAX)) {
         take_schedule(&p, &s);
     }
-    if (p.wrong[0] == '\0' && next_time_check(&p, find_minute(&s, after / MINUTE_MS + 1 + s.offset, &minute),
-                                              "its months have no such day, so it never comes")) {
+    if (s.is_local && !time_zone_offset(0, &(int){0})) {
+        function_fail(context, TIME_ZONE_UNAVAILABLE);
+        return;
+    }
+    if (p.wrong[0] == '\0' &&
+        next_time_check(
+            &p, (s.is_local ? find_local_minute : find_minute)(&s, after / MINUTE_MS + 1 + s.offset, &minute),
+            "its months have no such day, so it never comes")) {
         sqlite3_result_int64(context, (minute - s.offset) * MINUTE_MS);
     } else {
         function_fail(context, "invalid: \"%.60s\" is no schedule: %s", text != NULL ? text : "", p.wrong);

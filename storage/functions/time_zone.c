@@ -49,13 +49,24 @@ static void split_time(int64_t seconds, struct tm *ret_tm)
                           .tm_sec = clock % 60};
 }
 
+bool time_zone_offset(int64_t utc, int *ret_offset)
+{
+    if (selected != NULL && selected->rules == NULL && selected->is_missing) {
+        selected->was_missed = true;
+        return false;
+    }
+    *ret_offset = selected != NULL && selected->rules != NULL ? zone_rules_offset(selected->rules, utc) : 0;
+    return true;
+}
+
 static int selected_time(int64_t utc, struct tm *ret_tm)
 {
-    if (selected->rules == NULL && selected->is_missing) {
-        selected->was_missed = true;
+    int offset = 0;
+
+    if (!time_zone_offset(utc, &offset)) {
         return 1;
     }
-    split_time(utc + (selected->rules != NULL ? zone_rules_offset(selected->rules, utc) : 0), ret_tm);
+    split_time(utc + offset, ret_tm);
     return 0;
 }
 

@@ -6,6 +6,9 @@
 
 #include "storage/functions/zone_rules.h"
 
+/* SQLite's message for a statement that needs a missing zone. */
+#define TIME_ZONE_UNAVAILABLE "local time unavailable"
+
 struct local_time {
     struct zone_rules *rules; /* NULL: UTC, unless IS_MISSING */
     bool is_missing;          /* true if a statement that needs local time fails while there are no rules */
@@ -16,6 +19,10 @@ struct local_time {
  * default of time_zone_attach() holds again. Returns the previous one. */
 struct local_time *time_zone_select(struct local_time *local);
 void time_zone_restore(struct local_time *const *before);
+
+/* Returns false if the selected zone is missing. *RET_OFFSET gets the seconds that its clocks are ahead of
+ * UTC at the Unix time UTC. */
+bool time_zone_offset(int64_t utc, int *ret_offset);
 
 /* Selects LOCAL until the end of the block. */
 #define WITH_LOCAL_TIME(local)                                                                               \

@@ -25,6 +25,14 @@ SELECT * FROM (SELECT number, at, log_index, client, request, statement, result 
     ORDER BY number DESC LIMIT max(0, min(:max, 10000)))
   ORDER BY number;
 
+-- procedure rule.forget_audit(keys) new
+-- For a purge (stores/leftovers.h). A key has the number of a row, and for each of its four texts where the subject begins, or 0. The text ends there.
+UPDATE quorate_audit SET client = iif(value ->> 1, substr(client, 1, (value ->> 1) - 1) || '?', client),
+    request = iif(value ->> 2, substr(request, 1, (value ->> 2) - 1) || '?', request),
+    statement = iif(value ->> 3, substr(statement, 1, (value ->> 3) - 1) || '?', statement),
+    result = iif(value ->> 4, substr(result, 1, (value ->> 4) - 1) || '?', result)
+  FROM json_each(:keys) WHERE number = value ->> 0;
+
 -- procedure audit.sweep(max=1000) every 1m
 DELETE FROM quorate_audit WHERE number IN (SELECT number FROM quorate_audit ORDER BY number LIMIT max(0, min(:max, 10000)))
   AND at < now_ms() - (SELECT keep FROM quorate_audit_settings WHERE keep > 0);

@@ -90,6 +90,10 @@ SELECT assert(0, 'invalid', 'a rule runs at an interval: give it every') WHERE :
 SELECT assert(EXISTS(SELECT 1 FROM stored_procedures WHERE name = :name), 'not_found', 'there is no procedure ' || :name || ' of your own'),
     assert((SELECT count(*) FROM stored_jobs WHERE name <> :name) < 200, 'invalid', 'there are 200 procedures with an interval or a time already')
   WHERE ms(:every) > 0 OR ifnull(:at, :cron) IS NOT NULL;
+SELECT assert(0, 'invalid', printf('the time "%s" has no zone, and the cluster''s is %s: write "%s localtime" or "%s UTC"', given, zone, given, given))
+  FROM (SELECT trim(ifnull(:at, :cron)) AS given, substr(value, 1, instr(value, ' ') - 1) AS zone, value FROM quorate_state WHERE key = 'time_zone')
+  WHERE value <> zone || ' 0' AND NOT lower(given) REGEXP '(localtime|utc|z|[+-][0-9]+:[0-9]+)$' AND NOT lower(given) REGEXP '^(@hourly|\S+(\s+\*){4})$'
+    AND NOT EXISTS(SELECT 1 FROM stored_job_times WHERE name = :name AND at IS :at AND cron IS :cron);
 DELETE FROM stored_job_times WHERE name NOT IN (SELECT name FROM stored_jobs WHERE every = '99999d')
   OR (name = :name AND NOT (at IS :at AND cron IS :cron));
 DELETE FROM stored_jobs WHERE name = :name AND ifnull(ms(:every), 0) = 0 AND ifnull(:at, :cron) IS NULL;
@@ -140,6 +144,7 @@ DELETE FROM stored_procedure_versions WHERE rowid IN (SELECT rowid FROM stored_p
 
 -- procedure rule.add(name, source, time, unit, after, subject=null, changes=null, confirm=0, every=null)
 -- A new or changed rule does not run before it is confirmed; an equal one stays as it is. Without every, the interval stays.
+-- A time without a zone may be UTC or local time, so it is old only if it is old as both.
 -- t is the row, and k what was found: [rowid, hash or 0 for each change].
 -- Columns of :source may have any name but _rowid_: what could be taken for one has an alias before it.
 SELECT assert(:unit IN ('s', 'ms', 'iso'), 'invalid', 'the unit of a time is s, ms or iso, not ' || :unit);
@@ -171,7 +176,8 @@ DELETE FROM stored_procedures WHERE name IN ('rule:' || :name || '.ready', 'rule
   (SELECT 'rule:' || :name WHERE NOT EXISTS(SELECT 1 FROM stored_rules WHERE name = :name))); -- the job ends with it
 INSERT INTO stored_rules VALUES(:name, :source, :time, :unit, :after || iif(typeof(:after) = 'text', '', 'ms'), :subject, :changes) ON CONFLICT DO NOTHING;
 WITH part(expired, remains, sets, found, random, hers) AS (SELECT
-    CASE :unit WHEN 'iso' THEN printf('t."%w" GLOB ''[0-9][0-9][0-9][0-9]-*'' AND unixepoch(t."%w") < (now_ms() - %d) / 1000', :time, :time, ms(:after))
+    CASE :unit WHEN 'iso' THEN printf('t."%w" GLOB ''[0-9][0-9][0-9][0-9]-*'' AND max(unixepoch(t."%w"), unixepoch(t."%w", iif(EXISTS(SELECT 1 FROM quorate_state WHERE key = ''time_zone''), ''utc'', ''+0 days''))) < (now_ms() - %d) / 1000',
+        :time, :time, :time, ms(:after))
       ELSE printf('typeof(t."%w") IN (''integer'', ''real'') AND t."%w" < (now_ms() - %d) / %d', :time, :time, ms(:after), iif(:unit = 's', 1000, 1)) END,
     (SELECT ' AND (' || group_concat(CASE value ->> 0
         WHEN 'hash' THEN printf('(length(t."%w") <> 29 OR t."%w" NOT GLOB ''anon_*'')', value ->> 1, value ->> 1)
@@ -272,7 +278,7 @@ DELETE FROM stored_rule_subjects WHERE :delete AND store = :store AND name = ifn
 INSERT INTO stored_rule_subjects SELECT :store, ifnull(:name, ''), :subject WHERE NOT :delete ON CONFLICT DO NOTHING;
 
 -- procedure rule.subjects() reads new
-SELECT store, nullif(name, '') AS name, subject FROM stored_rule_subjects ORDER BY 1, 2, 3;
+SELECT store, nullif(name, '') AS name, subject FROM stored_rule_subjects WHERE store <> 'secret' ORDER BY 1, 2, 3;
 
 -- procedure rule.fill(bytes) new
 -- For quorate forget --purge: an entry of the log that has these bytes and changes nothing.

@@ -7,6 +7,12 @@
 static const char rules_6_kv_sql[] = {
 #embed "storage/older/rules_6/kv.sql" suffix(, 0)
 };
+static const char rules_6_job_sql[] = {
+#embed "storage/older/rules_6/job.sql" suffix(, 0)
+};
+static const char rules_6_audit_sql[] = {
+#embed "storage/older/rules_6/audit.sql" suffix(, 0)
+};
 static const char rules_3_log_sql[] = {
 #embed "storage/older/rules_3/log.sql" suffix(, 0)
 };
@@ -60,6 +66,8 @@ const char *older_stores_file(uint8_t command_version, unsigned i)
         enum ability until;
     } files[] = {
         {rules_6_kv_sql, ABILITY_WHOLE_LOAD},
+        {rules_6_job_sql, ABILITY_TIME_ZONE},
+        {rules_6_audit_sql, ABILITY_WHOLE_PURGE},
         {rules_3_log_sql, ABILITY_LARGE_RECORDS},
         {rules_2_queue_sql, ABILITY_REVISED_STORES},
         {rules_2_log_sql, ABILITY_REVISED_STORES},

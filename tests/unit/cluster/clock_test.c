@@ -151,6 +151,9 @@ static void expect_time_of(struct group_node *right, struct group_node *fast)
     expect_rows_and_keys("rows 2");
     assert_true(replica_clock_is_wrong(fast->replica));
     assert_false(replica_clock_is_wrong(right->replica));
+    expect_shown(ask_sql(&client.a, fast, COMMAND_SQL_QUERY,
+                         "SELECT count(*) FROM quorate_kv WHERE ns = 'n' AND key = CAST('k' AS BLOB)"),
+                 "rows 1");
 }
 
 NEWCOMERS_TEST(a_leader_whose_clock_runs_fast_deletes_nothing_while_a_node_is_down)

@@ -1,0 +1,456 @@
+#include "stores/leftovers.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "storage/command/result.h"
+#include "stores/call_sql.h"
+
+/* A place has three statements:
+ *   FIND    a read. Its row has the value of :keys for CLEAN, or NULL if there is nothing to clean; and the
+ *           :position of the next FIND, or NULL if it was the last
+ *   CLEAN   a write
+ *   FINISH  a write after the last FIND, or empty
+ * Their parameters are those of put_leftovers_sql(). */
+struct leftovers_place {
+    struct cursor name, find, clean, finish;
+    bool is_index, has_spellings;
+};
+
+/* ---- tables of the stores ---- */
+
+/* A short subject, such as 42, counts only as a whole word. */
+#define HAS(text)                                                                                            \
+    "(instr(" text ", :subject) > 0 AND (length(:subject) >= 8 OR ' ' || replace(" text                      \
+    ", '%2F', '/') || ' ' GLOB :word))"
+/* A FIND reads a large table in windows of rows. */
+#define IN_WINDOW "rowid > :position AND rowid <= (SELECT last FROM seen)"
+#define WINDOW_OF(table)                                                                                     \
+    "WITH seen(last) AS (SELECT max(id) FROM (SELECT rowid AS id FROM " table                                \
+    " WHERE rowid > :position ORDER BY rowid LIMIT 5000)) "
+#define AUDIT_CUT(text, condition) "iif(" condition " AND " HAS(text) ", instr(" text ", :subject), 0)"
+#define STATISTICS(table)                                                                                    \
+    {"statistics", table, "SELECT (SELECT 1 FROM " table "), NULL", "DELETE FROM " table, false}
+
+static const struct {
+    const char *name, *table, *find, *clean;
+    bool has_spellings;
+} store_places[] = {
+    /* They have sample rows of indexes. This SQLite writes none, but a loaded file may have them. */
+    STATISTICS("sqlite_stat2"),
+    STATISTICS("sqlite_stat3"),
+    STATISTICS("sqlite_stat4"),
+    {"expired keys", "quorate_kv_expiry",
+     "SELECT due, due FROM (SELECT (SELECT 1 FROM quorate_kv_expiry WHERE until < :began) AS due)",
+     "CALL kv.sweep()", false},
+    {"deleted blobs", "blob_unnamed",
+     "SELECT due, due FROM (SELECT (SELECT 1 FROM blob_unnamed WHERE ended AND since <= :began) AS due)",
+     "UPDATE blob_unnamed SET since = 0 WHERE ended AND since BETWEEN 1 AND :began; CALL blob.sweep()",
+     false},
+    {"dedup values", "queue_dedup",
+     "SELECT nullif(json_group_array(id), '[]'), NULL FROM queue_dedup WHERE " HAS("dedup"),
+     "DELETE FROM queue_dedup WHERE id IN (SELECT value FROM json_each(:keys))", true},
+    {"earlier versions of procedures", "stored_procedure_versions",
+     "SELECT nullif(json_group_array(rowid), '[]'), NULL FROM stored_procedure_versions v WHERE "
+     "length(:subject) >= 8 AND instr(body, :subject)"
+     " AND NOT EXISTS(SELECT 1 FROM stored_procedures p WHERE p.name = v.name AND p.body = v.body)",
+     "DELETE FROM stored_procedure_versions WHERE rowid IN (SELECT value FROM json_each(:keys))", false},
+    {"recorded changes", "log_changes",
+     WINDOW_OF(
+         "log_records") "SELECT nullif(json_group_array(json_array(id, log, position)), '[]'),"
+                        " (SELECT last FROM seen) FROM (SELECT rowid AS id, log, position, CAST(body AS "
+                        "TEXT) || ' ' ||"
+                        " ifnull(CAST(unhex(key) AS TEXT), '') AS text FROM log_records WHERE " IN_WINDOW
+                        " AND +log GLOB 'changes.*' AND body <> '{\"op\":\"reset\"}') WHERE " HAS(
+                            "text") " OR (length(:subject) >= 8 AND instr(upper(text), hex(:subject)))",
+     "CALL rule.forget_changed_keys(:keys)", true},
+    /* Only parts that a client has chosen count: not its address, or the number of changed rows. */
+    {"audit", "quorate_audit",
+     "SELECT nullif(json_group_array(json_array(number, a, b, c, d)) FILTER (WHERE a + b + c + d > 0), '[]'),"
+     " max(number) FROM (SELECT number, " AUDIT_CUT(
+         "client",
+         "instr(' ' || client || ' ', ' ' || :subject "
+         "|| ' ')") " AS a, " AUDIT_CUT("request",
+                                        "requ"
+                                        "est "
+                                        "<> "
+                                        "'POS"
+                                        "T "
+                                        "/v1/"
+                                        "forg"
+                                        "et'") " AS b, " AUDIT_CUT("statement",
+                                                                   "request <> 'POST "
+                                                                   "/v1/forget'") " AS "
+                                                                                  "c,"
+                                                                                  " " AUDIT_CUT(
+                                                                                      "result",
+                                                                                      "result NOT GLOB "
+                                                                                      "'*done*'") " AS d"
+                                                                                                  " FROM "
+                                                                                                  "quorate_"
+                                                                                                  "audit "
+                                                                                                  "WHERE "
+                                                                                                  "number > "
+                                                                                                  ":position "
+                                                                                                  "ORDER BY "
+                                                                                                  "number "
+                                                                                                  "LIMIT "
+                                                                                                  "5000)",
+     "CALL rule.forget_audit(:keys)", true},
+};
+enum { STORE_PLACES = sizeof store_places / sizeof store_places[0] };
+
+static const char tables_sql[] = "SELECT 1 FROM pragma_table_info(?1)";
+
+/* ---- indexes ----
+ *
+ * FTS5 deletes a word by adding it once more, and only a merge into its oldest segment drops both. `optimize`
+ * does nothing for a single segment, and may not know that its output is the oldest. So a row is added before
+ * one `optimize`, and deleted before another.
+ *
+ * An index of another table's rows is rebuilt if no trigger has told it of the deletion. An index without
+ * content cannot be rebuilt, so it has no CLEAN, and a match is a failure.
+ *
+ * An R-tree leaves deleted cells in the unused part of its nodes, so it is created again. */
+static const char indexes_sql[] =
+    "WITH shadow AS (SELECT name FROM pragma_table_list WHERE schema = 'main' AND type = 'shadow'),"
+    " virtual AS (SELECT name, sql, printf('\"%w\"', name) AS t, name || '_idx' IN shadow AS is_text,"
+    "  name || '_content' IN shadow AS has_content, name || '_docsize' IN shadow AS has_sizes,"
+    "  lower(sql) REGEXP '[(,\\s]content\\s*=\\s*(''''|\"\"|``|\\[\\]|[,)])' AS is_contentless,"
+    "  lower(sql) REGEXP '[(,\\s]contentless_delete\\s*=\\W*1' AS deletes,"
+    "  CASE WHEN NOT lower(sql) REGEXP '[(,\\s]detail\\s*=\\W*(n|c)' THEN ':phrase'"
+    "   WHEN instr(lower(sql), 'trigram') THEN ':trigrams' ELSE ':words' END AS query,"
+    "  (SELECT group_concat(printf('\"%w\"', c.name), ', ') FROM pragma_table_info(s.name) c) AS columns,"
+    "  (SELECT group_concat(printf('ifnull(\"%w\", '''')', c.name), ' || '' '' || ')"
+    "   FROM pragma_table_info(s.name) c) AS text,"
+    "  (SELECT group_concat('''purge''', ', ') FROM pragma_table_info(s.name)) AS filler"
+    "  FROM sqlite_schema s WHERE type = 'table' AND (name || '_idx' IN shadow OR name || '_node' IN shadow))"
+    " SELECT 'full-text table ' || name, CASE"
+    "  WHEN is_contentless THEN printf('SELECT (SELECT 1 FROM %s(%s)), NULL', t, query)"
+    "  WHEN has_content THEN 'SELECT NULL, NULL'"
+    "  ELSE printf('SELECT CASE WHEN EXISTS(SELECT %s EXCEPT SELECT rowid FROM %s) THEN 1"
+    "   ELSE (SELECT 1 FROM %s(%s) WHERE NOT instr(lower(%s), lower(:subject))) END, NULL',"
+    "   iif(has_sizes, printf('id FROM \"%w_docsize\"', name), printf('rowid FROM %s(%s)', t, query)),"
+    "   t, t, query, text) END,"
+    "  iif(is_contentless, '', printf('INSERT INTO %s(%s) VALUES (''rebuild'')', t, t)),"
+    "  printf('INSERT INTO %s(rowid, %s) VALUES (-9223372036854775807, %s);"
+    " INSERT INTO %s(%s) VALUES (''optimize''); %s; INSERT INTO %s(%s) VALUES (''optimize'')',"
+    "   t, columns, filler, t, t, iif(deletes OR (has_content AND NOT is_contentless),"
+    "    printf('DELETE FROM %s WHERE rowid = -9223372036854775807', t),"
+    "    printf('INSERT INTO %s(%s, rowid, %s) VALUES (''delete'', -9223372036854775807, %s)',"
+    "     t, t, columns, filler)), t, t)"
+    " FROM virtual WHERE is_text"
+    " UNION ALL SELECT 'R-tree ' || name, 'SELECT NULL, NULL', '',"
+    "  printf('CREATE TABLE \"%w purge\" AS SELECT * FROM %s; DROP TABLE %s; %s\n;"
+    " INSERT INTO %s SELECT * FROM \"%w purge\"; DROP TABLE \"%w purge\"', name, t, t, sql, t, name, name)"
+    " FROM virtual WHERE NOT is_text";
+
+static const char still_indexed[] =
+    "it has no content, and still matches the subject: delete those rows from it, if they are the subject's";
+
+/* ---- the sequence ---- */
+
+enum leftovers_step { STEP_LIST, STEP_FIND, STEP_CLEAN, STEP_FINISH, STEP_DONE };
+enum spelling { AS_GIVEN, IN_URL, IN_JSON, SPELLINGS };
+enum full_text_query { PHRASE, WORDS, TRIGRAMS, QUERIES };
+
+struct leftovers {
+    struct buf spelling[SPELLINGS], query[QUERIES];
+    int64_t began_ms;
+    bool has_table[STORE_PLACES];
+    struct buf indexes; /* the rows of INDEXES_SQL */
+    size_t next_index;  /* in INDEXES */
+    unsigned next_store_place;
+
+    enum leftovers_step step;
+    struct leftovers_place place;
+    unsigned spelled; /* enum spelling */
+    bool has_more;
+    int64_t position;
+    struct buf keys, failures;
+};
+
+static void put_quoted(struct buf *query, const uint8_t *p, size_t n)
+{
+    buf_put_text(query, query->len > 0 ? " \"" : "\"");
+    for (size_t i = 0; i < n; i++) {
+        buf_put_bytes(query, p[i] == '"' ? (const uint8_t *)"\"\"" : p + i, p[i] == '"' ? 2 : 1);
+    }
+    buf_put_u8(query, '"');
+}
+
+/* An index without positions refuses a phrase, so it is asked for each token. */
+static void put_queries(struct buf query[QUERIES], const uint8_t *p, size_t n)
+{
+    put_quoted(&query[PHRASE], p, n);
+    for (size_t from = 0, to = 0; to <= n; to++) {
+        if (to == n || (p[to] < 0x80 && !isalnum(p[to]))) {
+            put_quoted(&query[WORDS], p + from, to - from);
+            from = to + 1;
+        }
+    }
+    for (size_t from = 0; from < n; from++) {
+        size_t to = from;
+        unsigned characters = 0;
+
+        for (; (p[from] & 0xc0) != 0x80 && to < n && (characters < 3 || (p[to] & 0xc0) == 0x80); to++) {
+            characters += (p[to] & 0xc0) != 0x80;
+        }
+        if (characters == 3 || from == 0) {
+            put_quoted(&query[TRIGRAMS], p + from, to - from);
+        }
+    }
+}
+
+static void put_spellings(struct buf spelling[SPELLINGS], const uint8_t *p, size_t n)
+{
+    buf_put_bytes(&spelling[AS_GIVEN], p, n);
+    for (size_t i = 0; i < n; i++) {
+        bool is_plain = p[i] < 0x80 && (isalnum(p[i]) || strchr("-._~", p[i]) != NULL);
+
+        buf_printf(&spelling[IN_URL], is_plain ? "%c" : "%%%02X", p[i]);
+        buf_printf(&spelling[IN_JSON], p[i] == '"' || p[i] == '\\' ? "\\%c" : "%c", p[i]);
+    }
+}
+
+struct leftovers *leftovers_new(struct cursor subject)
+{
+    struct leftovers *l = calloc(1, sizeof *l);
+    bool has_memory = true;
+
+    if (l == NULL) {
+        return NULL;
+    }
+    static_assert((int)SPELLINGS == (int)QUERIES);
+    for (unsigned i = 0; i < SPELLINGS; i++) {
+        l->spelling[i].max = l->query[i].max = SIZE_MAX;
+    }
+    l->indexes.max = l->keys.max = l->failures.max = SIZE_MAX;
+    put_spellings(l->spelling, subject.p, cursor_left(&subject));
+    put_queries(l->query, subject.p, cursor_left(&subject));
+    for (unsigned i = 0; i < SPELLINGS; i++) {
+        has_memory = has_memory && l->spelling[i].failed == Q_OK && l->query[i].failed == Q_OK;
+    }
+    if (!has_memory) {
+        leftovers_free(l);
+        return NULL;
+    }
+    return l;
+}
+
+void leftovers_free(struct leftovers *l)
+{
+    if (l == NULL) {
+        return;
+    }
+    for (unsigned i = 0; i < SPELLINGS; i++) {
+        buf_close(&l->spelling[i]);
+        buf_close(&l->query[i]);
+    }
+    buf_close(&l->indexes);
+    buf_close(&l->keys);
+    buf_close(&l->failures);
+    free(l);
+}
+
+struct cursor leftovers_failures(const struct leftovers *l)
+{
+    return cursor_of(l->failures.data, l->failures.len);
+}
+
+static struct cursor whole_text(const char *text)
+{
+    return cursor_of(text, strlen(text));
+}
+
+static struct value text_in(const struct buf *b)
+{
+    return (struct value){.type = VALUE_TEXT, .bytes = cursor_of(b->data, b->len)};
+}
+
+/* The pattern of GLOB for TEXT as a whole word. */
+static void put_word(struct buf *pattern, const struct buf *text)
+{
+    buf_put_text(pattern, "*[^A-Za-z0-9]");
+    for (size_t i = 0; i < text->len; i++) {
+        buf_printf(pattern, strchr("*?[", text->data[i]) != NULL ? "[%c]" : "%c", text->data[i]);
+    }
+    buf_put_text(pattern, "[^A-Za-z0-9]*");
+}
+
+static void put_leftovers_sql(const struct leftovers *l, enum command_op op, struct cursor sql,
+                              struct buf *command)
+{
+    bool reads = op == COMMAND_SQL_QUERY;
+    struct buf word = {.max = SIZE_MAX};
+    char *text = strndup((const char *)sql.p, cursor_left(&sql));
+
+    put_word(&word, &l->spelling[l->spelled]);
+    const struct call_argument arguments[] = {
+        {"began", {.type = VALUE_INTEGER, .integer = l->began_ms}},
+        {l->step == STEP_CLEAN ? "keys" : NULL, text_in(&l->keys)},
+        {reads ? "position" : NULL, {.type = VALUE_INTEGER, .integer = l->position}},
+        {reads ? "subject" : NULL, text_in(&l->spelling[l->spelled])},
+        {reads ? "word" : NULL, text_in(&word)},
+        {reads ? "phrase" : NULL, text_in(&l->query[PHRASE])},
+        {reads ? "words" : NULL, text_in(&l->query[WORDS])},
+        {reads ? "trigrams" : NULL, text_in(&l->query[TRIGRAMS])},
+    };
+    command_put_sql(command, op, COMMAND_TRANSACTION, 1);
+    if (text != NULL && word.failed == Q_OK) {
+        call_sql_put_named(command, text, arguments, sizeof arguments / sizeof arguments[0]);
+    } else {
+        command->failed = Q_NOMEM;
+    }
+    free(text);
+    buf_close(&word);
+}
+
+const struct rights *leftovers_next(struct leftovers *l, struct buf *command)
+{
+    /* A client's index may name a table that only some accounts may read. */
+    static const struct rights all = {.bits = RIGHT_ALL}, of_client = {.bits = RIGHT_QUERY | RIGHT_EXECUTE};
+
+    switch (l->step) {
+    case STEP_LIST:
+        command_put_sql(command, COMMAND_SQL_QUERY, 0, 2 + STORE_PLACES);
+        call_sql_put_statement(command, "SELECT now_ms()", NULL, 0);
+        for (unsigned i = 0; i < STORE_PLACES; i++) {
+            const struct value table = call_sql_text(store_places[i].table);
+
+            call_sql_put_statement(command, tables_sql, &table, 1);
+        }
+        call_sql_put_statement(command, indexes_sql, NULL, 0);
+        return &all;
+    case STEP_FIND: put_leftovers_sql(l, COMMAND_SQL_QUERY, l->place.find, command); break;
+    case STEP_CLEAN: put_leftovers_sql(l, COMMAND_SQL_EXECUTE, l->place.clean, command); break;
+    case STEP_FINISH: put_leftovers_sql(l, COMMAND_SQL_EXECUTE, l->place.finish, command); break;
+    case STEP_DONE: return NULL;
+    }
+    return l->place.is_index ? &of_client : &all;
+}
+
+/* The indexes come first, because the audit records their statements. */
+static void begin_next_place(struct leftovers *l)
+{
+    struct cursor rows = cursor_of(l->indexes.data, l->indexes.len);
+
+    l->step = STEP_FIND;
+    l->spelled = AS_GIVEN;
+    l->position = 0;
+    cursor_bytes(&rows, l->next_index);
+    if (cursor_left(&rows) > 0 && result_next_row(&rows)) {
+        l->place = (struct leftovers_place){.name = value_get(&rows).bytes, .is_index = true};
+        l->place.find = value_get(&rows).bytes;
+        l->place.clean = value_get(&rows).bytes;
+        l->place.finish = value_get(&rows).bytes;
+        l->next_index = l->indexes.len - cursor_left(&rows);
+        return;
+    }
+    while (l->next_store_place < STORE_PLACES) {
+        unsigned i = l->next_store_place++;
+
+        if (l->has_table[i]) {
+            l->place = (struct leftovers_place){.name = whole_text(store_places[i].name),
+                                                .find = whole_text(store_places[i].find),
+                                                .clean = whole_text(store_places[i].clean),
+                                                .has_spellings = store_places[i].has_spellings};
+            return;
+        }
+    }
+    l->step = STEP_DONE;
+}
+
+static void note_failure(struct leftovers *l, struct cursor why)
+{
+    buf_printf(&l->failures, "%.*s: %.*s; ", (int)cursor_left(&l->place.name), (const char *)l->place.name.p,
+               (int)cursor_left(&why), (const char *)why.p);
+}
+
+static bool begin_next_spelling(struct leftovers *l)
+{
+    while (l->place.has_spellings && l->spelled + 1 < SPELLINGS) {
+        if (l->spelling[++l->spelled].len != l->spelling[AS_GIVEN].len) {
+            l->position = 0;
+            return true;
+        }
+    }
+    return false;
+}
+
+static void continue_place(struct leftovers *l)
+{
+    if (l->has_more || begin_next_spelling(l)) {
+        l->step = STEP_FIND;
+    } else if (cursor_left(&l->place.finish) > 0) {
+        l->step = STEP_FINISH;
+    } else {
+        begin_next_place(l);
+    }
+}
+
+static void take_listing(struct leftovers *l, struct cursor body)
+{
+    struct result_sql item;
+
+    l->place.name = whole_text("the list of tables");
+    for (unsigned i = 0; result_next_item(&body, &item); i++) {
+        struct cursor rows = body;
+        bool has_rows = result_skip_rows(&body, &item) > 0;
+
+        if (item.item == RESULT_STATEMENT_ERROR) {
+            note_failure(l, item.text);
+        } else if (i == 0 && result_next_row(&rows)) {
+            l->began_ms = value_get(&rows).integer;
+        } else if (i > 0 && i <= STORE_PLACES) {
+            l->has_table[i - 1] = has_rows;
+        } else if (has_rows) {
+            buf_put_bytes(&l->indexes, rows.p, (size_t)(body.p - rows.p));
+        }
+    }
+    begin_next_place(l);
+}
+
+static void take_finding(struct leftovers *l, struct cursor row)
+{
+    struct value keys = value_get(&row), position = value_get(&row);
+
+    l->has_more = position.type == VALUE_INTEGER;
+    l->position = position.integer;
+    buf_clear(&l->keys);
+    if (keys.type == VALUE_TEXT) {
+        buf_put_bytes(&l->keys, keys.bytes.p, cursor_left(&keys.bytes));
+    }
+    if (keys.type != VALUE_NULL && cursor_left(&l->place.clean) > 0) {
+        l->step = STEP_CLEAN;
+        return;
+    }
+    if (keys.type != VALUE_NULL) {
+        note_failure(l, whole_text(still_indexed));
+    }
+    continue_place(l);
+}
+
+int leftovers_take(struct leftovers *l, const uint8_t *result, size_t n, struct error *e)
+{
+    struct result_sql item = {.item = RESULT_WRITE};
+    struct cursor body;
+
+    TRY(result_open(result, n, RESULT_SQL, &body, e));
+    if (l->step == STEP_LIST) {
+        take_listing(l, body);
+    } else if (result_next_item(&body, &item) && item.item == RESULT_STATEMENT_ERROR) {
+        note_failure(l, item.text);
+        begin_next_place(l);
+    } else if (l->step == STEP_FIND && item.item == RESULT_ROWS && result_next_row(&body)) {
+        take_finding(l, body);
+    } else if (l->step == STEP_CLEAN) {
+        continue_place(l);
+    } else {
+        begin_next_place(l);
+    }
+    TRY(buf_check(&l->indexes, "the list of indexes", e));
+    TRY(buf_check(&l->keys, "the rows to purge", e));
+    return buf_check(&l->failures, "the failures of a purge", e);
+}
