@@ -107,8 +107,9 @@ struct digest_table {
     bool scanned;                    /* scanned since then, at least with some SQLite */
     bool seen;                       /* while the schema is compared: it is still there */
     bool stale;                      /* the sum is unknown until the next scan */
-    uint64_t changed_at[DIGEST_CHANGES]; /* digest_changed_at() */
     bool full;                       /* holds the largest rowid (sqlite_sequence: as a value) */
+
+    uint64_t changed_at[DIGEST_CHANGES]; /* digest_changed_at() */
 };
 
 /* Hash of a schema row. SQL may be NULL. */
