@@ -8,18 +8,22 @@
 int run_drop_begin(struct run *run, struct cursor sql, enum run_drop *ret_drop, struct error *e)
 {
     sqlite3 *db = run->s->db;
+    bool keeps_rows = false, lacks_setting = false;
 
     *ret_drop = DROP_AS_SQLITE;
     if (run->t == NULL || !sql_text_is(sql_text_in(sql), VERB_DROP)) {
         return 0;
     }
     if (!sql_can(run->s, ABILITY_HARMLESS_DROP)) {
-        TRY(run_older_drop_choose(run, ret_drop, e));
-    } else if (foreign_keys_are_on(db) && !foreign_keys_are_unresolved(db)) {
-        *ret_drop = DROP_KEEPS_ROWS;
+        TRY(run_older_drop_choose(run, &keeps_rows, &lacks_setting, e));
+    } else {
+        keeps_rows = foreign_keys_are_on(db) && !foreign_keys_are_unresolved(db);
     }
-    if (*ret_drop == DROP_KEEPS_ROWS) {
+    if (keeps_rows) {
+        *ret_drop = DROP_KEEPS_ROWS;
         sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, NULL);
+    } else if (lacks_setting) {
+        *ret_drop = DROP_UNASKED;
     }
     return 0;
 }

@@ -20,19 +20,13 @@ static bool has_keys_unasked(const struct run *run)
            !run->has_asked_for_keys;
 }
 
-int run_older_drop_choose(struct run *run, enum run_drop *ret_drop, struct error *e)
+int run_older_drop_choose(struct run *run, bool *ret_keeps_rows, bool *ret_lacks_setting, struct error *e)
 {
-    bool keeps_rows = false;
+    bool depends = sql_can(run->s, ABILITY_TABLE_REBUILDS) && has_keys_unasked(run), is_on = false;
 
-    if (!sql_can(run->s, ABILITY_TABLE_REBUILDS) || !has_keys_unasked(run)) {
-        return 0;
-    }
-    TRY(run_older_drop_read_setting(run, &keeps_rows, e));
-    if (!keeps_rows) {
-        *ret_drop = DROP_UNASKED;
-    } else if (!foreign_keys_are_unresolved(run->s->db)) {
-        *ret_drop = DROP_KEEPS_ROWS;
-    }
+    TRY(depends ? run_older_drop_read_setting(run, &is_on, e) : 0);
+    *ret_keeps_rows = is_on && !foreign_keys_are_unresolved(run->s->db);
+    *ret_lacks_setting = depends && !is_on;
     return 0;
 }
 

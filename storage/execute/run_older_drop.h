@@ -9,13 +9,16 @@
 #ifndef QUORATE_STORAGE_EXECUTE_RUN_OLDER_DROP_H
 #define QUORATE_STORAGE_EXECUTE_RUN_OLDER_DROP_H
 
-#include "storage/execute/run_drop.h"
+#include "storage/execute/run.h"
 
 /* Reads the setting, as the running command sees it. */
 [[nodiscard]] int run_older_drop_read_setting(struct run *run, bool *ret_on, struct error *e);
-/* Sets *RET_DROP for a DROP, unless that runs as in SQLite. */
-[[nodiscard]] int run_older_drop_choose(struct run *run, enum run_drop *ret_drop, struct error *e);
-/* Called after a DROP_UNASKED has failed. Names the setting in the message, if it would help. */
+/* Called before a DROP. *RET_KEEPS_ROWS is true if it must run with the keys off, and *RET_LACKS_SETTING if
+ * only the setting prevents that. */
+[[nodiscard]] int run_older_drop_choose(struct run *run, bool *ret_keeps_rows, bool *ret_lacks_setting,
+                                        struct error *e);
+/* Called after a DROP that lacks the setting has failed. Names the setting in the message, if it would help.
+ */
 [[nodiscard]] int run_older_drop_advise(struct run *run, struct error *e);
 /* Refuses to drop TABLE if other tables would lose rows, and it seems to have a copy or the setting is on. */
 [[nodiscard]] int run_older_drop_check_copy(struct run *run, struct cursor table, struct error *e);
