@@ -916,13 +916,13 @@ static int copy_and_prune(struct copy *c, struct error *e)
     await_leader(c);
     if (c->acknowledged == 0 && c->only.count == 0) {
         return error_set(e, Q_NO_LEADER,
-                         "no ready leader answers, so a backup could lack the newest writes: to "
+                         "no ready leader responds, so a backup could lack the newest writes: to "
                          "accept that, name a node with --from URL");
     }
     TRY(try_often(c, copy_snapshot, e));
     if (c->acknowledged == 0) {
         fprintf(stderr,
-                "warning: no ready leader answers, so the backup from node %" PRIu64
+                "warning: no ready leader responds, so the backup from node %" PRIu64
                 " may lack the newest writes\n",
                 c->id);
     }
