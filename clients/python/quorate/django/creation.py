@@ -14,6 +14,7 @@ from quorate import endpoints, testing
 
 # A TestCase is one transaction.
 _KEPT_TABLES = {"stored_procedures", "stored_procedure_versions", "stored_jobs", "stored_job_times", "stored_rules", "stored_rule_status", "stored_rule_subjects"}
+_PROBE_SECONDS = 5
 _NODE_FLAGS = ("--transaction-timeout", "1h")
 
 
@@ -36,7 +37,7 @@ class DatabaseCreation(creation.DatabaseCreation):
 
     def _create_test_db(self, verbosity: int, autoclobber: bool, keepdb: bool = False) -> str:
         name, real = self._get_test_db_name(), self.connection.settings_dict["NAME"]
-        if real and _addresses(name) & _addresses(real):
+        if real and (_addresses(name) & _addresses(real) or (name != self._temporary and self._is_same_cluster(name, real))):
             raise ImproperlyConfigured(f'tests would delete the database "{self.connection.alias}": TEST["NAME"] must name another cluster than NAME')
         if not keepdb:
             self._drop_all(name, ask=not autoclobber)
@@ -49,9 +50,23 @@ class DatabaseCreation(creation.DatabaseCreation):
     def _clone_test_db(self, suffix: str, verbosity: int, keepdb: bool = False) -> None:
         raise NotImplementedError("Quorate cannot clone the test database: run the tests with --parallel 1")
 
-    def _drop_all(self, name: str, ask: bool) -> None:
+    def _connect(self, name: str, **options: object) -> contextlib.closing[quorate.Connection]:
         wrapper = type(self.connection)({**self.connection.settings_dict, "NAME": name}, self.connection.alias)
-        with contextlib.closing(quorate.connect(**wrapper.get_connection_params())) as connection:
+        return contextlib.closing(quorate.connect(**{**wrapper.get_connection_params(), **options}))
+
+    def _is_same_cluster(self, name: str, real: str) -> bool:
+        """One cluster has many URLs, but one history. The real cluster need not be reachable where tests run."""
+        sql = "SELECT value FROM quorate_state WHERE key = 'history' AND value NOT NULL"
+        try:
+            with self._connect(real, timeout=_PROBE_SECONDS) as connection:
+                history = connection.execute(sql).fetchall()
+        except quorate.Error:
+            return False
+        with self._connect(name) as connection:
+            return bool(history) and history == connection.execute(sql).fetchall()
+
+    def _drop_all(self, name: str, ask: bool) -> None:
+        with self._connect(name) as connection:
             connection.execute("PRAGMA foreign_keys = OFF")
             # With the condition on quorate_*, the list has the tables of the stores. Procedures, jobs and rules stay.
             listed = connection.execute(r"SELECT type, name FROM temp.pragma_table_list WHERE schema = 'main' AND type != 'shadow' "
