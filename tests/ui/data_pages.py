@@ -33,7 +33,7 @@ class Page(Cluster):
 
     def column(self, statement, number=0):
         """A column of the result as texts, without the browser."""
-        request = urllib.request.Request(self.url[1] + "/db/query", json.dumps([statement]).encode())
+        request = urllib.request.Request(self.url[1] + "/db/query?exact", json.dumps([statement]).encode())
         with urllib.request.urlopen(request, timeout=30) as answer:
             return [str(row[number]) for row in json.load(answer)["results"][0]["values"]]
 
