@@ -318,7 +318,7 @@ const struct command procedure_commands[] = {
      "FILE - is standard input. The SQL uses parameters as :name. It is one transaction, and its last\n"
      "statement gives the result. Comments before its first statement can replace options:\n"
      "  -- parameters: sku, n=1\n"
-     "  -- every: 1h              (or -- at: 03:30, or -- cron: */5 * * * 1-5)\n",
+     "  -- every: 1h              (or -- at: 03:30 UTC, or -- cron: */5 * * * *)\n",
      COMMAND_OPTIONS(put_options), .words_min = 1, .words_max = UINT32_MAX, .ask = put_procedures},
     {"procedure delete", "NAME", "delete a procedure", COMMAND_OPTIONS(delete_options), .words_min = 1,
      .ask = delete_procedure},

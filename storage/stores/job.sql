@@ -145,6 +145,7 @@ DELETE FROM stored_procedure_versions WHERE rowid IN (SELECT rowid FROM stored_p
 -- procedure rule.add(name, source, time, unit, after, subject=null, changes=null, confirm=0, every=null)
 -- A new or changed rule does not run before it is confirmed; an equal one stays as it is. Without every, the interval stays.
 -- A time without a zone may be UTC or local time, so it is old only if it is old as both.
+-- A number that looks like a Julian day, like YYYYMMDD, or like seconds in place of ms would be old at once, so the rule fails at it.
 -- t is the row, and k what was found: [rowid, hash or 0 for each change].
 -- Columns of :source may have any name but _rowid_: what could be taken for one has an alias before it.
 SELECT assert(:unit IN ('s', 'ms', 'iso'), 'invalid', 'the unit of a time is s, ms or iso, not ' || :unit);
@@ -178,7 +179,9 @@ INSERT INTO stored_rules VALUES(:name, :source, :time, :unit, :after || iif(type
 WITH part(expired, remains, sets, found, random, hers) AS (SELECT
     CASE :unit WHEN 'iso' THEN printf('t."%w" GLOB ''[0-9][0-9][0-9][0-9]-*'' AND max(unixepoch(t."%w"), unixepoch(t."%w", iif(EXISTS(SELECT 1 FROM quorate_state WHERE key = ''time_zone''), ''utc'', ''+0 days''))) < (now_ms() - %d) / 1000',
         :time, :time, :time, ms(:after))
-      ELSE printf('typeof(t."%w") IN (''integer'', ''real'') AND t."%w" < (now_ms() - %d) / %d', :time, :time, ms(:after), iif(:unit = 's', 1000, 1)) END,
+      ELSE printf('typeof(t."%w") IN (''integer'', ''real'') AND t."%w" < (now_ms() - %d) / %d', :time, :time, ms(:after), iif(:unit = 's', 1000, 1))
+        || printf(' AND iif(+t."%w" BETWEEN 2.45e6 AND 2.5e6 OR +t."%w" BETWEEN 2e7 AND 2.1e7%s, assert(0, ''invalid'', ''the time '' || t."%w" || '' is no time in %s since 1970: give the rule the unit of its column''), 1)',
+          :time, :time, iif(:unit = 'ms', printf(' OR +t."%w" BETWEEN 1e9 AND 1e10', :time), ''), :time, :unit) END,
     (SELECT ' AND (' || group_concat(CASE value ->> 0
         WHEN 'hash' THEN printf('(length(t."%w") <> 29 OR t."%w" NOT GLOB ''anon_*'')', value ->> 1, value ->> 1)
         WHEN 'remove' THEN printf('t."%w" IS NOT NULL', value ->> 1)
