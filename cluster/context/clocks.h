@@ -38,11 +38,11 @@ struct clocks {
     } members[PEERS_MAX];       /* by slot */
     int64_t reported_offset_ms; /* of this node, at REPORTED_MS */
     uint64_t reported_ms;
-    uint64_t tick_ms;      /* env_now_ms() at the last tick */
-    int64_t running_ms;    /* running_ms() at the last tick */
+    uint64_t tick_ms;   /* env_now_ms() at the last tick */
+    int64_t running_ms; /* running_ms() at the last tick */
     bool has_agreed;
     int64_t agreed_offset_ms; /* of this node, when it last agreed with another voter */
-    uint64_t far_since_ms; /* 0: the clock was right at the last tick */
+    uint64_t far_since_ms;    /* 0: the clock was right at the last tick */
 };
 
 void clocks_init(struct clocks *k, struct context *context);

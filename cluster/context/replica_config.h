@@ -56,7 +56,7 @@ struct replica_config {
     unsigned
         concurrent_max; /* of open concurrent and deferred transactions; 0: TRANSACTIONS_CONCURRENT_MAX */
     unsigned readers;
-    uint64_t wal_max;      /* bytes of WAL at which a long read is ended; 0: only the disk limits it */
+    uint64_t wal_max;        /* bytes of WAL at which a long read is ended; 0: only the disk limits it */
     uint64_t redial_wait_ms; /* as in struct consensus_config */
     unsigned election_ms, heartbeat_ms;
     uint16_t read_lease_ms;    /* at most half of ELECTION_MS, and BATCH_LEASE_MAX_MS; 0: no lease */

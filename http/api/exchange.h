@@ -58,9 +58,9 @@ struct exchange {
      * if it has rows, so a retry after an empty result runs the command again. */
     bool unkeyed, only_rows;
     const struct rights *own_rights; /* for SQL that the node has made; NULL: those of the account */
-    struct error failed; /* the error from parsing the request body or rendering the response */
-    bool tags;           /* true if the ETag is a hash of the body; the callback RENDER may clear this */
-    char tag[ETAG_MAX];  /* the answer's ETag, or "" if it has none */
+    struct error failed;             /* the error from parsing the request body or rendering the response */
+    bool tags;          /* true if the ETag is a hash of the body; the callback RENDER may clear this */
+    char tag[ETAG_MAX]; /* the answer's ETag, or "" if it has none */
     uint64_t wait_until_us;
     /* Unix time at which the response will change even without a write; 0: never. The callback render() sets
      * it. */

@@ -73,9 +73,9 @@ struct batch {
     uint8_t digest[DIGEST_BYTES];
     uint64_t instructions_max; /* the leader's limit; after decoding, 0 without BATCH_AT_LIMIT */
     uint32_t commands;
-    struct cursor command;  /* the first of them; borrowed. Walk with cursor_blob() */
-    bool has_refusals;      /* true if the leader has appended them, even if there are none */
-    struct cursor refusals; /* borrowed */
+    struct cursor command;           /* the first of them; borrowed. Walk with cursor_blob() */
+    bool has_refusals;               /* true if the leader has appended them, even if there are none */
+    struct cursor refusals;          /* borrowed */
     struct cursor first_zone, zones; /* borrowed */
 };
 

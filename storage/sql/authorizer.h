@@ -42,9 +42,9 @@ struct authorizer_pragma {
     enum authorizer_setting setting; /* the setting of the cluster that it changes */
     enum foreign_keys_default keys;  /* the value, also of table rebuilds; KEYS_AS_OPTION: it is invalid */
     uint64_t limit;                  /* the value for instruction_limit.h; 0: it is invalid */
-    char *zone; /* the value for the time zone, which the caller frees; NULL: out of memory */
-    bool changes;                    /* True if it changes the content. */
-    bool optimizes;                  /* True for PRAGMA optimize with MASK, which SQLite does not run. */
+    char *zone;     /* the value for the time zone, which the caller frees; NULL: out of memory */
+    bool changes;   /* True if it changes the content. */
+    bool optimizes; /* True for PRAGMA optimize with MASK, which SQLite does not run. */
     int mask;
 };
 

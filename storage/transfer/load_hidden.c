@@ -14,8 +14,8 @@
 #define IS_COPIED                                                                                            \
     "(" INVENTORY_IS_SETTING " OR key = 'time_zone' OR key = 'next_id' AND typeof(value) = 'integer')"
 #define SAME_ZONE(a, b) "substr(" a ", 1, instr(" a ", ' ')) = substr(" b ", 1, instr(" b ", ' '))"
-#define RAISE      " ON CONFLICT DO UPDATE SET version = max(version, excluded.version);"
-#define WAY_OUT    "use quorate load --replace-all, or the parameter replace_all"
+#define RAISE           " ON CONFLICT DO UPDATE SET version = max(version, excluded.version);"
+#define WAY_OUT         "use quorate load --replace-all, or the parameter replace_all"
 
 enum { KEYS, FLOORS, EXPIRY, AUDIT, AUDIT_SETTINGS, STATE, TABLES };
 
