@@ -149,8 +149,8 @@ int run_fail_sqlite(struct run *run, int rc, struct error *e)
         run->is_node_stopping = s->ends != NULL && atomic_load(s->ends);
         reason = "query timeout";
         run->code = SQLITE_INTERRUPT;
-    } else if (reason == NULL && s->zone->local.was_missed &&
-               strcmp(sqlite3_errmsg(s->db), TIME_ZONE_UNAVAILABLE) == 0) {
+    } else if (reason == NULL && s->zone->local.was_missed) {
+        s->zone->local.was_missed = s->transaction != NULL && !s->stays_open; /* the writer refuses all */
         reason = CLUSTER_ZONE_MISSING;
         run->code = rc;
     } else {

@@ -339,7 +339,7 @@ static void sql_next_time(sqlite3_context *context, int n, sqlite3_value **argum
         take_schedule(&p, &s);
     }
     if (s.is_local && !time_zone_offset(0, &(int){0})) {
-        function_fail(context, TIME_ZONE_UNAVAILABLE);
+        function_fail(context, "local time unavailable");
         return;
     }
     if (p.wrong[0] == '\0' &&

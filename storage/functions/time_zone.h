@@ -6,9 +6,6 @@
 
 #include "storage/functions/zone_rules.h"
 
-/* SQLite's message for a statement that needs a missing zone. */
-#define TIME_ZONE_UNAVAILABLE "local time unavailable"
-
 struct local_time {
     struct zone_rules *rules; /* NULL: UTC, unless IS_MISSING */
     bool is_missing;          /* true if a statement that needs local time fails while there are no rules */
