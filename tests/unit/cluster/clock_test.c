@@ -225,6 +225,24 @@ NEWCOMERS_TEST(a_dead_member_does_not_support_a_node_whose_monotonic_clock_jumps
     assert_in_range(status_of(cluster_leader()).position.time_ms, now_ms - 5000, now_ms + 5000);
 }
 
+NEWCOMERS_TEST(a_node_without_connections_notices_that_its_monotonic_clock_jumps_too)
+{
+    start_with_data(3);
+    struct group_node *wrong = cluster_leader(), *right = cluster_follower(0);
+    machine_kill(cluster_follower(1));
+    machine_kill(right);
+    cluster_run_ms(5000);
+
+    sim_node_pause(wrong->machine); /* both of its clocks gain 27 seconds */
+    sim_node_clock_rate(wrong->machine, 10000);
+    cluster_run_ms(3000);
+    sim_node_clock_rate(wrong->machine, 1000);
+    sim_node_wall_jump(wrong->machine, 27000);
+    sim_node_resume(wrong->machine);
+
+    assert_true(replica_clock_is_wrong(wrong->replica));
+}
+
 NEWCOMERS_TEST(of_two_clocks_that_both_jumped_the_earlier_one_counts)
 {
     start_with_data(3);
