@@ -9,13 +9,16 @@
 #include "storage/stores/inventory.h"
 #include "storage/stores/stores.h"
 
-#define TWIN(name) " main." DIGEST_TWIN_PREFIX name " "
-#define VERSION    "version INTEGER NOT NULL CHECK(version BETWEEN 1 AND 1 << 53)"
+#define TWIN    "main." DIGEST_TWIN_PREFIX
+#define VERSION "version INTEGER NOT NULL CHECK(version BETWEEN 1 AND 1 << 53)"
 #define IS_COPIED                                                                                            \
     "(" INVENTORY_IS_SETTING " OR key = 'time_zone' OR key = 'next_id' AND typeof(value) = 'integer')"
-#define SAME_ZONE(a, b) "substr(" a ", 1, instr(" a ", ' ')) = substr(" b ", 1, instr(" b ", ' '))"
-#define RAISE           " ON CONFLICT DO UPDATE SET version = max(version, excluded.version);"
-#define WAY_OUT         "use quorate load --replace-all, or the parameter replace_all"
+#define RAISE   " ON CONFLICT DO UPDATE SET version = max(version, excluded.version);"
+#define WAY_OUT "use quorate load --replace-all, or the parameter replace_all"
+/* True if the rows quorate_state and excluded name the same time zone. */
+#define IS_SAME_ZONE                                                                                         \
+    "(excluded.key = 'time_zone' AND substr(excluded.value, 1, instr(excluded.value, ' '))"                  \
+    " = substr(quorate_state.value, 1, instr(quorate_state.value, ' ')))"
 
 enum { KEYS, FLOORS, EXPIRY, AUDIT, AUDIT_SETTINGS, STATE, TABLES };
 
@@ -100,14 +103,11 @@ int load_hidden_check(const struct load_scope *scope, struct error *e)
 static int check_settings(struct sql *w, struct error *e)
 {
     static const char sql[] =
-        "SELECT ifnull(min(key), '') FROM main.quorate_state AS s WHERE (" INVENTORY_IS_SETTING
-        " OR key = 'time_zone' AND EXISTS(SELECT 1 FROM main.sqlite_schema WHERE tbl_name NOT GLOB "
-        "'quorate_*'"
-        " AND tbl_name NOT GLOB 'sqlite_*'))"
-        " AND EXISTS(SELECT 1 FROM" TWIN("quorate_state") "AS t"
-                                                          " WHERE t.key = s.key AND t.value IS NOT s.value"
-                                                          " AND NOT (t.key = 'time_zone' AND " SAME_ZONE(
-                                                              "t.value", "s.value") "))";
+        "SELECT ifnull(min(key), '') FROM main.quorate_state WHERE (" INVENTORY_IS_SETTING
+        " OR key = 'time_zone' AND EXISTS(SELECT 1 FROM main.sqlite_schema"
+        " WHERE tbl_name NOT GLOB 'quorate_*' AND tbl_name NOT GLOB 'sqlite_*'))"
+        " AND EXISTS(SELECT 1 FROM " TWIN "quorate_state AS excluded WHERE key = quorate_state.key"
+        " AND value IS NOT quorate_state.value AND NOT " IS_SAME_ZONE ")";
     char name[STORES_NAME_MAX];
 
     TRY(statement_ask_text(w->db, sql, "reading the settings", name, sizeof name, e));
@@ -128,8 +128,8 @@ int load_hidden_check_end(struct sql *w, bool replaces_files, struct error *e)
     TRY(find_twins(w, has, e));
     TRY(inventory_read(w->db, &scope.held, e));
     if (has[AUDIT]) {
-        TRY(statement_ask(w->db, "SELECT EXISTS(SELECT 1 FROM" TWIN("quorate_audit") ")", nullptr,
-                          &has_records, e));
+        TRY(statement_ask(w->db, "SELECT EXISTS(SELECT 1 FROM " TWIN "quorate_audit)", nullptr, &has_records,
+                          e));
     }
     scope.is_dump = has[KEYS];
     scope.brings_audit = has_records != 0;
@@ -164,25 +164,25 @@ static int install_keys(struct sql *w, struct error *e)
 {
     return statement_once(
         w->db,
-        "INSERT INTO main.quorate_kv_floor SELECT ns, max(version) FROM main.quorate_kv WHERE 1 GROUP BY "
-        "ns" RAISE "DELETE FROM main.quorate_kv;"
+        "INSERT INTO main.quorate_kv_floor SELECT ns, max(version) FROM main.quorate_kv WHERE 1 "
+        "GROUP BY ns" RAISE "DELETE FROM main.quorate_kv;"
         "INSERT INTO main.quorate_kv SELECT ns, key, max(version, 1 + (SELECT ifnull(max(f.version), 0)"
-        " FROM main.quorate_kv_floor AS f WHERE f.ns IN (t.ns, ''))), value FROM" TWIN("quorate_kv") "AS t",
+        " FROM main.quorate_kv_floor AS f WHERE f.ns IN (t.ns, ''))), value FROM " TWIN "quorate_kv AS t",
         e);
 }
 
 static int install_floors(struct sql *w, struct error *e)
 {
-    return statement_once(
-        w->db,
-        "INSERT INTO main.quorate_kv_floor SELECT ns, version FROM" TWIN("quorate_kv_floor") "WHERE 1" RAISE,
-        e);
+    return statement_once(w->db,
+                          "INSERT INTO main.quorate_kv_floor SELECT ns, version FROM " TWIN
+                          "quorate_kv_floor WHERE 1" RAISE,
+                          e);
 }
 
 static int install_expiry(struct sql *w, struct error *e)
 {
     TRY(create_store(w, "kv.put", "quorate_kv_expiry", e));
-    return statement_once(w->db, "INSERT INTO main.quorate_kv_expiry SELECT * FROM" TWIN("quorate_kv_expiry"),
+    return statement_once(w->db, "INSERT INTO main.quorate_kv_expiry SELECT * FROM " TWIN "quorate_kv_expiry",
                           e);
 }
 
@@ -194,7 +194,7 @@ static int install_audit(struct sql *w, struct error *e)
     TRY(statement_ask(w->db, "SELECT EXISTS(SELECT 1 FROM main.quorate_audit)", nullptr, &has_records, e));
     return has_records ? 0
                        : statement_once(
-                             w->db, "INSERT INTO main.quorate_audit SELECT * FROM" TWIN("quorate_audit"), e);
+                             w->db, "INSERT INTO main.quorate_audit SELECT * FROM " TWIN "quorate_audit", e);
 }
 
 static int install_audit_settings(struct sql *w, struct error *e)
@@ -202,24 +202,21 @@ static int install_audit_settings(struct sql *w, struct error *e)
     TRY(create_store(w, "audit.configure", "quorate_audit", e));
     return statement_once(
         w->db,
-        "INSERT OR IGNORE INTO main.quorate_audit_settings SELECT * FROM" TWIN("quorate_audit_settings"), e);
+        "INSERT OR IGNORE INTO main.quorate_audit_settings SELECT * FROM " TWIN "quorate_audit_settings", e);
 }
 
 /* The stores of the dump have ids up to its next_id, even if that cluster's clock was ahead. Its rules for
  * the cluster's own zone may be out of date. */
 static int install_state(struct sql *w, struct error *e)
 {
+    static const char sql[] =
+        "INSERT INTO main.quorate_state SELECT key, value FROM " TWIN "quorate_state WHERE 1"
+        " ON CONFLICT DO UPDATE SET value = iif(key = 'next_id', max(value, excluded.value), excluded.value)"
+        " WHERE NOT " IS_SAME_ZONE;
     struct store_position state;
 
     w->has_changed_setting = w->zone->may_change = true;
-    TRY(statement_once(w->db,
-                       "INSERT INTO main.quorate_state SELECT key, value FROM" TWIN(
-                           "quorate_state") "WHERE 1"
-                                            " ON CONFLICT DO UPDATE SET value = iif(key = 'next_id', "
-                                            "max(value, excluded.value),"
-                                            " excluded.value) WHERE NOT (key = 'time_zone' AND " SAME_ZONE(
-                                                "value", "excluded.value") ")",
-                       e));
+    TRY(statement_once(w->db, sql, e));
     int rv = state_read(w->db, &state, nullptr, nullptr, e);
     return rv == Q_CORRUPT && sqlite3_errcode(w->db) != SQLITE_CORRUPT
                ? error_set(e, Q_INVALID, "invalid SQLite data: the file has an invalid setting")
@@ -228,13 +225,14 @@ static int install_state(struct sql *w, struct error *e)
 
 int load_hidden_install(struct sql *w, struct error *e)
 {
-    static int (*const install[TABLES])(struct sql *,
-                                        struct error *) = {[KEYS] = install_keys,
-                                                           [FLOORS] = install_floors,
-                                                           [EXPIRY] = install_expiry,
-                                                           [AUDIT] = install_audit,
-                                                           [AUDIT_SETTINGS] = install_audit_settings,
-                                                           [STATE] = install_state};
+    static typeof(install_keys) *const install[TABLES] = {
+        [KEYS] = install_keys,
+        [FLOORS] = install_floors,
+        [EXPIRY] = install_expiry,
+        [AUDIT] = install_audit,
+        [AUDIT_SETTINGS] = install_audit_settings,
+        [STATE] = install_state,
+    };
     bool has[TABLES];
 
     TRY(find_twins(w, has, e));
