@@ -24,14 +24,33 @@ struct leftovers_place {
 #define HAS(text)                                                                                            \
     "(instr(" text ", :subject) > 0 AND (length(:subject) >= 8 OR ' ' || replace(" text                      \
     ", '%2F', '/') || ' ' GLOB :word))"
-/* A FIND reads a large table in windows of rows. */
-#define IN_WINDOW "rowid > :position AND rowid <= (SELECT last FROM seen)"
-#define WINDOW_OF(table)                                                                                     \
-    "WITH seen(last) AS (SELECT max(id) FROM (SELECT rowid AS id FROM " table                                \
-    " WHERE rowid > :position ORDER BY rowid LIMIT 5000)) "
-#define AUDIT_CUT(text, condition) "iif(" condition " AND " HAS(text) ", instr(" text ", :subject), 0)"
+/* The position of the subject in TEXT if CONDITION holds, or 0. */
+#define CUT(text, condition) "iif(" condition " AND " HAS(text) ", instr(" text ", :subject), 0)"
 #define STATISTICS(table)                                                                                    \
     {"statistics", table, "SELECT (SELECT 1 FROM " table "), NULL", "DELETE FROM " table, false}
+
+/* These two read their large table in windows of rows. */
+/* clang-format off */
+static const char find_changes_sql[] =
+    "WITH seen(last) AS (SELECT max(id)"
+    "  FROM (SELECT rowid AS id FROM log_records WHERE rowid > :position ORDER BY rowid LIMIT 5000))"
+    " SELECT nullif(json_group_array(json_array(id, log, position)), '[]'), (SELECT last FROM seen)"
+    " FROM (SELECT rowid AS id, log, position,"
+    "   CAST(body AS TEXT) || ' ' || ifnull(CAST(unhex(key) AS TEXT), '') AS text"
+    "  FROM log_records WHERE rowid > :position AND rowid <= (SELECT last FROM seen)"
+    "   AND +log GLOB 'changes.*' AND body <> '{\"op\":\"reset\"}')"
+    " WHERE " HAS("text") " OR (length(:subject) >= 8 AND instr(upper(text), hex(:subject)))";
+/* Only parts that a client has chosen count: not its address, or the number of changed rows. */
+static const char find_audit_sql[] =
+    "SELECT nullif(json_group_array(json_array(number, a, b, c, d)) FILTER (WHERE a + b + c + d > 0), '[]'),"
+    "  max(number)"
+    " FROM (SELECT number,"
+    "   " CUT("client", "instr(' ' || client || ' ', ' ' || :subject || ' ')") " AS a,"
+    "   " CUT("request", "request <> 'POST /v1/forget'") " AS b,"
+    "   " CUT("statement", "request <> 'POST /v1/forget'") " AS c,"
+    "   " CUT("result", "result NOT GLOB '*done*'") " AS d"
+    "  FROM quorate_audit WHERE number > :position ORDER BY number LIMIT 5000)";
+/* clang-format on */
 
 static const struct {
     const char *name, *table, *find, *clean;
@@ -56,48 +75,8 @@ static const struct {
      "length(:subject) >= 8 AND instr(body, :subject)"
      " AND NOT EXISTS(SELECT 1 FROM stored_procedures p WHERE p.name = v.name AND p.body = v.body)",
      "DELETE FROM stored_procedure_versions WHERE rowid IN (SELECT value FROM json_each(:keys))", false},
-    {"recorded changes", "log_changes",
-     WINDOW_OF(
-         "log_records") "SELECT nullif(json_group_array(json_array(id, log, position)), '[]'),"
-                        " (SELECT last FROM seen) FROM (SELECT rowid AS id, log, position, CAST(body AS "
-                        "TEXT) || ' ' ||"
-                        " ifnull(CAST(unhex(key) AS TEXT), '') AS text FROM log_records WHERE " IN_WINDOW
-                        " AND +log GLOB 'changes.*' AND body <> '{\"op\":\"reset\"}') WHERE " HAS(
-                            "text") " OR (length(:subject) >= 8 AND instr(upper(text), hex(:subject)))",
-     "CALL rule.forget_changed_keys(:keys)", true},
-    /* Only parts that a client has chosen count: not its address, or the number of changed rows. */
-    {"audit", "quorate_audit",
-     "SELECT nullif(json_group_array(json_array(number, a, b, c, d)) FILTER (WHERE a + b + c + d > 0), '[]'),"
-     " max(number) FROM (SELECT number, " AUDIT_CUT(
-         "client",
-         "instr(' ' || client || ' ', ' ' || :subject "
-         "|| ' ')") " AS a, " AUDIT_CUT("request",
-                                        "requ"
-                                        "est "
-                                        "<> "
-                                        "'POS"
-                                        "T "
-                                        "/v1/"
-                                        "forg"
-                                        "et'") " AS b, " AUDIT_CUT("statement",
-                                                                   "request <> 'POST "
-                                                                   "/v1/forget'") " AS "
-                                                                                  "c,"
-                                                                                  " " AUDIT_CUT(
-                                                                                      "result",
-                                                                                      "result NOT GLOB "
-                                                                                      "'*done*'") " AS d"
-                                                                                                  " FROM "
-                                                                                                  "quorate_"
-                                                                                                  "audit "
-                                                                                                  "WHERE "
-                                                                                                  "number > "
-                                                                                                  ":position "
-                                                                                                  "ORDER BY "
-                                                                                                  "number "
-                                                                                                  "LIMIT "
-                                                                                                  "5000)",
-     "CALL rule.forget_audit(:keys)", true},
+    {"recorded changes", "log_changes", find_changes_sql, "CALL rule.forget_changed_keys(:keys)", true},
+    {"audit", "quorate_audit", find_audit_sql, "CALL rule.forget_audit(:keys)", true},
 };
 enum { STORE_PLACES = sizeof store_places / sizeof store_places[0] };
 
