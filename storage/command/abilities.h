@@ -110,7 +110,6 @@ enum ability {
     ABILITY_TIME_ZONE,     /* 'localtime' and 'utc' follow the cluster's time zone */
     ABILITY_WHOLE_LOAD,    /* a load brings keys and stores */
     ABILITY_WHOLE_PURGE,   /* forget and a purge reach pseudonyms and full-text indexes */
-    ABILITY_HIDDEN_WAL,    /* the WAL of an encrypted node has a name that sqlite3 ignores */
 };
 
 bool command_version_has(unsigned command_version, enum ability ability);
