@@ -14,7 +14,7 @@
 
 enum {
     STAMP_VERSION = 1,
-    BIRTH_AT = 4,
+    CREATION_AT = 4,
     GENERATION_AT = 12,
     META_AT = 16,
     STAMP_SUM_AT = 20,
@@ -28,17 +28,17 @@ enum stamp_kind { STAMP_RUNNING, STAMP_STOPPED, STAMP_SUSPECT };
 constexpr uint64_t SECOND_NS = 1'000'000'000;
 /* Some file systems round a time down when they store it, so it is earlier after a remount. */
 constexpr uint64_t ROUNDING_NS = 2 * SECOND_NS;
-constexpr uint64_t IMPOSSIBLE_BIRTH_NS = 1;
+constexpr uint64_t IMPOSSIBLE_CREATION_NS = 1;
 
 static const char stamp_name[] = "stamp", fresh_stamp_name[] = "stamp.new";
 
-struct file_birth {
+struct file_identity {
     uint64_t time_ns;
     uint32_t generation;
 };
 
 struct stamp {
-    struct file_birth recorded, found;
+    struct file_identity recorded, found;
     uint32_t stopped_meta_sum;
 };
 
@@ -47,22 +47,22 @@ static uint64_t timestamp_ns(struct statx_timestamp t)
     return t.tv_sec > 0 ? (uint64_t)t.tv_sec * SECOND_NS + t.tv_nsec : 0;
 }
 
-static struct file_birth birth_of(int fd)
+static struct file_identity identity_of(int fd)
 {
-    struct file_birth birth = {};
+    struct file_identity identity = {};
     struct statx st;
     long generation = 0;
 
     if (statx(fd, "", AT_EMPTY_PATH, STATX_BTIME, &st) == 0 && (st.stx_mask & STATX_BTIME) != 0) {
-        birth.time_ns = timestamp_ns(st.stx_btime);
+        identity.time_ns = timestamp_ns(st.stx_btime);
     }
     if (ioctl(fd, FS_IOC_GETVERSION, &generation) == 0) {
-        birth.generation = (uint32_t)generation;
+        identity.generation = (uint32_t)generation;
     }
-    return birth;
+    return identity;
 }
 
-static bool is_another_file(struct file_birth recorded, struct file_birth found)
+static bool is_another_file(struct file_identity recorded, struct file_identity found)
 {
     bool has_times = recorded.time_ns != 0 && found.time_ns != 0;
     bool has_generations = recorded.generation != 0 && found.generation != 0;
@@ -90,8 +90,8 @@ static bool read_stamp(int at, struct stamp *ret_stamp)
                     get_le32(bytes + STAMP_SUM_AT) == crc32c(0, bytes, STAMP_SUM_AT);
     if (is_valid) {
         *ret_stamp = (struct stamp){
-            .recorded = {get_le64(bytes + BIRTH_AT), get_le32(bytes + GENERATION_AT)},
-            .found = birth_of(fd),
+            .recorded = {get_le64(bytes + CREATION_AT), get_le32(bytes + GENERATION_AT)},
+            .found = identity_of(fd),
             .stopped_meta_sum = get_le32(bytes + META_AT),
         };
     }
@@ -172,11 +172,11 @@ static bool write_fresh_stamp(int at, enum stamp_kind kind)
     if (fd < 0) {
         return false;
     }
-    struct file_birth birth =
-        kind == STAMP_SUSPECT ? (struct file_birth){IMPOSSIBLE_BIRTH_NS, 0} : birth_of(fd);
+    struct file_identity identity =
+        kind == STAMP_SUSPECT ? (struct file_identity){IMPOSSIBLE_CREATION_NS, 0} : identity_of(fd);
     put_le32(bytes, STAMP_VERSION);
-    put_le64(bytes + BIRTH_AT, birth.time_ns);
-    put_le32(bytes + GENERATION_AT, birth.generation);
+    put_le64(bytes + CREATION_AT, identity.time_ns);
+    put_le32(bytes + GENERATION_AT, identity.generation);
     put_le32(bytes + META_AT, kind == STAMP_STOPPED && !has_wal(at) ? sum_of_meta(at) : 0);
     put_le32(bytes + STAMP_SUM_AT, crc32c(0, bytes, STAMP_SUM_AT));
     bool is_written = write(fd, bytes, sizeof bytes) == STAMP_BYTES && fsync(fd) == 0;

@@ -1,15 +1,15 @@
 /* stamp: detects that a data directory is a copy.
  *
- * The file DIR/stamp records its own birth time and inode generation, which no copy preserves. A node
+ * The file DIR/stamp records its own creation time and inode generation, which no copy preserves. A node
  * replaces it at each start and stop, so a copy that is written over the old files does not match either.
  * Device and inode numbers, owner, mode and the other times are not compared: a reboot, a remount or a chown
  * may change them. A file system that has neither value shows no copy.
  *
- * Little-endian, never encrypted: u32 version (1), u64 birth time in nanoseconds, u32 generation, 4 bytes of
- * the SHA-256 of the file `meta` if the node has stopped without a WAL, u32 CRC32C of all before it. 0 stands
- * for a value that is unknown. A file that is damaged counts as missing. Releases up to 0.6.0 write none, and
- * ignore it. Without one, a directory is a copy if `meta` was born after its last write, as it is if a copy
- * preserves times.
+ * Little-endian, never encrypted: u32 version (1), u64 creation time in nanoseconds, u32 generation, 4 bytes
+ * of the SHA-256 of the file `meta` if the node has stopped without a WAL, u32 CRC32C of all before it. 0
+ * stands for a value that is unknown. A file that is damaged counts as missing. Releases up to 0.6.0 write
+ * none, and ignore it. Without one, a directory is a copy if `meta` was born after its last write, as it is
+ * if a copy preserves times.
  *
  * Threads: any thread; calls block. */
 #ifndef QUORATE_NODE_STAMP_H

@@ -98,7 +98,7 @@ struct peers_config {
     const char (*elsewhere)[PEERS_ADDRESS_MAX + 1];
     unsigned elsewhere_count;
     bool (*needs_all)(void *ctx); /* may be NULL */
-    uint8_t version_frame_type; /* of the frame whose one byte announces a member's command version */
+    uint8_t version_frame_type;   /* of the frame whose one byte announces a member's command version */
     void (*received)(void *ctx, uint64_t from, uint8_t type, const uint8_t *body, size_t n); /* borrowed */
     /* Optional. The bytes that have arrived from member FROM end inside a frame. */
     void (*arriving)(void *ctx, uint64_t from);

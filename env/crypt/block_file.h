@@ -45,7 +45,7 @@ struct block_file {
     struct xts *xts; /* the file's cipher; NULL if the file is unencrypted, or that is not known yet */
     uint64_t header_bytes;
     bool doubts_header; /* true if no content followed the header, so that its sync may have failed */
-    uint8_t *buffer; /* scratch space for the ciphertext of one read or write */
+    uint8_t *buffer;    /* scratch space for the ciphertext of one read or write */
     size_t buffer_bytes;
 };
 

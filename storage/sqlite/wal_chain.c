@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "storage/sqlite/wal_index.h"
 
 enum {
     MAGIC = 0x377f0682, /* plus 1 if the checksums take the words as big-endian */

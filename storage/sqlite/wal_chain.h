@@ -51,7 +51,11 @@ bool wal_frame_commits(const uint8_t header[WAL_FRAME_HEADER_BYTES]);
 
 /* Begins before the first frame. Returns false unless HEADER is that of a WAL with pages of PAGE_BYTES. */
 bool wal_chain_begin(struct wal_chain *c, const uint8_t header[WAL_HEADER_BYTES]);
-/* Writes an intact header of WAL_UNKNOWN_VERSION (wal_index.h). */
+
+/* A version of the WAL and of its index that no SQLite knows. SQLite refuses to open such a database, and
+ * leaves its files as they are. It would delete a WAL that it takes for damaged. */
+enum { WAL_UNKNOWN_VERSION = 0x51525443 };
+/* Writes an intact header of that version. */
 void wal_header_put_unknown(uint8_t ret_header[WAL_HEADER_BYTES]);
 /* True if the frame has the salts of the WAL. */
 bool wal_chain_owns(const struct wal_chain *c, const uint8_t header[WAL_FRAME_HEADER_BYTES]);

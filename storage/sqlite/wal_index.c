@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "storage/sqlite/sql_error.h"
+#include "storage/sqlite/wal_chain.h"
 
 /* Numbers are in the machine's byte order. */
 enum {

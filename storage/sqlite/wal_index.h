@@ -12,9 +12,6 @@
 #include "base/error.h"
 
 enum { WAL_INDEX_REGION_BYTES = 32768 };
-/* A version of the WAL and of its index that no SQLite knows. SQLite refuses to open such a database, and
- * leaves its files as they are. It would delete a WAL that it takes for damaged. */
-enum { WAL_UNKNOWN_VERSION = 0x51525443 };
 
 /* Memory of the caller; zeros at first. */
 struct wal_index {
@@ -39,7 +36,7 @@ bool wal_index_grow(struct wal_index *index);
  * it is between two transactions. Its next write restarts the WAL. */
 void wal_index_mark_copied(struct wal_index *index);
 
-/* Writes an intact header of WAL_UNKNOWN_VERSION into REGION. Any thread. */
+/* Writes an intact header of WAL_UNKNOWN_VERSION (wal_chain.h) into REGION. Any thread. */
 void wal_index_put_unknown(void volatile *region);
 
 struct wal_commit {

@@ -47,8 +47,7 @@ static void print_result(const uint8_t *bytes, size_t n)
     buf_put_bytes(&body, bytes, n);
     FILE *from = fmemopen((void *)(uintptr_t)(n > 0 ? (const char *)bytes : ""), n, "r");
     FUZZ_CHECK(from != NULL, "it can be read");
-    struct sql_later later;
-    int rv = sql_result_print(from, &format, to, &later, &e);
+    int rv = sql_result_print(from, &format, to, &e);
     fclose(from);
     FUZZ_CHECK(rv == 0 || e.code == Q_SQL || e.code == Q_UNKNOWN || e.code == Q_IO || e.code == Q_CORRUPT,
                "a refusal has one of the codes that are promised");

@@ -41,7 +41,8 @@ ssh() { [ ! -e "$(machine "$1")/away" ] && MACHINE=$(machine "$1") env -u QUORAT
 show_join() {
     local copy name
     for copy in "$(machine "$1")"/node*.ini; do
-        name=${copy##*/node} && name=${name%.ini}
+        name=${copy##*/node}
+        name=${name%.ini}
         [ ! -e "$copy" ] || grep -q '^join' "$copy" || grep -s '^join' "${copy%/*}/etc/${name#-}/quorated.ini" >>"$copy" || true
     done
 }

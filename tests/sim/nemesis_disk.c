@@ -252,7 +252,7 @@ static void copy_files(struct nemesis *n, struct group_node *node)
     errand->number = node->boots;
 }
 
-/* At first an image of the disk is taken, and a later time it is put back. Where the members never change, a
+/* At first a copy of the disk is taken, and a later time it is put back. Where the members never change, a
  * copy of the files may take its place. */
 void act_STALE(struct nemesis *n)
 {

@@ -39,7 +39,7 @@ def is_settled(answer: Answer | None) -> bool:
     return answer is not None and answer.status != 503 and not answer.outcome_unknown
 
 
-def rows_of(result: dict) -> list[list]:
+def rows_of(result: dict[str, Any]) -> list[list[Any]]:
     """With each blob in base64. In a column whose type says text or nothing, a blob is an array of bytes."""
     return [[base64.b64encode(bytes(value)).decode() if isinstance(value, list) else value for value in row] for row in result.get("values", [])]
 
