@@ -72,10 +72,11 @@ list_tables() {
 
 comparable() { python3 -B "$SOURCE/tests/upgrade/comparable"; }
 
-# content: the keys, and the rows of these tables, as node 1 answers.
+# content: the keys, and the rows of these tables, as node 1 answers. An upgrade adds the row that names the key of the pseudonyms, which is left out.
 content() {
     local table queries=('"SELECT ns, key, value, version FROM quorate_kv"')
     for table in $(<tables); do
+        [ "$table" != stored_rule_subjects ] || table+=" WHERE store <> 'secret'"
         queries+=("\"SELECT * FROM $table\"")
     done
     post '/db/query?level=linearizable' "[$(IFS=, && echo "${queries[*]}")]" | comparable | sed 's/{"columns"/\n&/g'
