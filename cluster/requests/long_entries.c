@@ -40,6 +40,15 @@ static void ask_leader(struct long_entries *l, uint64_t entry)
     }
 }
 
+/* Only a leader writes entries, so one of a later term shows that this term has had a leader. The node's own
+ * term and consensus_leader() do not show that:
+ * 1. This follower votes in a transfer. It is in the next term now, and still names the old leader.
+ * 2. The old leader has not heard of that term, and serves reads by its lease, or with other voters. */
+static bool has_later_leader(const struct consensus *consensus, uint64_t term)
+{
+    return consensus_term_at(consensus, consensus_last(consensus)) > term;
+}
+
 /* Without the wait:
  * 1. This follower applies the entry sooner than its leader, and shows it to a client.
  * 2. The client reads at the leader, which answers from the state before the entry. */
@@ -47,9 +56,9 @@ bool long_entries_may_apply(void *ctx, uint64_t index, uint64_t term)
 {
     const struct context *c = ctx;
     struct long_entries *l = c->long_entries;
-    bool has_later_leader = consensus_leader(c->consensus) != 0 && consensus_term(c->consensus) > term;
 
-    if (index <= l->released || has_later_leader || consensus_role(c->consensus) == CONSENSUS_LEADER) {
+    if (index <= l->released || has_later_leader(c->consensus, term) ||
+        consensus_role(c->consensus) == CONSENSUS_LEADER) {
         return true;
     }
     if (l->asked_about != index) { /* a node that catches up must not wait a tick for each long entry */

@@ -5,7 +5,7 @@
  *   - The leader that wrote the entry gives reads the index before it, until its own database shows the
  * entry.
  *   - Another node applies the entry only when a leader has given it a read index that includes the entry, or
- *     when it knows the leader of a later term.
+ *     when its log has an entry of a later term.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_REQUESTS_LONG_ENTRIES_H

@@ -39,6 +39,9 @@ static void look_at(struct long_judge *j, const struct group_node *node, struct 
     }
     was->held = now.held;
     was->is_applying = now.is_applying;
+    was->hides = now.hidden != 0;
+    uint64_t logged_term = peek_term(node->replica, role.last); /* its leader may have died in that event */
+    j->last_logged_term = logged_term > j->last_logged_term ? logged_term : j->last_logged_term;
     j->last_term = role.leads && role.term > j->last_term ? role.term : j->last_term;
     if (j->ready_us != 0 && role.leads && j->first_term == 0) {
         j->first_term = role.term;
@@ -46,6 +49,28 @@ static void look_at(struct long_judge *j, const struct group_node *node, struct 
     j->leader_applied_twice = j->leader_applied_twice || (role.leads && now.applies_to_copy);
     j->changes_leader =
         j->changes_leader || (j->first_term != 0 && (role.term > j->first_term || now.hands_over));
+}
+
+/* Finds an entry that is applied too early also if no client happens to read then. */
+static void judge_release(const struct long_judge *j, const struct group_node *leader)
+{
+    uint64_t entry = peek_long(leader->replica).hidden;
+    struct replica_role role;
+
+    replica_role(leader->replica, &role);
+    for (unsigned i = 0; i < j->group->count && role.term >= j->last_logged_term; i++) {
+        const struct group_node *node = &j->group->nodes[i];
+
+        if (node == leader || node->replica == NULL || node->broken) {
+            continue;
+        }
+        struct peek_long at = peek_long(node->replica);
+        if (at.applied + at.is_applying >= entry) {
+            group_fail(j->group,
+                       "node %" PRIu64 " applies entry %" PRIu64 ", which the reads of node %" PRIu64 " lack",
+                       node->id, entry, leader->id);
+        }
+    }
 }
 
 void long_judge_look(struct long_judge *j)
@@ -57,8 +82,14 @@ void long_judge_look(struct long_judge *j)
             j->coverage->paths[PATH_LONG_DOWN] += j->nodes[i].is_applying;
             j->nodes[i] = (struct long_node){.boots = node->boots};
         }
+        j->nodes[i].hides = false;
         if (node->replica != NULL && !node->broken) {
             look_at(j, node, &j->nodes[i]);
+        }
+    }
+    for (unsigned i = 0; i < j->group->count; i++) {
+        if (j->nodes[i].hides) {
+            judge_release(j, &j->group->nodes[i]);
         }
     }
 }

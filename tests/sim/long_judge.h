@@ -3,6 +3,7 @@
  * Each long write has a number, and leaves it in the database: as a row of heavy_log, together with an update
  * of all rows of heavy, or as the name of an index. A read returns all numbers. The rules:
  *   - Once any node could show an index or has shown a write, a linearizable read that begins later has it.
+ *   - No node applies an entry that its leader's reads lack, until a later term has a leader.
  *   - A write that was refused is in no read. None is done twice or in part.
  *   - A write that the operator has ended is in no read, unless a later leader may have got a repeat.
  *   - While the cluster is calm, no read takes longer than LONG_JUDGE_READ_MS.
@@ -42,12 +43,13 @@ struct long_judge {
     /* Private. */
     uint64_t first_term; /* at READY_US */
     uint64_t last_term;  /* the highest in which a node has led */
+    uint64_t last_logged_term; /* the highest of any entry */
     uint64_t ended_in_term[LONG_JUDGE_WRITES + 1];
     bool changes_leader;
     bool leader_applied_twice; /* in a key rotation, which does not hand over; reads may wait then */
     struct long_node {
         uint64_t boots, held, held_in_term;
-        bool is_applying;
+        bool is_applying, hides;
     } nodes[GROUP_MAX];
 };
 

@@ -112,10 +112,12 @@ struct peek_long peek_long(struct replica *r)
 {
     const struct applier *copy =
         CONTAINER_OF(replica_vacuum_view(r), const struct vacuum, view)->rewrite.follower;
+    uint64_t written = batcher_long_index(r->context.batcher);
 
     return (struct peek_long){.applied = applier_position(r->context.applier)->index,
                               .held = applier_held_index(r->context.applier),
-                              .written = batcher_long_index(r->context.batcher),
+                              .written = written,
+                              .hidden = long_entries_read_index(&r->context, written) < written ? written : 0,
                               .is_applying = applier_long_run_ms(r->context.applier) > 0,
                               .applies_to_copy = copy != NULL && applier_long_run_ms(copy) > 0,
                               .hands_over = handover_blocks_transactions(&r->context)};

@@ -34,6 +34,7 @@ struct peek_long {
     uint64_t applied;
     uint64_t held;    /* the entry that waits for the leader; 0: none */
     uint64_t written; /* the entry that it has written as the leader, and not yet applied; 0: none */
+    uint64_t hidden;  /* WRITTEN, if its reads get the index before it; else 0 */
     bool is_applying;
     bool applies_to_copy; /* its vacuum applies a long entry to the new file, on the apply thread */
     bool hands_over;      /* new transactions wait for the next leader */

@@ -3,7 +3,7 @@
 #include "cluster/replica/replica_impl.h"
 #include "tests/unit/cluster/cluster.h"
 
-enum { BUSY_MS = 4000, WHILE_MS = 500 };
+enum { BUSY_MS = 4000, WHILE_MS = 500, TICK_MS = 70 /* in which each node ticks */ };
 
 static struct group_node *leader, *follower, *other;
 
@@ -38,15 +38,20 @@ static struct replica_role role_of(const struct group_node *node)
     return role;
 }
 
-static int set_up(void **state)
+static void write_key_and_find_roles(void)
 {
-    cluster_set_up(state);
     cluster_settled();
     cluster_run_ms(WHILE_MS);
     expect_done(ask_put(&client.a, cluster_settled(), "key", "value"));
     leader = cluster_settled();
     follower = cluster_follower(0);
     other = cluster_follower(1);
+}
+
+static int set_up(void **state)
+{
+    cluster_set_up(state);
+    write_key_and_find_roles();
     return 0;
 }
 
@@ -107,6 +112,55 @@ CLUSTER_TEST(a_candidate_holds_a_long_entry_back_while_the_old_leader_may_serve_
     cluster_run_ms(WHILE_MS);
 
     assert_int_equal(index_of_read(follower, READ_NONE), entry - 1);
+}
+
+/* FOLLOWER campaigns in a transfer. Only OTHER hears that, and the leader hears neither of them any more. */
+static void expect_no_read_to_go_back_after_a_vote(void)
+{
+    struct sim_net *net = sim_network(cluster.sim);
+    uint64_t term = role_of(leader).term;
+
+    uint64_t entry = write_long_entry();
+    occupy_apply_thread(leader);
+    CLUSTER_UNTIL(applier_held_index(other->replica->context.applier) == entry);
+    expect_shown(ask_get(&client.b, leader, "key"), "v1 value"); /* begins the renewals of a lease */
+    cluster_run_ms(WHILE_MS);
+    for (unsigned i = 0; i < cluster.count; i++) {
+        sim_net_clog(net, follower->machine, cluster.nodes[i].machine, &cluster.nodes[i] != other);
+    }
+    sim_net_clog(net, other->machine, leader->machine, true);
+    sim_net_clog(net, other->machine, follower->machine, true);
+    assert_int_equal(consensus_transfer(leader->replica->context.consensus, follower->id, NULL), 0);
+    CLUSTER_UNTIL(role_of(other).term > term);
+    cluster_run_ms(TICK_MS);
+
+    uint64_t shown = index_of_read(other, READ_NONE);
+    assert_int_equal(index_of_read(leader, READ_LINEARIZABLE), entry - 1);
+    assert_int_equal(shown, entry - 1);
+}
+
+static void allow_lease(struct group_node *node, struct replica_config *config)
+{
+    config->read_lease_ms = (uint16_t)(config->election_ms / 2);
+}
+
+CLUSTER_TEST(a_voter_holds_a_long_entry_back_while_the_old_leader_has_a_lease, NULL)
+{
+    cluster_new(11);
+    cluster.tune = allow_lease;
+    group_init(&cluster, cluster.sim, 3);
+    write_key_and_find_roles();
+
+    expect_no_read_to_go_back_after_a_vote();
+}
+
+CLUSTER_TEST(a_voter_holds_a_long_entry_back_while_the_old_leader_has_three_of_five_voters, NULL)
+{
+    cluster_new(11);
+    group_init(&cluster, cluster.sim, 5);
+    write_key_and_find_roles();
+
+    expect_no_read_to_go_back_after_a_vote();
 }
 
 CLUSTER_TEST(a_read_waits_for_a_long_entry_that_the_leader_has_inherited, set_up)
