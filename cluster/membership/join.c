@@ -11,6 +11,7 @@
 #include "cluster/context/context.h"
 #include "cluster/directory/members.h"
 #include "cluster/membership/changes.h"
+#include "cluster/transport/inbound.h"
 #include "cluster/transport/peers.h"
 #include "cluster/transport/session.h"
 #include "cluster/transport/transport.h"
@@ -339,6 +340,16 @@ static void on_decided(struct replica_change *change, const struct error *failed
     join_server_poll(q->server);
 }
 
+/* A node that was stopped may never return, or may ask again and be refused. It must not become a member
+ * afterwards. */
+static bool has_guest_left(const struct replica_change *change)
+{
+    const struct join_request *q = CONTAINER_OF(change, const struct join_request, change);
+    struct peers *peers = q->server->context->peers;
+
+    return peers == NULL || !inbounds_guest_waits(peers, q->guest);
+}
+
 void join_server_poll(struct join_server *s)
 {
     uint64_t now = env_now_ms(s->context->env);
@@ -435,6 +446,7 @@ void join_server_asked(struct join_server *s, uint64_t guest, const struct join_
         .with = ask->replaces != 0 ? ask->id : 0,
         .incarnation = ask->incarnation,
         .timeout_ms = DECIDE_MS,
+        .abandoned = has_guest_left,
         .done = on_decided,
     };
     snprintf(q->change.address, sizeof q->change.address, "%s", ask->address);

@@ -17,7 +17,8 @@
  * refuses the version. An older one refuses the replacement, and the join fails with Q_MISMATCH.
  *
  * The member that it asks (struct join_server) checks that the node fits the cluster, asks the leader for the
- * change (changes.h), and answers when its own member list has the new member.
+ * change (changes.h), and answers when its own member list has the new member. It withdraws the change if the
+ * connection ends first.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_MEMBERSHIP_JOIN_H

@@ -174,6 +174,16 @@ static int find_staying(const struct check *c, uint64_t id, const struct policy_
     return 0;
 }
 
+/* The code of a refusal that ends by itself, when a voter answers again or its disk recovers. A joining node
+ * must not give up then:
+ * 1. It asks to replace a voter, loses the connection, and asks again.
+ * 2. The second request is refused, because a voter is silent for a moment. The node exits.
+ * 3. The first request is granted. The old voter waits forever for a successor that has gone. */
+static enum error_code temporary_refusal(const struct check *c)
+{
+    return c->request->incarnation != 0 ? Q_BUSY : Q_CONFLICT;
+}
+
 /* No member is added while a voter is down. Replacing the dead voter REPLACED is an exception, because it
  * adds no voter; so either of two dead voters can be replaced first. */
 static int check_voters_answer(const struct check *c, uint64_t replaced, struct error *e)
@@ -185,7 +195,7 @@ static int check_voters_answer(const struct check *c, uint64_t replaced, struct 
     }
     for (EACH(m, c->view)) {
         if (m->role == ROLE_VOTER && !m->answers && m->id != replaced && m->wanted != MEMBER_LEAVING) {
-            return error_set(e, c->request->incarnation != 0 ? Q_BUSY : Q_CONFLICT,
+            return error_set(e, temporary_refusal(c),
                              "voter %" PRIu64 " does not answer: remove or replace it first, or start it; no "
                              "member is added while a voter is down",
                              m->id);
@@ -259,18 +269,18 @@ static int check_may_lose_vote(const struct check *c, const struct policy_member
     }
     const struct policy_member *bad = find_bad_disk(c->view, &loss);
     if (bad != NULL && !m->answers && !disk_hangs(bad)) {
-        return error_set(e, Q_CONFLICT,
+        return error_set(e, temporary_refusal(c),
                          "writes would stop, because the disk of node %" PRIu64
                          " is full: free room there first, or replace node %" PRIu64 " by another node",
                          bad->id, m->id);
     }
     if (bad != NULL) {
-        return error_set(e, Q_CONFLICT,
+        return error_set(e, temporary_refusal(c),
                          "the cluster needs node %" PRIu64 " while the disk of node %" PRIu64
                          " %s: repair or replace that node first",
                          m->id, bad->id, disk_fault(bad));
     }
-    return error_set(e, Q_CONFLICT,
+    return error_set(e, temporary_refusal(c),
                      "without node %" PRIu64 " only %u of %u voters would answer, which is no majority: "
                      "start or remove those that do not answer first",
                      m->id, answer, voters);

@@ -315,14 +315,28 @@ void inbounds_keep_secrets(struct peers *peers, const unsigned now[PEERS_SECRETS
     }
 }
 
-void inbounds_answer_guest(struct peers *peers, uint64_t guest, const struct join_answer *answer)
+static struct inbound *find_guest(struct peers *peers, uint64_t guest)
 {
     LIST_EACH (&peers->inbounds, item) {
         struct inbound *i = CONTAINER_OF(item, struct inbound, link);
         if (i->guest == guest) {
-            inbound_answer(i, answer);
-            return;
+            return i;
         }
+    }
+    return NULL;
+}
+
+bool inbounds_guest_waits(struct peers *peers, uint64_t guest)
+{
+    return find_guest(peers, guest) != NULL;
+}
+
+void inbounds_answer_guest(struct peers *peers, uint64_t guest, const struct join_answer *answer)
+{
+    struct inbound *i = find_guest(peers, guest);
+
+    if (i != NULL) {
+        inbound_answer(i, answer);
     }
 }
 

@@ -29,6 +29,8 @@ struct session *inbounds_session(const struct peer *m);
 void inbounds_leave(const struct peer *m);
 /* Closes the connections whose secret was removed: see session_keeps_secret(). */
 void inbounds_keep_secrets(struct peers *peers, const unsigned now[PEERS_SECRETS_MAX]);
+/* True if GUEST is connected, and has no answer yet. */
+bool inbounds_guest_waits(struct peers *peers, uint64_t guest);
 /* As peers_answer_guest(). */
 void inbounds_answer_guest(struct peers *peers, uint64_t guest, const struct join_answer *answer);
 /* Closes all connections. Each is freed when its session ends. */

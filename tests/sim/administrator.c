@@ -418,7 +418,21 @@ static bool as_wanted(const struct replica_member *m)
             (m->wanted == MEMBER_STANDBY && m->role == ROLE_STANDBY));
 }
 
-bool administrator_is_content(const struct administrator *o, struct group_node *leader, const char **ret_why)
+static void describe(struct administrator *o, const struct replica_member *m, const char *waits)
+{
+    static const char *const roles[] = {
+        [ROLE_OUT] = "out", [ROLE_STANDBY] = "standby", [ROLE_VOTER] = "voter"};
+    static const char *const states[] = {[MEMBER_AUTO] = "auto",
+                                         [MEMBER_VOTER] = "voter",
+                                         [MEMBER_STANDBY] = "standby",
+                                         [MEMBER_LEAVING] = "leaving",
+                                         [MEMBER_REMOVED] = "removed"};
+
+    snprintf(o->why, sizeof o->why, "member %" PRIu64 " has the role %s, and should be %s%s%s", m->id,
+             roles[m->role], states[m->wanted], waits[0] != 0 ? ": " : "", waits);
+}
+
+bool administrator_is_content(struct administrator *o, struct group_node *leader, const char **ret_why)
 {
     struct replica_status status;
 
@@ -440,7 +454,8 @@ bool administrator_is_content(const struct administrator *o, struct group_node *
     replica_status(leader->replica, &status);
     for (unsigned i = 0; i < status.count; i++) {
         if (!as_wanted(&status.members[i])) {
-            *ret_why = "a member is not what it should be";
+            describe(o, &status.members[i], status.reconciler);
+            *ret_why = o->why;
             return false;
         }
     }

@@ -28,6 +28,7 @@ struct administrator {
     struct group_node *asked; /* NULL: no request is under way */
     uint64_t asked_boots;
     struct group_node *moves; /* the last one that did */
+    char why[384];            /* of administrator_is_content() */
 };
 
 /* Adds spare machines and begins. All are kept; the group's watch, but for JOINED, is the keeper's. */
@@ -39,6 +40,6 @@ unsigned administrator_change(struct administrator *o, const struct configuratio
 /* No new requests. */
 void administrator_end(struct administrator *o);
 /* Whether the members are those that are wanted, as LEADER sees it, and nobody is on the way. False: WHY. */
-bool administrator_is_content(const struct administrator *o, struct group_node *leader, const char **ret_why);
+bool administrator_is_content(struct administrator *o, struct group_node *leader, const char **ret_why);
 
 #endif

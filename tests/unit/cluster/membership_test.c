@@ -349,6 +349,40 @@ NEWCOMERS_TEST(a_node_whose_answer_was_lost_is_the_same_member)
     expect_members("1V 2V 3V 4S");
 }
 
+NEWCOMERS_TEST(a_replacement_waits_for_a_voter_that_is_down_for_a_moment)
+{
+    newcomers_start(24, 3);
+    struct group_node *leader = cluster_leader(), *down = cluster_follower(0);
+    uint64_t old = machine_id(cluster_follower(1));
+    machine_kill(down);
+    cluster_run_ms(3000);
+    machine_join(machine(4), leader, 0, old);
+    CLUSTER_UNTIL(cluster_said(leader, "join_refused", NULL) > 0);
+
+    machine_restart(down);
+
+    CLUSTER_UNTIL(machine(4)->replica != NULL && consensus_is_voter(leader->replica->context.consensus, 4));
+}
+
+NEWCOMERS_TEST(a_node_that_was_stopped_while_it_waited_to_join_does_not_become_a_member)
+{
+    newcomers_start(24, 3);
+    struct group_node *asked = cluster_follower(0), *away[] = {cluster_leader(), cluster_follower(1)};
+    machine_kill(away[0]);
+    machine_kill(away[1]);
+    CLUSTER_UNTIL(consensus_leader(asked->replica->context.consensus) == 0);
+    machine_join(machine(4), asked, 0, machine_id(asked));
+    CLUSTER_UNTIL(cluster_said(asked, "join_asked", NULL) > 0);
+
+    machine_kill(machine(4));
+    machine_restart(away[0]);
+    machine_restart(away[1]);
+
+    CLUSTER_UNTIL(cluster_said(asked, "join_refused", NULL) + cluster_said(asked, "join_granted", NULL) > 0);
+    CLUSTER_UNTIL(members_settled());
+    expect_members("1V 2V 3V");
+}
+
 NEWCOMERS_TEST(an_id_of_another_node_is_refused)
 {
     newcomers_start(9, 3);

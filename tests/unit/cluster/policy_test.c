@@ -581,8 +581,12 @@ TEST_CASE(a_replacement_is_one_step)
     expect("1Va* 2Va* 3Vl! 4Sv", REPLACE(3, 4, ""), "as it is @103");
     expect(dead, REPLACE(3, 3, "d:1"), "invalid: node 3 cannot take its own place");
     expect(dead, REPLACE(9, 4, "d:1"), "not_found: no member has the id 9");
-    expect(dead, JOIN_FOR(2, 4, "d:1"),
-           "conflict: without node 2 only 1 of 2 voters would answer, which is no majority");
+}
+
+TEST_CASE(a_joining_node_retries_while_a_voter_is_silent_or_has_a_bad_disk)
+{
+    expect(dead, JOIN_FOR(2, 4, "d:1"), "busy: without node 2 only 1 of 2 voters would answer");
+    expect("1Va* 2Va* 3Va*^", JOIN_FOR(2, 4, "d:1"), "busy: the cluster needs node 2");
 }
 
 TEST_CASE(who_answers_stays_until_somebody_is_there_to_take_its_place)
