@@ -55,7 +55,7 @@ run_ctest() {
         esac
     done <"$files/verdicts"
     # The lines in which sanitizers, assertions, cmocka and sessions name a failure.
-    [ $status = 0 ] || mapfile -t -O ${#causes[@]} causes < <(grep -aE '\*\*\*(Failed|Timeout|Exception)|^SUMMARY: |runtime error:|Assertion .* failed|^\[ +(ERROR|LINE|FAILED) +\]|^failed |\.session:[0-9]+: ' "$files/log" | cut -c1-240 | head -n 20)
+    [ $status = 0 ] || mapfile -t -O ${#causes[@]} causes < <(grep -aE '\*\*\*(Failed|Timeout|Exception)|^SUMMARY: |^VIOLATION |^to repeat it |runtime error:|Assertion .* failed|^\[ +(ERROR|LINE|FAILED) +\]|^failed |\.session:[0-9]+: ' "$files/log" | cut -c1-240 | head -n 20)
     rm -r "$files"
     return $status
 }

@@ -11,7 +11,7 @@ target_compile_definitions(quorate_judges PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate_judges PUBLIC quorate_cluster PRIVATE quorate_warnings)
 
 add_executable(quorate-sim
-    administrator.c archivers.c backup_client.c backup_judge.c chain_counter.c clients.c coverage.c disk_keys.c fault.c fault_map.c invariants.c keeper.c leases.c life.c
+    administrator.c archivers.c backup_client.c backup_judge.c chain_counter.c clients.c coverage.c disk_keys.c failures.c fault.c fault_map.c invariants.c keeper.c leases.c life.c
     speculation_oracle.c liveness.c long_judge.c long_operator.c long_readers.c long_writers.c
     mirror.c nemesis.c nemesis_core.c nemesis_disk.c nemesis_half_dead.c nemesis_net.c nemesis_power.c new_disks.c outages.c peek.c pool.c
     quorate_sim.c restores.c shrink.c sizes.c slow_statements.c stream_clients.c survey.c swarm.c thread_waits.c totals.c transaction.c
@@ -20,6 +20,13 @@ target_include_directories(quorate-sim PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(quorate-sim PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate-sim PRIVATE quorate_group quorate_judges quorate_node quorate_warnings PkgConfig::RAFT
     PkgConfig::SQLITE)
+# A stored failure names the commit that the program was built from.
+set(commit_header ${CMAKE_CURRENT_BINARY_DIR}/commit/sim_commit.h)
+add_custom_target(sim_commit BYPRODUCTS ${commit_header}
+    COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DHEADER=${commit_header} -P ${CMAKE_CURRENT_SOURCE_DIR}/commit.cmake)
+execute_process(COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DHEADER=${commit_header} -P ${CMAKE_CURRENT_SOURCE_DIR}/commit.cmake)
+add_dependencies(quorate-sim sim_commit)
+set_source_files_properties(failures.c PROPERTIES INCLUDE_DIRECTORIES ${CMAKE_CURRENT_BINARY_DIR}/commit)
 # chain_counter.c, speculation_oracle.c, slow_statements.c and thread_waits.c stand between the product and these functions.
 foreach(name sqlite3_step sqlite3_progress_handler dladdr1 clock_gettime nanosleep pthread_cond_timedwait pthread_cond_wait pthread_mutex_lock
     pthread_rwlock_rdlock pthread_rwlock_wrlock store_run_speculatively consensus_submit chain_pass_on chain_leave)
@@ -34,6 +41,11 @@ quorate_short(sim_same_seed_same_trace)
 quorate_move_to_nightly(sim_fresh_seeds)
 quorate_nightly_test(sim_same_seed_same_trace_in_full quorate-sim --first 4 --seeds 3 --twice --jobs 1)
 set_property(TEST sim_same_seed_same_trace_in_full APPEND PROPERTY LABELS sanitized)
+
+if(NOT CMAKE_CROSSCOMPILING)
+    add_test(NAME sim_stores_a_failure COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/failures_test $<TARGET_FILE:quorate-sim>)
+    set_tests_properties(sim_stores_a_failure PROPERTIES LABELS sim)
+endif()
 
 # Fixed seeds, those that failed once, and a bug on purpose. These check decisions, not memory: under a sanitizer they would take minutes.
 if(NOT QUORATE_SANITIZE)

@@ -13,7 +13,8 @@
  *   --only-acts N,N,... (of the nemesis; none), --large (database), --encrypted, --plain,
  *   --settled, --restless (operator), --transactions, --no-transactions (clients with streams),
  *   --long-writes, --no-long-writes, --no-deferred, --leases, --no-leases.
- * The last line is `seeds N, simulated H h, speed xS, violations V`; exit 1 if there was a violation. */
+ * The last line is `seeds N, simulated H h, speed xS, violations V`; exit 1 if there was a violation.
+ * Each failure is also stored in a file (failures.h). */
 #include <getopt.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -28,6 +29,7 @@
 #include <unistd.h>
 
 #include "tests/sim/clients.h"
+#include "tests/sim/failures.h"
 #include "tests/sim/pool.h"
 #include "tests/sim/shrink.h"
 #include "tests/sim/totals.h"
@@ -62,6 +64,7 @@ static bool next_seed(void *ctx, uint64_t *ret_seed)
         (s->hours > 0 && totals_hours(&s->totals) >= s->hours) || (s->stop && s->totals.violations > 0);
     if (!over) {
         *ret_seed = s->seed + s->started++;
+        failures_begin(*ret_seed, &s->limits, s->twice);
     }
     return !over;
 }
@@ -80,6 +83,7 @@ static void life_ended(void *ctx, const struct life_result *result)
     if (result->failure[0] != 0) {
         print_violation(result);
     }
+    failures_end(result, &s->limits, s->twice);
 }
 
 static void progress(void *ctx)
@@ -220,13 +224,18 @@ static bool take_options(struct session *s, int argc, char **argv)
     return optind == argc;
 }
 
-static void run_story(struct session *s)
+static void run_one_seed(struct session *s)
 {
     struct life_result *result = calloc(1, sizeof *result);
     if (result == NULL) {
         abort();
     }
-    life_run(s->seed, &s->limits, true, result);
+    failures_begin(s->seed, &s->limits, s->twice);
+    if (s->shrink) {
+        shrink(s->seed, &s->limits, result);
+    } else {
+        life_run(s->seed, &s->limits, true, result);
+    }
     life_ended(s, result);
     printf("seed %" PRIu64 " hash %016" PRIx64 "\n", s->seed, result->hash);
     free(result);
@@ -264,11 +273,8 @@ int main(int argc, char **argv)
     }
     clock_gettime(CLOCK_MONOTONIC, &s.began);
     s.seed = s.given ? s.seed : fresh_seed();
-    if (s.shrink) {
-        return shrink(s.seed, &s.limits) ? 1 : 0;
-    }
-    if (s.trace) {
-        run_story(&s);
+    if (s.trace || s.shrink) {
+        run_one_seed(&s);
     } else {
         printf("first seed %" PRIu64 "\n", s.seed);
         pool_run(&(struct pool_config){

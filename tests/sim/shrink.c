@@ -60,6 +60,7 @@ static bool without_acts(struct shrinking *s, unsigned from, unsigned to)
     struct life_limits less = *s->best;
     unsigned played = 0;
     less.only.some = true;
+    less.only.without = 0; /* the list of acts says as much */
     for (unsigned i = 0; i < NEMESIS_ACTS_MAX; i++) {
         less.only.acts[i] = s->result->played[i] && !(played >= from && played < to);
         played += s->result->played[i];
@@ -107,48 +108,7 @@ static void fewer_clients(struct shrinking *s)
     tell(s);
 }
 
-/* The options of quorate-sim that say the same. */
-static void print_command(uint64_t seed, const struct life_limits *limits)
-{
-    const char *comma = " --only-acts ";
-    printf("quorate-sim --seed %" PRIu64, seed);
-    if (limits->encrypted || limits->plain) {
-        printf(limits->plain ? " --plain" : " --encrypted");
-    }
-    if (limits->leases || limits->no_leases) {
-        printf(limits->no_leases ? " --no-leases" : " --leases");
-    }
-    if (limits->long_writes || limits->no_long_writes) {
-        printf(limits->no_long_writes ? " --no-long-writes" : " --long-writes");
-    }
-    printf("%s", limits->no_deferred ? " --no-deferred" : "");
-    if (limits->nodes) {
-        printf(" --nodes %u", limits->nodes);
-    }
-    if (limits->clients) {
-        printf(" --clients %u", limits->clients);
-    }
-    if (limits->until_us) {
-        printf(" --until %" PRIu64, limits->until_us / 1000);
-    }
-    for (unsigned i = 0; i < FAULT_COUNT && !limits->only.some; i++) {
-        if (limits->only.without & (UINT32_C(1) << i)) {
-            printf(" --without %s", fault_name((enum fault)i));
-        }
-    }
-    for (unsigned i = 0; i < NEMESIS_ACTS_MAX && limits->only.some; i++) {
-        if (limits->only.acts[i]) {
-            printf("%s%u", comma, i);
-            comma = ",";
-        }
-    }
-    if (limits->only.some && comma[0] != ',') {
-        printf("%snone", comma);
-    }
-    putchar('\n');
-}
-
-bool shrink(uint64_t seed, struct life_limits *limits)
+void shrink(uint64_t seed, struct life_limits *limits, struct life_result *ret_result)
 {
     struct life_result *results = calloc(2, sizeof *results);
     struct shrinking s = {.seed = seed, .best = limits, .result = results, .tried = results + 1};
@@ -166,8 +126,7 @@ bool shrink(uint64_t seed, struct life_limits *limits)
         less_time(&s);
         fewer_clients(&s);
         fewer_acts(&s);
-        print_command(seed, limits);
     }
+    *ret_result = failed ? *s.result : *s.tried;
     free(results);
-    return failed;
 }

@@ -5,8 +5,8 @@
 
 #include "tests/sim/life.h"
 
-/* LIMITS: what is left out already; changed to the smallest that was found. Prints what it tries, and at the
- * end the command line. False: the seed does not fail. */
-bool shrink(uint64_t seed, struct life_limits *limits);
+/* LIMITS: what is left out already; changed to the smallest that was found. Prints what it tries.
+ * RET_RESULT is that of the smallest run; it has no failure if the seed passes. */
+void shrink(uint64_t seed, struct life_limits *limits, struct life_result *ret_result);
 
 #endif
