@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "env/pipe_signal.h"
 #include "env/system_cas.h"
 
 #define FUNCTION(name) "curl_" #name, offsetof(struct libcurl, name)
@@ -48,6 +49,33 @@ static int load_functions(struct libcurl *ret_table, struct error *e)
     return 0;
 }
 
+static struct libcurl original;
+
+/* Defines guarded_NAME, which calls libcurl's NAME without a risk of SIGPIPE. With CURLOPT_NOSIGNAL libcurl
+ * does not ignore that signal, and before 7.87 it lets OpenSSL write to the socket. */
+#define GUARDED(type, name, parameters, ...)                                                                 \
+    static type guarded_##name parameters                                                                    \
+    {                                                                                                        \
+        struct pipe_signal before = pipe_signal_block();                                                     \
+        type code = original.name(__VA_ARGS__);                                                              \
+                                                                                                             \
+        pipe_signal_restore(before);                                                                         \
+        return code;                                                                                         \
+    }
+
+GUARDED(CURLcode, easy_perform, (CURL * easy), easy)
+GUARDED(CURLMcode, multi_perform, (CURLM * multi, int *running), multi, running)
+GUARDED(CURLMcode, multi_remove_handle, (CURLM * multi, CURL *easy), multi, easy)
+GUARDED(CURLMcode, multi_cleanup, (CURLM * multi), multi)
+
+static void guarded_easy_cleanup(CURL *easy)
+{
+    struct pipe_signal before = pipe_signal_block();
+
+    original.easy_cleanup(easy);
+    pipe_signal_restore(before);
+}
+
 const struct libcurl *libcurl_load(struct error *e)
 {
     static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -55,7 +83,15 @@ const struct libcurl *libcurl_load(struct error *e)
     static bool loaded;
 
     pthread_mutex_lock(&mutex);
-    loaded = loaded || load_functions(&table, e) == 0;
+    if (!loaded && load_functions(&original, e) == 0) {
+        table = original;
+        table.easy_perform = guarded_easy_perform;
+        table.easy_cleanup = guarded_easy_cleanup;
+        table.multi_perform = guarded_multi_perform;
+        table.multi_remove_handle = guarded_multi_remove_handle;
+        table.multi_cleanup = guarded_multi_cleanup;
+        loaded = true;
+    }
     const struct libcurl *result = loaded ? &table : NULL;
     pthread_mutex_unlock(&mutex);
     return result;

@@ -3,7 +3,7 @@
  *
  * The library of `quorate run` gets the machine's libcurl, so use nothing that 7.66 lacks.
  *
- * Threads: any thread. */
+ * Threads: any thread. No function raises SIGPIPE. */
 #ifndef QUORATE_BACKUP_S3_LIBCURL_H
 #define QUORATE_BACKUP_S3_LIBCURL_H
 

@@ -10,6 +10,8 @@
 #include <syslog.h>
 #include <unistd.h>
 
+#include "env/pipe_signal.h"
+
 static bool is_stderr_discarded(void)
 {
     struct stat own, null;
@@ -38,6 +40,9 @@ void report_error(const char *name, const struct error *e)
     if (is_stderr_discarded()) {
         send_to_system_log(name, e);
     } else {
+        struct pipe_signal before = pipe_signal_block();
+
         fprintf(stderr, "quorate: file %s: %s\n", name, e->text);
+        pipe_signal_restore(before);
     }
 }

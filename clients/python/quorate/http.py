@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import selectors
+import signal
 import socket
 from collections.abc import Callable
 from typing import Any, TypeVar
@@ -76,6 +77,18 @@ class HttpConnection:
 
     def request(self, method: str, path: str, headers: str, body: bytes, keep_waiting: Callable[[], bool]) -> Answer:
         """After each silence, KEEP_WAITING decides whether the request goes on."""
+        if not hasattr(signal, "SIGPIPE") or signal.getsignal(signal.SIGPIPE) is not signal.SIG_DFL:
+            return self._request(method, path, headers, body, keep_waiting)
+        # The program has restored the default, as many command-line tools do, so a dead node would end it.
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGPIPE])
+        try:
+            return self._request(method, path, headers, body, keep_waiting)
+        finally:
+            if signal.SIGPIPE not in mask and signal.SIGPIPE in signal.sigpending():
+                signal.sigwait([signal.SIGPIPE])
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+    def _request(self, method: str, path: str, headers: str, body: bytes, keep_waiting: Callable[[], bool]) -> Answer:
         head = f"{method} {self._path}{path} HTTP/1.1\r\n{self._headers}{headers}Content-Length: {len(body)}\r\n\r\n"
         unsent = memoryview(head.encode() + body)
         try:
