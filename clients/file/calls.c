@@ -183,15 +183,14 @@ static int attempt(struct calls *c, const char *target, uint64_t timeout_ms, str
 {
     const struct process_settings *s = process_settings();
     bool seeks = process_now_ms() >= c->seek_ms;
-    curl_off_t sent_us = 0;
     char url[1024];
-    long status = 0;
+    long status = 0, sent = 0;
 
     snprintf(url, sizeof url, "%s%s%s", s->node[c->node], target, seeks ? "&redirect" : "");
     CURLcode code = transfer(c, url, timeout_ms);
     if (code != CURLE_OK) {
-        curl->easy_getinfo(c->easy, CURLINFO_PRETRANSFER_TIME_T, &sent_us);
-        enum error_code cause = sent_us == 0 && code != CURLE_OPERATION_TIMEDOUT ? Q_NO_LEADER : Q_UNKNOWN;
+        curl->easy_getinfo(c->easy, CURLINFO_REQUEST_SIZE, &sent);
+        enum error_code cause = sent == 0 && code != CURLE_OPERATION_TIMEDOUT ? Q_NO_LEADER : Q_UNKNOWN;
         error_set(e, is_wrong_setting(code) ? Q_INVALID : cause, "%s: %s", address_of(s->node[c->node]),
                   curl->easy_strerror(code));
         /* The workers of a server often run as another user than the one that has started it. */
