@@ -10,7 +10,7 @@
 #include <sqlite3.h>
 #include <stdint.h>
 
-enum { PAGER_JOURNAL_DELETE = 0, PAGER_JOURNAL_OFF = 2 };
+enum { PAGER_JOURNAL_DELETE = 0, PAGER_JOURNAL_OFF = 2, PAGER_JOURNAL_WAL = 5 };
 
 /* The beginning of SQLite's struct Pager. */
 struct pager {

@@ -8,6 +8,7 @@
 
 #include "base/list.h"
 #include "base/object.h"
+#include "clients/file/controls.h"
 #include "clients/file/link.h"
 #include "clients/file/local.h"
 #include "clients/file/pager.h"
@@ -37,6 +38,7 @@ struct connection {
     const sqlite3 *owner; /* a copy of *DB for other threads; guarded by process_lock() */
     /* SQLite's pager for this file; NULL before SQLITE_FCNTL_PDB, or if its memory layout is unknown. */
     struct pager *pager;
+    struct controls controls;
     uint64_t max_age_ms;
     int lock;
     /* SEEN_TAG identifies the commit that SQLite's page cache reflects. If it is 0, SQLite must drop that
@@ -175,6 +177,33 @@ static void freeze_locking_mode(const struct connection *c, bool is_frozen)
     }
 }
 
+/* Gives the pager the journal mode that the program was told, so that SQLite answers PRAGMA journal_mode
+ * itself. OFF would take effect in a write transaction. WAL never does, because no WAL is open. */
+static void show_journal_mode(const struct connection *c)
+{
+    bool writes = c->lock > SQLITE_LOCK_SHARED;
+
+    if (c->pager == NULL || (writes && c->pager->journal_mode == PAGER_JOURNAL_OFF)) {
+        return;
+    }
+    if (c->expects_wal) {
+        c->pager->journal_mode = PAGER_JOURNAL_WAL;
+    } else if (c->answers_off && !writes) {
+        c->pager->journal_mode = PAGER_JOURNAL_OFF;
+    }
+}
+
+/* Undoes show_journal_mode(), as each lock does: in WAL mode a copy into the file could not change its page
+ * size. An attached database can also get OFF from a PRAGMA on the main one. Its journal would then stay off
+ * after a later change to WAL, which this VFS would not see. */
+static void hide_journal_mode(const struct connection *c)
+{
+    if (c->pager != NULL &&
+        (c->pager->journal_mode == PAGER_JOURNAL_OFF || c->pager->journal_mode == PAGER_JOURNAL_WAL)) {
+        c->pager->journal_mode = PAGER_JOURNAL_DELETE;
+    }
+}
+
 static int check_not_aborted(const struct connection *c, struct error *e)
 {
     return c->is_aborted ? error_set(e, Q_IO,
@@ -258,22 +287,20 @@ static int file_size(sqlite3_file *f, sqlite3_int64 *ret_size)
     const struct connection *c = connection_of(f);
 
     freeze_locking_mode(c, c->lock == SQLITE_LOCK_SHARED);
+    /* This is the last call at the start of a read transaction. */
+    if (c->lock == SQLITE_LOCK_SHARED) {
+        show_journal_mode(c);
+    }
     *ret_size = c->lock != SQLITE_LOCK_NONE || c->seen_tag != 0 ? c->pages->size : PAGES_BYTES;
     return SQLITE_OK;
 }
 
-/* Sets the modes of SQLite's pager when a transaction begins or ends. During a transaction the locking mode
- * is normal, so that SQLite releases its lock at the end. Journal mode OFF, which an attached database can
- * get from a PRAGMA on the main one, becomes DELETE. Otherwise the journal would stay off after a later
- * change to WAL, which this VFS would not see. */
-static void set_modes(const struct connection *c, bool begins)
+/* Sets the pager's locking mode when a transaction begins or ends. During a transaction it is normal, so that
+ * SQLite releases its lock at the end. */
+static void set_locking_mode(const struct connection *c, bool begins)
 {
-    if (c->pager == NULL) {
-        return;
-    }
-    c->pager->is_exclusive = c->is_exclusive && !begins;
-    if (c->pager->journal_mode == PAGER_JOURNAL_OFF) {
-        c->pager->journal_mode = PAGER_JOURNAL_DELETE;
+    if (c->pager != NULL) {
+        c->pager->is_exclusive = c->is_exclusive && !begins;
     }
 }
 
@@ -323,7 +350,10 @@ static int file_lock(sqlite3_file *f, int level)
         c->has_moved = c->seen_tag != c->pages->state.tag || c->was_wal;
         c->seen_tag = c->pages->state.tag;
         c->was_wal = false;
-        set_modes(c, true);
+        set_locking_mode(c, true);
+    }
+    if (c->lock <= SQLITE_LOCK_SHARED) {
+        hide_journal_mode(c);
     }
     freeze_locking_mode(c, false);
     c->lock = level > c->lock ? level : c->lock;
@@ -350,9 +380,11 @@ static int file_unlock(sqlite3_file *f, int level)
     freeze_locking_mode(c, level == SQLITE_LOCK_SHARED);
     c->has_sought_wal = c->has_sought_wal && level == SQLITE_LOCK_SHARED;
     if (level == SQLITE_LOCK_NONE && c->lock != SQLITE_LOCK_NONE) {
-        set_modes(c, false);
+        set_locking_mode(c, false);
     }
     c->lock = level < c->lock ? level : c->lock;
+    hide_journal_mode(c);
+    show_journal_mode(c);
     return level == SQLITE_LOCK_SHARED ? rc : SQLITE_OK;
 }
 
@@ -376,7 +408,7 @@ static int commit(struct connection *c, bool is_last_phase)
 
 /* Answers a PRAGMA with TEXT. In all PRAGMA handlers, WORDS[0] receives the answer, WORDS[1] is the PRAGMA's
  * name, and WORDS[2] is its value or NULL. A handler returns SQLITE_NOTFOUND to leave the PRAGMA to
- * SQLite. */
+ * SQLite. That is better wherever it is possible, because SQLite names the column after TEXT. */
 static int answer(const struct connection *c, char **words, const char *text)
 {
     words[0] = c->host->sqlite.mprintf("%s", text);
@@ -420,6 +452,11 @@ static int pragma_journal_mode(struct connection *c, char **words)
     const char *mode = find_journal_mode(words[2]);
     int is_defensive = 0; /* in defensive mode, SQLite ignores journal_mode=OFF */
 
+    if (c->expects_wal && c->pager != NULL && is_in_explicit_transaction(c) && mode != NULL &&
+        strcmp(mode, "wal") != 0) {
+        show_journal_mode(c); /* so that SQLite refuses to leave WAL mode */
+        return SQLITE_NOTFOUND;
+    }
     if (mode != NULL) {
         bool is_wal = strcmp(mode, "wal") == 0;
 
@@ -435,10 +472,20 @@ static int pragma_journal_mode(struct connection *c, char **words)
         c->answers_off = strcmp(mode, "off") == 0 && !is_defensive;
     }
     c->expects_wal = !c->has_own_mode;
-    if (c->answers_off) {
-        return answer(c, words, "off");
+    if (c->has_own_mode && !c->answers_off) {
+        if (mode != NULL && c->lock <= SQLITE_LOCK_SHARED) {
+            hide_journal_mode(c);
+        }
+        return SQLITE_NOTFOUND;
     }
-    return c->has_own_mode ? SQLITE_NOTFOUND : answer(c, words, "wal");
+    if (c->pager == NULL || (c->answers_off && c->lock > SQLITE_LOCK_SHARED)) {
+        return answer(c, words, c->answers_off ? "off" : "wal");
+    }
+    show_journal_mode(c);
+    if (mode != NULL) {
+        words[2][0] = '?'; /* SQLite takes an unknown mode for a query */
+    }
+    return SQLITE_NOTFOUND;
 }
 
 /* Handles PRAGMA page_size. Before its first lock SQLite has not read the header and would answer its default
@@ -470,6 +517,9 @@ static int pragma(struct connection *c, char **words)
     }
     if (strcasecmp(name, "journal_mode") == 0) {
         return pragma_journal_mode(c, words);
+    }
+    if (strcasecmp(name, "mmap_size") == 0 && value != NULL) {
+        controls_set_mmap_size(&c->controls, value);
     }
     return strcasecmp(name, "page_size") == 0 ? pragma_page_size(c, words) : SQLITE_NOTFOUND;
 }
@@ -514,9 +564,7 @@ static int meet_connection(sqlite3_file *f, sqlite3 **db)
 {
     struct connection *c = connection_of(f);
 
-    if (c->db == NULL) {
-        meet_cipher(c, f);
-    }
+    meet_cipher(c, f);
     c->db = db;
     process_lock();
     c->owner = *db;
@@ -537,13 +585,15 @@ static int meet_connection(sqlite3_file *f, sqlite3 **db)
  * super-journal. */
 static int file_control(sqlite3_file *f, int op, void *arg)
 {
+    struct connection *c = connection_of(f);
+    bool writes = c->lock > SQLITE_LOCK_SHARED;
+
     switch (op) {
-    case SQLITE_FCNTL_SYNC: return arg != NULL ? commit(connection_of(f), false) : SQLITE_OK;
-    case SQLITE_FCNTL_COMMIT_PHASETWO: return commit(connection_of(f), true);
-    case SQLITE_FCNTL_PRAGMA: return pragma(connection_of(f), arg);
-    case SQLITE_FCNTL_PDB: return meet_connection(f, arg);
-    case SQLITE_FCNTL_MMAP_SIZE: *(sqlite3_int64 *)arg = 0; return SQLITE_OK;
-    default: return SQLITE_NOTFOUND;
+    case SQLITE_FCNTL_SYNC: return writes && arg != NULL ? commit(c, false) : SQLITE_NOTFOUND;
+    case SQLITE_FCNTL_COMMIT_PHASETWO: return writes ? commit(c, true) : SQLITE_NOTFOUND;
+    case SQLITE_FCNTL_PRAGMA: return pragma(c, arg);
+    case SQLITE_FCNTL_PDB: return c->db == NULL ? meet_connection(f, arg) : SQLITE_NOTFOUND;
+    default: return controls_handle(&c->controls, c->lock, op, arg);
     }
 }
 
@@ -622,7 +672,7 @@ static struct connection *find_by_side_file(const char *path)
     return found;
 }
 
-static int open_remote(struct host *h, const char *path, const char *name, sqlite3_file *f)
+static int open_remote(struct host *h, sqlite3_vfs *vfs, const char *path, const char *name, sqlite3_file *f)
 {
     struct connection *c = calloc(1, sizeof *c);
     struct error e;
@@ -642,6 +692,8 @@ static int open_remote(struct host *h, const char *path, const char *name, sqlit
         return SQLITE_CANTOPEN;
     }
     c->host = h;
+    c->controls =
+        (struct controls){.host = &h->sqlite, .vfs = vfs, .open_local = h->local.xOpen, .is_powersafe = true};
     c->path = path;
     c->journal = h->sqlite.filename_journal(path);
     c->wal = h->sqlite.filename_wal(path);
@@ -664,7 +716,8 @@ static int refuse(const struct host *h, const char *path, const struct error *e,
  * deleted link (link.h) if it is missing, as for a link copied from another machine. A symbolic link to L
  * gets a marker, too. A failure is ignored: a program that cannot create files in that folder cannot rename
  * or delete the link either. */
-static int open_link(struct host *h, const char *path, const struct link *l, sqlite3_file *f)
+static int open_link(struct host *h, sqlite3_vfs *vfs, const char *path, const struct link *l,
+                     sqlite3_file *f)
 {
     struct error e;
 
@@ -677,7 +730,7 @@ static int open_link(struct host *h, const char *path, const struct link *l, sql
             (void)link_add_mark(symbolic, &e);
         }
     }
-    return open_remote(h, path, l->name, f);
+    return open_remote(h, vfs, path, l->name, f);
 }
 
 /* Opens PATH, which is a local database or a link file that points to the cluster (link.h). To tell which,
@@ -705,7 +758,7 @@ static int open_path(struct host *h, sqlite3_vfs *vfs, const char *path, sqlite3
         }
         f->pMethods->xClose(f);
         if (is_link) {
-            return open_link(h, path, &l, f);
+            return open_link(h, vfs, path, &l, f);
         }
     }
     error_set(&e, Q_MISMATCH,
@@ -724,7 +777,7 @@ static int open_database(struct host *h, sqlite3_vfs *vfs, const char *path, sql
         if (ret_flags != NULL) {
             *ret_flags = flags;
         }
-        return open_remote(h, path, name, f);
+        return open_remote(h, vfs, path, name, f);
     }
     if (!h->sqlite.is_import && (strstr(path, "?quorate=") != NULL || strstr(path, "&quorate=") != NULL)) {
         error_set(&e, Q_INVALID, "SQLite has not read this name as a URI: open a link (quorate file link)");

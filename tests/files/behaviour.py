@@ -431,7 +431,7 @@ class Files(unittest.TestCase):
     def test_an_open_cursor_shows_nothing_of_a_failed_commit(self):
         self.db.execute(FILL, [20])
         self.connect("earlier.db").execute("CREATE TABLE l(x)")
-        for first in ("BEGIN; INSERT INTO l VALUES (1)", "BEGIN", "BEGIN; SELECT k FROM t; PRAGMA journal_mode = OFF",
+        for first in ("BEGIN; INSERT INTO l VALUES (1)", "BEGIN", "BEGIN IMMEDIATE; PRAGMA journal_mode = OFF",
                       "PRAGMA locking_mode = EXCLUSIVE; BEGIN"):
             db = self.connect("earlier.db")
             db.executescript(f"ATTACH '{self.name}' AS far; {first}; DELETE FROM t WHERE k > 10")
@@ -445,7 +445,7 @@ class Files(unittest.TestCase):
         db = self.connect(":memory:")
         db.executescript(f"ATTACH '{self.name}' AS far; PRAGMA far.cache_size = 2")
 
-        db.executescript("BEGIN; SELECT k FROM t; PRAGMA journal_mode = OFF; UPDATE t SET v = randomblob(3900); PRAGMA locking_mode = EXCLUSIVE; ROLLBACK")
+        db.executescript("BEGIN IMMEDIATE; PRAGMA journal_mode = OFF; UPDATE t SET v = randomblob(3900); PRAGMA locking_mode = EXCLUSIVE; ROLLBACK")
 
         self.fails("IOERR_READ", db, "INSERT INTO t(v) VALUES (1)")
         db.execute("INSERT INTO t(v) VALUES (1)")
@@ -547,7 +547,7 @@ class Files(unittest.TestCase):
         self.db.execute(FILL, [300])
         writer = self.connect(":memory:")
         writer.executescript(f"ATTACH '{self.name}' AS far; PRAGMA far.cache_size = 2")
-        writer.executescript("BEGIN; SELECT k FROM t; PRAGMA journal_mode = OFF; UPDATE t SET v = randomblob(3900); ROLLBACK")
+        writer.executescript("BEGIN IMMEDIATE; PRAGMA journal_mode = OFF; UPDATE t SET v = randomblob(3900); ROLLBACK")
         self.assertEqual(self.head("parts"), 1)
 
         self.connect().execute("UPDATE t SET v = NULL WHERE k = 300")
