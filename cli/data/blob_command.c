@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/utf8.h"
 #include "cli/common/command.h"
 #include "cli/common/table.h"
 #include "cli/net/answer.h"
@@ -104,6 +105,12 @@ static int blob_put(const struct args *a, struct error *e)
     struct buf target;
 
     if (read_condition(a, condition, e) != 0 || command_endpoints(a, &endpoints, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    size_t type_len = strlen(args_text(a, "type"));
+    if (type_len > sizeof type - sizeof "Content-Type: " ||
+        !utf8_is_plain(args_text(a, "type"), type_len, true)) {
+        error_set(e, Q_INVALID, "--type must be one short line, such as image/png");
         return OUTCOME_USAGE;
     }
     FILE *from = is_input ? stdin : fopen(path, "rbe");

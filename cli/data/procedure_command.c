@@ -4,10 +4,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/utf8.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
-#include "cli/common/input.h"
+#include "cli/common/text_reader.h"
 #include "cli/net/answer.h"
 #include "env/text_file.h"
 
@@ -144,6 +143,7 @@ static int delete_procedure(const struct args *a, struct client *client, struct 
 
 static const struct args_option put_options[] = {
     COMMAND_QUIET,
+    TEXT_READER_OPTION,
     {"parameters", ARGS_TEXT, "LIST",
      .help = "parameters with defaults, such as \"from, to, amount=1\"; \"\": all parameters in the SQL are "
              "required (default: as in the file, or unchanged)"},
@@ -159,27 +159,26 @@ static const struct args_option put_options[] = {
 };
 
 /* Appends the text of the file PATH to TEXT. */
-static int read_sql(const char *path, struct buf *text, struct error *e)
+static int read_sql(const struct args *a, const char *path, struct buf *text, struct error *e)
 {
-    const char *what = strcmp(path, "-") == 0 ? "standard input" : path;
-    size_t skip;
-    TRY(input_read_file(path, text, e));
-    TRY(buf_check(text, what, e));
-    TRY(text_file_mark(text->data, text->len, what, &skip, e));
-    if (text->len > 0 && memchr(text->data, '\0', text->len) != NULL) {
-        return error_set(e, Q_INVALID, "%s has zero bytes: if it is text in UTF-16, make it UTF-8", what);
+    struct text_reader reader;
+    int rv = text_reader_open(path, 0, &reader, e);
+
+    if (rv == 0) {
+        rv = text_reader_start(&reader, args_text(a, "encoding"), e);
     }
-    if (!utf8_valid(text->data, text->len)) {
-        return error_set(e, Q_INVALID, "%s is not UTF-8: convert it (iconv -t UTF-8)", what);
+    if (rv == 0) {
+        int failed = text_file_rest(reader.from, text);
+        rv = failed != 0 ? error_errno(e, failed, "reading %s", path) : buf_check(text, path, e);
     }
-    return 0;
+    return text_reader_close(&reader, rv, e);
 }
 
 /* Stores one procedure with PUT /v1/procedures/NAME. */
 static int put_named(const struct args *a, struct client *client, json_t **ret_root, struct error *e)
 {
     struct buf target = {.max = TARGET_MAX}, body = {.max = BODY_MAX};
-    int rv = read_sql(a->words[1], &body, e);
+    int rv = read_sql(a, a->words[1], &body, e);
 
     if (rv == 0) {
         percent_add(&target, "/v1/procedures/", a->words[0]);
@@ -221,7 +220,7 @@ static int add_procedure(const struct args *a, json_t *array, const char *name, 
                          struct error *e)
 {
     struct buf text = {.max = BODY_MAX};
-    int rv = read_sql(path, &text, e);
+    int rv = read_sql(a, path, &text, e);
     const char *body = text.len > 0 ? (const char *)text.data : "";
     json_t *one = rv == 0 ? json_pack("{s:s%, s:s%}", "name", name, n, "body", body, text.len) : NULL;
     bool good = json_array_append_new(array, one) == 0 && set_text(one, "etag", args_text(a, "if-etag"));

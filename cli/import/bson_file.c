@@ -260,22 +260,6 @@ bool bson_file_is(FILE *from)
     return is;
 }
 
-bool bson_file_may_be(FILE *stream)
-{
-    int head[DOCUMENT_LEAST], n = 0;
-
-    while (n < DOCUMENT_LEAST && (head[n] = getc(stream)) != EOF) {
-        n++;
-    }
-    bool may_be = n == DOCUMENT_LEAST && head[LENGTH_BYTES - 1] == 0 && head[LENGTH_BYTES] > 0 &&
-                  head[LENGTH_BYTES] <= BSON_TYPE_DECIMAL128;
-    clearerr(stream);
-    while (n > 0) {
-        done_or_end(ungetc(head[--n], stream) != EOF);
-    }
-    return may_be;
-}
-
 int bson_file_to_json(FILE *from, bool keeps_wrappers, FILE *to, struct error *e)
 {
     struct reader r;

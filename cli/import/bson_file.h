@@ -11,8 +11,6 @@
 
 /* True if the file FROM begins with a complete BSON document, or was written by mongodump --archive. */
 bool bson_file_is(FILE *from);
-/* True if STREAM, which was assumed to be text, starts like a BSON document. Consumes no bytes. */
-bool bson_file_may_be(FILE *stream);
 /* Converts the BSON in FROM to a JSON array in TO, with document N on line N. With KEEPS_WRAPPERS, typed
  * values stay Extended JSON, such as {"$date":...}. Otherwise they become plain values (mongo.h), except
  * fields that become BLOBs. Errors: Q_INVALID for a malformed document or the output of mongodump --archive;

@@ -17,7 +17,6 @@
 #include "cli/common/memory.h"
 #include "cli/net/answer.h"
 #include "cli/net/transfer.h"
-#include "cli/records/records.h"
 #include "cli/records/text_input.h"
 #include "cli/sql/sql_result.h"
 #include "node/output_path.h"
@@ -43,6 +42,7 @@ static const struct args_option dump_options[] = {
 };
 static const struct args_option load_options[] = {
     COMMAND_QUIET,
+    TEXT_READER_OPTION,
     {"replace", .help = "replace the database even if it has tables"},
     {"replace-files", .help = "as --replace, and also replace the files of quorate run by those in FILE"},
     {"replace-all", .help = "as --replace-files, and also replace all stores, and keys if FILE is a dump"},
@@ -176,12 +176,13 @@ static int keep(FILE *from, const char *path, FILE **ret_kept, uint64_t *ret_byt
     int rv = 0;
 
     if (kept == NULL || !input_copy(from, kept, ret_bytes) || fflush(kept) != 0) {
-        rv = ferror(from) ? records_read_error(0, e) : error_errno(e, errno, "writing a temporary file");
+        rv = error_errno(e, errno, "copying %s to a temporary file", path);
     } else if (*ret_bytes == 0) {
         rv = error_set(e, Q_INVALID, "%s is empty", path);
     }
     if (rv != 0 && kept != NULL) {
         fclose(kept);
+        kept = NULL;
     }
     *ret_kept = kept;
     return rv;
@@ -201,35 +202,22 @@ static int refuse_directory(const char *path, struct error *e)
                : error_set(e, Q_INVALID, "%.200s is a directory: give an SQLite file or a file of SQL", path);
 }
 
-static int open_source(const char *path, FILE **ret_from, uint64_t *ret_bytes, struct error *e)
+/* Opens the file to load as INPUT. If that cannot be sent as it is, RET_KEPT gets a copy. */
+static int open_source(const struct args *a, struct text_input *input, FILE **ret_kept, struct error *e)
 {
+    const char *path = a->words[0];
     bool is_input = strcmp(path, "-") == 0;
-    FILE *from = is_input ? stdin : fopen(path, "rbe");
-    struct stat st;
+    struct text_reader *text = &input->text;
+    struct stat st = {};
 
-    if (from == NULL || fstat(fileno(from), &st) != 0) {
-        /* NOLINTNEXTLINE(clang-analyzer-unix.Stream): the command exits */
-        return error_errno(e, errno, "%s", path);
-    }
-    if (S_ISDIR(st.st_mode)) {
-        if (!is_input) {
-            fclose(from);
-        }
+    if (!is_input && stat(path, &st) == 0 && S_ISDIR(st.st_mode)) {
         return refuse_directory(path, e);
     }
-    if (is_input || !S_ISREG(st.st_mode)) {
-        int rv = keep(from, is_input ? "standard input" : path, ret_from, ret_bytes, e);
-        fclose(from);
-        return rv;
-    }
-    int rv = input_check_alone(path, e);
-    if (rv != 0) {
-        fclose(from);
-        return rv;
-    }
-    *ret_from = from;
-    *ret_bytes = (uint64_t)st.st_size;
-    return 0;
+    TRY(S_ISREG(st.st_mode) ? input_check_alone(path, e) : 0);
+    TRY(text_input_open(path, args_text(a, "encoding"), input, e));
+    return text->bytes > 0 && ftello(text->from) == 0
+               ? 0
+               : keep(text->from, is_input ? "standard input" : path, ret_kept, &text->bytes, e);
 }
 
 static const json_t *first_value(const json_t *root, size_t statement)
@@ -477,32 +465,6 @@ static int check_sql(const char *name, const char *head, struct error *e)
     return 0;
 }
 
-/* Replaces *FROM with a UTF-8 copy if it has another encoding or a byte-order mark. */
-static int copy_decode(const char *name, FILE **from, uint64_t *bytes, struct error *e)
-{
-    unsigned char head[2];
-    char path[sizeof "/proc/self/fd/" + 20];
-    struct text_input input;
-    FILE *kept = NULL;
-
-    peek(*from, (char *)head, sizeof head);
-    if (*bytes < sizeof head || (head[0] != 0 && head[1] != 0 && head[0] < 0xef)) {
-        return 0;
-    }
-    /* Reopen the input through /proc, because it may be an unlinked temporary file. */
-    snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(*from));
-    int rv = text_input_open(path, NULL, &input, e);
-    if (rv == 0) {
-        rv = keep(input.from, name, &kept, bytes, e);
-        text_input_close(&input);
-    }
-    if (rv == 0) {
-        fclose(*from);
-        *from = kept;
-    }
-    return rv;
-}
-
 static const char *allowing_parameter(const struct args *a)
 {
     if (args_flag(a, "replace-all")) {
@@ -529,38 +491,49 @@ static int check_adds(const struct args *a, struct error *e)
                      a->words[0]);
 }
 
-static int run_load(const struct args *a, struct error *e)
+static int load_file(const struct args *a, FILE *from, uint64_t bytes, struct error *e)
 {
     char head[sizeof sqlite_head];
-    struct endpoints checked;
-    uint64_t bytes = 0;
     int64_t before = 0;
-    FILE *from;
+    int rv;
 
-    if (command_endpoints(a, &checked, e) != 0) {
-        return OUTCOME_USAGE;
-    }
-    TRY(open_source(a->words[0], &from, &bytes, e));
-    int rv = copy_decode(a->words[0], &from, &bytes, e);
     peek(from, head, sizeof head);
-    if (rv == 0 && memcmp(head, sqlite_head, sizeof head) == 0) {
+    if (memcmp(head, sqlite_head, sizeof head) == 0) {
         if (bytes >= LARGE_FILE_BYTES) {
             progress_note("each node inserts each row of this large file. For a new cluster, quorate restore "
                           "--from FILE is several times faster (docs/use/migration.md)");
         }
         rv = check_content(a, &before, e);
-    } else if (rv == 0 && (rv = check_sql(a->words[0], head, e)) == 0) {
+    } else if ((rv = check_sql(a->words[0], head, e)) == 0) {
         rv = check_adds(a, e);
     }
     if (rv == 0) {
         rv = post(a, from, bytes, args_given(a, "timeout") ? args_number(a, "timeout") : 0,
                   allowing_parameter(a), e);
     }
-    fclose(from);
     if (rv == 0) {
         print_load(a, bytes, before);
     }
     return rv;
+}
+
+static int run_load(const struct args *a, struct error *e)
+{
+    struct text_input input = {};
+    struct endpoints checked;
+    FILE *kept = NULL;
+
+    if (command_endpoints(a, &checked, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    int rv = open_source(a, &input, &kept, e);
+    if (rv == 0) {
+        rv = load_file(a, kept != NULL ? kept : input.text.from, input.text.bytes, e);
+    }
+    if (kept != NULL) {
+        fclose(kept);
+    }
+    return text_reader_close(&input.text, rv, e);
 }
 
 const struct command copy_commands[] = {

@@ -477,7 +477,7 @@ static int run_source(const struct args *a, struct request *r, struct error *e)
                         .only_reads = args_flag(a, "dry-run"),
                         .limit = UINT64_MAX,
                         .skip_bad = args_flag(a, "skip-bad"),
-                        .bytes_total = r->merges ? 0 : r->source.input->bytes};
+                        .bytes_total = r->merges ? 0 : r->source.input->text.bytes};
     struct records *records = NULL;
 
     if (r->format == FORMAT_SQLITE) {
@@ -533,13 +533,13 @@ static int import_run(const struct args *a, struct error *e)
         return OUTCOME_USAGE;
     }
     bool is_text = r.source.kind == SOURCE_TEXT || r.source.kind == SOURCE_TINYDB;
-    if (is_text) {
-        TRY(text_input_open(r.path, args_text(a, "encoding"), &input, e));
+    int rv = is_text ? text_input_open(r.path, args_text(a, "encoding"), &input, e) : 0;
+    if (rv != 0) {
+        return text_reader_close(&input.text, rv, e);
     }
     r.source.path = r.path;
     r.source.format = r.format;
     r.format = r.format != FORMAT_UNKNOWN ? r.format : input.suggested;
-    int rv;
     if (check_format(a, &r, e) != 0 || check_replace(a, &r, e) != 0) {
         rv = OUTCOME_USAGE;
     } else {
@@ -547,12 +547,12 @@ static int import_run(const struct args *a, struct error *e)
         rv = r.format == FORMAT_SQLITE ? completeness_check(a, r.path, r.merges, e) : 0;
     }
     if (rv == 0) {
-        rv = is_script(&r) ? run_script(a, &r, input.from, e) : run_source(a, &r, e);
+        rv = is_script(&r) ? run_script(a, &r, input.text.from, e) : run_source(a, &r, e);
     }
     if (rv == 0 && r.format == FORMAT_SQLITE) {
         warn_of_stored_columns(a, r.path);
     }
-    text_input_close(&input);
+    rv = text_reader_close(&input.text, rv, e);
     if (rv == 0 && r.differs && args_flag(a, "dry-run")) {
         return OUTCOME_DIFFERS;
     }

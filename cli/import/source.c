@@ -275,12 +275,12 @@ bool source_is_tinydb(const char *path, const char *encoding)
     struct stat st;
     uint64_t documents = 0;
 
-    if (strcmp(path, "-") == 0 || stat(path, &st) != 0 || !S_ISREG(st.st_mode) ||
-        text_input_open(path, encoding, &input, &ignored) != 0) {
+    if (strcmp(path, "-") == 0 || stat(path, &st) != 0 || !S_ISREG(st.st_mode)) {
         return false;
     }
-    bool whole = list_tinydb(&(struct json_stream){.from = input.from}, &names, &documents);
-    text_input_close(&input);
+    bool whole = text_input_open(path, encoding, &input, &ignored) == 0 &&
+                 list_tinydb(&(struct json_stream){.from = input.text.from}, &names, &documents);
+    text_reader_close(&input.text, 0, &ignored);
     buf_close(&names);
     return whole || documents > 0;
 }
@@ -291,7 +291,7 @@ static int list_tinydb_tables(struct source *s, struct error *e)
     uint64_t documents = 0;
 
     s->tinydb = files_temporary();
-    if (s->tinydb == NULL || !input_copy(s->input->from, s->tinydb, NULL) ||
+    if (s->tinydb == NULL || !input_copy(s->input->text.from, s->tinydb, NULL) ||
         fseeko(s->tinydb, 0, SEEK_SET) != 0) {
         return error_errno(e, errno, "copying %s to a temporary file", s->path);
     }
@@ -366,11 +366,6 @@ int source_open(struct source *s, const char *chosen, struct error *e)
     s->count = 1;
     switch (s->kind) {
     case SOURCE_TEXT:
-        return s->format == FORMAT_UNKNOWN && s->input->suggested == FORMAT_CSV &&
-                       bson_file_may_be(s->input->from)
-                   ? error_set(e, Q_INVALID,
-                               "the input is no text: if it is BSON of MongoDB, give --format bson")
-                   : 0;
     case SOURCE_BSON: return 0;
     case SOURCE_KEYS:
         s->key = SQLITE_RECORDS_KEY;

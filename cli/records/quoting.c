@@ -8,7 +8,8 @@
 
 enum { CHARACTER_MAX = 4 };
 
-size_t quoting_character(const char *p, size_t n)
+/* Returns the length of the first character of the N bytes at P, or 0 if it is not valid UTF-8. */
+static size_t quoting_character(const char *p, size_t n)
 {
     for (size_t width = 1; width <= CHARACTER_MAX && width <= n; width++) {
         if (utf8_valid(p, width)) {

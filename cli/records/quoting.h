@@ -11,7 +11,5 @@ enum { QUOTING_EXCERPT_MAX = 48, QUOTING_WORD_MAX = 4096 };
 const char *quoting_excerpt(const char *p, size_t n, char to[QUOTING_EXCERPT_MAX]);
 /* Returns TEXT if a shell needs no quotes around it. Otherwise writes it to TO in quotes, and returns TO. */
 const char *quoting_for_shell(const char *text, char to[QUOTING_WORD_MAX]);
-/* Returns the length of the first character of the N bytes at P, or 0 if it is not valid UTF-8. */
-size_t quoting_character(const char *p, size_t n);
 
 #endif

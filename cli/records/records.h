@@ -1,6 +1,6 @@
 /* records: reads the rows of an imported file one at a time, through one interface for all formats.
  *
- * The input is UTF-8 (text_input.h converts it). Errors of all functions: Q_INVALID, with the line and what
+ * The input is UTF-8 (text_reader.h ensures that). Errors of all functions: Q_INVALID, with the line and what
  * is wrong there; Q_TOO_BIG, Q_IO, Q_NOMEM. */
 #ifndef QUORATE_CLI_RECORDS_RECORDS_H
 #define QUORATE_CLI_RECORDS_RECORDS_H
@@ -66,8 +66,6 @@ struct records {
      * "CREATE TABLE t (". If they are NULL, the caller chooses. */
     const char *key, *schema;
     uint64_t rows, skipped; /* CSV only: the numbers of valid rows, and of malformed rows that are skipped */
-    /* True once an error about invalid UTF-8 has suggested encodings, which is done only once. */
-    bool has_advised;
     int (*next)(struct records *r, struct record *ret_record, bool *ret_end, struct error *e);
     void (*free)(struct records *r);
 };
@@ -152,10 +150,6 @@ void records_free(struct records *r);
 
 /* ---- helpers for the readers of each format ---- */
 
-/* Returns Q_INVALID if TEXT, which begins in line LINE, is not UTF-8. The message names the bad byte, and
- * encodings that fit the file. */
-[[nodiscard]] int records_check_text(struct records *r, const char *text, size_t n, uint64_t line,
-                                     struct error *e);
 /* Updates PROGRESS. A reader that scans the file before it returns any record calls this for each row. */
 void records_show_progress(const struct records *r, struct progress *progress, uint64_t rows);
 /* Sets E from errno for a read that failed in line LINE, and returns its code. */

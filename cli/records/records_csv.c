@@ -156,12 +156,6 @@ static bool is_header_again(const struct table *t)
     return same && last_filled(t) == t->named;
 }
 
-static int check_text(struct table *t, struct error *e)
-{
-    const struct csv *c = &t->csv;
-    return records_check_text(&t->records, (const char *)c->text.data, c->text.len, c->first_line, e);
-}
-
 static int check_types(const struct table *t, struct error *e)
 {
     char shown[QUOTING_EXCERPT_MAX];
@@ -183,7 +177,6 @@ static int check_row(struct table *t, struct error *e)
     unsigned filled = c->count > t->width ? last_filled(t) : 0;
     char shown[QUOTING_EXCERPT_MAX];
 
-    TRY(check_text(t, e));
     if (filled > t->width && t->header_line > 0) {
         return error_set(e, Q_INVALID,
                          "line %" PRIu64 " has %u fields and the header in line %" PRIu64
@@ -363,9 +356,6 @@ static int read_names(struct table *t, struct error *e)
         return rv;
     }
     rv = csv_next(&t->csv, &end, e);
-    if (rv == 0) {
-        rv = check_text(t, e);
-    }
     t->header_line = t->csv.first_line;
     t->named = rv == 0 ? last_filled(t) : 0;
     for (unsigned i = 0; rv == 0 && i < t->csv.count; i++) {

@@ -95,7 +95,6 @@ static int take_line(struct deb822 *d, size_t n, uint64_t number, struct error *
         return error_set(e, Q_TOO_BIG, "the stanza that begins in line %" PRIu64 " has more than %d fields",
                          d->first_line, FIELDS_MAX);
     }
-    TRY(records_check_text(&d->records, line, n, number, e));
     while (n > 0 && (line[n - 1] == '\n' || line[n - 1] == '\r')) {
         n--;
     }

@@ -74,9 +74,7 @@ static int read_text(struct objects *j, struct json_stream *s, uint64_t line, st
     if (j->text.len == 0) {
         return error_set(e, Q_INVALID, "line %" PRIu64 " has a name without an object", line);
     }
-    return j->text.data[0] == '{'
-               ? records_check_text(&j->records, (const char *)j->text.data, j->text.len, line, e)
-               : 0;
+    return 0;
 }
 
 static int objects_next(struct records *r, struct record *ret_record, bool *ret_end, struct error *e)
@@ -98,10 +96,8 @@ static int objects_next(struct records *r, struct record *ret_record, bool *ret_
         return error_set(e, Q_INVALID, "the array has no end: the file may be cut off in line %" PRIu64,
                          line);
     }
-    if (has_id) {
-        rv = json_stream_name(&s, &j->id)
-                 ? records_check_text(r, (const char *)j->id.data, j->id.len, line, e)
-                 : error_set(e, Q_INVALID, "line %" PRIu64 " has an object without a name", line);
+    if (has_id && !json_stream_name(&s, &j->id)) {
+        rv = error_set(e, Q_INVALID, "line %" PRIu64 " has an object without a name", line);
     }
     if (rv == 0) {
         rv = read_text(j, &s, line, e);

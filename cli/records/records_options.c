@@ -124,15 +124,15 @@ int records_open(const struct text_input *input, enum import_format format,
     }
     format = format != FORMAT_UNKNOWN ? format : input->suggested;
     if (format == FORMAT_JSON) {
-        return records_json_open(input->from, &options->json, ret_records, e);
+        return records_json_open(input->text.from, &options->json, ret_records, e);
     }
     if (format == FORMAT_DEB822) {
-        *ret_records = records_deb822_new(input->from);
+        *ret_records = records_deb822_new(input->text.from);
         return 0;
     }
     csv.types = options->types;
     /* For a TSV file the tab is only the preferred separator, because the file extension may be wrong. */
     csv.likely_separator = format == FORMAT_TSV ? '\t' : 0;
-    csv.for_spreadsheets = input->marked;
-    return records_csv_new(input->from, &csv, ret_records, e);
+    csv.for_spreadsheets = input->text.marked;
+    return records_csv_new(input->text.from, &csv, ret_records, e);
 }

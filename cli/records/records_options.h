@@ -11,8 +11,7 @@
  * begins with "CSV:" or "JSON:" is valid only for that format. */
 /* clang-format off */
 #define RECORDS_OPTIONS \
-    {"encoding", ARGS_TEXT, "NAME", \
-     .help = "such as windows-1252 (default: UTF-8, or UTF-16 if the file shows it)"}, \
+    TEXT_READER_OPTION, \
     {"separator", ARGS_TEXT, "CHAR", \
      .help = "CSV: character between fields, or tab (default: found in the file)"}, \
     {"quote", ARGS_TEXT, "CHAR", .help = "CSV: character around fields, or none (default: \")"}, \

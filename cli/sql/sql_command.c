@@ -3,12 +3,14 @@
 #include <unistd.h>
 
 #include "cli/common/command.h"
+#include "cli/common/text_reader.h"
 #include "cli/net/interrupt.h"
 #include "cli/sql/sql_dots.h"
 #include "storage/command/statement_error.h"
 
 static const struct args_option options[] = {
     {"file", ARGS_TEXTS, "FILE", .help = "run the statements of this file first; repeatable"},
+    TEXT_READER_OPTION,
     {"param", ARGS_TEXTS, "NAME=TEXT",
      .help = "value of :NAME, or of the first ? if NAME is 1; NAME:=5 for numbers, null, JSON and x'00ff'; "
              "repeatable"},
@@ -148,7 +150,7 @@ static int run_all(struct sql_session *s, const struct args *a, struct error *e)
         sql_session_shell(s);
         return 0;
     }
-    return given ? rv : sql_dots_run_file(s, stdin, e);
+    return given ? rv : sql_dots_run_path(s, "-", e);
 }
 
 /* Reports that the statements left a transaction open, which was rolled back. RV is their result. */

@@ -14,6 +14,7 @@
 #include "cli/common/files.h"
 #include "cli/common/json_text.h"
 #include "cli/common/memory.h"
+#include "cli/common/text_reader.h"
 #include "cli/net/transfer.h"
 #include "env/output.h"
 #include "storage/statement/sql_text.h"
@@ -748,7 +749,7 @@ int sql_script_take(struct sql_session *s, struct sql_script *script, const char
     return 0;
 }
 
-int sql_dots_run_file(struct sql_session *s, FILE *from, struct error *e)
+static int run_stream(struct sql_session *s, FILE *from, struct error *e)
 {
     struct sql_script script = {.line = 1};
     struct buf *text = &script.text;
@@ -758,11 +759,8 @@ int sql_dots_run_file(struct sql_session *s, FILE *from, struct error *e)
     int rv = 0;
 
     buf_init(text, SCRIPT_TEXT_MAX);
-    for (bool is_first = true; rv == 0 && !s->left && (n = getline(&row, &cap, from)) > 0; is_first = false) {
-        /* Skip a byte order mark in the first line. */
-        size_t mark = is_first && strncmp(row, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-
-        rv = sql_script_take(s, &script, row + mark, (size_t)n - mark, e);
+    while (rv == 0 && !s->left && (n = getline(&row, &cap, from)) > 0 && !ferror(from)) {
+        rv = sql_script_take(s, &script, row, (size_t)n, e);
     }
     if (rv == 0 && ferror(from)) {
         rv = error_errno(e, errno, "reading the statements");
@@ -780,28 +778,27 @@ int sql_dots_run_file(struct sql_session *s, FILE *from, struct error *e)
     return rv;
 }
 
-int sql_dots_run_path(struct sql_session *s, const char *path, struct error *e)
+static int run_reader(struct sql_session *s, struct text_reader *r, const char *path, struct error *e)
 {
     static const char magic[] = "SQLite format 3";
-    char head[sizeof magic];
-    FILE *file;
-    int rv;
+    bool is_stdin = strcmp(path, "-") == 0;
 
-    if (strcmp(path, "-") == 0) {
-        return sql_dots_run_file(s, stdin, e);
-    }
-    file = fopen(path, "re");
-    if (file == NULL) {
-        return error_errno(e, errno, "%s", path);
-    }
-    if (pread(fileno(file), head, sizeof head, 0) == sizeof head && memcmp(head, magic, sizeof head) == 0) {
-        fclose(file);
+    TRY(text_reader_open(path, 0, r, e));
+    if (!is_stdin && cursor_left(&r->head) >= sizeof magic && memcmp(r->head.p, magic, sizeof magic) == 0) {
         return error_set(e, Q_INVALID,
                          "%s is an SQLite file, not SQL: use quorate import %s to add its tables, or quorate "
                          "load %s to replace the database",
                          path, path, path);
     }
-    rv = sql_dots_run_file(s, file, e);
-    fclose(file);
-    return rv != 0 ? error_wrap(e, "%s", path) : 0;
+    TRY(text_reader_start(r, args_text(s->args, "encoding"), e));
+    int rv = run_stream(s, r->from, e);
+    return rv != 0 && !is_stdin ? error_wrap(e, "%s", path) : rv;
+}
+
+int sql_dots_run_path(struct sql_session *s, const char *path, struct error *e)
+{
+    struct text_reader reader;
+    int rv = run_reader(s, &reader, path, e);
+
+    return text_reader_close(&reader, rv, e);
 }

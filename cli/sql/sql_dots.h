@@ -28,10 +28,8 @@ struct sql_script {
  * the interactive prompt. */
 [[nodiscard]] int sql_script_take(struct sql_session *s, struct sql_script *script, const char *row, size_t n,
                                   struct error *e);
-/* Runs the statements and dot commands in FROM one by one, until one fails. With s->transaction, sends all
- * statements in one request. Errors name the line. */
-[[nodiscard]] int sql_dots_run_file(struct sql_session *s, FILE *from, struct error *e);
-/* Like sql_dots_run_file(), for the file PATH. "-" is standard input. */
+/* Runs the statements and dot commands of the file PATH one by one, until one fails; "-" is standard input.
+ * With s->transaction, sends all statements in one request. Errors name the line. */
 [[nodiscard]] int sql_dots_run_path(struct sql_session *s, const char *path, struct error *e);
 /* Copies TEXT, the value of the setting NAME, to TO. The text \t becomes a tab. Errors: Q_TOO_BIG. */
 [[nodiscard]] int sql_dots_set_text(char to[SQL_FORMAT_TEXT_MAX], const char *name, const char *text,

@@ -2,6 +2,7 @@
  * is read as the same record. */
 #include <string.h>
 
+#include "base/utf8.h"
 #include "cli/records/records.h"
 #include "tests/fuzz/target.h"
 
@@ -45,7 +46,7 @@ static void read_again(const struct record *was)
 
 static void run(const uint8_t *p, size_t n)
 {
-    FILE *file = n > 0 ? fmemopen((void *)(uintptr_t)p, n, "r") : NULL;
+    FILE *file = n > 0 && utf8_valid(p, n) ? fmemopen((void *)(uintptr_t)p, n, "r") : NULL;
     struct records *records;
     struct record record;
     struct error e;

@@ -5,13 +5,12 @@
 #include <unistd.h>
 
 #include "base/utf8.h"
-#include "cli/common/progress.h"
 #include "cli/records/text_input.h"
 #include "tests/fuzz/target.h"
 
 enum { GROWS_MOST = 4 }; /* a byte of any encoding here is at most so many of UTF-8 */
 
-/* NULL: found in the file. */
+/* NULL: UTF-8, or what a byte order mark says. */
 static const char *const encodings[] = {NULL,       "UTF-8",     "windows-1252", "UTF-16",
                                         "UTF-16BE", "SHIFT_JIS", "UTF-7"};
 enum { ENCODINGS = sizeof encodings / sizeof encodings[0] };
@@ -21,18 +20,17 @@ static bool is_marked(const uint8_t *p, size_t n)
     return n >= 3 && memcmp(p, "\xef\xbb\xbf", 3) == 0;
 }
 
-static void read_all(struct text_input *input, const uint8_t *p, size_t n, const char *encoding)
+static void read_all(struct text_input *input, const uint8_t *p, size_t n)
 {
     size_t max = n * GROWS_MOST + 1, got;
     uint8_t *text = malloc(max);
 
     FUZZ_CHECK(text != NULL, "there is memory");
-    got = fread(text, 1, max, input->from);
-    bool failed = ferror(input->from) != 0;
+    got = fread(text, 1, max, input->text.from);
+    bool failed = ferror(input->text.from) != 0;
     FUZZ_CHECK(got < max, "a text grows by no more than its encoding allows");
-    if (encoding != NULL && strcmp(encoding, "UTF-8") != 0 && !is_marked(p, n)) {
-        FUZZ_CHECK(utf8_valid(text, got), "what was converted is UTF-8");
-    } else if (is_marked(p, n)) {
+    FUZZ_CHECK(input->suggested == FORMAT_SQLITE || utf8_valid(text, got), "what is read is UTF-8");
+    if (is_marked(p, n)) {
         FUZZ_CHECK(!failed && got == n - 3 && memcmp(text, p + 3, got) == 0,
                    "a mark is left out, and nothing else");
     }
@@ -47,18 +45,17 @@ static void run(const uint8_t *p, size_t n)
     char path[40];
     int fd = memfd_create("input", MFD_CLOEXEC);
 
-    progress_be_quiet();
     FUZZ_CHECK(fd >= 0, "there is a file");
     p += n > 0;
     n -= n > 0;
     FUZZ_CHECK(write(fd, p, n) == (ssize_t)n, "it takes the input");
     snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     if (text_input_open(path, encoding, &input, &e) == 0) {
-        read_all(&input, p, n, input.suggested == FORMAT_SQLITE ? NULL : encoding);
-        text_input_close(&input);
+        read_all(&input, p, n);
     } else {
         FUZZ_CHECK(e.code == Q_INVALID, "a refusal says what the file is");
     }
+    text_reader_close(&input.text, 0, &e);
     close(fd);
 }
 

@@ -212,7 +212,7 @@ static void run(const uint8_t *p, size_t n)
                         .append = (choice & APPEND) != 0,
                         .limit = UINT64_MAX,
                         .skip_bad = (choice & APPEND) != 0};
-    FILE *from = n > 1 ? fmemopen((void *)(uintptr_t)(p + 1), n - 1, "r") : NULL;
+    FILE *from = n > 1 && utf8_valid(p + 1, n - 1) ? fmemopen((void *)(uintptr_t)(p + 1), n - 1, "r") : NULL;
     bool keyed = (choice & KEY) != 0 || im.ns != NULL;
     struct error e;
 

@@ -1,7 +1,6 @@
 /* Files of rows as people have them, cli/records/records.h and text_input.h. */
 #include "cli/records/records.h"
 
-#include <iconv.h>
 #include <math.h>
 #include <stdlib.h>
 
@@ -363,45 +362,6 @@ TEST_CASE(only_fields_with_text_count_against_the_limit)
     assert_says(csv(text), "1999");
 }
 
-TEST_CASE(the_encoding_that_is_proposed_first_fits_the_bytes)
-{
-    static const struct {
-        const char *encoding, *text;
-    } rows[] = {
-        {"windows-1252", "Zoë"},
-        {"windows-1252", "Müller,José\nSøren,5 €"},
-        {"windows-1252", "it’s,São Paulo"},
-        {"windows-1250", "Dvořák,Plzeň"},
-        {"windows-1250", "Łódź,Gdańsk"},
-        {"windows-1250", "Győr,Tűz Gödöllő"},
-        {"macintosh", "Müller,Köln"},
-        {"macintosh", "René,café"},
-        {"cp850", "Müller,Köln"},
-        {"windows-1254", "Işık,Muğla\nGül,Çorum"},
-        {"cp932", "山田太郎,東京"},
-        {"cp932", "さくら"},
-        {"cp949", "김민준,서울"},
-        {"gb18030", "张伟,北京\n王芳,上海"},
-        {"big5", "陳大文,台北"},
-        {"euc-jp", "さくら,ラーメン"},
-        {"windows-1251", "Иван,Москва"},
-        {"koi8-r", "Иван,Москва"},
-        {"windows-1253", "Γιώργος,Αθήνα"},
-    };
-
-    for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        char file[100] = "a,b\n", wanted[40], *in = (char *)(uintptr_t)rows[i].text, *out = file + 4;
-        size_t left = strlen(in), room = sizeof file - 5;
-        iconv_t convert = iconv_open(rows[i].encoding, "UTF-8");
-
-        assert_int_equal(iconv(convert, &in, &left, &out, &room), 0);
-        iconv_close(convert);
-        snprintf(wanted, sizeof wanted, "; --encoding %s ", rows[i].encoding);
-        print_message("%s\n", csv(file));
-        assert_says(csv(file), wanted);
-    }
-}
-
 TEST_CASE(each_column_has_a_name_of_its_own)
 {
     assert_string_equal(csv("a, a ,,b\n1,2,3,4\n"), "a=1 a_2=2 column_3=3 b=4");
@@ -416,7 +376,6 @@ TEST_CASE(a_row_that_does_not_fit_is_named_or_left_out)
     assert_says(csv("a,b\n1,2\n4,5,six\n"), "line 3 has 3 fields");
     assert_says(csv("a,b\n1,2\n4,5,six\n"), "\"six\"");
     assert_says(csv("a,b\n1,2\n\"3,4\n5,6\n"), "line 3");
-    assert_says(csv("a,b\n1,Z\xeb\n"), "line 2 is not UTF-8: byte 0xEB");
     assert_string_equal(csv_with(&skips, text), "a=1 b=2|a=3 b=-|a=11 b=12");
     assert_string_equal(csv_with(&skips, "a,b\r1,\"x\ny\"z\r3,4\r5,6\r"), "a='y\"z' b=-|a='3' b=4|a='5' b=6");
 }
@@ -608,7 +567,7 @@ TEST_CASE(text_of_any_encoding_arrives_as_utf8)
          "a\0\n\0Z\0o\0\xeb\0\n\0",
          14},
         {"UTF-16, the high byte first", NULL, "\xfe\xff\0a\0\n\0Z\0o\0\xeb\0\n", 14},
-        {"UTF-16 without a mark", NULL, "a\0\n\0Z\0o\0\xeb\0\n\0", 12},
+        {"UTF-16 without a mark", "utf-16le", "a\0\n\0Z\0o\0\xeb\0\n\0", 12},
     };
     struct text_input input;
     struct scratch s;
@@ -620,13 +579,77 @@ TEST_CASE(text_of_any_encoding_arrives_as_utf8)
         print_message("%s\n", rows[i].name);
         const char *path = scratch_file(&s, "x", rows[i].bytes, rows[i].n, 0600);
         assert_int_equal(text_input_open(path, rows[i].encoding, &input, &e), 0);
-        text[fread(text, 1, sizeof text - 1, input.from)] = 0;
+        text[fread(text, 1, sizeof text - 1, input.text.from)] = 0;
         assert_string_equal(text, "a\nZo\xc3\xab\n");
-        text_input_close(&input);
+        assert_int_equal(text_reader_close(&input.text, 0, &e), 0);
     }
-    assert_int_equal(text_input_open(s.path, "klingon", &input, &e), Q_INVALID);
-    scratch_text(&s, "x", "PK\3\4xxxxxxxxxx");
-    assert_int_equal(text_input_open(s.path, NULL, &input, &e), Q_INVALID);
-    assert_says(e.text, "save the sheet as CSV");
+    scratch_close(&s);
+}
+
+/* Reads N BYTES to their end, from a file and from a pipe, and checks that each fails with the text WANTED.
+ */
+static void assert_no_text(const char *bytes, size_t n, const char *encoding, const char *wanted)
+{
+    struct scratch s;
+    char pipe_path[40];
+    int fds[2];
+
+    scratch_open(&s);
+    assert_int_equal(pipe(fds), 0);
+    assert_int_equal(write(fds[1], bytes, n), n);
+    close(fds[1]);
+    snprintf(pipe_path, sizeof pipe_path, "/proc/self/fd/%d", fds[0]);
+    const char *paths[] = {scratch_file(&s, "x", bytes, n, 0600), pipe_path};
+    for (unsigned i = 0; i < 2; i++) {
+        struct text_input input;
+        struct error e;
+        int rv = text_input_open(paths[i], encoding, &input, &e);
+
+        while (rv == 0 && getc(input.text.from) != EOF) {
+        }
+        assert_int_equal(text_reader_close(&input.text, rv, &e), Q_INVALID);
+        assert_says(e.text, wanted);
+    }
+    close(fds[0]);
+    scratch_close(&s);
+}
+
+TEST_CASE(bytes_that_are_no_text_are_refused_with_their_line)
+{
+#define BYTES(text) text, sizeof(text) - 1
+    assert_no_text(BYTES("a\nb\nZo\xeb,x,y\n"), NULL, "line 3 is not UTF-8 (byte 0xEB)");
+    assert_no_text(BYTES("a\rZo\x91\r"), NULL, "line 2 is not UTF-8");
+    assert_no_text(BYTES("a\nZo\xc3"), NULL, "--encoding");
+    assert_no_text(BYTES("n\0\0\1\n\0x\0\n\0"), NULL, "line 1 has a NUL byte");
+    assert_no_text(BYTES("n\0\n\0"), "windows-1252", "line 1 has a NUL byte");
+    assert_no_text(BYTES("n\n\x1b$BF|K\\\x1b(B\n"), NULL, "line 2 has an escape sequence");
+    assert_no_text(BYTES("n\n\x81\n"), "windows-1252", "line 2 is not windows-1252");
+    assert_no_text(BYTES("\xff\xfen\0\n\0x"), NULL, "line 2 is not UTF-16LE");
+    assert_no_text(BYTES("n\n"), "klingon", "not known");
+    assert_no_text(BYTES("PK\3\4xxxxxxxxxx"), NULL, "save the sheet as CSV");
+#undef BYTES
+}
+
+TEST_CASE(a_long_file_loses_no_character_between_its_parts)
+{
+    enum { LETTERS = 70000 };
+    static char bytes[3 * LETTERS], text[sizeof bytes + 1];
+    struct text_input input;
+    struct scratch s;
+    struct error e;
+
+    scratch_open(&s);
+    for (size_t i = 0; i < sizeof bytes; i++) {
+        bytes[i] = "€"[i % 3];
+    }
+    assert_int_equal(text_input_open(scratch_file(&s, "x", bytes, sizeof bytes, 0600), NULL, &input, &e), 0);
+    assert_int_equal(text_reader_close(&input.text, 0, &e), 0);
+
+    memset(text, 0x80, LETTERS);
+    assert_int_equal(text_input_open(scratch_file(&s, "x", text, LETTERS, 0600), "windows-1255", &input, &e),
+                     0);
+    assert_int_equal(fread(text, 1, sizeof text, input.text.from), sizeof bytes);
+    assert_memory_equal(text, bytes, sizeof bytes);
+    assert_int_equal(text_reader_close(&input.text, 0, &e), 0);
     scratch_close(&s);
 }
