@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "backup/format/archive.h"
+#include "backup/format/neighbours.h"
 #include "backup/own_folders.h"
 #include "backup/owner_env.h"
 #include "backup/s3/bucket.h"
@@ -152,19 +153,30 @@ bool backup_place_is_folder(const char *dir)
     return history_folder_is_name(folder);
 }
 
+struct folder_listing {
+    struct buf *names;
+    bool has_neighbours_file;
+};
+
 static void collect_folder(void *ctx, const char *name)
 {
+    struct folder_listing *listing = ctx;
+
     if (history_folder_is_name(name)) {
-        buf_put_bytes(ctx, name, FOLDER_BYTES);
+        buf_put_bytes(listing->names, name, FOLDER_BYTES);
     }
+    listing->has_neighbours_file = listing->has_neighbours_file || strcmp(name, NEIGHBOURS_FILE) == 0;
 }
 
 /* Initializes RET_NAMES, also after a failure. */
-static int list_folders(const struct backup_place *place, struct buf *ret_names, struct error *e)
+static int list_folders(struct backup_place *place, struct buf *ret_names, struct error *e)
 {
-    buf_init(ret_names, (size_t)FOLDERS_MAX * FOLDER_BYTES);
-    int rv = env_list_dir(place->env, place->dir, collect_folder, ret_names, e);
+    struct folder_listing listing = {.names = ret_names};
 
+    buf_init(ret_names, (size_t)FOLDERS_MAX * FOLDER_BYTES);
+    int rv = env_list_dir(place->env, place->dir, collect_folder, &listing, e);
+
+    place->is_shared = ret_names->len > 0 || listing.has_neighbours_file;
     if (rv != 0 && rv != Q_NOT_FOUND) {
         return error_wrap(e, "backup directory %s", place->dir);
     }
@@ -399,17 +411,24 @@ static int leave_if_continued(const struct backup_place_config *config, const ch
     return try_folder(config, top, name, place, e);
 }
 
-static bool has_others(const struct backup_place *place, const char *top, const struct buf *names)
+static void find_neighbours(struct backup_place *place, const char *top, const struct buf *names)
 {
     char folder[WHOLE_FILE_PATH_MAX];
 
+    place->stored = place->env;
+    place->neighbours = (struct buf){.max = SIZE_MAX};
+    if (strcmp(top, place->dir) != 0 && holds_data(place->env, top)) {
+        neighbours_add(&place->neighbours, BACKUP_PLACE_TOP);
+        place->has_others = true;
+    }
     for (size_t at = 0; at < names->len; at += FOLDER_BYTES) {
-        if (whole_file_path(top, (const char *)names->data + at, folder, NULL) == 0 &&
-            strcmp(folder, place->dir) != 0 && holds_data(place->env, folder)) {
-            return true;
+        const char *name = (const char *)names->data + at;
+
+        if (whole_file_path(top, name, folder, NULL) == 0 && strcmp(folder, place->dir) != 0) {
+            neighbours_add(&place->neighbours, name);
+            place->has_others = place->has_others || holds_data(place->env, folder);
         }
     }
-    return strcmp(top, place->dir) != 0 && holds_data(place->env, top);
 }
 
 static int choose_folder(const struct backup_place_config *config, struct backup_place *place,
@@ -426,7 +445,9 @@ static int choose_folder(const struct backup_place_config *config, struct backup
     if (rv == 0) {
         rv = leave_if_continued(config, top, &names, place, e);
     }
-    place->has_others = rv == 0 && has_others(place, top, &names);
+    if (rv == 0) {
+        find_neighbours(place, top, &names);
+    }
     buf_close(&names);
     return rv;
 }
@@ -477,10 +498,14 @@ static int prepare_place(const struct backup_place_config *config, enum backup_u
         return 0;
     }
     TRY(open_sealing(config, use, place, e));
-    if (use != BACKUP_CREATE || config->owner == NULL || !place->has_others) {
+    if (use != BACKUP_CREATE || config->owner == NULL) {
         return 0;
     }
-    return record_start(place, strlen(place->dir) == top_bytes, config->owner, e);
+    if (place->has_others) {
+        TRY(record_start(place, strlen(place->dir) == top_bytes, config->owner, e));
+    }
+    int rv = backup_place_record_neighbours(place, e);
+    return rv == Q_NO_SPACE ? 0 : rv; /* a prune must be able to free space */
 }
 
 /* ---- the interface ---- */
@@ -500,6 +525,13 @@ int backup_place_open(const struct backup_place_config *config, enum backup_use 
     }
     *ret_place = place;
     return 0;
+}
+
+int backup_place_record_neighbours(const struct backup_place *place, struct error *e)
+{
+    assert(place->stored != NULL);
+    TRY(buf_check(&place->neighbours, "the folders of a backup directory", e));
+    return place->is_shared ? neighbours_write(place->stored, place->dir, &place->neighbours, e) : 0;
 }
 
 uint64_t backup_place_ahead(const struct backup_place *place, const struct history_mark *owner)
@@ -543,6 +575,7 @@ void backup_place_close(struct backup_place *place)
         sealed_env_free(place->sealed);
         object_store_close(place->objects);
         owner_env_free(place->file_owner);
+        buf_close(&place->neighbours);
         free(place);
     }
 }
@@ -670,6 +703,29 @@ static int add_histories(struct histories *list, const struct buf *names, struct
         TRY(add_history(list, top, (const char *)names->data + at, place, e));
     }
     return 0;
+}
+
+int backup_place_has_seen(const struct backup_place_config *config, const char *folder, const char *other,
+                          bool *ret_has_seen, struct error *e)
+{
+    char dir[WHOLE_FILE_PATH_MAX];
+    struct backup_place *place = NULL;
+    struct buf lines = {.len = 0};
+    bool is_top = !history_folder_is_name(folder);
+    int rv = open_storage(config, &place, e);
+
+    if (rv == 0 && !is_top) {
+        rv = whole_file_path(place->dir, folder, dir, e);
+    }
+    if (rv == 0) {
+        rv = neighbours_read(place->env, is_top ? place->dir : dir, &lines, e);
+    }
+    if (rv == 0) {
+        *ret_has_seen = neighbours_has(&lines, other);
+    }
+    buf_close(&lines);
+    backup_place_close(place);
+    return rv;
 }
 
 int backup_place_list_histories(const struct backup_place_config *config, uint64_t index, uint64_t term,

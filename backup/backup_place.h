@@ -5,7 +5,7 @@
  * restore or the loss of all disks, a history gets the folder DIR/<first 8 digits of its id>. A history
  * without an id uses the digits of the cluster id, and keeps that folder later. If a copy of its cluster
  * continues that folder, the history moves to the next higher number. Its first writer records its start in
- * each folder, for succession.h.
+ * each folder, and its cluster records its neighbours, both for succession.h.
  *
  * Threads: any thread, one at a time per object; calls block. */
 #ifndef QUORATE_BACKUP_BACKUP_PLACE_H
@@ -49,6 +49,9 @@ struct backup_place {
     char cluster_name[MANIFEST_NAME_MAX]; /* of the newest backup */
     struct env *objects;                  /* NULL: it is a directory */
     struct env *file_owner;               /* NULL: the process uses it as its own user */
+    struct env *stored;                   /* ENV without encryption; NULL without an owner */
+    struct buf neighbours;                /* for format/neighbours.h */
+    bool is_shared; /* true if the configured directory has folders, or a record of some */
 };
 
 bool backup_place_is_object_store(const char *dir);
@@ -67,6 +70,9 @@ bool backup_place_is_folder(const char *dir);
  * Q_TOO_BIG, Q_IO, Q_NOMEM; those of sealed_backups_open(). */
 [[nodiscard]] int backup_place_open(const struct backup_place_config *config, enum backup_use use,
                                     struct backup_place **ret_place, struct error *e);
+/* Records that the owner's cluster runs beside the other histories of the directory. Opening with
+ * BACKUP_CREATE does that, too. PLACE must have an owner. Errors: those of neighbours_write(). */
+[[nodiscard]] int backup_place_record_neighbours(const struct backup_place *place, struct error *e);
 /* Returns the index at which the backups or the archive end, if it is not known yet whether that index is in
  * the history of OWNER (HISTORY_AHEAD). Otherwise returns 0. */
 uint64_t backup_place_ahead(const struct backup_place *place, const struct history_mark *owner);
@@ -108,5 +114,9 @@ struct place_history {
 [[nodiscard]] int backup_place_list_histories(const struct backup_place_config *config, uint64_t index,
                                               uint64_t term, struct place_history **ret_all,
                                               size_t *ret_count, struct error *e);
+/* Finds out whether the cluster of the history in FOLDER has run while the history in OTHER existed. Either
+ * may be BACKUP_PLACE_TOP. Errors: as backup_place_open(). */
+[[nodiscard]] int backup_place_has_seen(const struct backup_place_config *config, const char *folder,
+                                        const char *other, bool *ret_has_seen, struct error *e);
 
 #endif

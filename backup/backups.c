@@ -266,6 +266,8 @@ static int check_files(struct dir *d)
             archive->code =
                 (enum error_code)archive_writer_check(d->place->env, d->place->dir, &d->range, archive);
         }
+        /* The next check repeats it, and the next backup reports a failure. */
+        (void)backup_place_record_neighbours(d->place, &(struct error){});
     }
     close_backup_dir(d);
     d->checked.took_ms = env_now_ms(d->env) - began_ms;

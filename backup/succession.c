@@ -78,24 +78,33 @@ static void describe(const char *dir, const struct place_history *h, struct erro
     }
 }
 
-static int check_present(const char *dir, const struct place_history *last, const struct place_history *all,
-                         size_t count, uint64_t at_ms, struct error *e)
+static int check_present(const struct backup_place_config *config, const struct place_history *last,
+                         const struct place_history *all, size_t count, uint64_t at_ms, struct error *e)
 {
-    int rv = 0;
+    const char *dir = config->dir;
+    struct error conflict = {.code = Q_OK};
 
     for (const struct place_history *h = all; h < all + count; h++) {
-        if (!competes(last, h, at_ms)) {
+        bool is_rival = competes(last, h, at_ms), has_outlived = false;
+
+        if (!is_rival && h != last && had_begun(h, at_ms)) {
+            TRY(backup_place_has_seen(config, h->folder, last->folder, &has_outlived, e));
+        }
+        if (!is_rival && !has_outlived) {
             continue;
         }
-        if (rv == 0) {
-            rv = error_set(e, Q_CONFLICT,
-                           "%.150s has histories of which none succeeds the others: choose one with ", dir);
-            describe(dir, last, e);
+        if (conflict.code == Q_OK) {
+            error_set(&conflict, Q_CONFLICT,
+                      "%.150s has histories of which none succeeds the others: choose one with ", dir);
+            describe(dir, last, &conflict);
         }
-        error_append(e, " or ");
-        describe(dir, h, e);
+        error_append(&conflict, " or ");
+        describe(dir, h, &conflict);
+        if (has_outlived) {
+            error_append(&conflict, ", whose cluster still ran when the first had begun");
+        }
     }
-    return rv;
+    return conflict.code == Q_OK ? 0 : error_copy(e, &conflict);
 }
 
 /* An old history counts from index 1, because the operator may have an index from before its last prune. */
@@ -149,7 +158,7 @@ int succession_choose(const struct backup_place_config *config, const struct res
     count = drop_other_databases(all, count);
     const struct place_history *last = target->index == 0 ? last_begun(all, count, target->at_ms) : NULL;
     const char *folder = last != NULL ? last->folder : BACKUP_PLACE_TOP;
-    int rv = last != NULL ? check_present(config->dir, last, all, count, target->at_ms, e) : 0;
+    int rv = last != NULL ? check_present(config, last, all, count, target->at_ms, e) : 0;
     if (rv == 0) {
         rv = check_index(config->dir, folder, all, count, target, e);
     }

@@ -2,10 +2,10 @@
  * or a check means.
  *
  * A history succeeds another if a restore or a recovery began it after the other's last write, under the same
- * cluster name. The history that began last is the present one if it succeeds all others. Otherwise they
- * compete, and only the operator knows which is real. So do two places with one id: a copy of the cluster has
- * written to one of them. A folder that began empty under another name than the directory's own history has
- * another database, and does not count.
+ * cluster name, and the other's cluster has not run since (format/neighbours.h). The history that began last
+ * is the present one if it succeeds all others. Otherwise they compete, and only the operator knows which is
+ * real. So do two places with one id: a copy of the cluster has written to one of them. A folder that began
+ * empty under another name than the directory's own history has another database, and does not count.
  *
  * A history continues the log indexes of the moment that it was restored from. So an index or a backup's name
  * selects a history only if no other one contains it.
