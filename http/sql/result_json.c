@@ -13,17 +13,24 @@
 
 enum { PACKED_BYTES = 48 * 1024 };
 
+/* Follows another declared type. pyrqlite still finds that type's converter, by the first word. */
+static const char blob_suffix[] = " blob";
+
 struct column {
     struct cursor name;
     /* The column's type name in lower case; static, or points into `types` of struct table. */
     struct cursor type;
     bool is_parsed; /* true while the type is one of parsed_type.h */
+    /* What infer_types() has found. A string is a value that JSON has as one, and that is no blob. */
+    bool has_blob, has_string, has_number;
+    bool is_open;   /* true while a later row can decide whether the blobs are base64 */
+    bool is_base64; /* false if the blobs are arrays */
 };
 
 struct table {
     struct column *columns;
     uint32_t count;
-    char *types;     /* the declared type names of all result columns, concatenated */
+    char *types;     /* the declared type names, each with space for blob_suffix */
     uint32_t *order; /* for the option `associative`: the columns to show, sorted by name */
     uint32_t shown;  /* number of columns to show, which is the length of `order` */
     /* The values of the current row, if rows are written as JSON objects (option `associative`). */
@@ -37,6 +44,11 @@ static bool is_text_type(struct cursor type)
 {
     return cursor_left(&type) == 0 || cursor_is(&type, "json") || text_holds(type, "char") ||
            text_holds(type, "clob") || text_holds(type, "text");
+}
+
+static bool is_blob_type(struct cursor type)
+{
+    return text_holds(type, "blob");
 }
 
 static void table_close(struct table *t)
@@ -62,7 +74,7 @@ static int table_init(struct table *t, const struct result_sql *item,
 
     *t = (struct table){.count = item->columns, .packed = {.max = SIZE_MAX}};
     t->columns = calloc(t->count + 1, sizeof *t->columns);
-    t->types = malloc(n + 1);
+    t->types = malloc(n + 1 + t->count * sizeof blob_suffix);
     if (t->columns == NULL || t->types == NULL) {
         return no_memory(e);
     }
@@ -75,7 +87,10 @@ static int table_init(struct table *t, const struct result_sql *item,
         for (const uint8_t *p = type.p; p < type.end; p++) {
             t->types[at++] = text_lower((char)*p);
         }
+        memcpy(t->types + at, blob_suffix, sizeof blob_suffix);
+        at += sizeof blob_suffix;
         column->is_parsed = !options->exact && parsed_type_is(column->type);
+        column->is_open = !options->exact && !options->blob_array;
     }
     return 0;
 }
@@ -99,18 +114,47 @@ static struct cursor *next_row(const struct table *t, struct cursor *rows)
     return result_next_row(c) ? c : NULL;
 }
 
+/* Most columns are closed by their first value, so that most results are not read twice. */
+static void note_value(struct column *column, const struct value *v)
+{
+    bool is_string = v->type == VALUE_TEXT || (v->type == VALUE_REAL && isinf(v->real));
+
+    column->has_blob = column->has_blob || v->type == VALUE_BLOB;
+    column->has_string = column->has_string || is_string;
+    column->has_number = column->has_number || v->type == VALUE_INTEGER || v->type == VALUE_REAL;
+    column->is_open =
+        !column->has_string && (!column->has_number || column->is_parsed || is_blob_type(column->type));
+}
+
+/* Makes the type say blob exactly if the column's strings are base64. */
+static void choose_blob_form(struct column *column)
+{
+    bool has_only_blobs = column->has_blob && !column->has_string && !column->has_number;
+
+    if (is_blob_type(column->type)) {
+        if (column->has_string) {
+            set_type(column, "text");
+        }
+    } else if (has_only_blobs && cursor_left(&column->type) == 0) {
+        set_type(column, "blob");
+    } else if (has_only_blobs && !is_text_type(column->type)) {
+        column->type.end += strlen(blob_suffix);
+    }
+    column->is_base64 = is_blob_type(column->type);
+}
+
 /* Gives each column without a declared type the type of its value in the first row, and each that the drivers
- * parse a type that fits all its values. */
+ * parse or decode a type that fits all its values. */
 static void infer_types(struct table *t, struct cursor rows)
 {
     static const char *const names[] = {
         [VALUE_NULL] = "",     [VALUE_INTEGER] = "integer", [VALUE_REAL] = "real",
         [VALUE_TEXT] = "text", [VALUE_BLOB] = "blob",
     };
-    bool first = true, parsed = true;
+    bool first = true, needs_more = true;
 
-    for (struct cursor *c; parsed && (c = next_row(t, &rows)) != NULL; first = false) {
-        parsed = false;
+    for (struct cursor *c; needs_more && (c = next_row(t, &rows)) != NULL; first = false) {
+        needs_more = false;
         for (uint32_t i = 0; i < t->count; i++) {
             struct column *column = &t->columns[i];
             struct value v = value_get(c);
@@ -119,10 +163,19 @@ static void infer_types(struct table *t, struct cursor rows)
             if (type != NULL || (first && cursor_left(&column->type) == 0)) {
                 set_type(column, type != NULL ? type : names[v.type]);
             }
-            parsed = parsed || column->is_parsed;
+            if (column->is_open && v.type != VALUE_NULL) {
+                note_value(column, &v);
+            } else if (first && cursor_left(&column->type) > 0 && is_text_type(column->type) &&
+                       !is_blob_type(column->type)) {
+                column->is_open = false;
+            }
+            needs_more = needs_more || column->is_parsed || column->is_open;
         }
     }
     result_spill_rewind(t->spill);
+    for (uint32_t i = 0; i < t->count; i++) {
+        choose_blob_form(&t->columns[i]);
+    }
 }
 
 static int by_name(const void *a, const void *b, void *arg)
@@ -175,7 +228,7 @@ static void put_blob(struct json *j, struct cursor bytes, const struct column *c
         js_raw(j, "\"x'", 3);
         hex_put(j->out, bytes.p, cursor_left(&bytes));
         buf_put_text(j->out, "'\"");
-    } else if (options->blob_array || is_text_type(column->type)) {
+    } else if (options->blob_array || !column->is_base64) {
         js_begin_array(j);
         for (const uint8_t *p = bytes.p; p < bytes.end; p++) {
             js_integer(j, *p);

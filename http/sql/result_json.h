@@ -9,8 +9,11 @@
  * The type of a column is its declared type in lower case; without one, it is the type of the first row's
  * value, or "" if that is NULL or there is no row. parsed_type.h has an exception.
  *
- * Values are written as they are stored (value_json.h). A blob is base64; it is an array of bytes with
- * `blob_array`, or if the type of its column says text or nothing. With `exact` it is "x'00ff'".
+ * Values are written as they are stored (value_json.h). The strings of a column are base64 of blobs exactly
+ * if its type contains "blob"; in other columns a blob is an array of bytes. So a blob column that holds text
+ * has the type "text", and "blob" is added to the type of a column that holds only blobs, unless that is a
+ * text type. With `blob_array` each blob is an array, and with `exact` it is "x'00ff'"; neither changes a
+ * type.
  *
  * With `packed` an element of "values" can be a string in place of a row: base64 of whole rows, each value as
  * value_put() writes it. Such rows have no blob, no infinity, and only valid UTF-8. */

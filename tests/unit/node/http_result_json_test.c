@@ -143,8 +143,8 @@ RESULT_TEST(undeclared_types_are_those_of_the_first_row)
     end_rows();
     assert_string_equal(render(&plain),
                         "[{\"columns\":[\"i\",\"r\",\"t\",\"n\",\"b\"],"
-                        "\"types\":[\"integer\",\"real\",\"text\",\"\",\"blob\"],"
-                        "\"values\":[[1,1.5,\"a\",null,\"QUI=\"],[\"QUI=\",\"QUI=\",[65,66],[65,66],9]]}]");
+                        "\"types\":[\"integer\",\"real\",\"text\",\"blob\",\"blob\"],"
+                        "\"values\":[[1,1.5,\"a\",null,\"QUI=\"],[[65,66],[65,66],[65,66],\"QUI=\",9]]}]");
 }
 
 RESULT_TEST(values_keep_their_exact_value)
@@ -213,6 +213,22 @@ RESULT_TEST(a_blob_never_looks_like_the_text_of_a_text_column)
     end_rows();
     assert_says(render(&plain), "\"values\":[[\"YQ==\",[98],[99],[255],\"ZQ==\"],[\"\",");
     assert_says(render(&blob_array), "\"values\":[[[97],[98],[99],[255],[101]],[[],");
+}
+
+RESULT_TEST(a_string_is_base64_exactly_if_the_type_of_its_column_says_blob)
+{
+    begin_rows(7, "a|BLOB", "b|BLOB", "c|", "d|UUID", "e|UUID", "f|DATE", "g|LONGBLOB");
+    row(), blob("A", 1), null(), integer(5), null(), blob("A", 1), blob("A", 1), blob("A", 1);
+    row(), null(), blob("A", 1), text("test"), null(), null(), null(), null();
+    row(), text("QQ=="), null(), blob("A", 1), blob("A", 1), text("QQ=="), text("QQ=="), real(INFINITY);
+    end_rows();
+    assert_says(
+        render(&plain),
+        "\"types\":[\"text\",\"blob\",\"integer\",\"uuid blob\",\"uuid\",\"text\",\"text\"],\"values\":["
+        "[[65],null,5,null,[65],[65],[65]],[null,\"QQ==\",\"test\",null,null,null,null],"
+        "[\"QQ==\",null,[65],\"QQ==\",\"QQ==\",\"QQ==\",\"Infinity\"]]");
+    assert_says(render(&associative), "{\"a\":[65],\"b\":null,");
+    assert_says(render(&blob_array), "\"types\":[\"blob\",\"blob\",\"integer\",\"uuid\",");
 }
 
 RESULT_TEST(exact_values_look_as_in_sql_whatever_their_column_declares)
