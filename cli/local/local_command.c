@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/object.h"
+#include "cli/backup/place.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/files.h"
@@ -56,6 +57,10 @@ static const struct args_option start_options[] = {
     {"history", ARGS_TEXT, "FOLDER",
      .help = "with --restore: use the history in this subfolder of the backups"},
     {"plain", .help = "with --restore: no encryption, although the backups are encrypted"},
+    {"key-file", ARGS_TEXT, "FILE", .help = "master key of the nodes' files; the same as -- --key-file FILE"},
+    {"ignore-digests", .help = "with --restore: as for quorate restore"},
+    {"backups-of", ARGS_TEXT, "NAME", .help = "with --restore: as for quorate restore"},
+    PLACE_OPTIONS,
 };
 
 /* ---- what the commands share ---- */
@@ -354,10 +359,13 @@ static void plan_named(const struct args *a, struct local_plan *plan, char clust
  * may be running on this machine. */
 static int restore_first(const struct args *a, const struct local_cluster *c, struct error *e)
 {
-    static const char *const moments[] = {"--at", "--before", "--index", "--history"};
+    /* The errors of quorate restore name these options, so each must work here, too. */
+    static const char *const passed[] = {
+        "--at",       "--before",     "--index",           "--history",
+        "--key-file", "--backups-of", "--backup-key-file", "--backup-credentials"};
     static const char *const flags[] = {"--key-file", "--cluster-name", "--sql-instructions"};
     char own[32], members[32], path[PATH_MAX + 16], cluster[DATABASE_CLUSTER_MAX];
-    const char *argv[32] = {
+    const char *argv[48] = {
         "nice", own, "restore",   "--from", args_text(a, "restore"), "--dir", c->nodes[0].dir,
         "--id", "1", "--members", members};
     unsigned n = 0;
@@ -370,10 +378,10 @@ static int restore_first(const struct args *a, const struct local_cluster *c, st
     while (argv[n] != NULL) {
         n++;
     }
-    for (size_t i = 0; i < sizeof moments / sizeof moments[0]; i++) {
-        if (args_given(a, moments[i] + 2)) {
-            argv[n++] = moments[i];
-            argv[n++] = args_text(a, moments[i] + 2);
+    for (size_t i = 0; i < sizeof passed / sizeof passed[0]; i++) {
+        if (args_given(a, passed[i] + 2)) {
+            argv[n++] = passed[i];
+            argv[n++] = args_text(a, passed[i] + 2);
         }
     }
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
@@ -389,6 +397,9 @@ static int restore_first(const struct args *a, const struct local_cluster *c, st
     }
     if (args_flag(a, "plain")) {
         argv[n++] = "--plain";
+    }
+    if (args_flag(a, "ignore-digests")) {
+        argv[n++] = "--ignore-digests";
     }
     argv[n] = flag_value(a, "--foreign-keys") != NULL ? "--foreign-keys" : NULL;
     if (process_run((char *const *)argv, NULL) != 0) {
@@ -437,6 +448,14 @@ static int local_create(const struct args *a, const char *dir, struct local_clus
     for (unsigned i = a->tail; i < a->word_count; i++) {
         json_array_append_new(plan.flags, json_string_nocheck(a->words[i]));
     }
+    if (args_given(a, "key-file")) {
+        const char *given = args_text(a, "key-file");
+        char whole[PATH_MAX]; /* a restart may have another working directory */
+
+        json_array_append_new(plan.flags, json_string("--key-file"));
+        json_array_append_new(plan.flags,
+                              json_string_nocheck(realpath(given, whole) != NULL ? whole : given));
+    }
     if (args_flag(a, "temporary")) {
         json_array_append_new(plan.flags, json_string("--temporary"));
     }
@@ -463,7 +482,7 @@ static int local_create(const struct args *a, const char *dir, struct local_clus
 /* Refuses options that would change the settings of the existing cluster C. */
 static int check_existing(const struct args *a, const struct local_cluster *c, struct error *e)
 {
-    static const char *const fixed[] = {"nodes", "http-port", "peer-port", "quorated", "restore"};
+    static const char *const fixed[] = {"nodes", "http-port", "peer-port", "quorated", "restore", "key-file"};
     const char *dir = c->dir;
 
     for (unsigned i = 0; i < sizeof fixed / sizeof fixed[0]; i++) {
@@ -644,6 +663,14 @@ static int start_new(const struct args *a, const char *dir, struct local_cluster
 
 static int local_start(const struct args *a, struct error *e)
 {
+    static const char *const of_restore[] = {"at",
+                                             "before",
+                                             "index",
+                                             "history",
+                                             "ignore-digests",
+                                             "backups-of",
+                                             "backup-key-file",
+                                             "backup-credentials"};
     struct local_cluster c = {0};
     char dir[PATH_MAX];
     int rv = find_dir(a, databases_chosen(a), dir, e);
@@ -651,10 +678,16 @@ static int local_start(const struct args *a, struct error *e)
     if (rv == 0 && a->tail > 0) {
         rv = error_set(e, Q_INVALID, "flags for quorated stand behind --");
     }
-    if (rv == 0 && !args_given(a, "restore") &&
-        (args_given(a, "at") || args_given(a, "before") || args_given(a, "index") ||
-         args_given(a, "history"))) {
-        rv = error_set(e, Q_INVALID, "--at, --before, --index and --history go with --restore DIR");
+    for (size_t i = 0; rv == 0 && i < sizeof of_restore / sizeof of_restore[0]; i++) {
+        if (args_given(a, of_restore[i]) && !args_given(a, "restore")) {
+            rv = error_set(
+                e, Q_INVALID,
+                "--%s and the other options of a restore go with --restore DIR; flags for quorated follow --",
+                of_restore[i]);
+        }
+    }
+    if (rv == 0 && args_given(a, "key-file") && flag_value(a, "--key-file") != NULL) {
+        rv = error_set(e, Q_INVALID, "--key-file is given twice: leave out one");
     }
     if (rv == 0) {
         rv = has_database(a, databases_chosen(a)) ? start_again(a, &c, e) : start_new(a, dir, &c, e);
