@@ -20,6 +20,20 @@ bool output_is_unwanted(void)
     return poll(&p, 1, 0) == 1 && (p.revents & POLLERR) != 0;
 }
 
+int output_failure(void)
+{
+    int last = errno; /* of a write that has left nothing to flush */
+
+    output_flush(stdout);
+    if (!ferror(stdout)) {
+        return 0;
+    }
+    if (flush_errno == 0) {
+        flush_errno = output_is_unwanted() ? EPIPE : last != 0 && last != EPIPE ? last : EIO;
+    }
+    return flush_errno;
+}
+
 bool output_finish(const char *program)
 {
     bool unwanted = output_is_unwanted(), failed = ferror(stdout) != 0;

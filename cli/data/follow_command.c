@@ -88,7 +88,7 @@ static int write_to(FILE *to, const json_t *changes, struct error *e)
         fprintf(to, "%s\n", text);
         free(text);
     }
-    return fflush(to) != 0 ? error_errno(e, errno, "writing changes") : 0;
+    return fflush(to) != 0 || ferror(to) ? error_errno(e, errno, "writing changes") : 0;
 }
 
 /* Pipes CHANGES to the shell COMMAND. Only its exit status counts: it need not read all of them. */

@@ -145,6 +145,9 @@ static int run_tool(struct sql_session *s, const char *const *words, unsigned co
                          "quorate %s cannot run in a transaction: end it with COMMIT or ROLLBACK first",
                          words[0]);
     }
+    if (strcmp(words[0], "dump") != 0) {
+        TRY(sql_session_check_output(s, e));
+    }
     for (unsigned i = 0; i < count; i++) {
         argv[n++] = words[i];
     }
@@ -171,6 +174,7 @@ static int run_tool(struct sql_session *s, const char *const *words, unsigned co
     /* Keep waiting after Ctrl-C, because the child process receives the signal, too. */
     while (waitpid(pid, &status, 0) < 0 && errno == EINTR) {
     }
+    s->may_have_lost_output = s->may_have_lost_output || (s->out == stdout && output_is_unwanted());
     rv = WIFEXITED(status) && WEXITSTATUS(status) == 0
              ? 0
              : error_set(e, Q_IO, "quorate %s has failed", words[0]);

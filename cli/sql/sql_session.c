@@ -23,6 +23,7 @@
 #include "http/sql/result_json.h"
 #include "http/sql/sql_json.h"
 #include "storage/command/pragma_value.h"
+#include "storage/command/statement_error.h"
 #include "storage/statement/sql_text.h"
 #include "storage/statement/sql_values.h"
 
@@ -243,6 +244,10 @@ struct nature {
      * idempotency key. */
     bool explains;
     bool alters;        /* true if a statement of the request alters or drops a table */
+    bool queries;       /* true if a statement of the request is a query */
+    bool exports; /* true if a write follows a query, or a DELETE returns rows: output may be their last copy
+                   */
+    bool needs_request; /* true if a statement works differently in an open transaction */
     struct buf changes; /* an enum sql_count for each statement of the request */
 };
 
@@ -298,6 +303,11 @@ static void learn(struct nature *nature, const char *p, size_t n)
         nature->sets_keys = pragma.opens != 0;
         nature->wants_keys = pragma_value_is_on(pragma.value);
     }
+    nature->exports = nature->exports || (verb == VERB_DELETE && sql_text_has(text, "returning")) ||
+                      (nature->queries && !only_reads(text) && (verb & VERBS_CONTROL) == 0);
+    nature->queries = nature->queries || (verb & VERBS_QUERY) != 0;
+    nature->needs_request =
+        nature->needs_request || kind == SQL_SETTING || (verb & (VERBS_CALL | VERB_VACUUM)) != 0;
     nature->sets = nature->sets || kind == SQL_SETTING;
     nature->reads = nature->reads && only_reads(text);
     nature->whole = nature->whole || (nature->changes.len == 0 && verb == VERB_BEGIN);
@@ -372,6 +382,21 @@ static int print_answer(const struct sql_session *s, const struct nature *nature
         fclose(pager);
     }
     return rv;
+}
+
+/* Flushes the output. A closed pipe is a failure only if the output IS_NEEDED. */
+static int check_written(const struct sql_session *s, bool is_needed, struct error *e)
+{
+    if (s->out != stdout) {
+        bool is_written = fflush(s->out) == 0 && !ferror(s->out);
+
+        return is_written ? 0 : error_errno(e, errno != 0 ? errno : EIO, "writing the file of .output");
+    }
+    int why = output_failure();
+    if (why == EPIPE) { /* without the errno, which main() takes for success */
+        return is_needed ? error_set(e, Q_IO, "the reader has closed standard output") : 0;
+    }
+    return why != 0 ? error_errno(e, why, "writing to standard output") : 0;
 }
 
 /* Prints a note for each node that did not complete a VACUUM, since the statement succeeds regardless. Prints
@@ -538,6 +563,9 @@ static int run_request(struct sql_session *s, struct nature *nature, const char 
     if (rv == 0) {
         rv = print_answer(s, nature, client_response_file(&response), e);
     }
+    if (rv == 0 && !nature->reads && !s->dry && check_written(s, nature->exports, e) != 0) {
+        rv = error_append(e, " (the statements were executed)");
+    }
     if (rv == 0 && nature->vacuums && !s->dry) {
         name_left_out(s, response.endpoint);
     }
@@ -579,26 +607,44 @@ static int print_items(const struct sql_session *s, const struct nature *nature,
     return rv;
 }
 
+/* Prints ITEMS, the results of the statements from FIRST up to END, and empties it. */
+static int print_part(const struct sql_session *s, const struct nature *nature, uint32_t first, uint32_t end,
+                      struct buf *items, struct error *e)
+{
+    struct nature part = *nature;
+
+    part.changes = (struct buf){.data = nature->changes.data + first, .len = end - first};
+    int rv = print_items(s, &part, items, e);
+    buf_clear(items);
+    return rv;
+}
+
 /* Runs the statements in BODY, JSON for /db/request, one by one on a stateful connection (sql_stream.h). */
 static int run_in_stream(struct sql_session *s, struct nature *nature, const char *body, struct error *e)
 {
     struct buf bytes = {.max = SIZE_MAX}, items = {.max = SIZE_MAX};
     struct command command;
-    uint32_t count = 0, ran = 0;
+    uint32_t count = 0, ran = 0, printed = 0;
     int rv = encode(body, COMMAND_SQL_REQUEST, &bytes, &count, e);
 
     if (rv == 0) {
         rv = command_decode(bytes.data, bytes.len, &command, e);
     }
-    for (bool done = rv == 0; done && ran < count; ran++) {
-        struct command_sql one = command_statement(&command.statement);
-
-        done = sql_stream_run(s->stream, &one, only_reads(sql_text_in(one.sql)), &items);
-    }
-    nature->changes.len = ran;
     nature->whole = nature->dropped = false;
+    for (bool done = rv == 0, has_read = false; done && ran < count; ran++) {
+        struct command_sql one = command_statement(&command.statement);
+        bool reads = only_reads(sql_text_in(one.sql));
+
+        if (nature->exports && has_read && !reads) {
+            rv = print_part(s, nature, printed, ran, &items, e);
+            rv = rv != 0 ? rv : check_written(s, true, e);
+            printed = ran;
+        }
+        has_read = reads || sql_text_has(sql_text_in(one.sql), "returning");
+        done = rv == 0 && sql_stream_run(s->stream, &one, reads, &items);
+    }
     if (rv == 0) {
-        rv = print_items(s, nature, &items, e);
+        rv = print_part(s, nature, printed, ran, &items, e);
     }
     if (rv == 0 && nature->vacuums) {
         name_left_out(s, s->client->endpoints.url[s->client->current]);
@@ -614,6 +660,95 @@ static int run_in_stream(struct sql_session *s, struct nature *nature, const cha
         sql_session_hint(s, e);
     }
     return rv;
+}
+
+/* Runs SQL without printing its result. */
+static int run_quietly(struct sql_session *s, const char *sql, struct error *e)
+{
+    const struct command_sql one = {.sql = cursor_of(sql, strlen(sql))};
+    struct buf items = {.max = SIZE_MAX};
+    struct result_sql item;
+    int rv = 0;
+
+    if (!sql_stream_run(s->stream, &one, false, &items)) {
+        struct cursor c = cursor_of(items.data, items.len);
+
+        done_or_end(result_next_item(&c, &item));
+        statement_error(e, item.text);
+        rv = (int)e->code;
+    }
+    buf_close(&items);
+    return rv;
+}
+
+/* Runs the COUNT statements of COMMAND in the open transaction, up to the first that fails, and prints their
+ * results. A BEGIN and a COMMIT among them are left to the caller. */
+static int run_and_print(struct sql_session *s, const struct nature *nature, struct command *command,
+                         uint32_t count, struct error *e)
+{
+    struct buf items = {.max = SIZE_MAX};
+    uint32_t ran = 0;
+
+    for (bool done = true; done && ran < count; ran++) {
+        struct command_sql one = command_statement(&command->statement);
+        const struct sql_text text = sql_text_in(one.sql);
+
+        if (sql_text_is(text, VERB_BEGIN | VERB_COMMIT)) {
+            result_put_write(&items, 0, 0, 0);
+        } else {
+            done = sql_stream_run(s->stream, &one, only_reads(text), &items);
+        }
+    }
+    int rv = print_part(s, nature, 0, ran, &items, e);
+    buf_close(&items);
+    if (rv == 0 && check_written(s, true, e) != 0) {
+        rv = error_append(e, " (the transaction was rolled back)");
+    }
+    return rv;
+}
+
+/* Runs BODY, JSON for /db/request, as one transaction that commits only after its results are written. */
+static int run_export(struct sql_session *s, struct nature *nature, const char *body, struct error *e)
+{
+    struct buf bytes = {.max = SIZE_MAX};
+    struct command command;
+    uint32_t count = 0;
+    int rv = encode(body, COMMAND_SQL_REQUEST, &bytes, &count, e);
+
+    nature->whole = nature->whole || count > 1;
+    if (rv == 0) {
+        rv = command_decode(bytes.data, bytes.len, &command, e);
+    }
+    if (rv == 0) {
+        rv = run_quietly(s, "BEGIN IMMEDIATE", e);
+    }
+    if (rv == 0) {
+        rv = run_and_print(s, nature, &command, count, e);
+    }
+    if (rv == 0) {
+        rv = run_quietly(s, "COMMIT", e);
+    }
+    sql_stream_roll_back(s->stream);
+    buf_close(&bytes);
+    if (rv == 0 && nature->alters) {
+        broken_rules_warn(s->client, s->client->endpoints.url[s->client->current]);
+    }
+    if (rv != 0 && s->hints) {
+        sql_session_hint(s, e);
+    }
+    return rv;
+}
+
+/* True if the statements are one transaction for run_export(). A terminal loses no output, and with an
+ * idempotency key the user can fetch the response again. */
+static bool is_export(const struct sql_session *s, const struct nature *nature)
+{
+    enum { STATEMENTS_MAX = 1000 }; /* each takes a round trip, while other writers wait */
+
+    return nature->exports && !nature->needs_request && !nature->dropped &&
+           (nature->shape == SHAPE_LIST || nature->shape == SHAPE_ENDED) &&
+           nature->changes.len <= STATEMENTS_MAX && s->stream->phase == SQL_AUTOCOMMIT && !s->dry &&
+           s->key == NULL && s->wait_ms == 0 && !isatty(fileno(s->out));
 }
 
 /* True if statements may be sent one by one (sql_stream.h). --transaction, --dry-run, --idempotency-key and
@@ -669,6 +804,20 @@ bool sql_session_begins_at_once(struct sql_session *s)
 
 /* ---- running statements ---- */
 
+static int run_body(struct sql_session *s, struct nature *nature, const char *body, struct error *e)
+{
+    bool commits_each =
+        s->bails && may_use_stream(s) && nature->shape == SHAPE_LIST && nature->changes.len > 1;
+
+    if (!nature->reads) {
+        TRY(sql_session_check_output(s, e));
+    }
+    if (!commits_each && is_export(s, nature)) {
+        return run_export(s, nature, body, e);
+    }
+    return needs_stream(s, nature) ? run_in_stream(s, nature, body, e) : run_request(s, nature, body, e);
+}
+
 int sql_session_run(struct sql_session *s, const char *text, size_t n, struct error *e)
 {
     json_t *array = json_array();
@@ -679,8 +828,7 @@ int sql_session_run(struct sql_session *s, const char *text, size_t n, struct er
 
     json_decref(array);
     if (body != NULL) {
-        rv = needs_stream(s, &nature) ? run_in_stream(s, &nature, body, e) : run_request(s, &nature, body, e);
-        rv = sql_session_end_output(s, rv, e);
+        rv = sql_session_end_output(s, run_body(s, &nature, body, e), e);
     }
     free(body);
     buf_close(&nature.changes);
@@ -704,14 +852,20 @@ char *sql_session_ask(const struct sql_session *s, const char *sql)
     return rows;
 }
 
+int sql_session_check_output(const struct sql_session *s, struct error *e)
+{
+    int why = s->may_have_lost_output ? EPIPE : output_failure();
+
+    return why == 0 ? 0
+                    : error_set(e, Q_IO, "not executed, because writing to standard output has failed: %s",
+                                strerror(why));
+}
+
 int sql_session_end_output(struct sql_session *s, int rv, struct error *e)
 {
     struct error failed = {.code = Q_OK};
 
-    if (s->out == stdout) {
-        output_flush(stdout); /* main() reports write errors of standard output later. */
-    } else if (fflush(s->out) != 0 || ferror(s->out)) {
-        error_errno(&failed, errno != 0 ? errno : EIO, "writing the file of .output");
+    if (check_written(s, false, &failed) != 0 && s->out != stdout) {
         clearerr(s->out);
     }
     if (s->once) {

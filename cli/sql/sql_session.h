@@ -67,6 +67,7 @@ struct sql_session {
     bool may_only_read;
     bool left_out;  /* true if a VACUUM of this session left the file of some node unshrunk */
     bool altered;   /* true if the open transaction has run ALTER TABLE or DROP TABLE */
+    bool may_have_lost_output; /* true if the reader had closed the pipe when a child process exited */
     bool is_at_end; /* true if the statements are the last arguments of the command */
     /* The remaining fields of the session are set by dot commands, such as .once and .quit. */
     char level_text[16];
@@ -79,8 +80,12 @@ struct sql_session {
 [[nodiscard]] int sql_session_output(struct sql_session *s, FILE *to, struct error *e);
 
 /* Flushes the output after statements or a command whose result is RV, and ends a .once. Returns RV, or, if
- * RV is 0, any error from writing the .output file. */
+ * RV is 0, any error from writing the output, except for a closed pipe. */
 [[nodiscard]] int sql_session_end_output(struct sql_session *s, int rv, struct error *e);
+
+/* Call it before anything that can change the database, which may rely on an export. Errors: Q_IO if some of
+ * the standard output was lost, also to a closed pipe. */
+[[nodiscard]] int sql_session_check_output(const struct sql_session *s, struct error *e);
 
 /* True if BEGIN opens a transaction on the cluster at once; false if the statements up to COMMIT are buffered
  * and sent as one request. Scripts buffer where they can, to avoid the time and size limits of an open
