@@ -204,12 +204,15 @@ static void stop_after_failures(struct split *s, struct cursor items)
 {
     struct result_sql item;
 
+    s->stop.sees_no_rows = true;
     for (uint32_t i = 0; i < s->count; i++) {
         struct cursor sql = command_statement(&s->answered).sql;
 
-        if (cursor_left(&sql) > 0 && !list_stop_refuses(&s->stop, sql) && result_next_item(&items, &item)) {
+        if (cursor_left(&sql) > 0 && result_next_item(&items, &item)) {
             result_skip_rows(&items, &item);
-            if (item.item == RESULT_STATEMENT_ERROR) {
+            if (item.item == RESULT_STATEMENT_ERROR && cursor_is(&item.text, LIST_STOP_MESSAGE)) {
+                list_stop_end(&s->stop);
+            } else if (item.item == RESULT_STATEMENT_ERROR) {
                 list_stop_note_failure(&s->stop, sql);
             }
         }

@@ -18,17 +18,31 @@ static bool inserts_only(struct sql_text insert)
            !sql_text_has_pair(insert, "do", "update");
 }
 
-static bool keeps_data(struct sql_text statement)
+/* SQLite has no form that tells a PRAGMA's argument from its new value. */
+static bool pragma_reads(const struct sql_pragma *p)
+{
+    return p->opens == 0 ||
+           text_is_one_of(p->name, "table_info table_xinfo table_list index_list index_info index_xinfo "
+                                   "foreign_key_list foreign_key_check integrity_check quick_check");
+}
+
+static bool keeps_data(struct sql_text statement, bool may_add)
 {
     const struct sql_text text = sql_text_after_with(statement);
     struct sql_pragma pragma;
 
     if (sql_text_pragma(text, &pragma)) {
-        return pragma.opens != '=';
+        return pragma_reads(&pragma);
     }
-    return sql_text_is(text, VERB_INSERT) ? inserts_only(text)
-                                          : sql_text_is(text, VERBS_QUERY | VERB_EXPLAIN | VERB_CREATE |
-                                                                  VERB_ANALYZE | VERB_REINDEX | VERB_VACUUM);
+    if (sql_text_is(text, VERB_INSERT)) {
+        return may_add && inserts_only(text);
+    }
+    return sql_text_is(text, VERBS_QUERY | VERB_EXPLAIN | VERB_CREATE | VERB_VACUUM);
+}
+
+static bool follows_failure(const struct list_stop *stop, struct cursor sql)
+{
+    return stop->has_failure && !is_same(stop->failed, sql);
 }
 
 void list_stop_note_failure(struct list_stop *stop, struct cursor sql)
@@ -37,14 +51,25 @@ void list_stop_note_failure(struct list_stop *stop, struct cursor sql)
     stop->has_failure = true;
 }
 
+void list_stop_end(struct list_stop *stop)
+{
+    stop->has_stopped = true;
+}
+
 bool list_stop_refuses(struct list_stop *stop, struct cursor sql)
 {
-    if (stop->has_failure && !is_same(stop->failed, sql)) {
+    if (follows_failure(stop, sql)) {
         struct sql_text script = sql_text_in(sql), statement;
 
         while (!stop->has_stopped && sql_text_next(&script, &statement)) {
-            stop->has_stopped = !keeps_data(statement);
+            stop->has_stopped = !keeps_data(statement, !stop->sees_no_rows);
         }
     }
+    return stop->has_stopped;
+}
+
+bool list_stop_refuses_change(struct list_stop *stop, struct cursor sql)
+{
+    stop->has_stopped = stop->has_stopped || follows_failure(stop, sql);
     return stop->has_stopped;
 }

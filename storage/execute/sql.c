@@ -196,11 +196,18 @@ static int reset_deferred_keys(const struct run *run, struct error *e)
 static int run_unless_stopped(struct run *run, const struct command_sql *text, uint64_t timeout_ms,
                               struct list_stop *stop, struct error *e)
 {
-    if (stop != NULL && sql_checks(run->s) && sql_can(run->s, ABILITY_REFUSALS) &&
-        list_stop_refuses(stop, text->sql)) {
-        return run_fail(run_with_code(run, SQLITE_ABORT), e, LIST_STOP_MESSAGE);
+    bool may_stop = stop != NULL && sql_checks(run->s) && sql_can(run->s, ABILITY_REFUSALS);
+    uint64_t clock = may_stop ? digest_change_clock(run->s->digest) : 0;
+
+    if (!may_stop || !list_stop_refuses(stop, text->sql)) {
+        int rv = run->script != NULL ? run_string_script(run, e) : run_string(run, text, timeout_ms, e);
+
+        if (rv != 0 || !may_stop || digest_change_clock(run->s->digest) == clock ||
+            !list_stop_refuses_change(stop, text->sql)) {
+            return rv;
+        }
     }
-    return run->script != NULL ? run_string_script(run, e) : run_string(run, text, timeout_ms, e);
+    return run_fail(run_with_code(run, SQLITE_ABORT), e, LIST_STOP_MESSAGE);
 }
 
 /* Runs one string atomically. STOP is NULL unless the command is a list. *RET_FAILED is true if the string

@@ -174,8 +174,9 @@ static inline bool digest_clients_changed(const struct digest *d, const struct c
 {
     return digest_clients_rows(d) != since->rows || digest_clients_version(d) != since->version;
 }
-/* A clock that ticks at each deleted or updated row, and that no rollback resets. The second function returns
- * its value at the last CHANGE of table NAME, or of any table if NAME is NULL; 0 if there was none. */
+/* A clock that ticks at each deleted or updated row and at each new row in the index of a virtual table, and
+ * that no rollback resets. The second function returns its value at the last CHANGE of table NAME, or of any
+ * table if NAME is NULL; 0 if there was none. */
 uint64_t digest_change_clock(const struct digest *d);
 uint64_t digest_changed_at(const struct digest *d, const char *name, enum digest_change change);
 /* A number that changes each time a table of this name is created or its columns change; 0 if there is no

@@ -19,8 +19,20 @@ def as_json(value: object) -> object:
     return base64.b64encode(value).decode() if isinstance(value, bytes) else value
 
 
-def keeps_data(sql: str) -> bool:
-    return is_read(sql) or (sql.startswith(("INSERT", "CREATE", "ANALYZE", "REINDEX", "VACUUM", "PRAGMA")) and not re.search(r"OR REPLACE|DO UPDATE|^PRAGMA.*=", sql))
+def writes_virtual_table(connection: Connection, sql: str) -> bool:
+    if not any(row[1] == "VUpdate" for row in connection.run(f"EXPLAIN {sql}").rows):
+        return False
+    connection.execute("SAVEPOINT probe")
+    changed = connection.run_as_client(sql).changed
+    if connection.in_transaction:
+        connection.execute("ROLLBACK TO probe")
+        connection.execute("RELEASE probe")
+    return bool(changed)
+
+
+def keeps_data(connection: Connection, sql: str) -> bool:
+    adds = sql.startswith(("INSERT", "CREATE", "VACUUM", "PRAGMA")) and not re.search(r"OR REPLACE|DO UPDATE|^PRAGMA.*=", sql)
+    return is_read(sql) or (adds and not (sql.startswith("INSERT") and writes_virtual_table(connection, sql)))
 
 
 def run_plain(connection: Connection, lines: tuple[str, ...], answer: Answer, stops: bool, may_be_old: bool = False) -> tuple[list[Result], list[str]]:
@@ -29,7 +41,7 @@ def run_plain(connection: Connection, lines: tuple[str, ...], answer: Answer, st
     messages: list[str] = []
     failed = [i for i, came in enumerate(answer.json.get("results", [])) if "error" in came]
     for i, sql in enumerate(lines):
-        if not keeps_data(sql) and {line for line, result in zip(lines, results) if result.error} - {sql}:
+        if {line for line, result in zip(lines, results) if result.error} - {sql} and not keeps_data(connection, sql):
             if not may_be_old or (i in failed and answer.json["results"][i]["error"].startswith("not executed")):
                 return results + [Result("SQLITE_ABORT")] * (len(lines) - i), messages
         if put := QUEUE_PUT.fullmatch(sql):
