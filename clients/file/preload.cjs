@@ -1,5 +1,5 @@
-// `quorate run` names this script in NODE_OPTIONS. The packages better-sqlite3 and libsql contain their own SQLite, which LD_PRELOAD does not
-// reach. So when a program loads one of them, by require() or by import, the script loads the library into that SQLite as an extension.
+// `quorate run` names this script in NODE_OPTIONS. node:sqlite and the packages better-sqlite3 and libsql contain their own SQLite, which LD_PRELOAD
+// does not reach. So the script loads the library into each as an extension: into a package when the program loads it, by require() or by import.
 // The script runs in every Node.js process under `quorate run`, also in an old one that an application ships. So it uses no recent feature.
 "use strict";
 const fs = require("fs");
@@ -22,19 +22,87 @@ function isPackageEntry(filename) {
   }
 }
 
-// The extension stays loaded after its connection is closed. After a failure the program goes on: its SQLite then refuses links.
-function loadLibrary(Database, filename) {
+// The extension stays loaded after its connection is closed. Returns the message of a failure, or null.
+function loadLibrary(Database, ...options) {
   try {
-    const connection = new Database(":memory:");
+    const connection = new Database(":memory:", ...options);
     try {
       connection.loadExtension(LIBRARY);
     } finally {
       connection.close();
     }
+    return null;
   } catch (error) {
-    const remedy = error.message === "not implemented" ? "; upgrade libsql to 0.4 or later, or for libsql/promise to 0.5.29" : "";
-    process.stderr.write(`quorate: ${filename} cannot open links: ${error.message}${remedy}\n`);
+    return error.message;
   }
+}
+
+// True if an SQLite without the library may open LOCATION: a string, a URL, or a Buffer.
+function needsNoLibrary(location) {
+  const name = String(location ?? "");
+  if (/^$|^:memory:$|^file::memory:|^SQLite format 3\0|^(libsql|https?|wss?):\/\//.test(name)) return true;
+  if (process.env.QUORATE_FILE_GUARDS_LOCAL === "1") return false;
+  const file = name.startsWith("file:") ? decodeURIComponent(name.replace(/^file:(\/\/[^/]*)?|\?.*/g, "")) : name;
+  return !fs.existsSync(path.join(path.dirname(file), `.${path.basename(file)}.quorate`));
+}
+
+// Returns a Database that opens no file while its SQLite lacks the library. Otherwise a missing link would become a local database.
+// FAILURE takes the constructor's options, and returns why the library is missing, or null.
+function guard(Database, name, failure) {
+  const check = ([location, options]) => {
+    const cause = failure(options);
+    if (!cause || needsNoLibrary(location)) return;
+    throw new Error(`quorate: ${name} cannot open links, so commits to ${location} would not reach the cluster: ${cause}; ` +
+      "if that is no link, allow local databases with quorate run --local-ok");
+  };
+  return new Proxy(Database, {
+    apply(target, self, words) {
+      check(words);
+      return Reflect.apply(target, self, words);
+    },
+    construct(target, words, subclass) {
+      check(words);
+      return Reflect.construct(target, words, subclass);
+    },
+  });
+}
+
+// The option nativeBinding of better-sqlite3 names another addon, with another SQLite.
+function preparePackage(entry, filename) {
+  const Database = entry.exports;
+  if (typeof Database !== "function") return;
+  const own = loadLibrary(Database);
+  const cause = own === "not implemented" ? `${own}; upgrade libsql to 0.4 or later, or for libsql/promise to 0.5.29` : own;
+  const causes = new Map();
+  entry.exports = guard(Database, filename, (options) => {
+    const nativeBinding = options?.nativeBinding;
+    if (!nativeBinding) return cause;
+    if (!causes.has(nativeBinding)) causes.set(nativeBinding, loadLibrary(Database, { nativeBinding }));
+    return causes.get(nativeBinding);
+  });
+}
+
+// Runs before the program, because no hook sees each of require(), import and process.getBuiltinModule().
+function prepareBuiltIn() {
+  if (process.config.variables.node_shared_sqlite) return;
+  const { emitWarning } = process;
+  let sqlite;
+  try {
+    process.emitWarning = () => {}; // older releases call the module experimental, and most programs never use it
+    sqlite = require("node:sqlite");
+  } catch {
+    return; // this Node.js lacks the module
+  } finally {
+    process.emitWarning = emitWarning;
+  }
+  const { DatabaseSync } = sqlite;
+  const cause = loadLibrary(DatabaseSync, { allowExtension: true });
+  if (!cause) return;
+  const Database = guard(DatabaseSync, "node:sqlite", () => `${cause}; use Node.js 22.13 or later, without --permission`);
+  for (const name of Object.keys(sqlite)) {
+    if (sqlite[name] === DatabaseSync) sqlite[name] = Database;
+  }
+  Module.syncBuiltinESMExports();
 }
 
 function setsNodeOptions(file) {
@@ -59,10 +127,11 @@ function refuseHiddenOptions() {
 }
 
 refuseHiddenOptions();
+prepareBuiltIn();
 
 const load = Module.prototype.load;
 Module.prototype.load = function (filename, ...rest) {
   const result = load.call(this, filename, ...rest);
-  if (isPackageEntry(filename)) loadLibrary(this.exports, filename);
+  if (isPackageEntry(filename)) preparePackage(this, filename);
   return result;
 };

@@ -2,13 +2,29 @@
 # So when a program has loaded the gem, the script loads the library into that SQLite as an extension.
 # It loads no gem itself, since Bundler must choose the versions. It does not wrap `require`, which Bundler, Bootsnap and Zeitwerk replace.
 
-# The extension stays loaded after its connection is closed. After a failure the program continues: its SQLite then refuses links.
+# Makes the gem raise where the library would have guarded a path. Otherwise a missing link would become a local database.
+refuse_files = lambda do |cause|
+  SQLite3::Database.prepend(Module.new do
+    define_method(:initialize) do |file, *rest, &block|
+      name = file.respond_to?(:to_path) ? file.to_path : file.to_s.encode("UTF-8")
+      path = name.sub(/\Afile:([^?]*).*/, '\1')
+      is_guarded = ENV["QUORATE_FILE_GUARDS_LOCAL"] == "1" || File.exist?(File.join(File.dirname(path), ".#{File.basename(path)}.quorate"))
+      if is_guarded && !["", ":memory:"].include?(path)
+        raise SQLite3::CantOpenException, "quorate: the gem sqlite3 cannot open links, so commits to #{name} would not reach the cluster: " \
+                                          "#{cause}; if that is no link, allow local databases with quorate run --local-ok"
+      end
+      super(file, *rest, &block)
+    end
+  end)
+end
+
+# The extension stays loaded after its connection is closed.
 load_library = lambda do
   connection = SQLite3::Database.new(":memory:")
   connection.enable_load_extension(true)
   connection.load_extension(File.join(__dir__, "libquorate-file.so"))
 rescue StandardError => e
-  $stderr.write("quorate: the gem sqlite3 cannot open links: #{e.message}\n")
+  refuse_files.call(e.message)
 ensure
   connection&.close
 end
