@@ -12,6 +12,8 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fts.h>
+#include <ftw.h>
 #include <spawn.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -31,8 +33,9 @@ static_assert(sizeof(struct stat) == sizeof(struct stat64),
 
 /* clang-format off */
 #define ORIGINALS(X)                                                                                         \
-    X(open) X(openat) X(fopen) X(freopen) X(fileno) X(linkat) X(flock)                                       \
+    X(open) X(openat) X(fopen) X(freopen) X(fileno) X(linkat) X(flock) X(close)                              \
     X(stat) X(lstat) X(fstat) X(fstatat) X(statx) X(syscall) X(dlopen)                                       \
+    X(ftw) X(nftw) X(fts_read) X(pread)                                                                      \
     X(execve) X(execv) X(execvp) X(execvpe) X(fexecve) X(execveat) X(system) X(popen)                        \
     X(posix_spawn) X(posix_spawnp) X(posix_spawn_file_actions_addclose)                                      \
     X(posix_spawn_file_actions_addclosefrom_np)
@@ -182,6 +185,24 @@ REPLACE(int, flock, int fd, int operation)
     return failure != 0 ? fail_with(failure) : ORIGINAL(flock)(fd, operation);
 }
 
+REPLACE(ssize_t, pread, int fd, void *to, size_t n, off_t at)
+{
+    ssize_t got = ORIGINAL(pread)(fd, to, n, at);
+
+    if (got > 0 && is_started) {
+        plain_note_read(fd, at + got);
+    }
+    return got;
+}
+ALIAS(pread64, pread);
+
+REPLACE(int, close, int fd)
+{
+    int failure = is_started ? plain_check_close(fd) : 0, rv = ORIGINAL(close)(fd);
+
+    return failure != 0 ? fail_with(failure) : rv;
+}
+
 /* ---- examining ---- */
 
 static int examined(int rv, int dir, const char *path, struct stat *st)
@@ -189,7 +210,7 @@ static int examined(int rv, int dir, const char *path, struct stat *st)
     int before = errno;
 
     if (rv == 0 && is_started) {
-        plain_stat(dir, path, st);
+        plain_stat(dir, path, st, false);
     }
     errno = before;
     return rv;
@@ -244,7 +265,7 @@ REPLACE(int, __fxstatat, UNUSED int version, int dir, const char *path, struct s
 }
 ALIAS(__fxstatat64, __fxstatat);
 
-static void correct_statx(int dir, const char *path, struct statx *x)
+static void correct_statx(int dir, const char *path, struct statx *x, bool is_pooled)
 {
     struct stat st = {.st_dev = makedev(x->stx_dev_major, x->stx_dev_minor),
                       .st_ino = x->stx_ino,
@@ -256,7 +277,7 @@ static void correct_statx(int dir, const char *path, struct statx *x)
                       .st_mtim = {x->stx_mtime.tv_sec, x->stx_mtime.tv_nsec}};
     int before = errno;
 
-    if (is_started && plain_stat(dir, path, &st)) {
+    if (is_started && plain_stat(dir, path, &st, is_pooled)) {
         x->stx_dev_major = major(st.st_dev);
         x->stx_dev_minor = minor(st.st_dev);
         x->stx_ino = st.st_ino;
@@ -277,12 +298,13 @@ REPLACE(int, statx, int dir, const char *path, int flags, unsigned mask, struct 
     int rv = ORIGINAL(statx)(dir, path, flags, mask, x);
 
     if (rv == 0) {
-        correct_statx(dir, path, x);
+        correct_statx(dir, path, x, false);
     }
     return rv;
 }
 
-/* Node.js calls statx() in this way. Like the original, this reads six arguments, however many there are. */
+/* Node.js calls statx() and close() in this way, from a pool of threads. Like the original, this reads six
+ * arguments, however many there are. */
 REPLACE(long, syscall, long number, ...)
 {
     void *word[6];
@@ -293,12 +315,74 @@ REPLACE(long, syscall, long number, ...)
         word[i] = va_arg(rest, void *);
     }
     va_end(rest);
+    int failure = number == SYS_close && is_started ? plain_check_close((int)(intptr_t)word[0]) : 0;
     long rv = ORIGINAL(syscall)(number, word[0], word[1], word[2], word[3], word[4], word[5]);
     if (number == SYS_statx && rv == 0) {
-        correct_statx((int)(intptr_t)word[0], word[1], word[4]);
+        correct_statx((int)(intptr_t)word[0], word[1], word[4], true);
     }
+    return failure != 0 ? fail_with(failure) : rv;
+}
+
+/* ---- walking directories: the C library's own calls of stat() are not replaced ---- */
+
+struct walk {
+    int (*visit)(const char *, const struct stat *, int);
+    int (*visit_at)(const char *, const struct stat *, int, struct FTW *);
+    int flags;
+};
+
+static thread_local const struct walk *walk;
+
+static int visit(const char *path, const struct stat *st, int type)
+{
+    struct stat shown = *st;
+
+    examined(type == FTW_F ? 0 : -1, AT_FDCWD, path, &shown);
+    return walk->visit(path, &shown, type);
+}
+
+static int visit_at(const char *path, const struct stat *st, int type, struct FTW *at)
+{
+    struct stat shown = *st;
+
+    examined(type == FTW_F ? 0 : -1, AT_FDCWD, path + ((walk->flags & FTW_CHDIR) != 0 ? at->base : 0),
+             &shown);
+    return walk->visit_at(path, &shown, type, at);
+}
+
+static int walk_tree(const struct walk *w, const char *path, int descriptors)
+{
+    const struct walk *outer = walk;
+
+    walk = w;
+    int rv = w->visit != NULL ? ORIGINAL(ftw)(path, visit, descriptors)
+                              : ORIGINAL(nftw)(path, visit_at, descriptors, w->flags);
+    walk = outer;
     return rv;
 }
+
+REPLACE(int, ftw, const char *path, typeof(visit) *theirs, int descriptors)
+{
+    return walk_tree(&(struct walk){.visit = theirs}, path, descriptors);
+}
+ALIAS(ftw64, ftw);
+
+REPLACE(int, nftw, const char *path, typeof(visit_at) *theirs, int descriptors, int flags)
+{
+    return walk_tree(&(struct walk){.visit_at = theirs, .flags = flags}, path, descriptors);
+}
+ALIAS(nftw64, nftw);
+
+REPLACE(FTSENT *, fts_read, FTS *tree)
+{
+    FTSENT *entry = ORIGINAL(fts_read)(tree);
+
+    if (entry != NULL && entry->fts_info == FTS_F && (tree->fts_options & FTS_NOSTAT) == 0) {
+        examined(0, AT_FDCWD, entry->fts_accpath, entry->fts_statp);
+    }
+    return entry;
+}
+ALIAS(fts64_read, fts_read);
 
 /* ---- loading plug-ins ---- */
 

@@ -238,6 +238,15 @@ int pages_begin(struct pages *p, uint64_t max_age_ms, struct error *e)
     return 0;
 }
 
+void pages_rewind(struct pages *p, const struct pages_state *earlier)
+{
+    assert(p->writer == 0);
+    forget_all(p);
+    p->state = *earlier;
+    p->size = earlier->size;
+    p->checked_ms = 0;
+}
+
 static uint8_t *written(const struct pages *p, int64_t number)
 {
     for (size_t i = p->written.len / PAGES_BYTES; i-- > 0;) {

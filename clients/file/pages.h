@@ -67,6 +67,9 @@ void pages_disown(struct pages *p);
  * file was restored or replaced since the connection's last transaction; Q_INVALID if it is deleted or has
  * another format; Q_CORRUPT if its size or version is impossible; those of calls.h. */
 [[nodiscard]] int pages_begin(struct pages *p, uint64_t max_age_ms, struct error *e);
+/* Makes a transaction that only reads see the EARLIER state. Its reads fail if the cluster has deleted that.
+ */
+void pages_rewind(struct pages *p, const struct pages_state *earlier);
 /* Reads N bytes at offset AT. Bytes after the end of the file are zeros. */
 [[nodiscard]] int pages_read(struct pages *p, void *to, size_t n, int64_t at, struct error *e);
 

@@ -13,6 +13,7 @@
 #include "clients/file/pages.h"
 #include "clients/file/process.h"
 #include "clients/file/report.h"
+#include "clients/file/sizes.h"
 
 enum {
     LINK_SIZE_MAX = 2048, /* no link is larger, so most files need no second system call */
@@ -35,6 +36,7 @@ struct shown_file {
 /* A temporary file with a database, and what fstat() reports for it. */
 struct copy {
     struct stat real, shown;
+    int64_t old_size; /* as in struct reader */
 };
 
 /* One state of a file of the cluster. */
@@ -45,7 +47,8 @@ struct reader {
     bool is_stream;
     FILE *stream;
     int64_t at;
-    int fd; /* the stream's temporary file, or -1 */
+    int64_t old_size; /* a smaller size that stat() has reported earlier, or 0 */
+    int fd;           /* the stream's temporary file, or -1 */
 };
 
 /* These are guarded by process_lock(). The arrays are rings, which overwrite their oldest entry. */
@@ -56,6 +59,9 @@ static atomic_uint copy_count;
 static struct list streams = {&streams, &streams};
 
 static struct calls *_Atomic idle_calls;
+/* The latest descriptor of a copy with an OLD_SIZE, and where its last pread() has ended. */
+static atomic_int watched_fd = -1;
+static _Atomic off_t watched_end;
 /* Volatile, because the headers promise the compiler that stat() never calls back into this file. */
 static thread_local volatile unsigned suspended;
 
@@ -156,6 +162,19 @@ static bool set_wrong_size(const char *name, bool is_wrong)
     return was_wrong;
 }
 
+/* Copies get the mode in ST. The link's own says nothing about who may read the data, which takes a login. */
+static void show_private(struct stat *st)
+{
+    st->st_mode &= ~(mode_t)(S_IRWXG | S_IRWXO);
+}
+
+static void show_state(int64_t size, struct timespec changed, struct stat *st)
+{
+    st->st_mtim = st->st_ctim = changed;
+    st->st_size = size;
+    st->st_blocks = (size + S_BLKSIZE - 1) / S_BLKSIZE;
+}
+
 /* Gives ST, which describes a link to NAME, the SIZE and the time of the commit TAG. */
 static void show(const char *name, int64_t tag, int64_t size, struct stat *st)
 {
@@ -165,15 +184,13 @@ static void show(const char *name, int64_t tag, int64_t size, struct stat *st)
         f->tag = tag;
         clock_gettime(CLOCK_REALTIME, &f->changed);
     }
-    st->st_mtim = st->st_ctim = f->changed;
+    show_state(size, f->changed, st);
     process_unlock();
-    st->st_size = size;
-    st->st_blocks = (size + S_BLKSIZE - 1) / S_BLKSIZE;
 }
 
 /* Asks the cluster for the size of NAME. If that fails, stat() still succeeds, because a program would take
  * its error for a missing database. The next read then fails instead. */
-static bool show_newest(const char *name, struct stat *st)
+static void show_newest(const char *name, struct stat *st, bool is_pooled)
 {
     struct calls *c = atomic_exchange(&idle_calls, NULL);
     bool is_known = false;
@@ -188,7 +205,12 @@ static bool show_newest(const char *name, struct stat *st)
         is_known =
             calls_send(c, false, brief_timeout_ms(), &e) == 0 && calls_number(c, "format") == PAGES_FORMAT;
         if (is_known) {
-            show(name, calls_number(c, "tag"), calls_number(c, "size"), st);
+            struct pages_state state = {.version = calls_number(c, "version"),
+                                        .tag = calls_number(c, "tag"),
+                                        .size = calls_number(c, "size")};
+
+            show(name, state.tag, state.size, st);
+            sizes_add(name, &(struct sizes_report){.state = state, .changed = st->st_mtim}, is_pooled);
         }
         calls_rest(c);
         c = atomic_exchange(&idle_calls, c);
@@ -198,10 +220,9 @@ static bool show_newest(const char *name, struct stat *st)
         free(c);
     }
     set_wrong_size(name, !is_known);
-    return is_known;
 }
 
-static bool show_copy(struct stat *st)
+static bool find_copy(const struct stat *st, struct copy *ret_copy)
 {
     bool is_found = false;
 
@@ -215,31 +236,46 @@ static bool show_copy(struct stat *st)
                    c->real.st_mtim.tv_sec == st->st_mtim.tv_sec &&
                    c->real.st_mtim.tv_nsec == st->st_mtim.tv_nsec;
         if (is_found) {
-            *st = c->shown;
+            *ret_copy = *c;
         }
     }
     process_unlock();
     return is_found;
 }
 
+static bool show_copy(struct stat *st)
+{
+    struct copy c;
+    bool is_found = find_copy(st, &c);
+
+    if (is_found) {
+        *st = c.shown;
+    }
+    return is_found;
+}
+
 /* Not inlined, so that other files need none of its stack. */
-[[gnu::noinline]] static bool show_link(int dir, const char *path, struct stat *st)
+[[gnu::noinline]] static bool show_link(int dir, const char *path, struct stat *st, bool is_pooled)
 {
     char joined[PATH_MAX], text[LINK_BYTES];
     struct link l;
 
     plain_suspend();
-    bool is_shown = read_marked(join(dir, path, joined), text, &l) && show_newest(l.name, st);
+    bool is_link = read_marked(join(dir, path, joined), text, &l);
+    if (is_link) {
+        show_private(st);
+        show_newest(l.name, st, is_pooled);
+    }
     plain_resume();
-    return is_shown;
+    return is_link;
 }
 
-bool plain_stat(int dir, const char *path, struct stat *st)
+bool plain_stat(int dir, const char *path, struct stat *st, bool is_pooled)
 {
     if (path == NULL || path[0] == '\0') {
         return show_copy(st);
     }
-    return may_be_link(st) && show_link(dir, path, st);
+    return may_be_link(st) && show_link(dir, path, st, is_pooled);
 }
 
 /* ---- reading ---- */
@@ -250,6 +286,32 @@ static int refuse(const char *path, struct error *e)
     error_wrap(e, "cannot read the link as a plain file (quorate file export makes a copy)");
     report_error(path, e);
     return e->code == Q_DENIED ? EACCES : EIO;
+}
+
+/* Chooses between the newest state, which R has, and the one in REPORT. */
+static void choose_state(struct reader *r, const struct sizes_report *report)
+{
+    if (report->is_binding && report->state.size != r->pages->size) {
+        pages_rewind(r->pages, &report->state);
+        show_state(r->pages->size, report->changed, &r->shown);
+    }
+    r->old_size = report->state.size < r->pages->size ? report->state.size : 0;
+}
+
+/* Returns an errno if a program has stopped reading a database of SIZE bytes at OLD_SIZE. It has requested AT
+ * bytes, through a buffer of BUFFER bytes. A single buffer is only a check of the header. */
+static int check_end(int64_t at, int64_t buffer, int64_t old_size, int64_t size)
+{
+    struct error e;
+
+    if (at <= buffer || at < old_size || at - buffer >= old_size || at >= size) {
+        return 0;
+    }
+    error_set(&e, Q_IO,
+              "the program's copy is incomplete, because the database has grown since its stat(): retry, or "
+              "use quorate file export");
+    report_error("of a link", &e);
+    return EIO;
 }
 
 /* Begins to read the file that the link FD names. R->SHOWN describes FD. The caller frees R->PAGES, also
@@ -270,13 +332,19 @@ static int begin_reader(struct reader *r, int fd, const char *path, int flags, s
     if (!is_marked(path)) {
         return error_set(e, Q_MISMATCH, "it has no mark yet: run quorate file link %s on it", l.name);
     }
+    struct sizes_report report;
+    bool has_report = sizes_take(l.name, &report); /* before the request, which can be slow */
     TRY(pages_new(l.name, 0, &r->pages, e));
     r->pages->begin_timeout_ms = r->is_stream ? brief_timeout_ms() : r->pages->begin_timeout_ms;
     TRY(pages_begin(r->pages, 0, e));
     if (set_wrong_size(l.name, false)) {
         return error_set(e, Q_IO, "no node responded when the program asked for its size: retry");
     }
+    show_private(&r->shown);
     show(l.name, r->pages->state.tag, r->pages->size, &r->shown);
+    if (has_report) {
+        choose_state(r, &report);
+    }
     return 0;
 }
 
@@ -303,7 +371,7 @@ static int write_copy(const struct reader *r, int fd, struct error *e)
     /* An SQLite without this library would read the copy for ever, and never see a commit. This lock makes it
      * fail with "database is locked". */
     struct flock lock = {.l_type = F_WRLCK, .l_start = SQLITE_PENDING_BYTE, .l_len = 1};
-    struct copy c = {.shown = r->shown};
+    struct copy c = {.shown = r->shown, .old_size = r->old_size};
     uint8_t page[PAGES_BYTES];
 
     for (int64_t at = 0; at < r->pages->size; at += PAGES_BYTES) {
@@ -351,6 +419,10 @@ static int make_copy(struct reader *r, struct error *e)
     if (rv == 0 && dup3(r.fd, fd, flags & O_CLOEXEC) < 0) {
         rv = error_errno(&e, errno, "dup3");
     }
+    if (rv == 0 && r.old_size > 0) {
+        watched_end = 0;
+        watched_fd = fd;
+    }
     if (r.fd >= 0) {
         close(r.fd);
     }
@@ -364,6 +436,32 @@ int plain_open(int fd, int dir, const char *path, int flags)
     struct stat st;
 
     return is_open_link(fd, flags, &st) ? replace_descriptor(fd, &st, dir, path, flags) : 0;
+}
+
+void plain_note_read(int fd, off_t end)
+{
+    if (fd == watched_fd) {
+        watched_end = end;
+    }
+}
+
+int plain_check_close(int fd)
+{
+    struct stat st;
+    struct copy c;
+
+    if (fd < 0 || fd != watched_fd) {
+        return 0;
+    }
+    watched_fd = -1;
+    plain_suspend();
+    bool is_known = fstat(fd, &st) == 0;
+    plain_resume();
+    if (!is_known || !find_copy(&st, &c)) {
+        return 0;
+    }
+    off_t at = lseek(fd, 0, SEEK_CUR), end = watched_end;
+    return check_end(at > end ? at : end, PAGES_BYTES, c.old_size, st.st_size);
 }
 
 /* ---- streams ---- */
@@ -406,6 +504,8 @@ static int stream_seek(void *cookie, off64_t *offset, int whence)
 static int stream_close(void *cookie)
 {
     struct reader *r = cookie;
+    int64_t at = r->fd >= 0 ? lseek(r->fd, 0, SEEK_CUR) : r->at;
+    int failure = r->old_size > 0 ? check_end(at, BUFSIZ, r->old_size, r->pages->size) : 0;
 
     process_lock();
     list_remove(&r->link);
@@ -415,7 +515,8 @@ static int stream_close(void *cookie)
     }
     pages_free(r->pages);
     free(r);
-    return 0;
+    errno = failure != 0 ? failure : errno;
+    return failure != 0 ? EOF : 0;
 }
 
 static int begin_stream(struct reader *r, int fd, const char *path, int flags, struct error *e)

@@ -4,7 +4,8 @@
  * A descriptor that is opened for reading becomes one of a deleted temporary file, which has one consistent
  * state of the database. That serves every way to read: sendfile(), mmap(), or a child's standard input. A
  * stream of fopen() fetches only the pages that are read, because the program sqlite3 reads the header of
- * each database in that way. stat() and fstat() report the link's inode with the database's size.
+ * each database in that way. stat() and fstat() report the link's inode with the database's size, and
+ * with permissions only for its owner. sizes.h decides which state follows a stat().
  *
  * intercept.c calls these functions after the C library's own have succeeded. PATH is relative to the
  * descriptor DIR, as for openat(). Errors go to report.h. Any thread. */
@@ -26,8 +27,13 @@ FILE *plain_open_stream(FILE *stream, const char *path, int flags);
 /* Returns a descriptor for a stream of plain_open_stream(), which keeps it; or -1 with errno. */
 int plain_stream_descriptor(const FILE *stream);
 /* Corrects ST if it describes a link, or with an empty PATH a descriptor of plain_open(). Returns true if it
- * did. */
-bool plain_stat(int dir, const char *path, struct stat *st);
+ * did. IS_POOLED is as for sizes_add(). */
+bool plain_stat(int dir, const char *path, struct stat *st, bool is_pooled);
+/* Records that the program has read FD up to the offset END, without moving its position. */
+void plain_note_read(int fd, off_t end);
+/* Call this before FD is closed. Returns an errno if FD is from plain_open(), and the program has stopped
+ * reading at an outdated size; otherwise 0. */
+[[nodiscard]] int plain_check_close(int fd);
 /* Returns an errno if PATH is a link, of which a hard link would have no data; otherwise 0. */
 [[nodiscard]] int plain_check_hard_link(int dir, const char *path, int flags);
 /* Returns an errno if FD is from plain_open(), so that a lock on it would exclude nobody; otherwise 0. */

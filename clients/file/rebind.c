@@ -12,11 +12,15 @@
 
 /* In the order of strcmp(). */
 static const char *const names[] = {
-    "__fxstat", "__fxstat64",   "__fxstatat", "__fxstatat64", "__lxstat",  "__lxstat64", "__open64_2",
-    "__open_2", "__openat64_2", "__openat_2", "__xstat",      "__xstat64", "fileno",     "fileno_unlocked",
-    "flock",    "fopen",        "fopen64",    "freopen",      "freopen64", "fstat",      "fstat64",
-    "fstatat",  "fstatat64",    "link",       "linkat",       "lstat",     "lstat64",    "open",
-    "open64",   "openat",       "openat64",   "stat",         "stat64",    "statx"};
+    "__fxstat",   "__fxstat64", "__fxstatat", "__fxstatat64", "__lxstat",
+    "__lxstat64", "__open64_2", "__open_2",   "__openat64_2", "__openat_2",
+    "__xstat",    "__xstat64",  "close",      "fileno",       "fileno_unlocked",
+    "flock",      "fopen",      "fopen64",    "freopen",      "freopen64",
+    "fstat",      "fstat64",    "fstatat",    "fstatat64",    "fts64_read",
+    "fts_read",   "ftw",        "ftw64",      "link",         "linkat",
+    "lstat",      "lstat64",    "nftw",       "nftw64",       "open",
+    "open64",     "openat",     "openat64",   "pread",        "pread64",
+    "stat",       "stat64",     "statx"};
 
 enum { NAMES = sizeof names / sizeof *names };
 

@@ -14,6 +14,7 @@
 #include "clients/file/pages.h"
 #include "clients/file/plain.h"
 #include "clients/file/process.h"
+#include "clients/file/sizes.h"
 #include "clients/file/statement.h"
 
 enum { HOSTS_MAX = 8 };
@@ -369,6 +370,7 @@ static int commit(struct connection *c, bool is_last_phase)
     if (pages_commit(c->pages, !is_last_phase || c->is_exclusive, &e) != 0) {
         return fail(c, &e, SQLITE_IOERR_FSYNC);
     }
+    sizes_note_commit(c->pages->calls.name);
     c->seen_tag = c->pages->state.tag;
     c->is_ahead = !is_last_phase;
     return SQLITE_OK;
