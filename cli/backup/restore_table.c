@@ -14,7 +14,9 @@
 #include "cli/records/insert.h"
 #include "cli/sql/sql_result.h"
 #include "storage/command/command.h"
+#include "storage/command/foreign_keys_default.h"
 #include "storage/command/statement_error.h"
+#include "storage/sqlite/statement.h"
 #include "storage/statement/definition.h"
 #include "storage/stores/store_tables.h"
 #include "storage/transfer/full_text_source.h"
@@ -42,6 +44,7 @@ enum {
 struct cluster_schema {
     json_t *objects;   /* a JSON array with the rows of the cluster's sqlite_schema, or NULL */
     bool foreign_keys; /* true if the cluster enforces foreign keys */
+    bool keys_by_client; /* true if it does so for other clients, but not for this one */
 };
 
 /* The restore of one table. */
@@ -180,14 +183,18 @@ static int read_schema(struct client *client, struct cluster_schema *schema, str
      * JSON. */
     static const char body[] =
         "[\"SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE tbl_name NOT LIKE 'quorate\\\\_%' "
-        "ESCAPE '\\\\'\", \"PRAGMA foreign_keys\"]";
+        "ESCAPE '\\\\'\", \"PRAGMA foreign_keys\", \"PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA "\"]";
     json_t *results = NULL;
     int rv = query(client, body, strlen(body), &results, e);
 
     if (rv == 0) {
+        const char *keys = json_string_value(json_array_get(json_array_get(rows_of(results, 2), 0), 0));
+
         json_decref(schema->objects);
         *schema = (struct cluster_schema){.objects = json_incref(rows_of(results, 0)),
-                                          .foreign_keys = number_of(results, 1) != 0};
+                                          .foreign_keys = number_of(results, 1) != 0,
+                                          .keys_by_client = keys != NULL && foreign_keys_default_read(keys) ==
+                                                                                KEYS_BY_CLIENT};
     }
     json_decref(results);
     return rv;
@@ -585,6 +592,99 @@ static int put_transactions(struct table_runs *all, struct error *e)
             rv = run->source.content == content ? put_table(run, e) : 0;
         }
     }
+    return rv;
+}
+
+/* ---- foreign keys that the cluster does not enforce for this client ---- */
+
+/* Appends a statement that fails if the table CHILD has a row without its parent that ORPHANS lacks. That is
+ * the result of ORPHANS_SQL before the restore. A table without rowids has only the count. */
+#define ORPHANS_SQL                                                                                          \
+    "SELECT count(*), json_group_array(rowid || '/' || parent) FROM temp.pragma_foreign_key_check"
+
+static int put_orphan_check(struct buf *body, const char *child, int64_t count, const char *orphans,
+                            struct error *e)
+{
+    return insert_statement(
+        body, e,
+        "SELECT assert(count(*) <= %d AND NOT ifnull(max(is_new), 0), 'conflict', 'rows of ' || %Q || "
+        "' would have no parent in ' || parent || ': restore both tables (--table A,B --replace), or use "
+        "--as NAME and copy the rows that you need') FROM (SELECT parent, rowid || '/' || parent NOT IN "
+        "(SELECT value FROM json_each(%Q)) AND rowid NOT NULL AS is_new FROM "
+        "temp.pragma_foreign_key_check(%Q))",
+        count, child, orphans, child);
+}
+
+/* For the restored table of RUN, which may keep the orphans of the backup. */
+static int check_restored_child(const struct table_run *run, struct error *e)
+{
+    sqlite3_stmt *row = NULL;
+    int rv = statement_with(run->source.db, ORPHANS_SQL "(?1)", &row, e, "s", run->source.table->name);
+
+    if (statement_next(row, "checking foreign keys", &rv, e)) {
+        rv = put_orphan_check(&run->all->last, run->name, sqlite3_column_int64(row, 0),
+                              memory_or_end((void *)sqlite3_column_text(row, 1)), e);
+    }
+    sqlite3_finalize(row);
+    return rv;
+}
+
+static int query_one(struct client *client, const char *sql, const char *name, json_t **ret_results,
+                     struct error *e)
+{
+    json_t *body = memory_or_end(json_pack("[[s,s]]", sql, name));
+    char *text = memory_or_end(json_dumps(body, JSON_COMPACT));
+    int rv = query(client, text, strlen(text), ret_results, e);
+
+    free(text);
+    json_decref(body);
+    return rv;
+}
+
+/* For a table of the cluster that is not restored, which may keep its present orphans. */
+static int check_other_child(struct table_runs *all, const char *child, struct error *e)
+{
+    json_t *results = NULL;
+
+    TRY(query_one(all->r->client, ORPHANS_SQL "(?1)", child, &results, e));
+    const json_t *orphans = json_array_get(json_array_get(rows_of(results, 0), 0), 1);
+    int rv = put_orphan_check(&all->last, child, number_of(results, 0), json_string_value(orphans), e);
+
+    json_decref(results);
+    return rv;
+}
+
+/* SQLite cannot check a key whose parent has no unique index, and enforces it for no client. */
+static int unless_mismatch(int rv, const struct error *e)
+{
+    return rv != 0 && strstr(e->text, "foreign key mismatch") != NULL ? 0 : rv;
+}
+
+/* Makes the final transaction fail if it takes the parent from a row, which a new row with the same id would
+ * then inherit. */
+static int put_key_checks(struct table_runs *all, const struct table_run *run, struct error *e)
+{
+    static const char children_sql[] =
+        "SELECT DISTINCT s.name FROM sqlite_schema AS s, temp.pragma_foreign_key_list(s.name) AS k "
+        "WHERE s.type = 'table' AND k.\"table\" = ?1 COLLATE NOCASE";
+    json_t *results = NULL;
+    const json_t *row;
+    size_t i;
+
+    if (!all->cluster.keys_by_client || run->is_copy || run->source.table->kind != SCHEMA_TABLE) {
+        return 0;
+    }
+    TRY(run->source.parents.len > 0 ? unless_mismatch(check_restored_child(run, e), e) : 0);
+    int rv = query_one(all->r->client, children_sql, run->name, &results, e);
+    json_array_foreach(rows_of(results, 0), i, row)
+    {
+        const char *child = json_string_value(json_array_get(row, 0));
+
+        if (rv == 0 && run_of(all, child) == NULL) {
+            rv = unless_mismatch(check_other_child(all, child, e), e);
+        }
+    }
+    json_decref(results);
     return rv;
 }
 
@@ -1014,6 +1114,9 @@ static int restore_all(struct table_runs *all, const char *path, struct error *e
         TRY(choose_method(run, e));
     }
     TRY(put_transactions(all, e));
+    for (const struct table_run *run = all->first; run != NULL; run = run->next) {
+        TRY(put_key_checks(all, run, e));
+    }
     return copy_tables(all, e);
 }
 
