@@ -11,6 +11,7 @@
 #include "storage/command/statement_error.h"
 #include "storage/execute/audit.h"
 #include "storage/sql/own_tables.h"
+#include "storage/sqlite/foreign_keys.h"
 #include "storage/stores/procedures.h"
 #include "storage/stores/retention.h"
 #include "storage/stores/stores.h"
@@ -453,7 +454,9 @@ static void on_called(struct replica_request *request, const struct replica_answ
     metric_add(&j->counters[C_ROWS], (int64_t)outcome.changed);
     if (outcome.failed[0] != '\0') {
         job->unfinished = job->is_scanning = false;
-        fail_job(j, job, outcome.failed);
+        bool violates_key = is_rule(job) && strcmp(outcome.failed, FOREIGN_KEYS_FAILED) == 0;
+
+        fail_job(j, job, violates_key ? FOREIGN_KEYS_FAILED RETENTION_KEYS_ADVICE : outcome.failed);
     } else if (outcome.is_full && !job->of_store && !job->reports_more) {
         read_sql(j, job, &outcome);
     } else {
@@ -527,6 +530,7 @@ static void call_job(struct jobs *j, struct job *job, const struct outcome *foun
     }
     if (is_rule(job)) {
         put_statistics(j, job, NULL, true);
+        command_add_stream(&j->command, &(struct command_stream){.flags = STREAM_EXPECTS_FOREIGN_KEYS});
     } else if (!job->of_store) {
         put_total(j, job);
         put_record(j, job, NULL, job->unfinished || job->is_scanning);

@@ -4,17 +4,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "storage/command/result.h"
+#include "storage/command/statement_error.h"
 #include "stores/call_sql.h"
 
-/* A place has three statements:
+/* A place has these statements, of which all but FIND may be empty:
+ *   CHECK   a read before the subject is erased, with one row. It fails if the place cannot be purged
  *   FIND    a read. Its row has the value of :keys for CLEAN, or NULL if there is nothing to clean; and the
  *           :position of the next FIND, or NULL if it was the last
+ *   VERIFY  a write that changes nothing. If it succeeds, CLEAN is needless
  *   CLEAN   a write
- *   FINISH  a write after the last FIND, or empty
+ *   FINISH  a write after the last FIND
  * Their parameters are those of put_leftovers_sql(). */
 struct leftovers_place {
-    struct cursor name, find, clean, finish;
+    struct cursor name, check, find, verify, clean, finish;
     bool is_index, has_spellings;
 };
 
@@ -29,7 +33,7 @@ struct leftovers_place {
 #define STATISTICS(table)                                                                                    \
     {"statistics", table, "SELECT (SELECT 1 FROM " table "), NULL", "DELETE FROM " table, false}
 
-/* These two read their large table in windows of rows. */
+/* These take their large table in parts. */
 /* clang-format off */
 static const char find_changes_sql[] =
     "WITH seen(last) AS (SELECT max(id)"
@@ -40,6 +44,15 @@ static const char find_changes_sql[] =
     "  FROM log_records WHERE rowid > :position AND rowid <= (SELECT last FROM seen)"
     "   AND +log GLOB 'changes.*' AND body <> '{\"op\":\"reset\"}')"
     " WHERE " HAS("text") " OR (length(:subject) >= 8 AND instr(upper(text), hex(:subject)))";
+/* A row that a cascade has deleted need not contain the subject. */
+static const char find_cascaded_sql[] =
+    "WITH feed(log) AS MATERIALIZED (SELECT DISTINCT 'changes.' || lower(s.name) FROM sqlite_schema s,"
+    "  temp.pragma_foreign_key_list(s.name) k WHERE s.type = 'table' AND k.on_delete = 'CASCADE'),"
+    " record AS (SELECT rowid AS id, position, body ->> '$.row' IS NOT NULL AS has_row,"
+    "  max(iif(body ->> '$.op' = 'delete', position, 0)) OVER (PARTITION BY log, body ->> '$.key') AS deleted"
+    "  FROM log_records WHERE log GLOB 'changes.*' AND lower(log) IN feed)"
+    " SELECT nullif(json_group_array(id), '[]'), iif(count(*) = 5000, 0, NULL)"
+    " FROM (SELECT id FROM record WHERE has_row AND position < deleted LIMIT 5000)";
 /* Only parts that a client has chosen count: not its address, or the number of changed rows. */
 static const char find_audit_sql[] =
     "SELECT nullif(json_group_array(json_array(number, a, b, c, d)) FILTER (WHERE a + b + c + d > 0), '[]'),"
@@ -76,61 +89,39 @@ static const struct {
      " AND NOT EXISTS(SELECT 1 FROM stored_procedures p WHERE p.name = v.name AND p.body = v.body)",
      "DELETE FROM stored_procedure_versions WHERE rowid IN (SELECT value FROM json_each(:keys))", false},
     {"recorded changes", "log_changes", find_changes_sql, "CALL rule.forget_changed_keys(:keys)", true},
+    {"recorded changes of child rows", "log_changes", find_cascaded_sql, "CALL changes.forget(:keys)", false},
     {"audit", "quorate_audit", find_audit_sql, "CALL rule.forget_audit(:keys)", true},
 };
 enum { STORE_PLACES = sizeof store_places / sizeof store_places[0] };
 
 static const char tables_sql[] = "SELECT 1 FROM pragma_table_info(?1)";
 
-/* ---- indexes ----
- *
- * FTS5 deletes a word by adding it once more, and only a merge into its oldest segment drops both. `optimize`
- * does nothing for a single segment, and may not know that its output is the oldest. So a row is added before
- * one `optimize`, and deleted before another.
- *
- * An index of another table's rows is rebuilt if no trigger has told it of the deletion. An index without
- * content cannot be rebuilt, so it has no CLEAN, and a match is a failure.
- *
- * An R-tree leaves deleted cells in the unused part of its nodes, so it is created again. */
-static const char indexes_sql[] =
-    "WITH shadow AS (SELECT name FROM pragma_table_list WHERE schema = 'main' AND type = 'shadow'),"
-    " virtual AS (SELECT name, sql, printf('\"%w\"', name) AS t, name || '_idx' IN shadow AS is_text,"
-    "  name || '_content' IN shadow AS has_content, name || '_docsize' IN shadow AS has_sizes,"
-    "  lower(sql) REGEXP '[(,\\s]content\\s*=\\s*(''''|\"\"|``|\\[\\]|[,)])' AS is_contentless,"
-    "  lower(sql) REGEXP '[(,\\s]contentless_delete\\s*=\\W*1' AS deletes,"
-    "  CASE WHEN NOT lower(sql) REGEXP '[(,\\s]detail\\s*=\\W*(n|c)' THEN ':phrase'"
-    "   WHEN instr(lower(sql), 'trigram') THEN ':trigrams' ELSE ':words' END AS query,"
-    "  (SELECT group_concat(printf('\"%w\"', c.name), ', ') FROM pragma_table_info(s.name) c) AS columns,"
-    "  (SELECT group_concat(printf('ifnull(\"%w\", '''')', c.name), ' || '' '' || ')"
-    "   FROM pragma_table_info(s.name) c) AS text,"
-    "  (SELECT group_concat('''purge''', ', ') FROM pragma_table_info(s.name)) AS filler"
-    "  FROM sqlite_schema s WHERE type = 'table' AND (name || '_idx' IN shadow OR name || '_node' IN shadow))"
-    " SELECT 'full-text table ' || name, CASE"
-    "  WHEN is_contentless THEN printf('SELECT (SELECT 1 FROM %s(%s)), NULL', t, query)"
-    "  WHEN has_content THEN 'SELECT NULL, NULL'"
-    "  ELSE printf('SELECT CASE WHEN EXISTS(SELECT %s EXCEPT SELECT rowid FROM %s) THEN 1"
-    "   ELSE (SELECT 1 FROM %s(%s) WHERE NOT instr(lower(%s), lower(:subject))) END, NULL',"
-    "   iif(has_sizes, printf('id FROM \"%w_docsize\"', name), printf('rowid FROM %s(%s)', t, query)),"
-    "   t, t, query, text) END,"
-    "  iif(is_contentless, '', printf('INSERT INTO %s(%s) VALUES (''rebuild'')', t, t)),"
-    "  printf('INSERT INTO %s(rowid, %s) VALUES (-9223372036854775807, %s);"
-    " INSERT INTO %s(%s) VALUES (''optimize''); %s; INSERT INTO %s(%s) VALUES (''optimize'')',"
-    "   t, columns, filler, t, t, iif(deletes OR (has_content AND NOT is_contentless),"
-    "    printf('DELETE FROM %s WHERE rowid = -9223372036854775807', t),"
-    "    printf('INSERT INTO %s(%s, rowid, %s) VALUES (''delete'', -9223372036854775807, %s)',"
-    "     t, t, columns, filler)), t, t)"
-    " FROM virtual WHERE is_text"
-    " UNION ALL SELECT 'R-tree ' || name, 'SELECT NULL, NULL', '',"
-    "  printf('CREATE TABLE \"%w purge\" AS SELECT * FROM %s; DROP TABLE %s; %s\n;"
-    " INSERT INTO %s SELECT * FROM \"%w purge\"; DROP TABLE \"%w purge\"', name, t, t, sql, t, name, name)"
-    " FROM virtual WHERE NOT is_text";
+/* ---- indexes ---- */
 
-static const char still_indexed[] =
-    "it has no content, and still matches the subject: delete those rows from it, if they are the subject's";
+static const char indexes_sql[] = {
+#embed "stores/leftover_indexes.sql" suffix(, 0)
+};
+
+static const char masks_sql[] =
+    "SELECT json_group_array(json_array(r.source, c.value ->> 0, c.value ->> 1, c.value ->> 2))"
+    " FROM stored_rules r, json_each(r.changes) c";
+
+#define INDEX_ADVICE "remove the subject's rows from that index, and name it with --checked-index"
+/* The error by which the CLEAN of an index undoes its comparison. */
+#define IS_CLEAN "unchanged: the index has no word to remove"
 
 /* ---- the sequence ---- */
 
-enum leftovers_step { STEP_LIST, STEP_FIND, STEP_CLEAN, STEP_FINISH, STEP_DONE };
+enum leftovers_step {
+    STEP_LIST,
+    STEP_LIST_INDEXES,
+    STEP_CHECK,
+    STEP_FIND,
+    STEP_VERIFY,
+    STEP_CLEAN,
+    STEP_FINISH,
+    STEP_DONE
+};
 enum spelling { AS_GIVEN, IN_URL, IN_JSON, SPELLINGS };
 enum full_text_query { PHRASE, WORDS, TRIGRAMS, QUERIES };
 
@@ -138,6 +129,8 @@ struct leftovers {
     struct buf spelling[SPELLINGS], query[QUERIES];
     int64_t began_ms;
     bool has_table[STORE_PLACES];
+    bool cleans;               /* false during the checks */
+    struct buf checked, masks; /* the parameters of INDEXES_SQL */
     struct buf indexes; /* the rows of INDEXES_SQL */
     size_t next_index;  /* in INDEXES */
     unsigned next_store_place;
@@ -193,7 +186,7 @@ static void put_spellings(struct buf spelling[SPELLINGS], const uint8_t *p, size
     }
 }
 
-struct leftovers *leftovers_new(struct cursor subject)
+struct leftovers *leftovers_new(struct cursor subject, const char *checked)
 {
     struct leftovers *l = calloc(1, sizeof *l);
     bool has_memory = true;
@@ -205,13 +198,14 @@ struct leftovers *leftovers_new(struct cursor subject)
     for (unsigned i = 0; i < SPELLINGS; i++) {
         l->spelling[i].max = l->query[i].max = SIZE_MAX;
     }
-    l->indexes.max = l->keys.max = l->failures.max = SIZE_MAX;
+    l->checked.max = l->masks.max = l->indexes.max = l->keys.max = l->failures.max = SIZE_MAX;
+    buf_put_text(&l->checked, checked);
     put_spellings(l->spelling, subject.p, cursor_left(&subject));
     put_queries(l->query, subject.p, cursor_left(&subject));
     for (unsigned i = 0; i < SPELLINGS; i++) {
         has_memory = has_memory && l->spelling[i].failed == Q_OK && l->query[i].failed == Q_OK;
     }
-    if (!has_memory) {
+    if (!has_memory || l->checked.failed != Q_OK) {
         leftovers_free(l);
         return NULL;
     }
@@ -227,6 +221,8 @@ void leftovers_free(struct leftovers *l)
         buf_close(&l->spelling[i]);
         buf_close(&l->query[i]);
     }
+    buf_close(&l->checked);
+    buf_close(&l->masks);
     buf_close(&l->indexes);
     buf_close(&l->keys);
     buf_close(&l->failures);
@@ -268,6 +264,9 @@ static void put_leftovers_sql(const struct leftovers *l, enum command_op op, str
     put_word(&word, &l->spelling[l->spelled]);
     const struct call_argument arguments[] = {
         {"began", {.type = VALUE_INTEGER, .integer = l->began_ms}},
+        {l->step == STEP_LIST_INDEXES ? "checked" : NULL, text_in(&l->checked)},
+        {l->step == STEP_LIST_INDEXES ? "masks" : NULL,
+         l->masks.len > 0 ? text_in(&l->masks) : call_sql_text("[]")},
         {l->step == STEP_CLEAN ? "keys" : NULL, text_in(&l->keys)},
         {reads ? "position" : NULL, {.type = VALUE_INTEGER, .integer = l->position}},
         {reads ? "subject" : NULL, text_in(&l->spelling[l->spelled])},
@@ -300,8 +299,13 @@ const struct rights *leftovers_next(struct leftovers *l, struct buf *command)
 
             call_sql_put_statement(command, tables_sql, &table, 1);
         }
-        call_sql_put_statement(command, indexes_sql, NULL, 0);
+        call_sql_put_statement(command, masks_sql, NULL, 0);
         return &all;
+    case STEP_LIST_INDEXES:
+        put_leftovers_sql(l, COMMAND_SQL_QUERY, whole_text(indexes_sql), command);
+        return &all;
+    case STEP_CHECK: put_leftovers_sql(l, COMMAND_SQL_QUERY, l->place.check, command); break;
+    case STEP_VERIFY: put_leftovers_sql(l, COMMAND_SQL_EXECUTE, l->place.verify, command); break;
     case STEP_FIND: put_leftovers_sql(l, COMMAND_SQL_QUERY, l->place.find, command); break;
     case STEP_CLEAN: put_leftovers_sql(l, COMMAND_SQL_EXECUTE, l->place.clean, command); break;
     case STEP_FINISH: put_leftovers_sql(l, COMMAND_SQL_EXECUTE, l->place.finish, command); break;
@@ -315,19 +319,23 @@ static void begin_next_place(struct leftovers *l)
 {
     struct cursor rows = cursor_of(l->indexes.data, l->indexes.len);
 
-    l->step = STEP_FIND;
+    l->step = l->cleans ? STEP_FIND : STEP_CHECK;
     l->spelled = AS_GIVEN;
     l->position = 0;
     cursor_bytes(&rows, l->next_index);
-    if (cursor_left(&rows) > 0 && result_next_row(&rows)) {
+    while (cursor_left(&rows) > 0 && result_next_row(&rows)) {
         l->place = (struct leftovers_place){.name = value_get(&rows).bytes, .is_index = true};
+        l->place.check = value_get(&rows).bytes;
         l->place.find = value_get(&rows).bytes;
+        l->place.verify = value_get(&rows).bytes;
         l->place.clean = value_get(&rows).bytes;
         l->place.finish = value_get(&rows).bytes;
         l->next_index = l->indexes.len - cursor_left(&rows);
-        return;
+        if (l->cleans || cursor_left(&l->place.check) > 0) {
+            return;
+        }
     }
-    while (l->next_store_place < STORE_PLACES) {
+    while (l->cleans && l->next_store_place < STORE_PLACES) {
         unsigned i = l->next_store_place++;
 
         if (l->has_table[i]) {
@@ -339,6 +347,15 @@ static void begin_next_place(struct leftovers *l)
         }
     }
     l->step = STEP_DONE;
+}
+
+void leftovers_begin_cleaning(struct leftovers *l)
+{
+    l->cleans = true;
+    l->step = STEP_LIST;
+    l->next_index = 0;
+    buf_clear(&l->masks);
+    buf_clear(&l->indexes);
 }
 
 static void note_failure(struct leftovers *l, struct cursor why)
@@ -379,16 +396,66 @@ static void take_listing(struct leftovers *l, struct cursor body)
         bool has_rows = result_skip_rows(&body, &item) > 0;
 
         if (item.item == RESULT_STATEMENT_ERROR) {
-            note_failure(l, item.text);
+            struct error why;
+
+            statement_error(&why, item.text);
+            if (why.reason != REASON_NO_SUCH_TABLE) { /* stored_rules is missing before the first rule */
+                note_failure(l, item.text);
+            }
         } else if (i == 0 && result_next_row(&rows)) {
             l->began_ms = value_get(&rows).integer;
         } else if (i > 0 && i <= STORE_PLACES) {
             l->has_table[i - 1] = has_rows;
-        } else if (has_rows) {
-            buf_put_bytes(&l->indexes, rows.p, (size_t)(body.p - rows.p));
+        } else if (has_rows && result_next_row(&rows)) {
+            const struct cursor masks = value_get(&rows).bytes;
+
+            buf_put_bytes(&l->masks, masks.p, cursor_left(&masks));
         }
     }
+    l->step = STEP_LIST_INDEXES;
+}
+
+/* BODY begins with the rows of ITEM. */
+static void take_indexes(struct leftovers *l, struct cursor body, const struct result_sql *item)
+{
+    const struct cursor rows = body;
+
+    result_skip_rows(&body, item);
+    buf_put_bytes(&l->indexes, rows.p, (size_t)(body.p - rows.p));
     begin_next_place(l);
+}
+
+static bool compares_index(const struct leftovers *l)
+{
+    return l->place.is_index && (l->step == STEP_VERIFY || l->step == STEP_CLEAN);
+}
+
+void leftovers_explain(const struct leftovers *l, struct error *e)
+{
+    if (compares_index(l) && !error_lacks_leader(e->code)) {
+        error_append(e, "; or " INDEX_ADVICE);
+    }
+    if (l->place.is_index) {
+        error_wrap(e, "not purged: %.*s", (int)cursor_left(&l->place.name), (const char *)l->place.name.p);
+    }
+}
+
+static void take_error(struct leftovers *l, struct cursor why)
+{
+    const uint8_t *line = memmem(why.p, cursor_left(&why), " (line ", strlen(" (line "));
+
+    why.end = line != NULL ? line : why.end; /* the user has not written that script */
+    if (l->step == STEP_VERIFY) {
+        l->step = STEP_CLEAN;
+    } else if (l->step == STEP_CLEAN && cursor_is(&why, IS_CLEAN)) {
+        continue_place(l);
+    } else {
+        note_failure(l, why);
+        if (compares_index(l) && !text_holds(why, "--checked-index")) {
+            buf_put_text(&l->failures, INDEX_ADVICE "; ");
+        }
+        begin_next_place(l);
+    }
 }
 
 static void take_finding(struct leftovers *l, struct cursor row)
@@ -401,14 +468,11 @@ static void take_finding(struct leftovers *l, struct cursor row)
     if (keys.type == VALUE_TEXT) {
         buf_put_bytes(&l->keys, keys.bytes.p, cursor_left(&keys.bytes));
     }
-    if (keys.type != VALUE_NULL && cursor_left(&l->place.clean) > 0) {
-        l->step = STEP_CLEAN;
-        return;
+    if (keys.type == VALUE_NULL) {
+        continue_place(l);
+    } else {
+        l->step = cursor_left(&l->place.verify) > 0 ? STEP_VERIFY : STEP_CLEAN;
     }
-    if (keys.type != VALUE_NULL) {
-        note_failure(l, whole_text(still_indexed));
-    }
-    continue_place(l);
 }
 
 int leftovers_take(struct leftovers *l, const uint8_t *result, size_t n, struct error *e)
@@ -420,15 +484,17 @@ int leftovers_take(struct leftovers *l, const uint8_t *result, size_t n, struct 
     if (l->step == STEP_LIST) {
         take_listing(l, body);
     } else if (result_next_item(&body, &item) && item.item == RESULT_STATEMENT_ERROR) {
-        note_failure(l, item.text);
-        begin_next_place(l);
+        take_error(l, item.text);
+    } else if (l->step == STEP_LIST_INDEXES) {
+        take_indexes(l, body, &item);
     } else if (l->step == STEP_FIND && item.item == RESULT_ROWS && result_next_row(&body)) {
         take_finding(l, body);
-    } else if (l->step == STEP_CLEAN) {
+    } else if (l->step == STEP_VERIFY || l->step == STEP_CLEAN) {
         continue_place(l);
     } else {
         begin_next_place(l);
     }
+    TRY(buf_check(&l->masks, "the list of masked columns", e));
     TRY(buf_check(&l->indexes, "the list of indexes", e));
     TRY(buf_check(&l->keys, "the rows to purge", e));
     return buf_check(&l->failures, "the failures of a purge", e);

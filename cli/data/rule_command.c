@@ -213,6 +213,8 @@ static const struct args_option forget_options[] = {
     {"backups", ARGS_TEXTS, "DIR", .help = "with --purge: also check this directory of backups; repeatable"},
     {"purge-backups", ARGS_TEXTS, "DIR",
      .help = "with --purge: make a backup in DIR, and remove all older ones and their log; repeatable"},
+    {"checked-index", ARGS_TEXTS, "TABLE",
+     .help = "with --purge: you have removed the subject's rows from this full-text index; repeatable"},
     PLACE_OPTIONS,
     PLACE_PLAIN_OPTION,
     {"timeout", ARGS_TIME, "TIME", "5m", 1, INT64_C(86400000),
@@ -261,12 +263,18 @@ static bool has_rules(const json_t *root)
  * always releases it. */
 static int ask_to_forget(const struct args *a, struct client *client, json_t **ret_root, struct error *e)
 {
-    const struct client_request request = {.method = "POST",
-                                           .target = "/v1/forget",
-                                           .json = json_pack("{s:s,s:b,s:b}", "subject", a->words[0],
-                                                             "dry_run", args_flag(a, "dry-run"), "answers",
-                                                             args_flag(a, "purge")),
-                                           .policy = CLIENT_REPEATABLE};
+    json_t *checked = args_given(a, "checked-index") ? json_array() : NULL;
+    const char *name;
+
+    for (unsigned i = 0; (name = args_value(a, "checked-index", i)) != NULL; i++) {
+        json_array_append_new(checked, json_string(name));
+    }
+    const struct client_request request = {
+        .method = "POST",
+        .target = "/v1/forget",
+        .json = json_pack("{s:s,s:b,s:b,s:o*}", "subject", a->words[0], "dry_run", args_flag(a, "dry-run"),
+                          "answers", args_flag(a, "purge"), "checked_indexes", checked),
+        .policy = CLIENT_REPEATABLE};
     struct client_response response;
 
     if (request.json == NULL) {
@@ -313,6 +321,10 @@ static int rule_forget(const struct args *a, struct client *client, struct error
     if (!purges && (args_given(a, "backups") || args_given(a, "purge-backups"))) {
         error_set(e, Q_INVALID, "%s",
                   args_given(a, "backups") ? "--backups needs --purge" : "--purge-backups needs --purge");
+        return OUTCOME_USAGE;
+    }
+    if (!purges && args_given(a, "checked-index")) {
+        error_set(e, Q_INVALID, "--checked-index needs --purge");
         return OUTCOME_USAGE;
     }
     if (args_flag(a, "plain") && !args_given(a, "backups") && !args_given(a, "purge-backups")) {

@@ -568,7 +568,12 @@ static void on_done(struct replica_request *request, const struct replica_answer
         http_set_repeatable(x->http);
     }
     if (answer->error.code != Q_OK) {
-        exchange_refuse(x, &answer->error);
+        struct error why = answer->error;
+
+        if (x->explain != NULL) {
+            x->explain(x, &why);
+        }
+        exchange_refuse(x, &why);
         return;
     }
     set_served_by(x, answer->served_by);

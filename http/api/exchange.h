@@ -91,6 +91,8 @@ struct exchange {
     /* Runs on the loop after a successful RENDER, and answers with http_respond(). The default sends BODY as
      * JSON. */
     void (*finish)(struct exchange *x, const struct replica_answer *answer);
+    /* May add to E, the error with which the replica has refused the whole command. May be NULL. */
+    void (*explain)(const struct exchange *x, struct error *e);
     void (*close)(struct exchange *x); /* frees what the handler has added to X; may be NULL */
 };
 

@@ -145,7 +145,8 @@ static const struct http_route routes[] = {
      "redirect" OF_ALL,
      "`{\"subject\":TEXT}`, or a number. `\"dry_run\":true` only counts the rows. `\"answers\":true` also "
      "removes its copies from indexes, changes, the audit and stored responses, as step 1 of a "
-     "[purge](retention.md#a-purge-over-http)",
+     "[purge](retention.md#a-purge-over-http); `\"checked_indexes\":[TABLE]` is then its "
+     "[`--checked-index`](retention.md#full-text-indexes)",
      "`{\"rules\":[{\"name\":NAME,\"rows\":N}],\"changes\":N,\"found\":BOOLEAN,\"index\":N}`, and `stores` "
      "in the form of `rules` for [keys, messages and records](../PRIVACY.md#keys-messages-and-records). If a "
      "rule fails, the others are still applied; the status is 400, and that rule has an `error`",

@@ -2,12 +2,15 @@
  * retention rules to the subject's rows, keys, messages and records at once, whatever their age. */
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "http/api/exchange.h"
 #include "http/api/params.h"
 #include "http/api/routes.h"
+#include "storage/sqlite/foreign_keys.h"
 #include "storage/stores/procedures.h"
+#include "storage/stores/retention.h"
 #include "storage/stores/store_tables.h"
 #include "stores/call_sql.h"
 #include "stores/json_input.h"
@@ -19,13 +22,13 @@ enum { RULES_MAX = 200, SUBJECT_MAX = 1000, PLAIN_FORMS_MAX = 3, FAILURE_MAX = 4
 
 /* The steps of erasing the data of a subject, such as one user. The request first lists the retention rules.
  * For each rule, and then for each store in enum place, it alternates between finding a batch of rows on a
- * reader thread and changing them. A dry run only finds them. A purge ends with the commands of leftovers.h.
- */
-enum forget_step { LISTING, FINDING, CHANGING, PURGING };
+ * reader thread and changing them. A dry run only finds them. A purge begins and ends with the commands of
+ * leftovers.h. */
+enum forget_step { LISTING, CHECKING, FINDING, CHANGING, PURGING };
 
 /* The queries that run before anything is erased. They look up the retention rules, the built-in stores (such
  * as queues) to search, and whether the cluster holds files of `quorate file`. */
-enum listing { LIST_RULES, LIST_SUBJECTS, LIST_FILES, LIST_KEYS, LISTS };
+enum listing { LIST_RULES, LIST_SUBJECTS, LIST_FILES, LIST_KEYS, LIST_FOREIGN_KEYS, LISTS };
 
 /* The built-in stores, such as key-value entries and queues, that may hold a person's data. The order
  * matters: deletions add entries to the log of row changes, so that log must be erased after them. */
@@ -49,7 +52,8 @@ static const struct {
 struct forget_rule {
     char name[PROCEDURES_NAME_MAX + 1];
     uint64_t rows;
-    bool is_confirmed;
+    bool is_confirmed, violates_key;
+    char children[SQL_NAME_MAX];                 /* the tables whose foreign keys may prevent its changes */
     char has_pseudonyms[2 * SQL_NAME_MAX + 100]; /* a query; "" if its names are too long */
     char failed[FAILURE_MAX]; /* why erasing under this retention rule failed; "" if it did not */
 };
@@ -67,6 +71,10 @@ struct forget_exchange {
     struct key_chain chain;
     struct leftovers *leftovers; /* NULL unless the request is a part of a purge */
     bool dry, has_files;
+    bool enforces_keys; /* true unless the cluster's foreign keys are off */
+    /* A rule that violates a foreign key is retried after the others, which may remove the cause. */
+    bool retries, has_progress;
+    bool is_refused; /* true if the checks of a purge have failed, so nothing was changed */
     /* The progress of each retention rule, followed by that of each built-in store. */
     struct forget_rule rule[RULES_MAX + PLACES];
     unsigned count, at;
@@ -107,6 +115,9 @@ static void put_step(struct forget_exchange *f, enum forget_step step)
 
         command_put_sql(command, COMMAND_SQL_EXECUTE, 0, 1);
         call_sql_put_named(command, sql, arguments, 2);
+        if (is_rule && f->enforces_keys) {
+            command_add_stream(command, &(struct command_stream){.flags = STREAM_FOREIGN_KEYS_ON});
+        }
         return;
     }
     command_put_sql(command, COMMAND_SQL_QUERY, COMMAND_TRANSACTION, forms + pseudonyms + checks_lost);
@@ -130,7 +141,8 @@ static void put_step(struct forget_exchange *f, enum forget_step step)
 static int take_names(struct forget_exchange *f, struct cursor *body, struct error *e)
 {
     while (result_next_row(body)) {
-        struct value name = value_get(body), confirmed = value_get(body), query = value_get(body);
+        struct value name = value_get(body), confirmed = value_get(body), query = value_get(body),
+                     children = value_get(body);
 
         if (f->count == RULES_MAX) {
             return error_set(e, Q_INVALID, "there are more than %d rules with a subject", RULES_MAX);
@@ -141,6 +153,8 @@ static int take_names(struct forget_exchange *f, struct cursor *body, struct err
         if (cursor_left(&query.bytes) < sizeof rule->has_pseudonyms) {
             memcpy(rule->has_pseudonyms, query.bytes.p, cursor_left(&query.bytes));
         }
+        snprintf(rule->children, sizeof rule->children, "%.*s", (int)cursor_left(&children.bytes),
+                 (const char *)children.bytes.p);
         rule->is_confirmed = confirmed.integer != 0;
         if (!rule->is_confirmed) {
             snprintf(rule->failed, FAILURE_MAX, "it is not confirmed (quorate rule confirm)");
@@ -204,9 +218,13 @@ static int take_list(struct forget_exchange *f, enum listing list, const struct 
         return 0;
     }
     while (result_next_row(body)) {
-        struct value names = value_get(body);
+        struct value v = value_get(body);
 
-        f->has_files = names.type == VALUE_TEXT && cursor_left(&names.bytes) > 0;
+        if (list == LIST_FOREIGN_KEYS) {
+            f->enforces_keys = !cursor_is(&v.bytes, foreign_keys_default_name(KEYS_OFF));
+        } else {
+            f->has_files = v.type == VALUE_TEXT && cursor_left(&v.bytes) > 0;
+        }
     }
     return 0;
 }
@@ -281,6 +299,13 @@ static void take_failure(struct forget_exchange *f, const struct cursor *why)
 
     statement_error(&e, *why);
     snprintf(failed, FAILURE_MAX, "%.*s", (int)cursor_left(why), (const char *)why->p);
+    if (f->at < f->count && cursor_is(why, FOREIGN_KEYS_FAILED)) {
+        char text[FAILURE_MAX];
+
+        snprintf(text, sizeof text, FOREIGN_KEYS_FAILED "%s" RETENTION_KEYS_ADVICE, f->rule[f->at].children);
+        memcpy(failed, text, sizeof text);
+        f->rule[f->at].violates_key = true;
+    }
     bool is_unused = e.reason == Q_NOT_FOUND || (f->step == FINDING && e.reason == REASON_NO_SUCH_TABLE);
     if (f->at >= f->count && is_unused) {
         failed[0] = '\0';
@@ -320,6 +345,7 @@ static int take_rows(struct forget_exchange *f, const uint8_t *result, size_t n,
         }
         if (item.item == RESULT_WRITE) {
             f->rule[f->at].rows += item.rows_affected;
+            f->has_progress = f->has_progress || item.rows_affected > 0;
         } else if (item.item == RESULT_ROWS && item.columns == 1) {
             if (result_skip_rows(&body, &item) > 0) {
                 note_lost_secret(f);
@@ -342,12 +368,17 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
 {
     struct forget_exchange *f = (struct forget_exchange *)x;
 
-    return f->step == PURGING ? leftovers_take(f->leftovers, result, n, e) : take_rows(f, result, n, e);
+    return f->step == CHECKING || f->step == PURGING ? leftovers_take(f->leftovers, result, n, e)
+                                                     : take_rows(f, result, n, e);
 }
 
-static bool continue_purge(struct forget_exchange *f)
+/* STEP is CHECKING or PURGING. Returns false at the end of that step. */
+static bool continue_purge(struct forget_exchange *f, enum forget_step step)
 {
-    f->step = PURGING;
+    if (f->leftovers != NULL && step == PURGING && f->step != PURGING) {
+        leftovers_begin_cleaning(f->leftovers);
+    }
+    f->step = step;
     buf_clear(&f->x.command);
     f->x.own_rights = f->leftovers != NULL ? leftovers_next(f->leftovers, &f->x.command) : NULL;
     if (f->x.own_rights == NULL) {
@@ -359,7 +390,30 @@ static bool continue_purge(struct forget_exchange *f)
 
 static bool is_skipped(const struct forget_exchange *f)
 {
-    return f->at < f->count ? !f->rule[f->at].is_confirmed : !f->searches[f->at - f->count];
+    if (f->at >= f->count) {
+        return !f->searches[f->at - f->count];
+    }
+    return f->retries ? !f->rule[f->at].violates_key : !f->rule[f->at].is_confirmed;
+}
+
+/* Moves to the next rule or store that has work, if the current one has none. */
+static void skip_idle(struct forget_exchange *f)
+{
+    for (;;) {
+        if (f->at == f->count && f->has_progress) {
+            f->at = 0;
+            f->retries = true;
+            f->has_progress = false;
+        }
+        if (f->at == f->count + PLACES || !is_skipped(f)) {
+            break;
+        }
+        f->at++;
+    }
+    if (f->at < f->count && f->rule[f->at].violates_key) {
+        f->rule[f->at].violates_key = false;
+        f->rule[f->at].failed[0] = '\0';
+    }
 }
 
 static bool continues(struct exchange *x)
@@ -370,18 +424,29 @@ static bool continues(struct exchange *x)
         return false;
     }
     if (f->step == PURGING) {
-        return continue_purge(f);
+        return continue_purge(f, PURGING);
+    }
+    if (f->leftovers != NULL && (f->step == LISTING || f->step == CHECKING)) {
+        if (continue_purge(f, CHECKING)) {
+            return true;
+        }
+        const struct cursor failures = leftovers_failures(f->leftovers);
+
+        f->is_refused = cursor_left(&failures) > 0;
+        if (f->is_refused) {
+            return false;
+        }
     }
     x->own_rights = NULL;
     if (f->step == FINDING && f->x.body.len > 0) {
         put_step(f, CHANGING);
     } else {
-        f->at += f->step != LISTING && !f->more;
-        while (f->at < f->count + PLACES && is_skipped(f)) {
-            f->at++;
+        if (!f->more) {
+            f->at += f->step == FINDING || f->step == CHANGING;
+            skip_idle(f);
         }
         if (f->at == f->count + PLACES) {
-            return continue_purge(f);
+            return continue_purge(f, PURGING);
         }
         if (f->at == f->count + KEYS && !f->dry) {
             /* Search the key-value store from the start again: its position is an offset among the matching
@@ -397,17 +462,20 @@ static bool continues(struct exchange *x)
 /* Appends to TEXT the name and error of each retention rule or store for which erasing failed, if any. */
 static void tell_failures(const struct forget_exchange *f, struct buf *text)
 {
+    bool is_broken = false;
+
     for (unsigned i = 0; i < f->count + PLACES; i++) {
         const struct forget_rule *rule = &f->rule[i];
 
+        is_broken = is_broken || (rule->failed[0] != '\0' && !rule->violates_key);
         if (rule->failed[0] != '\0') {
             buf_printf(text, "%s%s: %s; ", i < f->count ? "rule " : "",
                        i < f->count ? rule->name : places[i - f->count].name, rule->failed);
         }
     }
     if (text->len > 0) {
-        buf_printf(text, "all other rules %s. Add each failed rule again, or delete it, and repeat this",
-                   f->dry ? "would be applied" : "were applied");
+        buf_printf(text, "all other rules %s%s", f->dry ? "would be applied" : "were applied",
+                   is_broken ? ". Add each failed rule again, or delete it, and repeat this" : "");
     }
     struct cursor left = f->leftovers != NULL ? leftovers_failures(f->leftovers) : (struct cursor){};
     if (cursor_left(&left) > 0) {
@@ -451,9 +519,28 @@ static void put_stores(struct json *j, const struct forget_exchange *f)
     }
 }
 
+static void respond_refused(struct forget_exchange *f)
+{
+    const struct cursor why = leftovers_failures(f->leftovers);
+    struct json *j = exchange_begin_json(&f->x);
+    struct buf text = {.max = SIZE_MAX};
+
+    buf_printf(&text, "not purged, and nothing was changed: %.*s", (int)(cursor_left(&why) - strlen("; ")),
+               (const char *)why.p);
+    js_put_text(j, "error", text.data, text.len);
+    js_put_string(j, "reason", error_name(Q_INVALID));
+    buf_close(&text);
+    exchange_respond(&f->x, 400);
+}
+
 static void forget_api_finish(struct exchange *x, const struct replica_answer *answer)
 {
     struct forget_exchange *f = (struct forget_exchange *)x;
+
+    if (f->is_refused) {
+        respond_refused(f);
+        return;
+    }
     struct json *j = exchange_begin_json(x);
     struct buf failures = {.max = SIZE_MAX};
     uint64_t rows = 0;
@@ -521,14 +608,26 @@ static void set_subject(struct forget_exchange *f, const struct buf *subject)
     json_decref(number);
 }
 
-/* Parses the request body: {"subject":TEXT or NUMBER, "dry_run":BOOLEAN, "answers":BOOLEAN}. */
+/* CHECKED is an array, or NULL. */
+static int begin_purge(struct forget_exchange *f, const json_t *checked, struct error *e)
+{
+    char *names = checked != NULL ? json_dumps(checked, JSON_COMPACT) : strdup("[]");
+
+    f->leftovers = names != NULL ? leftovers_new(f->form[0].bytes, names) : NULL;
+    free(names);
+    return f->leftovers != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a purge");
+}
+
+/* Parses the request body: {"subject":TEXT or NUMBER, "dry_run":BOOLEAN, "answers":BOOLEAN,
+ * "checked_indexes":[NAME]}. */
 static int read_body(struct forget_exchange *f, struct error *e)
 {
     size_t n;
     const void *body = http_body(f->x.http, &n);
     json_t *root = n > 0 ? json_tree_parse(body, n, JSON_REJECT_DUPLICATES, NULL) : NULL;
     const json_t *given = json_object_get(root, "subject"), *dry = json_object_get(root, "dry_run");
-    const json_t *answers = json_object_get(root, "answers");
+    const json_t *answers = json_object_get(root, "answers"),
+                 *checked = json_object_get(root, "checked_indexes");
     struct buf subject = {.max = SUBJECT_MAX};
     int rv = 0;
 
@@ -543,11 +642,12 @@ static int read_body(struct forget_exchange *f, struct error *e)
                        SUBJECT_MAX);
     } else if (answers != NULL && !json_is_boolean(answers)) {
         rv = error_set(e, Q_INVALID, "answers must be true or false");
+    } else if (checked != NULL && !json_is_array(checked)) {
+        rv = error_set(e, Q_INVALID, "checked_indexes must be an array of the names of full-text tables");
     } else {
         set_subject(f, &subject);
-        if (f->searches[ANSWERS] && !f->dry && !params_dry_run(f->x.http) &&
-            (f->leftovers = leftovers_new(f->form[0].bytes)) == NULL) {
-            rv = error_set(e, Q_NOMEM, "out of memory for a purge");
+        if (f->searches[ANSWERS] && !f->dry && !params_dry_run(f->x.http)) {
+            rv = begin_purge(f, checked, e);
         }
     }
     buf_close(&subject);
@@ -555,18 +655,42 @@ static int read_body(struct forget_exchange *f, struct error *e)
     return rv;
 }
 
+static void explain_forget(const struct exchange *x, struct error *e)
+{
+    const struct forget_exchange *f = (const struct forget_exchange *)x;
+
+    if (f->step == PURGING) {
+        leftovers_explain(f->leftovers, e);
+    }
+}
+
 static void close_forget(struct exchange *x)
 {
     leftovers_free(((struct forget_exchange *)x)->leftovers);
 }
 
+/* The rule of a child table comes before that of its parent, whose ON DELETE SET NULL would hide the
+ * subject's rows from it. */
+static const char rules_sql[] =
+    "WITH RECURSIVE reference AS MATERIALIZED (SELECT s.name AS child, k.\"table\" AS parent, k.on_delete,"
+    "  k.on_update FROM sqlite_schema s, temp.pragma_foreign_key_list(s.name) k"
+    "  WHERE s.type = 'table' AND instr(lower(s.sql), 'references')),"
+    " above(rule, name) AS (SELECT name, lower(source) FROM stored_rules"
+    "  UNION SELECT rule, lower(parent) FROM above JOIN reference ON lower(child) = name),"
+    " below(rule, name, deletes) AS (SELECT name, lower(source), changes IS NULL FROM stored_rules"
+    "  UNION SELECT rule, lower(child), deletes FROM below JOIN reference ON lower(parent) = name"
+    "  WHERE iif(deletes, on_delete, on_update) = 'CASCADE')"
+    " SELECT r.name, j.name IS NOT NULL,"
+    "  printf('SELECT 1 FROM main.\"%w\" WHERE \"%w\" GLOB ''" PSEUDONYM_PREFIX
+    "*'' LIMIT 1', source, subject),"
+    "  (SELECT ifnull(' (see ' || group_concat(DISTINCT child) || ')', '')"
+    "   FROM below JOIN reference ON lower(parent) = below.name"
+    "   WHERE rule = r.name AND iif(deletes, on_delete, on_update) NOT IN ('CASCADE', 'SET NULL'))"
+    " FROM stored_rules r LEFT JOIN stored_jobs j ON j.name = 'rule:' || r.name WHERE r.subject IS NOT NULL"
+    " ORDER BY (SELECT count(*) FROM above WHERE rule = r.name) DESC, r.name";
+
 void forget_api_forget(void *ctx, struct http_request *r)
 {
-    static const char rules[] = "SELECT r.name, j.name IS NOT NULL,"
-                                " printf('SELECT 1 FROM main.\"%w\" WHERE \"%w\" GLOB ''" PSEUDONYM_PREFIX
-                                "*'' LIMIT 1', source, subject)"
-                                " FROM stored_rules r LEFT JOIN stored_jobs j ON j.name = 'rule:' || r.name"
-                                " WHERE r.subject IS NOT NULL ORDER BY r.name";
     static const char subjects[] = "CALL rule.subjects()";
     static const struct rights all = {.bits = RIGHT_ALL};
     struct forget_exchange *f = exchange_new(sizeof *f, ctx, r, EXCHANGE_JSON);
@@ -581,14 +705,16 @@ void forget_api_forget(void *ctx, struct http_request *r)
         return;
     }
     f->x.render = render;
+    f->x.explain = explain_forget;
     f->x.finish = forget_api_finish;
     f->x.continues = continues;
     f->x.unkeyed = true; /* no idempotency key is needed: a repeated request is harmless */
     command_put_sql(&f->x.command, COMMAND_SQL_QUERY, 0, LISTS);
-    command_put_statement(&f->x.command, rules, strlen(rules), 0);
+    command_put_statement(&f->x.command, rules_sql, strlen(rules_sql), 0);
     command_put_statement(&f->x.command, subjects, strlen(subjects), 0);
     command_put_statement(&f->x.command, STORE_TABLES_FILES_SQL, strlen(STORE_TABLES_FILES_SQL), 0);
     command_put_statement(&f->x.command, KEY_CHAIN_SQL, strlen(KEY_CHAIN_SQL), 0);
+    call_sql_put_statement(&f->x.command, "PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA, NULL, 0);
     key_chain_init(&f->chain, f->x.api->config.replica);
     f->x.own_rights = &all;
     exchange_submit(&f->x);

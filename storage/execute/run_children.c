@@ -8,6 +8,7 @@
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/statement.h"
 #include "storage/statement/sql_text.h"
+#include "storage/stores/retention.h"
 
 /* ---- foreign key actions ---- */
 
@@ -80,14 +81,56 @@ static int check_drop(struct run *run, struct error *e)
                     child);
 }
 
+static bool expects_keys(const struct run *run)
+{
+    const unsigned keys = STREAM_EXPECTS_FOREIGN_KEYS | STREAM_FOREIGN_KEYS_ON | STREAM_FOREIGN_KEYS_OFF;
+
+    return (run->s->settings.in_force & keys) == STREAM_EXPECTS_FOREIGN_KEYS;
+}
+
+/* Called for a statement of a retention rule. Before command version 7, the refused command must stay out of
+ * the log, because a node of 0.6.0 would run it. */
+static int check_older_rule(struct run *run, struct error *e)
+{
+    const struct procedure *rule = run->called;
+    bool is_upgraded = sql_can(run->s, ABILITY_WHOLE_PURGE);
+    char child[FOREIGN_KEYS_NAME_MAX] = "";
+
+    if (rule->parameters == 0) { /* the trial run of rule.add */
+        return 0;
+    }
+    if (run->s->settings.keys != KEYS_BY_CLIENT || !expects_keys(run) || !has_nested_changes(run, NULL) ||
+        (!is_upgraded && run->s->shadows == NULL)) {
+        return 0;
+    }
+    for (unsigned i = 0; i < rule->parameters; i++) {
+        if (strcmp(rule->parameter[i].name, RETENTION_CASCADES) == 0) {
+            return 0;
+        }
+    }
+    TRY(find_child(run, has_acted, child, e));
+    if (child[0] == '\0') {
+        return 0;
+    }
+    error_set(
+        e, Q_SQL,
+        "this rule of an earlier release would now delete or change rows of %s by their foreign key: to "
+        "allow that, %srun quorate rule delete, and add it again; to leave them without a parent, run "
+        "PRAGMA cluster_foreign_keys = off",
+        child, is_upgraded ? "" : "finish the upgrade, ");
+    if (!is_upgraded) {
+        shadow_guard_refuse(run->s->shadows, e);
+    }
+    return run_fail(run_with_code(run, SQLITE_CONSTRAINT_FOREIGNKEY), e, "%s", e->text);
+}
+
 /* A connection that has set the PRAGMA itself knows its value. */
 static int check_lone_off(struct run *run, struct error *e)
 {
-    const unsigned keys = STREAM_EXPECTS_FOREIGN_KEYS | STREAM_FOREIGN_KEYS_ON | STREAM_FOREIGN_KEYS_OFF;
     char child[FOREIGN_KEYS_NAME_MAX] = "";
     bool has_off = false;
 
-    if ((run->s->settings.in_force & keys) != STREAM_EXPECTS_FOREIGN_KEYS || run->lacks_lone_off) {
+    if (!expects_keys(run) || run->lacks_lone_off) {
         return 0;
     }
     sql_trust(run->s, true);
@@ -159,6 +202,10 @@ int run_children_check_statement(struct run *run, sqlite3_stmt *statement, struc
         return 0;
     }
     enum verb verb = sql_text_verb(sql_text_whole(sqlite3_sql(statement)));
+    if (run->called != NULL && (verb & VERBS_CHANGE) != 0 &&
+        retention_has_procedure(run->called->name, strlen(run->called->name))) {
+        return check_older_rule(run, e);
+    }
     if (!sql_can(s, ABILITY_HARMLESS_DROP)) {
         return s->shadows != NULL && verb == VERB_DROP ? check_drop(run, e) : 0;
     }

@@ -4,6 +4,7 @@
  *     a table takes a name           rows that refer to that name must have their parents at the commit
  *     DROP TABLE                     no foreign key action may change another table (run_drop.h)
  *     a write after a lone OFF       no foreign key action may change a row
+ *     a run of an older rule         the same, under KEYS_BY_CLIENT (retention.h)
  *
  * A *lone OFF* is a PRAGMA foreign_keys = OFF that ends with its request, or may be lost (steps.h). Its
  * sender believes that the keys are off in its next requests. quorate_state records the account until that

@@ -146,6 +146,7 @@ DELETE FROM stored_procedure_versions WHERE rowid IN (SELECT rowid FROM stored_p
 -- A new or changed rule does not run before it is confirmed; an equal one stays as it is. Without every, the interval stays.
 -- A time without a zone may be UTC or local time, so it is old only if it is old as both.
 -- A number that looks like a Julian day, like YYYYMMDD, or like seconds in place of ms would be old at once, so the rule fails at it.
+-- The parameter cascades marks a rule that may change child rows (retention.h). An equal rule of an earlier release does not get it.
 -- t is the row, and k what was found: [rowid, hash or 0 for each change].
 -- Columns of :source may have any name but _rowid_: what could be taken for one has an alias before it.
 SELECT assert(:unit IN ('s', 'ms', 'iso'), 'invalid', 'the unit of a time is s, ms or iso, not ' || :unit);
@@ -196,7 +197,7 @@ WITH part(expired, remains, sets, found, random, hers) AS (SELECT
     (SELECT group_concat(iif(value ->> 0 = 'hash', ', ''anon_'' || lower(hex(randomblob(12)))', ', 0'), '') FROM json_each(:changes)),
     iif(:subject IS NULL, '0', printf('t."%w" IN (:subject, iif(t."%w" GLOB ''anon_*'', pseudonym(:subject), NULL))', :subject, :subject)))
 INSERT INTO stored_procedures(name, parameters, body)
-  SELECT 'rule:' || :name, 'keys, forget=0', iif(:changes IS NULL,
+  SELECT 'rule:' || :name, 'keys, forget=0, cascades=1', iif(:changes IS NULL,
     printf('DELETE FROM main."%w" AS t WHERE t._rowid_ IN (SELECT value ->> 0 FROM json_each(:keys)) AND (:forget OR %s)', :source, expired),
     printf('UPDATE main."%w" AS t SET %s FROM json_each(:keys) AS k WHERE t._rowid_ = k.value ->> 0 AND (:forget OR %s)%s', :source, sets, expired, remains)) FROM part
   UNION ALL SELECT 'rule:' || :name || '.check', NULL, iif(:changes IS NULL,
@@ -214,7 +215,7 @@ SELECT iif(n > 0, 0, NULL) AS at, keys, :subject IS NOT NULL AS forget, position
 'SELECT t.*, (SELECT count(*) FROM main."%w" AS t WHERE iif(:subject IS NULL, %s, %s)%s) AS "rows", (SELECT count(*) FROM main."%w") AS "of"
   FROM main."%w" AS t WHERE iif(:subject IS NULL, %s, %s)%s ORDER BY t._rowid_ LIMIT 3',
     :source, expired, hers, ifnull(remains, ''), :source, :source, expired, hers, ifnull(remains, '')) FROM part
-  WHERE true ON CONFLICT DO UPDATE SET parameters = excluded.parameters, body = excluded.body;
+  WHERE true ON CONFLICT DO UPDATE SET body = excluded.body;
 INSERT INTO stored_jobs(name, every) SELECT 'rule:' || name, ifnull(every, '1h') FROM stored_rule_status
   WHERE name = :name AND change_call = :call AND (:confirm OR EXISTS(SELECT 1 FROM stored_jobs WHERE name = 'rule:' || :name))
   ON CONFLICT DO UPDATE SET every = excluded.every;

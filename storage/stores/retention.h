@@ -8,6 +8,14 @@
 #define RETENTION_PREFIX "rule:" /* of the procedures and the job of a rule */
 #define RETENTION_RAN    "CALL rule.ran("
 
+/* A rule's procedure has this parameter if the rule was added or changed with ABILITY_WHOLE_PURGE. Older
+ * rules ran without foreign keys under KEYS_BY_CLIENT. */
+#define RETENTION_CASCADES "cascades"
+/* What to do about a rule that violates a foreign key. */
+#define RETENTION_KEYS_ADVICE                                                                                \
+    ": rows would lose their parent: delete the child rows first, by hand or by a rule, or declare their "   \
+    "foreign key with ON DELETE or ON UPDATE CASCADE; PRAGMA cluster_foreign_keys = off ignores all keys"
+
 /* True if NAME is a procedure that rule.add has created. */
 bool retention_has_procedure(const char *name, size_t n);
 
