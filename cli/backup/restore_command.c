@@ -45,7 +45,7 @@ static const struct args_option options[] = {
     {"no-scan", .help = "do not check the restored database against its digest"},
     RESTORE_LOG_OPTIONS,
     NODE_KEY_OPTION,
-    {"plain", .help = "with --dir: write the files without encryption, although the backups are encrypted"},
+    {"plain", .help = "with --dir: write unencrypted files from encrypted backups"},
     PLACE_OPTIONS,
 };
 

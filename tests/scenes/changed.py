@@ -14,7 +14,8 @@ def a_list_of_members_that_was_changed_stops_no_node(nodes):
     for node in nodes:
         node.stop()
 
-    nodes.start(f"--members=1={nodes[0].peer},2=127.0.0.1:{nodes.port()}")  # without node 3, and with node 2 elsewhere
+    # Without node 3, and with node 2 elsewhere. A list that lacks a member needs the option join.
+    nodes.start(f"--members=1={nodes[0].peer},2=127.0.0.1:{nodes.port()}", f"--join={nodes[2].peer}")
 
     for node in nodes:
         node.wait_said("members_ignored")

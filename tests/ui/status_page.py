@@ -11,6 +11,7 @@ import sqlite3
 import subprocess
 import time
 import urllib.request
+from contextlib import closing
 
 from browser import Browser
 from cluster import Cluster, main, programs
@@ -394,7 +395,7 @@ class Files(Cluster):
                 page.open(self.url[1] + "/ui")
                 page.wait(f"{WELL} && $('files').hidden")
                 self.run_quorate("file", "link", "shop", link, *endpoint)
-                with sqlite3.connect(f"{self.directory}/{width}.db") as local:
+                with closing(sqlite3.connect(f"{self.directory}/{width}.db")) as local:
                     local.execute("CREATE TABLE t AS SELECT zeroblob(2000000)")
                 self.run_quorate("file", "import", "shop", f"{self.directory}/{width}.db", *endpoint)
                 self.sql("UPDATE stored_files SET owner = 7, until = now_ms() + 600000")

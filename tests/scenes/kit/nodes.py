@@ -30,7 +30,6 @@ class Node(Process):
         self.connection = self.connect()
         self.environment["QUORATE_SECRET"] = SECRET
         self.configuration = nodes.directory / f"node{number}.ini"
-        self.configuration.write_text("")
         self.environment["QUORATE_CONFIG"] = str(self.configuration)
         self.arguments += [f"--dir={self.dir}", f"--http={self.http}", "--ballast-bytes=0", *nodes.options]
 
@@ -41,6 +40,7 @@ class Node(Process):
 
     def start(self, *arguments: str) -> None:
         self.connection.close()
+        self.configuration.touch()
         words = [*self.arguments, *arguments]
         if any(word.startswith("--join=") for word in words) and not any(word.startswith("--replace=") for word in words):
             self.nodes.let_grow(self)

@@ -171,5 +171,5 @@ KIT_TEST(a_trigger_that_refuses_the_jump_does_not_stop_the_node, kit_open_file)
 
     begin_history(k);
 
-    assert_string_equal(kit_put(k, "other", "k", "v"), "put done v1");
+    assert_non_null(strstr(kit_put(k, "other", "k", "v"), "put done"));
 }

@@ -60,8 +60,8 @@ KIT_TEST(a_write_that_is_refused_or_taken_back_has_no_record, set_up)
     kit_answer(k, TOGETHER("CALL kv.put('app', 'a', 'x')", "SELECT assert(0, 'conflict', 'no')"));
     expect_records(k, "");
 
-    kit_answer(k, EXECUTE("CALL kv.put('app', 'b', 'x'); SELECT assert(0, 'conflict', 'no')",
-                          "CALL kv.put('app', 'b', 'y')"));
+    kit_answer(k, EXECUTE("CALL kv.put('app', 'b', 'x'); SELECT assert(0, 'conflict', 'no')"));
+    kit_answer(k, EXECUTE("CALL kv.put('app', 'b', 'y')"));
     expect_records(k, "{op:put,key:b,version:1,value:eQ==}");
 }
 

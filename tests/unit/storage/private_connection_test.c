@@ -278,6 +278,16 @@ static void *read_all(void *arg)
     return NULL;
 }
 
+/* A writer that has read keys cannot commit after they have changed, so this one rolls back. */
+static void read_keys_after_a_write(struct torture *t)
+{
+    struct client c = begin(t->s, true);
+
+    CHECK(ask(&c, "INSERT INTO journal VALUES (zeroblob(300000))") == 0);
+    CHECK(ask(&c, "SELECT count(DISTINCT value) FROM quorate_kv") == 1);
+    open_transaction_free(c.transaction);
+}
+
 /* Only keys change meanwhile, so the transaction must never fail. */
 static void move_money(struct torture *t, int64_t commits)
 {
@@ -289,7 +299,6 @@ static void move_money(struct torture *t, int64_t commits)
     CHECK(ask(&c, "ROLLBACK TO s; INSERT INTO journal VALUES (randomblob(9000))") == 0);
     CHECK(ask(&c, "UPDATE account SET balance = balance + 300 WHERE id = 0") == 0);
     CHECK(ask(&c, "SELECT sum(balance) FROM account") == SUM);
-    CHECK(ask(&c, "SELECT count(DISTINCT value) FROM quorate_kv") == 1);
     struct buf command = commit(&c);
     for (t->commit = &command; t->commit != NULL;) {
         sched_yield();
@@ -301,6 +310,7 @@ static void *write_all(void *arg)
     struct torture *t = arg;
 
     for (int64_t i = 0; i < COMMITS || t->checkpoints < COMMITS || t->whole_reads < COMMITS; i++) {
+        read_keys_after_a_write(t);
         move_money(t, i);
     }
     t->over = true;
