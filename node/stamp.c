@@ -172,6 +172,7 @@ static bool write_fresh_stamp(int at, enum stamp_kind kind)
     if (fd < 0) {
         return false;
     }
+    (void)fchmod(fd, 0600); /* whatever the process's umask is */
     struct file_identity identity =
         kind == STAMP_SUSPECT ? (struct file_identity){IMPOSSIBLE_CREATION_NS, 0} : identity_of(fd);
     put_le32(bytes, STAMP_VERSION);

@@ -4,6 +4,7 @@
 
 #include "storage/command/instruction_limit.h"
 
+/* A node of 0.6.0 may set the two bits above BEGINS_MASK, which are ignored. */
 enum { VERSION_PLAIN = 1, VERSION_WITH_MORE = 2, BEGINS_MASK = 63 };
 
 const char *const stream_begins_names[STREAM_BEGINS + 1] = {"default", "exclusive", "concurrent", "deferred"};

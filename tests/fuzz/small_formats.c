@@ -38,12 +38,20 @@ static void check_request(struct buf *in, struct buf *out)
 static void check_answer(struct buf *in, struct buf *out)
 {
     struct rpc_reply reply = {.result = in->data, .len = in->len};
-    struct stream_answer answer;
+    struct stream_answer answer, again;
+    struct buf second = {.max = SIZE_MAX};
 
     stream_answer_get(&reply, &answer);
     stream_answer_put(&answer, out, &reply);
-    FUZZ_CHECK(reply.error.code == Q_CORRUPT || buf_holds(in, reply.result, reply.len),
+    if (reply.error.code == Q_CORRUPT) {
+        return;
+    }
+    /* The first pass drops two flags that only 0.6.0 sets. */
+    stream_answer_get(&reply, &again);
+    stream_answer_put(&again, &second, &reply);
+    FUZZ_CHECK(buf_holds(out, reply.result, reply.len) && cursor_equal(&answer.outcomes, &again.outcomes),
                "an answer gives the same bytes");
+    buf_close(&second);
 }
 
 static void check_result(struct buf *in, struct buf *out)

@@ -530,7 +530,8 @@ SCENE_TEST(a_configuration_with_which_the_next_start_fails_is_found)
     scratch_text(&scratch, "text", "This is no JSON and no certificate.\n");
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         print_message("%s\n", cases[i].name);
-        snprintf(text, sizeof text, "id = 1\ndir = new\n%s\n", cases[i].lines);
+        snprintf(text, sizeof text, "id = 1\n%s\n%s\n",
+                 strstr(cases[i].lines, "dir = ") != NULL ? "# below" : "dir = new", cases[i].lines);
         s->d.report.found = 0;
         doctor_machine_check_file(scratch_text(&scratch, "q.ini", text), &s->d.report);
         assert_int_equal(s->d.report.found, cases[i].what != NULL);
