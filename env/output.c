@@ -28,8 +28,10 @@ int output_failure(void)
     if (!ferror(stdout)) {
         return 0;
     }
-    if (flush_errno == 0) {
-        flush_errno = output_is_unwanted() ? EPIPE : last != 0 && last != EPIPE ? last : EIO;
+    if (flush_errno == 0 && output_is_unwanted()) {
+        flush_errno = EPIPE;
+    } else if (flush_errno == 0) {
+        flush_errno = last != 0 && last != EPIPE ? last : EIO;
     }
     return flush_errno;
 }

@@ -243,8 +243,8 @@ struct nature {
     /* True if the request has an EXPLAIN. Its result varies by node, so it cannot be stored under an
      * idempotency key. */
     bool explains;
-    bool alters;        /* true if a statement of the request alters or drops a table */
-    bool queries;       /* true if a statement of the request is a query */
+    bool alters;  /* true if a statement of the request alters or drops a table */
+    bool queries; /* true if a statement of the request is a query */
     bool exports; /* true if a write follows a query, or a DELETE returns rows: output may be their last copy
                    */
     bool needs_request; /* true if a statement works differently in an open transaction */
@@ -388,9 +388,10 @@ static int print_answer(const struct sql_session *s, const struct nature *nature
 static int check_written(const struct sql_session *s, bool is_needed, struct error *e)
 {
     if (s->out != stdout) {
-        bool is_written = fflush(s->out) == 0 && !ferror(s->out);
-
-        return is_written ? 0 : error_errno(e, errno != 0 ? errno : EIO, "writing the file of .output");
+        if (fflush(s->out) == 0 && !ferror(s->out)) {
+            return 0;
+        }
+        return error_errno(e, errno != 0 ? errno : EIO, "writing the file of .output");
     }
     int why = output_failure();
     if (why == EPIPE) { /* without the errno, which main() takes for success */

@@ -65,10 +65,10 @@ struct sql_session {
     bool hints; /* true if SQL errors get a hint, such as the table name that was probably meant */
     /* True once a node has denied this account access to /db/request. Reads then use /db/query. */
     bool may_only_read;
-    bool left_out;  /* true if a VACUUM of this session left the file of some node unshrunk */
-    bool altered;   /* true if the open transaction has run ALTER TABLE or DROP TABLE */
+    bool left_out;             /* true if a VACUUM of this session left the file of some node unshrunk */
+    bool altered;              /* true if the open transaction has run ALTER TABLE or DROP TABLE */
     bool may_have_lost_output; /* true if the reader had closed the pipe when a child process exited */
-    bool is_at_end; /* true if the statements are the last arguments of the command */
+    bool is_at_end;            /* true if the statements are the last arguments of the command */
     /* The remaining fields of the session are set by dot commands, such as .once and .quit. */
     char level_text[16];
     bool once;      /* true after .once: the output file applies only to the next statements or command */
