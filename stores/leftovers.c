@@ -104,7 +104,7 @@ static const char indexes_sql[] = {
 
 static const char masks_sql[] =
     "SELECT json_group_array(json_array(r.source, c.value ->> 0, c.value ->> 1, c.value ->> 2))"
-    " FROM stored_rules r, json_each(r.changes) c";
+    " FROM stored_rules r LEFT JOIN json_each(r.changes) c";
 
 #define INDEX_ADVICE "remove the subject's rows from that index, and name it with --checked-index"
 /* The error by which the CLEAN of an index undoes its comparison. */
