@@ -131,8 +131,8 @@ struct leftovers {
     bool has_table[STORE_PLACES];
     bool cleans;               /* false during the checks */
     struct buf checked, masks; /* the parameters of INDEXES_SQL */
-    struct buf indexes; /* the rows of INDEXES_SQL */
-    size_t next_index;  /* in INDEXES */
+    struct buf indexes;        /* the rows of INDEXES_SQL */
+    size_t next_index;         /* in INDEXES */
     unsigned next_store_place;
 
     enum leftovers_step step;

@@ -42,8 +42,8 @@ enum {
 };
 
 struct cluster_schema {
-    json_t *objects;   /* a JSON array with the rows of the cluster's sqlite_schema, or NULL */
-    bool foreign_keys; /* true if the cluster enforces foreign keys */
+    json_t *objects;     /* a JSON array with the rows of the cluster's sqlite_schema, or NULL */
+    bool foreign_keys;   /* true if the cluster enforces foreign keys */
     bool keys_by_client; /* true if it does so for other clients, but not for this one */
 };
 

@@ -2,7 +2,6 @@
  * retention rules to the subject's rows, keys, messages and records at once, whatever their age. */
 #include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "http/api/exchange.h"
@@ -611,10 +610,18 @@ static void set_subject(struct forget_exchange *f, const struct buf *subject)
 /* CHECKED is an array, or NULL. */
 static int begin_purge(struct forget_exchange *f, const json_t *checked, struct error *e)
 {
-    char *names = checked != NULL ? json_dumps(checked, JSON_COMPACT) : strdup("[]");
+    struct buf names = {.max = SIZE_MAX};
+    struct json j;
 
-    f->leftovers = names != NULL ? leftovers_new(f->form[0].bytes, names) : NULL;
-    free(names);
+    js_init(&j, &names, false);
+    if (checked != NULL) {
+        json_tree_write(&j, checked);
+    } else {
+        buf_put_text(&names, "[]");
+    }
+    buf_put_u8(&names, 0);
+    f->leftovers = names.failed == Q_OK ? leftovers_new(f->form[0].bytes, (const char *)names.data) : NULL;
+    buf_close(&names);
     return f->leftovers != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a purge");
 }
 
