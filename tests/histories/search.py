@@ -7,7 +7,10 @@ import contextlib
 import itertools
 import os
 import random
+import shlex
 import shutil
+import subprocess
+import sys
 import tempfile
 import time
 from collections import Counter
@@ -81,6 +84,22 @@ def print_shortest(play: Player, steps: list[Step], failure: Failure, arguments:
     print("".join(f"# {line}\n" for line in failures[-1].text.splitlines()) + show(shortest), end="")
 
 
+def store(name: str, steps: list[Step], failure: Failure, programs: Path) -> None:
+    """The seed alone does not repeat a failure: four generators have it, and what they draw changes with the commit."""
+    generator = Path(sys.argv[0]).resolve().parent
+    commit = subprocess.getoutput(f"git -C {shlex.quote(str(generator))} describe --always --abbrev=12 --exclude='*' --dirty=+changes 2>/dev/null")
+    folder = Path(os.environ.get("XDG_STATE_HOME") or Path.home() / ".local/state") / "quorate" / "history-failures"
+    path = folder / f"{generator.name}-{Path(name).stem.removeprefix('seed ')}-{os.getpid()}.history"
+    repeat = f"to repeat it at commit {commit or 'unknown'}: tests/{generator.name}/run {programs} {path}"
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        path.write_text("".join(f"# {line}\n" for line in [repeat, f"{name}, step {failure.steps}", *failure.text.splitlines()]) + show(steps))
+    except OSError as error:
+        print(f"the failure of tests/{generator.name} at commit {commit or 'unknown'} cannot be stored: {error}", flush=True)
+    else:
+        print(repeat, flush=True)
+
+
 def new_parser(description: str | None, programs: str) -> argparse.ArgumentParser:
     """PROGRAMS: those that the histories need."""
     parser = argparse.ArgumentParser(description=description)
@@ -108,6 +127,7 @@ def search(arguments: argparse.Namespace, draw: Callable[[int], list[Step]], pla
         for name, steps, verdict in verdicts:
             if isinstance(verdict, Failure):
                 print(f"VIOLATION {name}, step {verdict.steps} ({steps[verdict.steps - 1].head}): {verdict.text}", flush=True)
+                store(name, steps, verdict, arguments.programs)
                 break
             add_figures(figures, dict(verdict, histories=1, steps=len(steps)))
             print(f"passed {time.monotonic() - began:6.1f} s  {name}", flush=True)
