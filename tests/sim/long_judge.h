@@ -41,8 +41,8 @@ struct long_judge {
     struct long_facts known;
 
     /* Private. */
-    uint64_t first_term; /* at READY_US */
-    uint64_t last_term;  /* the highest in which a node has led */
+    uint64_t first_term;       /* at READY_US */
+    uint64_t last_term;        /* the highest in which a node has led */
     uint64_t last_logged_term; /* the highest of any entry */
     uint64_t ended_in_term[LONG_JUDGE_WRITES + 1];
     bool changes_leader;
