@@ -20,25 +20,50 @@ void destination_close(struct destination *t)
 
 /* ---- columns ---- */
 
-/* Records the destination table's existing columns in t->fields. ROWS is the result of PRAGMA table_info. */
+/* The columns of PRAGMA table_xinfo, and the value of its last one for a virtual table's hidden column. */
+enum { INFO_NAME = 1, INFO_TYPE, INFO_DEFAULT = 4, INFO_KEY, INFO_HIDDEN, HIDDEN_VIRTUAL = 1 };
+
+int destination_take_column(struct destination *t, const char *table, const json_t *row, struct error *e)
+{
+    const char *type = import_text_at(row, INFO_TYPE), *fallback = import_text_at(row, INFO_DEFAULT);
+    struct fields *f = &t->fields;
+    unsigned column = f->column_count;
+    json_t *strict;
+
+    if (!json_is_string(json_array_get(row, INFO_NAME))) {
+        return error_set(e, Q_CORRUPT, "a column without a name");
+    }
+    if (import_integer_at(row, INFO_HIDDEN) == HIDDEN_VIRTUAL) {
+        return 0;
+    }
+    TRY(fields_add_column(f, import_text_at(row, INFO_NAME), type, e));
+    f->is_old[column] = !t->is_created;
+    f->is_generated[column] = import_integer_at(row, INFO_HIDDEN) != 0;
+    f->has_default[column] =
+        f->is_generated[column] || (fallback[0] != 0 && strcasecmp(fallback, "NULL") != 0);
+    if (strcasecmp(type, "ANY") == 0) {
+        TRY(import_statement(t->im, &strict, e, "SELECT 1 FROM temp.pragma_table_list(%Q) WHERE strict",
+                             table));
+        f->affinities[column] = import_result_row(strict, 0) != NULL ? AFFINITY_NONE : AFFINITY_OTHER;
+        json_decref(strict);
+    }
+    return 0;
+}
+
+/* Records the destination table's existing columns in t->fields. ROWS is the result of PRAGMA table_xinfo. */
 static int take_columns(struct destination *t, const json_t *rows, struct error *e)
 {
     unsigned keys = 0;
     const json_t *row;
-    int rv = 0;
 
-    for (size_t i = 0; rv == 0 && (row = import_result_row(rows, i)) != NULL; i++) {
-        rv = json_is_string(json_array_get(row, 1))
-                 ? fields_add_column(&t->fields, import_text_at(row, 1), import_text_at(row, 2), e)
-                 : error_set(e, Q_CORRUPT, "a column without a name");
-        if (rv == 0) {
-            fields_set_default(&t->fields, import_text_at(row, 4));
-        }
-        if (import_integer_at(row, 5) > 0) {
-            t->rowid = ++keys == 1 && strcasecmp(import_text_at(row, 2), "INTEGER") == 0 ? (int)i : -1;
+    for (size_t i = 0; (row = import_result_row(rows, i)) != NULL; i++) {
+        TRY(destination_take_column(t, t->im->table, row, e));
+        if (import_integer_at(row, INFO_KEY) > 0) {
+            t->rowid =
+                ++keys == 1 && strcasecmp(import_text_at(row, INFO_TYPE), "INTEGER") == 0 ? (int)i : -1;
         }
     }
-    return rv;
+    return 0;
 }
 
 int destination_read(struct destination *t, const struct records *from, struct error *e)
@@ -46,7 +71,7 @@ int destination_read(struct destination *t, const struct records *from, struct e
     struct fields *f = &t->fields;
     json_t *results;
 
-    TRY(import_statement(t->im, &results, e, "PRAGMA table_info(%w)", t->im->table));
+    TRY(import_statement(t->im, &results, e, "PRAGMA table_xinfo(%w)", t->im->table));
     fields_close(f);
     fields_init(f);
     t->rowid = -1;
@@ -61,6 +86,9 @@ int destination_read(struct destination *t, const struct records *from, struct e
     if (rv == 0 && t->key != NULL && reserved < 0) {
         rv = error_set(e, Q_CONFLICT, "the table %s is there already and has no column %s", t->im->table,
                        t->key);
+    } else if (rv == 0 && t->key != NULL && f->is_generated[reserved]) {
+        rv = error_set(e, Q_INVALID, "column %s of table %s is generated: give another --key", t->key,
+                       t->im->table);
     }
     if (rv != 0) {
         return rv;
@@ -68,9 +96,28 @@ int destination_read(struct destination *t, const struct records *from, struct e
     return fields_reserve(f, reserved, t->key, e);
 }
 
-int destination_survey(struct destination *t, struct records *from,
-                       int (*check)(void *ctx, const struct record *record, struct error *e), void *ctx,
-                       uint64_t *ret_records, struct error *e)
+/* Fails if a column that may change values would change one of RECORD. COLUMN_OF is NULL if the names of the
+ * fields lead to their columns. */
+static int check_values(struct destination *t, const struct record *record, const unsigned *column_of,
+                        struct error *e)
+{
+    struct fields *f = &t->fields;
+
+    for (unsigned i = 0; t->existing > 0 && !t->im->skip_bad && i < record->count; i++) {
+        unsigned column = column_of != NULL ? column_of[i] : (unsigned)fields_column(f, record->names[i]);
+        struct insert_value value = record->values[i];
+
+        if (f->affinities[column] >= AFFINITY_OTHER &&
+            fields_convert(f, column, record->line, &value, e) != 0) {
+            return error_append(e, "; nothing was imported (--skip-bad leaves such rows out)");
+        }
+    }
+    return 0;
+}
+
+static int survey_records(struct destination *t, struct records *from, const unsigned *column_of,
+                          int (*check)(void *ctx, const struct record *record, struct error *e), void *ctx,
+                          uint64_t *ret_records, struct error *e)
 {
     struct records_place begin = from->place;
     struct progress progress;
@@ -83,8 +130,11 @@ int destination_survey(struct destination *t, struct records *from,
     progress_begin(&progress, "records", "checked");
     while (rv == 0 && count < t->im->limit && (rv = records_next(from, &record, &end, e)) == 0 && !end) {
         rv = check != NULL ? check(ctx, &record, e) : 0;
-        if (rv == 0) {
+        if (rv == 0 && column_of == NULL) {
             rv = fields_match(&t->fields, record.names, record.types, record.count, e);
+        }
+        if (rv == 0) {
+            rv = check_values(t, &record, column_of, e);
         }
         if (++count % SURVEY_SHOWN == 0) {
             progress_step(&progress, count, (uint64_t)from->before.at, t->im->bytes_total);
@@ -96,6 +146,27 @@ int destination_survey(struct destination *t, struct records *from,
         return rv;
     }
     return records_return(from, &begin, e);
+}
+
+int destination_survey(struct destination *t, struct records *from,
+                       int (*check)(void *ctx, const struct record *record, struct error *e), void *ctx,
+                       uint64_t *ret_records, struct error *e)
+{
+    return survey_records(t, from, NULL, check, ctx, ret_records, e);
+}
+
+int destination_check_values(struct destination *t, struct records *from, const unsigned *column_of,
+                             struct error *e)
+{
+    const struct record *known = &from->columns;
+    uint64_t records;
+
+    for (unsigned i = 0; known->values != NULL && !t->im->skip_bad && i < known->count; i++) {
+        if (affinity_may_refuse(t->fields.affinities[column_of[i]], known->values[i].facts)) {
+            return survey_records(t, from, column_of, NULL, NULL, &records, e);
+        }
+    }
+    return 0;
 }
 
 static const char *first_column_type(const struct destination *t)
@@ -124,6 +195,7 @@ static int create_destination(struct destination *t, const struct records *from,
     if (rv != 0) {
         return rv;
     }
+    t->is_created = true;
     TRY(destination_read(t, from, e));
     if (t->existing == 0) {
         return error_set(e, Q_CONFLICT, "table %s was dropped meanwhile", t->im->table);
@@ -268,7 +340,7 @@ const char *destination_text_for_numbers(struct destination *t, const struct rec
     for (unsigned i = 0; from->columns.types != NULL && i < from->columns.count; i++) {
         int column = fields_column(&t->fields, from->columns.names[i]);
 
-        if (column >= 0 && t->fields.holds_text[column] && from->columns.types[i][0] == 0) {
+        if (column >= 0 && t->fields.affinities[column] == AFFINITY_TEXT && from->columns.types[i][0] == 0) {
             return t->fields.columns[column];
         }
     }
@@ -329,7 +401,7 @@ static bool put_refitted(struct buf *to, struct buf *kept, struct destination *t
         if (type == NULL) {
             changes = !has_rows && !is_used(schema, f->columns[i]);
         } else if (has_rows) {
-            changes = f->holds_text[i] && type[0] == 0;
+            changes = f->affinities[i] == AFFINITY_TEXT && type[0] == 0;
         } else {
             changes = strcmp(type, f->types[i]) != 0;
         }
@@ -343,7 +415,7 @@ static bool put_refitted(struct buf *to, struct buf *kept, struct destination *t
         if (at != NULL && type != NULL) {
             insert_format(to, COLUMN_FORMAT, COLUMN_OF(f->columns[i], type));
         }
-        if (at == NULL || type != NULL) {
+        if ((at == NULL || type != NULL) && !f->is_generated[i]) {
             insert_format(kept, ",%w", f->columns[i]);
         }
     }
@@ -383,6 +455,7 @@ static int refit_table(struct destination *t, const struct records *from, const 
 {
     TRY(destination_check_unreferenced(t, e));
     TRY(rebuild(t, create_sql, kept, schema, e));
+    t->is_created = true;
     return destination_read(t, from, e);
 }
 

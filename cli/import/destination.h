@@ -16,21 +16,30 @@ struct destination {
     unsigned existing;
     /* The index of the column _line, which numbers the rows of a table that an import created; -1 if none. */
     int line;
+    bool is_created; /* true if this import has created the table, or chosen its types again */
     int rowid; /* The index of the table's INTEGER PRIMARY KEY column, or -1 if it has none. */
 };
 
 void destination_close(struct destination *t);
 
+/* Adds to T's column list a column of TABLE, which ROW describes as PRAGMA table_xinfo does. Skips a hidden
+ * column of a virtual table. */
+[[nodiscard]] int destination_take_column(struct destination *t, const char *table, const json_t *row,
+                                          struct error *e);
 /* Replaces T's column list with the table's columns in the cluster. If the table does not exist, the list
  * gets the first column to create: the key, or else _line, which numbers the rows. Omits _line if the input
  * FROM already has the maximum number of columns. */
 [[nodiscard]] int destination_read(struct destination *t, const struct records *from, struct error *e);
 /* Reads the records of FROM (at most --limit), collects their columns, and seeks back, so that an unreadable
- * record fails before anything is written. CHECK, unless NULL, may refuse a record. Errors: those of
- * records.h and of CHECK. */
+ * record, or a value that its column would change, fails before anything is written. CHECK, unless NULL, may
+ * refuse a record. Errors: those of records.h and of CHECK. */
 [[nodiscard]] int destination_survey(struct destination *t, struct records *from,
                                      int (*check)(void *ctx, const struct record *record, struct error *e),
                                      void *ctx, uint64_t *ret_records, struct error *e);
+/* Does the same for the values of a CSV file, whose field I goes to the column COLUMN_OF[I]. Reads the file
+ * only if a value may be refused. */
+[[nodiscard]] int destination_check_values(struct destination *t, struct records *from,
+                                           const unsigned *column_of, struct error *e);
 /* Creates the destination table, or adds its missing columns. After a CREATE, reads the columns back, because
  * a concurrent import may have created the table first. */
 [[nodiscard]] int destination_create(struct destination *t, const struct records *from, struct error *e);

@@ -4,8 +4,9 @@
 #include <string.h>
 
 #include "cli/common/memory.h"
+#include "cli/records/quoting.h"
 
-enum { SUFFIX_MAX = 16 };
+enum { SUFFIX_MAX = 16, INTEGER_DIGITS = 19 };
 
 void fields_init(struct fields *f)
 {
@@ -29,34 +30,84 @@ int fields_add_column(struct fields *f, const char *name, const char *type, stru
     if (f->column_count == FIELDS_COLUMNS_MAX) {
         return error_set(e, Q_TOO_BIG, "the table would have more than %d columns", FIELDS_COLUMNS_MAX);
     }
-    /* Apply SQLite's rule to decide whether the declared type gives the column TEXT affinity. */
-    f->holds_text[f->column_count] = strcasestr(type, "INT") == NULL &&
-                                     (strcasestr(type, "CHAR") != NULL || strcasestr(type, "CLOB") != NULL ||
-                                      strcasestr(type, "TEXT") != NULL);
-    f->holds_blobs[f->column_count] = strcasestr(type, "BLOB") != NULL;
+    f->affinities[f->column_count] = affinity_of(type);
     f->types[f->column_count] = memory_or_end(strdup(type));
     f->columns[f->column_count++] = memory_or_end(strdup(name));
     return 0;
 }
 
-void fields_set_default(struct fields *f, const char *sql)
+/* Prints the note on the type of a CSV column, if that type is what COLUMN stores. */
+static void tell_of_type(struct fields *f, unsigned column, const struct column_facts *facts)
 {
-    f->has_default[f->column_count - 1] = sql[0] != 0 && strcasecmp(sql, "NULL") != 0;
+    enum affinity affinity = f->affinities[column];
+    bool is_text = facts->kind == COLUMN_TEXT, applies = affinity != AFFINITY_TEXT;
+
+    if (f->is_old[column] && affinity == AFFINITY_NONE) {
+        is_text = is_text && !(facts->has_bare_numbers && facts->has_numerals);
+    } else if (is_text) {
+        applies = affinity == AFFINITY_OTHER && !facts->has_numerals;
+    }
+    if (applies || !f->is_old[column]) {
+        column_facts_tell(facts, f->columns[column], is_text, &f->notes);
+    }
 }
 
-struct insert_value fields_value(const struct fields *f, unsigned column, const struct insert_value *value)
+/* Returns the error for VALUE, which does not FIT the COLUMN. */
+static int refuse_value(const struct fields *f, unsigned column, uint64_t line,
+                        const struct insert_value *value, enum affinity_fit fit, struct error *e)
 {
-    struct insert_value v = *value;
+    char shown[QUOTING_EXCERPT_MAX], number[FIELDS_NUMBER_MAX], word[QUOTING_WORD_MAX];
+    struct insert_value spelled = *value;
+    size_t len;
 
-    if (v.is_exact) {
-        return v;
+    affinity_convert(AFFINITY_TEXT, false, &spelled);
+    const char *text = fields_text(&spelled, number, &len),
+               *name = quoting_for_shell(f->columns[column], word);
+    error_set(e, Q_INVALID, "line %" PRIu64 " has \"%s\", which the %s column %s ", line,
+              quoting_excerpt(text, len, shown), f->types[column], f->columns[column]);
+    if (fit == FIT_NULL_WORD) {
+        return error_append(
+            e, "would store as text: give --null '%s' if it means NULL, or --type %s=any to keep it", shown,
+            name);
     }
-    if (v.type != INSERT_TEXT && v.text != NULL && f->holds_text[column]) {
-        v.type = INSERT_TEXT;
-    } else if (v.type == INSERT_TEXT && f->holds_blobs[column] && insert_is_blob(v.text, v.len)) {
-        v.type = INSERT_BLOB;
+    if (fit == FIT_NOTATION && value->facts->decimal != 0) {
+        return error_append(e, "cannot store: it is no number with --decimal %c, so correct the line",
+                            value->facts->decimal);
     }
-    return v;
+    if (fit == FIT_NOTATION) {
+        return error_append(e,
+                            "would store as text: give --decimal , or --decimal . to name its decimal "
+                            "separator, or --type %s=any to keep it",
+                            name);
+    }
+    error_append(e, "would change: declare the column TEXT to keep it");
+    bool is_whole = f->affinities[column] != AFFINITY_REAL && len - strspn(shown, "+-0") < INTEGER_DIGITS &&
+                    strpbrk(shown, ".,eE") == NULL;
+    return value->facts != NULL ? error_append(e, ", or give --type %s=%s to store the nearest number", name,
+                                               is_whole ? "integer" : "real")
+                                : error_append(e, ", or write the number that it should store");
+}
+
+int fields_convert(struct fields *f, unsigned column, uint64_t line, struct insert_value *value,
+                   struct error *e)
+{
+    char shown[QUOTING_EXCERPT_MAX];
+
+    if (!f->has_begun[column] && f->is_generated[column]) {
+        progress_note("column %s is generated, so the file's values for it are left out", f->columns[column]);
+    } else if (!f->has_begun[column] && value->facts != NULL) {
+        tell_of_type(f, column, value->facts);
+    }
+    f->has_begun[column] = true;
+    enum affinity_fit fit = f->is_generated[column]
+                                ? FIT_EXACT
+                                : affinity_convert(f->affinities[column], !f->is_old[column], value);
+    if (fit == FIT_AS_TEXT && !f->has_misfit[column]) {
+        f->has_misfit[column] = true;
+        progress_note("line %" PRIu64 " has \"%s\" for the %s column %s: such values stay text", line,
+                      quoting_excerpt(value->text, value->len, shown), f->types[column], f->columns[column]);
+    }
+    return fit <= FIT_AS_TEXT ? 0 : refuse_value(f, column, line, value, fit, e);
 }
 
 int fields_find_column(const struct fields *f, const char *name)

@@ -6,6 +6,7 @@
 #ifndef QUORATE_CLI_IMPORT_FIELDS_H
 #define QUORATE_CLI_IMPORT_FIELDS_H
 
+#include "cli/import/affinity.h"
 #include "cli/records/records.h"
 
 /* The maximum number of columns of an imported table. It leaves room for the rowid in an INSERT. */
@@ -14,10 +15,14 @@ enum { FIELDS_COLUMNS_MAX = INSERT_COLUMNS_MAX - 1 };
 struct fields {
     char *columns[INSERT_COLUMNS_MAX];   /* the table's column names */
     char *types[INSERT_COLUMNS_MAX];     /* The declared SQL type of each table column. */
-    bool holds_text[INSERT_COLUMNS_MAX]; /* For each table column, true if it has TEXT affinity. */
-    bool holds_blobs[INSERT_COLUMNS_MAX];
-    /* For each table column, true if it has a default other than NULL. */
+    enum affinity affinities[INSERT_COLUMNS_MAX];
+    /* For each table column, true if it is generated or has a default other than NULL. */
     bool has_default[INSERT_COLUMNS_MAX];
+    bool is_generated[INSERT_COLUMNS_MAX];
+    bool is_old[INSERT_COLUMNS_MAX]; /* For each table column, true if it existed before this import. */
+    /* For each table column, true once it has had a value, and once a value has not fitted its type. */
+    bool has_begun[INSERT_COLUMNS_MAX], has_misfit[INSERT_COLUMNS_MAX];
+    unsigned notes; /* the number of notes on inferred types */
     /* For each column, the number of the last imported object that had a field for it. */
     uint64_t used_by[INSERT_COLUMNS_MAX];
     unsigned column_count;
@@ -35,10 +40,10 @@ void fields_close(struct fields *f);
 
 /* Adds a column with its declared TYPE. Errors: Q_TOO_BIG beyond FIELDS_COLUMNS_MAX columns. */
 [[nodiscard]] int fields_add_column(struct fields *f, const char *name, const char *type, struct error *e);
-/* Sets the DEFAULT expression of the column added last. SQL is "" if the column has none. */
-void fields_set_default(struct fields *f, const char *sql);
-/* Converts VALUE for COLUMN: 1.50 keeps its spelling in a TEXT column; x'00' is a blob in a BLOB column. */
-struct insert_value fields_value(const struct fields *f, unsigned column, const struct insert_value *value);
+/* Converts VALUE, from line LINE, to what COLUMN stores (affinity.h), and prints the notes on that column
+ * once. Errors: Q_INVALID if the value would change, or may mean another. */
+[[nodiscard]] int fields_convert(struct fields *f, unsigned column, uint64_t line, struct insert_value *value,
+                                 struct error *e);
 /* Returns the index of the column NAME, ignoring case as SQL does, or -1. */
 int fields_find_column(const struct fields *f, const char *name);
 /* Reserves the table column COLUMN, so that only the input's key field NAME can fill it. If NAME is NULL, no

@@ -55,6 +55,7 @@ struct once {
     struct history_position begin, done;
     /* Records before this record number are not sent in the packed binary form (insert.h). */
     uint64_t packs_from;
+    uint64_t refused; /* the number of the last record that was skipped for a value, counted from 1 */
     unsigned most; /* The current limit for the number of rows in one batch. */
     /* The next fields hold the batch of rows that is being read from the file. */
     struct batch batch;
@@ -76,7 +77,9 @@ static void list_columns(const struct destination *t, char *to, size_t max)
 
     to[0] = 0;
     for (unsigned i = 0; i < t->existing && n < max; i++) {
-        n += (size_t)snprintf(to + n, max - n, "%s%s", i > 0 ? ", " : "", t->fields.columns[i]);
+        if (!t->fields.is_generated[i]) {
+            n += (size_t)snprintf(to + n, max - n, "%s%s", n > 0 ? ", " : "", t->fields.columns[i]);
+        }
     }
 }
 
@@ -122,23 +125,22 @@ static int match_file(struct once *x, struct error *e)
     if (!x->by_order) {
         return match_fields(x, known, e);
     }
-    for (unsigned i = 0; i < known->count; i++) {
-        x->column_of[i] = first + i;
+    unsigned written = 0;
+    for (unsigned i = first; i < t->existing; i++) {
+        if (!t->fields.is_generated[i] || known->count == t->existing - first) {
+            x->column_of[written++] = i;
+        }
     }
-    return 0;
+    return written == known->count
+               ? 0
+               : error_set(e, Q_INVALID, "the file has %u columns without names, and table %s has %u",
+                           known->count, x->im->table, written);
 }
 
 /* Creates the table or its missing columns. Fails if the input file's fields do not match the table's
  * columns, and columns cannot be added. */
 static int fit_table(struct once *x, struct error *e)
 {
-    const struct destination *t = &x->table;
-    unsigned fields = x->from->columns.count, columns = t->existing - (t->line >= 0);
-
-    if (x->by_order && fields != columns) {
-        return error_set(e, Q_INVALID, "the file has %u columns without names, and table %s has %u", fields,
-                         x->im->table, columns);
-    }
     TRY(check_columns(x, e));
     return destination_create(&x->table, x->from, e);
 }
@@ -146,16 +148,15 @@ static int fit_table(struct once *x, struct error *e)
 /* Builds x->row from RECORD. Omits each column that has a default and no field in RECORD. */
 static int make_row(struct once *x, const struct record *record, struct error *e)
 {
-    const struct fields *f = &x->table.fields;
+    struct fields *f = &x->table.fields;
     struct row *row = &x->row;
     bool given[INSERT_COLUMNS_MAX];
-    if (x->from->columns.count == 0) {
-        TRY(match_fields(x, record, e));
-    }
+
     memset(given, false, f->column_count);
     for (unsigned i = 0; i < record->count; i++) {
-        x->values[x->column_of[i]] = fields_value(f, x->column_of[i], &record->values[i]);
-        given[x->column_of[i]] = true;
+        x->values[x->column_of[i]] = record->values[i];
+        TRY(fields_convert(f, x->column_of[i], record->line, &x->values[x->column_of[i]], e));
+        given[x->column_of[i]] = !f->is_generated[x->column_of[i]];
     }
     row->count = 0;
     for (unsigned i = 0; i < f->column_count; i++) {
@@ -195,6 +196,17 @@ static void add_row(struct once *x, const struct record *record)
     b->rows++;
 }
 
+/* Passes over RECORD, a value of which was refused for the reason WHY. A batch can be read several times. */
+static void skip_record(struct once *x, const struct record *record, const struct error *why)
+{
+    fingerprint_add(&x->batch.end.print, record);
+    if (x->batch.end.print.records > x->refused) {
+        x->refused = x->batch.end.print.records;
+        x->im->skipped++;
+        progress_note("left out: %s", why->text);
+    }
+}
+
 /* Reads the next batch, which starts at the position FROM, into x->batch and x->insert. */
 static int read_batch(struct once *x, const struct history_position *from, struct error *e)
 {
@@ -207,11 +219,18 @@ static int read_batch(struct once *x, const struct history_position *from, struc
     while (rv == 0 && b->end.print.records < x->im->limit &&
            (b->rows == 0 || !insert_is_full(&x->insert, most, BATCH_BYTES))) {
         rv = records_next(x->from, &record, &b->is_last, e);
-        if (rv == 0 && !b->is_last) {
-            rv = make_row(x, &record, e);
+        if (rv == 0 && !b->is_last && x->from->columns.count == 0) {
+            rv = match_fields(x, &record, e);
         }
         if (rv != 0 || b->is_last) {
             break;
+        }
+        if (make_row(x, &record, e) != 0) {
+            if (!x->im->skip_bad) {
+                return Q_INVALID;
+            }
+            skip_record(x, &record, e);
+            continue;
         }
         if (b->rows == 0) {
             begin_batch(x, &record);
@@ -393,7 +412,8 @@ static int survey(struct once *x, struct error *e)
     }
     TRY(destination_read(&x->table, x->from, e));
     if (x->from->columns.count > 0) {
-        return match_file(x, e);
+        TRY(match_file(x, e));
+        return destination_check_values(&x->table, x->from, x->column_of, e);
     }
     return destination_survey(&x->table, x->from, NULL, NULL, &x->history.records, e);
 }

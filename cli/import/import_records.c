@@ -141,18 +141,21 @@ static int begin_table(struct rows *r, struct error *e)
 
 /* Stores the current record's values in r->by_column, indexed by table column. If KEY is NULL, the record's
  * line number serves as its key. */
-static void set_values(struct rows *r, const struct insert_value *key)
+static int set_values(struct rows *r, const struct insert_value *key, struct error *e)
 {
     const struct record *record = &r->now;
     struct fields *f = &r->table.fields;
 
     for (unsigned i = 0; i < record->count; i++) {
         unsigned column = (unsigned)fields_column(f, record->names[i]);
-        r->by_column[column] = fields_value(f, column, &record->values[i]);
+        r->by_column[column] = (int)column == f->reserved && key != NULL ? *key : record->values[i];
+        TRY(fields_convert(f, column, record->line, &r->by_column[column], e));
     }
-    r->by_column[f->reserved] =
-        key != NULL ? fields_value(f, (unsigned)f->reserved, key)
-                    : (struct insert_value){.type = INSERT_INTEGER, .integer = (int64_t)record->line};
+    if (key == NULL) {
+        r->by_column[f->reserved] =
+            (struct insert_value){.type = INSERT_INTEGER, .integer = (int64_t)record->line};
+    }
+    return 0;
 }
 
 static void note_null(struct rows *r, const char *column)
@@ -175,7 +178,7 @@ static struct insert choose_values(struct rows *r)
                           .conflict = r->im->key_is_unique ? INSERT_UPDATE : INSERT_REPLACE};
 
     for (unsigned i = 0; i < f->column_count; i++) {
-        if ((int)i == f->reserved || fields_are_giving(f, i)) {
+        if ((int)i == f->reserved || (fields_are_giving(f, i) && !f->is_generated[i])) {
             like.key = (int)i == f->reserved ? like.columns : like.key;
             r->values[like.columns] = r->by_column[i];
             r->names[like.columns++] = f->columns[i];
@@ -211,7 +214,13 @@ static int take_row(struct rows *r, const struct insert_value *key, size_t bytes
     if (key != NULL && im->table_has_rows) {
         TRY(former_keys_of_table(&r->former_rows, im, im->table, f->columns[f->reserved], &r->now, &key, e));
     }
-    set_values(r, key);
+    int rv = set_values(r, key, e);
+    if (rv != 0 && im->skip_bad) {
+        progress_note("left out: %s", e->text);
+        im->skipped++;
+        return 0;
+    }
+    TRY(rv);
     const struct insert like = choose_values(r);
     return import_row(im, &like, r->values, r->now.line, bytes, e);
 }
@@ -222,7 +231,8 @@ static void note_kept(const struct rows *r)
     const struct fields *f = &r->table.fields;
 
     for (unsigned i = 0; import_compares(r->im) && r->im->rows > 0 && i < f->column_count; i++) {
-        if ((int)i != f->reserved && (int)i != r->table.line && !fields_have_given(f, i)) {
+        if ((int)i != f->reserved && (int)i != r->table.line && !fields_have_given(f, i) &&
+            !f->is_generated[i]) {
             progress_note("table %s: the file has no column %s, so rows that exist keep its value",
                           r->im->table, f->columns[i]);
         }
@@ -309,13 +319,18 @@ static int check_record(void *ctx, const struct record *record, struct error *e)
 /* Collects the file's columns. A pipe can be read only once, so its columns are added as they appear. */
 static int survey(struct rows *r, struct error *e)
 {
+    unsigned column_of[INSERT_COLUMNS_MAX];
     uint64_t records;
+
     TRY(destination_read(&r->table, r->from, e));
     TRY(match(r, &r->from->columns, e));
     if (r->from->columns.count == 0 && ftello(r->from->from) >= 0) {
         return destination_survey(&r->table, r->from, check_record, r, &records, e);
     }
-    return 0;
+    for (unsigned i = 0; i < r->from->columns.count; i++) {
+        column_of[i] = (unsigned)fields_column(&r->table.fields, r->from->columns.names[i]);
+    }
+    return destination_check_values(&r->table, r->from, column_of, e);
 }
 
 /* Checks the records in advance, so that a bad one fails before anything is written. Used when the import

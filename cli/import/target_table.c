@@ -81,6 +81,9 @@ static int add_key(struct table *x, const char *name, struct error *e)
     if (column < 0 && !x->target.is_new) {
         return error_set(e, Q_INVALID, "it has no column %s, which is to be the key", name);
     }
+    if (column >= 0 && f->is_generated[column]) {
+        return error_set(e, Q_INVALID, "its column %s is generated: give another --key", name);
+    }
     if ((name[0] == 0 && column < 0) || x->target.key_count == KEYS_MAX ||
         (column >= 0 && x->is_key[column])) {
         return error_set(e, Q_INVALID, "a key has 1 to %d different columns, with commas between their names",
@@ -156,20 +159,18 @@ static int read_table(struct table *x, const char *key, struct error *e)
     json_t *results = NULL;
     int rv = import_statement(
         t->im, &results, e,
-        "SELECT name, type, pk, dflt_value, iif(cid = 0, (SELECT sql FROM sqlite_schema WHERE "
-        "type = 'table' AND name = %Q COLLATE NOCASE), '') FROM temp.pragma_table_info(%Q) ORDER BY pk, cid",
+        "SELECT cid, name, type, 0, dflt_value, pk, hidden, iif(cid = 0, (SELECT sql FROM sqlite_schema "
+        "WHERE "
+        "type = 'table' AND name = %Q COLLATE NOCASE), '') FROM temp.pragma_table_xinfo(%Q) ORDER BY pk, cid",
         t->name, t->name);
 
     t->is_new = import_result_row(results, 0) == NULL;
     for (size_t i = 0; rv == 0 && (row = import_result_row(results, i)) != NULL; i++) {
-        x->drops_rows = x->drops_rows || sql_text_has_pair(sql_text_whole(import_text_at(row, 4)), "conflict",
+        x->drops_rows = x->drops_rows || sql_text_has_pair(sql_text_whole(import_text_at(row, 7)), "conflict",
                                                            "ignore replace");
-        rv = fields_add_column(&x->cluster.fields, import_text_at(row, 0), import_text_at(row, 1), e);
-        if (rv == 0) {
-            fields_set_default(&x->cluster.fields, import_text_at(row, 3));
-        }
-        if (rv == 0 && key == NULL && import_integer_at(row, 2) > 0) {
-            rv = add_key(x, import_text_at(row, 0), e);
+        rv = destination_take_column(&x->cluster, t->name, row, e);
+        if (rv == 0 && key == NULL && import_integer_at(row, 5) > 0) {
+            rv = add_key(x, import_text_at(row, 1), e);
         }
     }
     json_decref(results);
@@ -215,8 +216,8 @@ static int set_value(struct table *x, const struct record *record, unsigned fiel
                                       record, &value, e);
         }
     }
-    x->values[column] = fields_value(f, column, value);
-    return rv;
+    x->values[column] = *value;
+    return rv != 0 ? rv : fields_convert(f, column, record->line, &x->values[column], e);
 }
 
 /* Puts the values of RECORD into x->values, and those that release 0.2 formatted differently into x->former.
@@ -293,6 +294,9 @@ static void choose_columns(struct table *x)
     memcpy(x->columns, x->keys, t->key_count * sizeof x->keys[0]);
     x->count = t->key_count;
     for (unsigned i = 0; i < f->column_count; i++) {
+        if (f->is_generated[i]) {
+            continue;
+        }
         if (in_file[i] && !x->is_key[i]) {
             x->time = t->time != NULL && strcasecmp(f->columns[i], t->time) == 0 ? (int)x->count : x->time;
             x->columns[x->count++] = i;

@@ -1,13 +1,13 @@
 #include "cli/records/column_type.h"
 
 #include <ctype.h>
-#include <float.h>
 #include <inttypes.h>
 #include <math.h>
 #include <string.h>
 
 #include "base/text.h"
 #include "cli/common/memory.h"
+#include "cli/common/progress.h"
 #include "cli/records/numeral.h"
 #include "cli/records/quoting.h"
 
@@ -18,6 +18,7 @@ enum {
     NULL_WORDS_MAX = 4,
     MAJORS = 256,
     UNIT_MAX = 3,
+    NOTES_MAX = 20,
 };
 
 /* Properties of the values in a CSV column. For each property before the enumerator EXAMPLES, the column
@@ -32,6 +33,7 @@ enum trait {
     PLUS,      /* The value has a plus sign, as in +5. */
     FRACTION,  /* The value has a decimal point, or an exponent that clearly makes it a number. */
     ROUNDED,   /* The value's last digit changes if it is stored as a double. */
+    QUOTED,    /* The value is a number or empty, in quotes that mark it as text. */
     ZERO,      /* The value has a trailing zero, as in 1.50. */
     VERSION,   /* The value looks like a version, such as 1.10 in a column that also has 1.1. */
     THOUSANDS, /* The point in the value may separate thousands, as in 1.234. */
@@ -44,6 +46,7 @@ enum trait {
     NO_PLUS,
     NO_VERSION,
     NO_BLOB,
+    NO_BOOLEAN,
     NO_COMMA, /* The value is not a number if the decimal separator is a comma. */
     NO_POINT, /* The value is not a number if the decimal separator is a point. */
     NO_NULL,  /* The value is neither a number nor a word that may stand for NULL, such as N/A. */
@@ -52,6 +55,9 @@ enum trait {
 
 #define BIT(trait) (1U << (trait))
 
+/* The traits of a number that an export never writes without quotes. */
+#define OWN_SPELLING (BIT(PADDED) | BIT(TOO_LONG) | BIT(DOUBTFUL) | BIT(PLUS) | BIT(ZERO))
+
 struct example {
     uint64_t line;
     char text[QUOTING_EXCERPT_MAX];
@@ -59,13 +65,14 @@ struct example {
 
 struct column_type {
     const char *name;
-    enum column_kind given, kind;
+    struct column_facts facts;
     /* The property of the values, such as leading zeros, that made the column's inferred type text. */
     enum trait reason;
-    int decimal;
     unsigned traits;
     struct example first[EXAMPLES];
     uint64_t numbers, words;
+    double sum, last;   /* the sum of the numbers, and the last of them */
+    uint64_t last_line; /* the line of the last value */
     /* Among the column's non-numeric values, AMOUNTS counts numbers with a unit ($5) and words for a missing
      * value (N/A). DATES counts dates. */
     uint64_t amounts, dates;
@@ -76,18 +83,29 @@ struct column_type {
     char null_words[NULL_WORDS_MAX][QUOTING_EXCERPT_MAX];
 };
 
-struct column_type *column_type_new(enum column_kind given, int decimal)
+struct column_type *column_type_new(enum column_kind given, int decimal, bool has_exact_quotes)
 {
     struct column_type *c = memory_or_end(calloc(1, sizeof *c));
 
-    c->given = given;
-    c->decimal = decimal;
+    c->facts = (struct column_facts){.kind = given,
+                                     .decimal = decimal,
+                                     .is_given = given != COLUMN_UNKNOWN,
+                                     .has_bare_numbers =
+                                         has_exact_quotes && decimal == 0 && given == COLUMN_UNKNOWN};
     return c;
 }
 
 void column_type_free(struct column_type *c)
 {
+    if (c != NULL) {
+        free(c->facts.note);
+    }
     free(c);
+}
+
+const struct column_facts *column_type_facts(const struct column_type *c)
+{
+    return &c->facts;
 }
 
 static bool column_type_has(const struct column_type *c, enum trait trait)
@@ -113,14 +131,22 @@ static bool is_any_number(struct column_cell x)
     return (numeral_read(x.p, x.len, '.', &n) || numeral_read(x.p, x.len, ',', &n)) && !n.is_word;
 }
 
+static bool is_address(struct column_cell x)
+{
+    const char *at = memchr(x.p, '@', x.len);
+
+    return memchr(x.p, ' ', x.len) == NULL &&
+           (memmem(x.p, x.len, "://", 3) != NULL ||
+            (at != NULL && at > x.p && memchr(at, '.', x.len - (size_t)(at - x.p)) != NULL));
+}
+
 bool column_cell_is_figure(struct column_cell x)
 {
     x = column_cell_trim(x);
-    return is_date(x) || is_any_number(x);
+    return is_date(x) || is_any_number(x) || is_address(x);
 }
 
-/* True if X is a number with a currency, unit or accounting sign, such as $5, 5 %, 5 kg, (5) or 5-. */
-static bool is_amount(struct column_cell x)
+bool column_cell_is_amount(struct column_cell x)
 {
     static const char *const signs[] = {"-", "(", "$", "€", "£", "¥", " ", "\u00a0", "%", ")"};
     const char *blank = memrchr(x.p, ' ', x.len);
@@ -140,7 +166,7 @@ static bool is_amount(struct column_cell x)
     return is_any_number(x);
 }
 
-static bool means_null(struct column_cell x)
+bool column_cell_means_null(struct column_cell x)
 {
     struct cursor text = cursor_of(x.p, x.len);
 
@@ -148,17 +174,40 @@ static bool means_null(struct column_cell x)
            text_is_one_of(text, "na n/a n.a. #n/a #na <na> null (null) none nil nan -nan - -- – — ? . ..");
 }
 
+int column_cell_truth(struct column_cell x)
+{
+    struct cursor text = cursor_of(x.p, x.len);
+
+    if (text_is_one_of(text, "t true y yes wahr vrai verdadero verdadeiro vero waar")) {
+        return 1;
+    }
+    return text_is_one_of(text, "f false n no falsch faux falso onwaar") ? 0 : -1;
+}
+
+bool column_cell_needs_quotes(struct column_cell x, bool is_typed)
+{
+    static const bool is_special[256] = {['"'] = true,  [','] = true,  [';'] = true, ['|'] = true,
+                                         ['\t'] = true, ['\r'] = true, ['\n'] = true};
+    bool needs = x.len == 0 || x.p[0] == ' ' || x.p[x.len - 1] == ' ';
+    struct numeral n;
+
+    for (uint32_t i = 0; i < x.len; i++) {
+        needs |= is_special[(uint8_t)x.p[i]];
+    }
+    return needs ||
+           ((x.p[0] <= '9' || (x.p[0] & 0x80) != 0 || text_lower(x.p[0]) == 'i') &&
+            numeral_read(x.p, x.len, 0, &n)) ||
+           insert_is_blob(x.p, x.len) ||
+           (is_typed &&
+            (column_cell_truth(x) >= 0 || column_cell_means_null(x) || insert_is_hex(x.p, x.len)));
+}
+
 /* ---- collecting the traits of values ---- */
 
-static bool is_doubtful(const struct numeral *n)
+/* True if a double holds every integer up to the magnitude of REAL exactly. */
+static bool is_small(double real)
 {
-    if (n->has_point || n->is_word) {
-        return false;
-    }
-    if (n->exponent != 0) {
-        return !n->has_exponent_sign && n->sign == 0 && (n->exponent == 'E' || n->whole > 1);
-    }
-    return n->is_spaced || !n->is_integer;
+    return fabs(real) < 0x1p53;
 }
 
 /* Returns the bits of enum trait that say whether the cell X, such as 1.10, may be a version number. */
@@ -192,6 +241,10 @@ static unsigned learn_number(struct column_type *c, struct column_cell x, const 
     unsigned traits = n->is_word ? 0 : BIT(FINITE);
 
     c->numbers++;
+    c->sum += n->real;
+    c->last = n->real;
+    c->facts.has_large = c->facts.has_large || !is_small(n->real);
+    traits |= x.is_quoted ? BIT(QUOTED) : 0;
     traits |= n->is_padded ? BIT(PADDED) : 0;
     traits |= n->sign == '-' ? BIT(NEGATIVE) : 0;
     if (n->sign == '+') {
@@ -199,7 +252,7 @@ static unsigned learn_number(struct column_type *c, struct column_cell x, const 
     } else {
         traits |= BIT(NO_PLUS);
     }
-    if (is_doubtful(n)) {
+    if (numeral_is_doubtful(n)) {
         traits |= BIT(DOUBTFUL);
     } else if (!n->is_integer) {
         traits |= BIT(FRACTION);
@@ -208,16 +261,15 @@ static unsigned learn_number(struct column_type *c, struct column_cell x, const 
         return traits;
     }
     if (!numeral_is_exact(n)) {
-        bool near = n->count <= DBL_DECIMAL_DIG && isnormal(n->real) && !is_doubtful(n);
-        traits |= near ? BIT(ROUNDED) : BIT(TOO_LONG);
+        traits |= numeral_is_double(n) ? BIT(ROUNDED) : BIT(TOO_LONG);
     }
     if (n->has_point) {
-        bool thousands =
-            c->decimal == 0 && n->decimals == 3 && n->whole <= 3 && fabs(n->real) >= 1 && n->exponent == 0;
+        bool thousands = c->facts.decimal == 0 && n->decimals == 3 && n->whole <= 3 && fabs(n->real) >= 1 &&
+                         n->exponent == 0;
         if (thousands) {
             traits |= BIT(THOUSANDS);
         } else {
-            traits |= c->decimal == ',' ? BIT(NO_POINT) : BIT(NO_COMMA);
+            traits |= c->facts.decimal == ',' ? BIT(NO_POINT) : BIT(NO_COMMA);
         }
         traits |= c->decimals != 0 && c->decimals != n->decimals ? BIT(DECIMALS_VARY) : 0;
         traits |= learn_version(c, x, n);
@@ -248,35 +300,47 @@ static unsigned try_notation(struct column_cell x, int decimal, enum trait fails
 {
     struct numeral n;
 
-    if (!numeral_read(x.p, x.len, decimal, &n) || n.is_padded ||
-        (!n.is_integer && !numeral_is_exact(&n) && n.count > DBL_DECIMAL_DIG)) {
+    if (!numeral_read(x.p, x.len, decimal, &n) || n.is_padded || (!n.is_integer && !numeral_is_double(&n))) {
         return BIT(fails);
     }
-    return is_doubtful(&n) ? 0 : BIT(NOTATION);
+    return numeral_is_doubtful(&n) ? 0 : BIT(NOTATION);
 }
 
 static unsigned learn_word(struct column_type *c, struct column_cell x)
 {
     c->words++;
-    if (means_null(x) && remember_null(c, x)) {
+    c->last = 0;
+    if (column_cell_means_null(x) && remember_null(c, x)) {
         c->amounts++;
         return BIT(WORD);
     }
-    c->amounts += is_amount(x);
-    c->dates += is_date(x);
+    c->amounts += column_cell_is_amount(x);
+    c->dates += is_date(x) || is_address(x);
     return BIT(WORD) | BIT(NO_NULL) | try_notation(x, ',', NO_COMMA) | try_notation(x, '.', NO_POINT);
 }
 
 void column_type_learn(struct column_type *c, struct column_cell x, uint64_t line)
 {
-    unsigned traits = column_type_has(c, NO_BLOB) || insert_is_blob(x.p, x.len) ? 0 : BIT(NO_BLOB);
+    bool is_marked = x.is_text || x.is_quoted;
+    unsigned traits =
+        column_type_has(c, NO_BLOB) || (!is_marked && insert_is_blob(x.p, x.len)) ? 0 : BIT(NO_BLOB);
     struct numeral n;
 
     x = column_cell_trim(x);
-    if (x.is_text) {
-        traits |= BIT(MARKED);
+    if (!column_type_has(c, NO_BOOLEAN) && !x.is_blank && (is_marked || column_cell_truth(x) < 0)) {
+        traits |= BIT(NO_BOOLEAN);
+    }
+    if (x.is_text || (x.is_quoted && x.len == 0)) {
+        traits |= x.is_text ? BIT(MARKED) : BIT(QUOTED);
     } else if (!x.is_blank && c->words - c->amounts <= c->numbers + SURELY_TEXT) {
-        traits |= numeral_read(x.p, x.len, c->decimal, &n) ? learn_number(c, x, &n) : learn_word(c, x);
+        c->last_line = line;
+        /* A number in quotes says nothing about how the bare numbers of its column are written. */
+        unsigned kept = x.is_quoted ? ~OWN_SPELLING : ~0U;
+        traits |=
+            numeral_read(x.p, x.len, c->facts.decimal, &n) ? learn_number(c, x, &n) & kept : learn_word(c, x);
+    }
+    if (c->numbers == 0 && !c->facts.has_numerals && x.len > 0 && x.p[0] <= '9') {
+        c->facts.has_numerals = x.len > NUMERAL_MAX_BYTES || numeral_read(x.p, x.len, 0, &n);
     }
     unsigned fresh = traits & ~c->traits;
     c->traits |= traits;
@@ -310,7 +374,7 @@ static enum trait reason_for_text(const struct column_type *c)
 {
     static const char *const codes[] = {"code", "prefix", "phone", "tel", "dial", NULL};
     static const char *const versions[] = {"version", "release", "ver", NULL};
-    static const enum trait certain[] = {MARKED, WORD, PADDED, TOO_LONG};
+    static const enum trait certain[] = {MARKED, WORD, QUOTED, PADDED, TOO_LONG};
 
     for (unsigned i = 0; i < sizeof certain / sizeof certain[0]; i++) {
         if (column_type_has(c, certain[i])) {
@@ -321,7 +385,7 @@ static enum trait reason_for_text(const struct column_type *c)
         return MARKED; /* A column whose only numbers are words such as "Infinity" is stored as text. */
     }
     if (column_type_has(c, FRACTION)) {
-        if (c->decimal != 0) {
+        if (c->facts.decimal != 0) {
             return NO_REASON;
         }
         if (column_type_has(c, VERSION) && !column_type_has(c, NO_VERSION)) {
@@ -351,14 +415,18 @@ void column_type_decide(struct column_type *c, const char *name)
 {
     c->name = name;
     c->reason = reason_for_text(c);
-    if (c->given != COLUMN_UNKNOWN) {
-        c->kind = c->given;
-    } else if (c->reason != NO_REASON) {
-        c->kind = column_type_has(c, NO_BLOB) ? COLUMN_TEXT : COLUMN_BLOB;
+    c->facts.has_numerals = c->facts.has_numerals || c->numbers > 0;
+    c->facts.is_boolean = !column_type_has(c, NO_BOOLEAN) && c->words > 0;
+    if (c->reason != NO_REASON && (c->traits & OWN_SPELLING) != 0) {
+        c->facts.has_bare_numbers = false;
+    }
+    if (c->facts.is_given) {
+        return;
+    }
+    if (c->reason != NO_REASON) {
+        c->facts.kind = column_type_has(c, NO_BLOB) ? COLUMN_TEXT : COLUMN_BLOB;
     } else if (c->numbers > 0) {
-        c->kind = column_type_has(c, REAL) ? COLUMN_REAL : COLUMN_INTEGER;
-    } else {
-        c->kind = COLUMN_UNKNOWN;
+        c->facts.kind = column_type_has(c, REAL) ? COLUMN_REAL : COLUMN_INTEGER;
     }
 }
 
@@ -366,10 +434,10 @@ const char *column_type_declared(const struct column_type *c)
 {
     /* A numeric column gets no declared type. With a numeric type, SQLite would store 7 if a later import put
      * the text 007 into the column. */
-    if (c->kind == COLUMN_TEXT) {
+    if (c->facts.kind == COLUMN_TEXT) {
         return "TEXT";
     }
-    if (c->kind == COLUMN_BLOB) {
+    if (c->facts.kind == COLUMN_BLOB) {
         return "BLOB";
     }
     return "";
@@ -378,6 +446,24 @@ const char *column_type_declared(const struct column_type *c)
 bool column_type_has_figures(const struct column_type *c)
 {
     return c->numbers + c->dates + c->amounts > c->words / 2 + c->numbers / 2;
+}
+
+bool column_type_has_total(const struct column_type *c, uint64_t line)
+{
+    return c->numbers > 2 && c->last_line == line && fabs(c->sum - 2 * c->last) < 1e-6 * fabs(c->last);
+}
+
+int column_type_check_thousands(const struct column_type *c, struct error *e)
+{
+    if (c->facts.is_given || c->facts.kind != COLUMN_REAL || !column_type_has(c, THOUSANDS) ||
+        column_type_has(c, NO_COMMA)) {
+        return 0;
+    }
+    return error_set(e, Q_INVALID,
+                     "line %" PRIu64
+                     " has \"%s\" in column %s, which is ambiguous, so nothing was imported: give --decimal "
+                     ", if the point marks thousands, or --decimal . if it marks decimals",
+                     c->first[THOUSANDS].line, c->first[THOUSANDS].text, c->name);
 }
 
 int column_type_decimal(const struct column_type *c)
@@ -391,12 +477,6 @@ int column_type_decimal(const struct column_type *c)
 
 /* ---- values ---- */
 
-/* True if a double holds every integer up to the magnitude of REAL exactly. */
-static bool is_small(double real)
-{
-    return fabs(real) < 0x1p53;
-}
-
 /* Converts X to a number for a column of this KIND. Returns false if X is not such a number. */
 static bool read_number(const struct column_type *c, enum column_kind kind, struct column_cell x,
                         struct insert_value *ret_value)
@@ -404,21 +484,23 @@ static bool read_number(const struct column_type *c, enum column_kind kind, stru
     struct numeral n;
 
     x = column_cell_trim(x);
-    if (!numeral_read(x.p, x.len, c->decimal, &n)) {
-        return false;
+    *ret_value = (struct insert_value){.type = INSERT_INTEGER, .text = x.p, .len = x.len, .facts = &c->facts};
+    if (!numeral_read(x.p, x.len, c->facts.decimal, &n)) {
+        ret_value->integer = kind == COLUMN_INTEGER ? column_cell_truth(x) : -1;
+        return ret_value->integer >= 0;
     }
-    *ret_value = (struct insert_value){
-        .type = INSERT_REAL, .integer = n.integer, .real = n.real, .text = x.p, .len = x.len};
+    ret_value->integer = n.integer;
+    ret_value->real = n.real;
     if (kind == COLUMN_REAL) {
         ret_value->type =
-            n.is_integer && !is_small(n.real) && c->given != COLUMN_REAL ? INSERT_INTEGER : INSERT_REAL;
+            n.is_integer && !is_small(n.real) && !c->facts.is_given ? INSERT_INTEGER : INSERT_REAL;
         return true;
     }
     if (kind == COLUMN_ANY) {
         ret_value->type = n.is_integer ? INSERT_INTEGER : INSERT_REAL;
-        return !x.is_text && !n.is_padded && !is_doubtful(&n) && (n.is_integer || numeral_is_exact(&n));
+        return !x.is_text && !x.is_quoted && !n.is_padded && !numeral_is_doubtful(&n) &&
+               (n.is_integer || numeral_is_exact(&n));
     }
-    ret_value->type = INSERT_INTEGER;
     /* A whole number with a point, such as 20.0, counts as an integer. */
     if (!n.is_integer && (n.scale >= 0 || n.count == 0) && is_small(n.real)) {
         ret_value->integer = (int64_t)n.real;
@@ -431,22 +513,27 @@ bool column_type_allows(const struct column_type *c, struct column_cell x)
 {
     struct insert_value ignored;
 
-    return (c->given != COLUMN_INTEGER && c->given != COLUMN_REAL) || x.is_blank ||
-           read_number(c, c->given, x, &ignored);
+    return (c->facts.kind != COLUMN_INTEGER && c->facts.kind != COLUMN_REAL) || x.is_blank ||
+           read_number(c, c->facts.kind, x, &ignored);
 }
 
 struct insert_value column_type_value(const struct column_type *c, struct column_cell x)
 {
-    bool has_numbers = c->kind == COLUMN_INTEGER || c->kind == COLUMN_REAL || c->kind == COLUMN_ANY;
+    bool has_numbers =
+        c->facts.kind == COLUMN_INTEGER || c->facts.kind == COLUMN_REAL || c->facts.kind == COLUMN_ANY;
     struct insert_value value;
 
     if (has_numbers && x.is_blank) {
-        return (struct insert_value){.type = INSERT_NULL};
+        return (struct insert_value){.type = INSERT_NULL, .facts = &c->facts};
     }
-    if (has_numbers && read_number(c, c->kind, x, &value)) {
+    if (has_numbers && read_number(c, c->facts.kind, x, &value)) {
         return value;
     }
-    return (struct insert_value){.type = INSERT_TEXT, .text = x.p, .len = x.len};
+    return (struct insert_value){.type = INSERT_TEXT,
+                                 .is_text = x.is_text || x.is_quoted || c->facts.is_given,
+                                 .text = x.p,
+                                 .len = x.len,
+                                 .facts = &c->facts};
 }
 
 /* ---- explaining the choice to the user ---- */
@@ -462,8 +549,7 @@ static void column_type_begin(const struct line *l, enum trait trait)
 {
     const struct example *x = &l->c->first[trait];
 
-    fprintf(l->to, "column %s %s line %" PRIu64 " has \"%s\"", l->c->name,
-            l->c->kind == COLUMN_TEXT ? "is text, since" : "has numbers, and", x->line, x->text);
+    fprintf(l->to, "line %" PRIu64 " has \"%s\"", x->line, x->text);
 }
 
 static void propose_type(const struct line *l, const char *type, const char *effect)
@@ -503,7 +589,11 @@ static void explain_words(const struct line *l)
 {
     const struct column_type *c = l->c;
 
-    if (column_type_has(c, NOTATION) && (!column_type_has(c, NO_COMMA) || !column_type_has(c, NO_POINT))) {
+    if (c->facts.is_boolean) {
+        column_type_begin(l, WORD);
+        propose_type(l, "integer", "stores true as 1 and false as 0");
+    } else if (column_type_has(c, NOTATION) &&
+               (!column_type_has(c, NO_COMMA) || !column_type_has(c, NO_POINT))) {
         bool comma =
             column_type_has(c, NO_POINT) || (!column_type_has(c, NO_COMMA) && l->likely_decimal == ',');
         column_type_begin(l, NOTATION);
@@ -534,7 +624,7 @@ static void explain_text(const struct line *l)
         [PADDED] = "with a leading zero",        [TOO_LONG] = "which no number holds exactly",
         [DOUBTFUL] = "which may be a code",      [PHONE] = "which may be a phone number",
         [PLUS] = "which may be a dialling code", [VERSION] = "which may be a version",
-        [FRACTION] = "which may be a version"};
+        [FRACTION] = "which may be a version",   [QUOTED] = "in quotes"};
     const struct column_type *c = l->c;
 
     if (c->reason == WORD) {
@@ -549,13 +639,10 @@ static void explain_text(const struct line *l)
 static void explain_numbers(const struct line *l)
 {
     const struct column_type *c = l->c;
-    bool may_be_versions = c->decimal == 0 && column_type_has(c, ZERO) && column_type_has(c, DECIMALS_VARY) &&
-                           !column_type_has(c, NO_VERSION);
+    bool may_be_versions = c->facts.decimal == 0 && column_type_has(c, ZERO) &&
+                           column_type_has(c, DECIMALS_VARY) && !column_type_has(c, NO_VERSION);
 
-    if (l->likely_decimal == ',' && column_type_has(c, THOUSANDS) && !column_type_has(c, NO_COMMA)) {
-        column_type_begin(l, THOUSANDS);
-        fprintf(l->to, ", read with a decimal point; if the point marks thousands: --decimal ,%s", l->again);
-    } else if (column_type_has(c, ROUNDED)) {
+    if (column_type_has(c, ROUNDED)) {
         column_type_begin(l, ROUNDED);
         fputs(", whose last digit is rounded", l->to);
         propose_type(l, "text", "keeps all digits");
@@ -570,22 +657,28 @@ static void explain_numbers(const struct line *l)
     }
 }
 
-bool column_type_explain(const struct column_type *c, const char *again, int likely_decimal, char *to,
-                         size_t max)
+void column_type_explain(struct column_type *c, const char *again, int likely_decimal)
 {
-    if (c->given != COLUMN_UNKNOWN) {
-        return false;
-    }
+    size_t len;
     const struct line l = {.c = c,
                            .again = again,
                            .likely_decimal = likely_decimal,
-                           .to = memory_or_end(fmemopen(to, max, "w"))};
-    if (c->kind == COLUMN_TEXT) {
+                           .to = memory_or_end(open_memstream(&c->facts.note, &len))};
+
+    if (!c->facts.is_given && c->facts.kind == COLUMN_TEXT) {
         explain_text(&l);
-    } else if (c->kind == COLUMN_INTEGER || c->kind == COLUMN_REAL) {
+    } else if (!c->facts.is_given && c->facts.kind != COLUMN_BLOB && c->numbers > 0) {
         explain_numbers(&l);
     }
-    bool said = ftello(l.to) > 0;
-    fclose(l.to);
-    return said;
+    done_or_end(fclose(l.to) == 0);
+}
+
+void column_facts_tell(const struct column_facts *facts, const char *name, bool is_text, unsigned *told)
+{
+    if (facts->note[0] != 0 && ++*told <= NOTES_MAX) {
+        progress_note("column %s %s %s", name, is_text ? "is text, since" : "has numbers, and", facts->note);
+    } else if (facts->note[0] != 0 && *told == NOTES_MAX + 1) {
+        progress_note(
+            "more columns have such values: --type COLUMN=TYPE sets the type of one, --type TYPE of all");
+    }
 }

@@ -4,7 +4,8 @@
  * A column is numeric if every value is a number (numeral.h) and none suggests that the values are codes:
  *
  *     007                      a leading zero
- *     3.14159265358979323846   more than 17 digits, unless a double has exactly these
+ *     3.14159265358979323846   digits that a double would lose
+ *     "5"                      only in a file that has no needless quotes
  *     1E5, 12 000, 20 digits   unless other values have a point or an ordinary exponent
  *     +4930123456              unless other values are negative or have a point
  *     +49                      the same, but only in a column with a name such as "phone"
@@ -31,6 +32,7 @@ struct column_cell {
     const char *p;
     uint32_t len; /* The length has only 32 bits, so that the struct fits into two registers. */
     bool is_text; /* the file marks the field as text, as in ="007" */
+    bool is_quoted; /* the field has quotes for no other reason than that it is text */
     /* True if the cell is blank or matches --null. In a numeric column it then becomes NULL. */
     bool is_blank;
 };
@@ -48,11 +50,24 @@ static inline struct column_cell column_cell_trim(struct column_cell x)
     return x;
 }
 
+/* What the values of a CSV column have in common. */
+struct column_facts {
+    enum column_kind kind;
+    int decimal;           /* as for numeral_read() */
+    bool is_given;         /* the user has chosen the kind */
+    bool has_numerals;     /* some value is written like a number */
+    bool has_large;        /* some number is beyond the integers that a double holds */
+    bool has_bare_numbers; /* the file quotes texts that look like numbers, so the others are numbers */
+    bool is_boolean;       /* each value is a word for true or false */
+    /* Explains a type that the user may not expect, as in: line 2 has "007", ...; or "". */
+    char *note;
+};
+
 struct column_type;
 
 /* Creates the state for inferring one column's type. GIVEN is the type that the user chose, or
  * COLUMN_UNKNOWN. DECIMAL is the decimal separator, as for numeral_read(). */
-struct column_type *column_type_new(enum column_kind given, int decimal);
+struct column_type *column_type_new(enum column_kind given, int decimal, bool has_exact_quotes);
 void column_type_free(struct column_type *c);
 
 /* True if X is valid for the type that the user chose. */
@@ -67,15 +82,30 @@ const char *column_type_declared(const struct column_type *c);
 struct insert_value column_type_value(const struct column_type *c, struct column_cell x);
 /* True if most values are numbers, amounts or dates, and so look different from a column name. */
 bool column_type_has_figures(const struct column_type *c);
+/* True if the column's last number is in LINE, and is the sum of the others. */
+bool column_type_has_total(const struct column_type *c, uint64_t line);
+/* For a file whose decimal separator may be a comma. Errors: Q_INVALID if each point may mark thousands. */
+[[nodiscard]] int column_type_check_thousands(const struct column_type *c, struct error *e);
 /* Returns the decimal separator that the values prove, ',' or '.', or 0 if they prove neither. */
 int column_type_decimal(const struct column_type *c);
-/* Writes to TO a line that explains the column's inferred type, or returns false if none is needed. The line
- * may suggest importing again with an option such as --type; the text AGAIN, such as " --replace", follows
- * that option. LIKELY_DECIMAL, ',' or '.', is the decimal separator to assume for a value such as 1,234. */
-bool column_type_explain(const struct column_type *c, const char *again, int likely_decimal, char *to,
-                         size_t max);
+const struct column_facts *column_type_facts(const struct column_type *c);
+/* Sets the note of the column's facts. It may suggest importing again with an option such as --type; the text
+ * AGAIN, such as " --replace", follows that option. LIKELY_DECIMAL, ',' or '.', is the decimal separator to
+ * assume for a value such as 1,234. */
+void column_type_explain(struct column_type *c, const char *again, int likely_decimal);
+/* Prints the note of FACTS, if any, for the column NAME. *TOLD counts the notes of a file, to limit them. */
+void column_facts_tell(const struct column_facts *facts, const char *name, bool is_text, unsigned *told);
 
-/* True if X is a number, or digits with the punctuation of a date or time. */
+/* True if X is a number, a date, a time or an address, which a column name rarely is. */
 bool column_cell_is_figure(struct column_cell x);
+/* True if X is a number with a currency, unit or accounting sign, such as $5, 5 %, 5 kg, (5) or 5-. */
+bool column_cell_is_amount(struct column_cell x);
+/* True if X is a common word for a missing value, such as NA. */
+bool column_cell_means_null(struct column_cell x);
+/* Returns 1 or 0 if X is a word for true or false, and otherwise -1. */
+int column_cell_truth(struct column_cell x);
+/* True if the text X would be read as something else without quotes. IS_TYPED is true in a column whose
+ * type is not text. */
+bool column_cell_needs_quotes(struct column_cell x, bool is_typed);
 
 #endif

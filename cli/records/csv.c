@@ -29,13 +29,43 @@ bool csv_is_copy(const struct csv *c)
     return c->quote < 0 && c->escape != 0;
 }
 
-bool csv_is_formula(const char *text, size_t n)
+bool csv_formula_at(const char *text, size_t n, size_t at)
 {
-    while (n > 0 && *text == '\'') {
-        text++;
-        n--;
+    const char *p = text + at, *end = text + n;
+    bool in_sentence = at > 0 && p[-1] == ' ';
+
+    if (at > 0 && (p[-1] == 0 || strchr(",;|\t\r\n ", p[-1]) == NULL)) {
+        return false;
     }
-    return n > 0 && *text != 0 && strchr("=+-@\t\r", *text) != NULL;
+    for (; p < end && *p == '\''; p++) {
+    }
+    if (at == 0 && p < end && (*p == '\t' || *p == '\r')) {
+        return true;
+    }
+    for (; p < end && (*p == '\'' || *p == '"' || (!in_sentence && (*p == ' ' || *p == 0))); p++) {
+    }
+    if (p == end || *p == 0 || strchr("=+-@", *p) == NULL) {
+        return !in_sentence && end - p >= 3 && (uint8_t)*p == 0xef && memmem("＝＋－＠", 12, p, 3) != NULL;
+    }
+    /* Within a sentence, "a - b", "-5" and "@ada" stay as they are, since they call nothing. */
+    const char *word = p++;
+    for (; in_sentence && *word != '=' && p < end && *p != ' ' && *p != '(' && *p != '!'; p++) {
+    }
+    return !in_sentence || (p < end && *p != ' ');
+}
+
+static void drop_guards(struct csv *c, struct csv_field *f)
+{
+    char *text = (char *)c->text.data + f->at;
+    size_t n = c->text.len - f->at, len = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        if (text[i] != '\'' || !csv_formula_at(text, n, i)) {
+            text[len++] = text[i];
+        }
+    }
+    f->was_guarded = len < n;
+    c->text.len = f->at + len;
 }
 
 /* Reads one character. Returns '\n' for a line end of any kind. */
@@ -56,6 +86,7 @@ static int next_char(struct csv *c)
             ungetc(next, c->from);
         }
         ch = '\n';
+        c->has_returns = true;
     }
     c->line += ch == '\n';
     return ch;
@@ -186,6 +217,10 @@ static int read_field(struct csv *c, int *ch, struct error *e)
     if (*ch == c->quote && c->quote >= 0) {
         f->quoted = true;
         rv = read_quoted(c, ch, e);
+        if (c->drops_guards && c->text.len > f->at &&
+            memchr(c->text.data + f->at, '\'', c->text.len - f->at) != NULL) {
+            drop_guards(c, f);
+        }
     } else {
         for (; blanks > 0 && !c->drops_blanks; blanks--) {
             buf_put_u8(&c->text, ' ');

@@ -18,11 +18,12 @@
 
 #include "base/buf.h"
 
-enum { CSV_FIELDS_MAX = 1999, CSV_ROW_MAX = 4 * 1024 * 1024 };
+enum { CSV_FIELDS_MAX = 1999, CSV_ROW_MAX = 4 * 1024 * 1024, CSV_NO_SEPARATOR = 256 };
 
 struct csv_field {
     uint32_t at, len; /* the field's offset and length in the row's text buffer; a NUL follows the field */
     bool quoted, is_null;
+    bool was_guarded; /* true if an apostrophe before a formula was removed */
 };
 
 struct csv {
@@ -31,6 +32,8 @@ struct csv {
     int separator, quote;
     int escape;        /* The file's escape character, usually a backslash, or 0 if it has none. */
     bool drops_blanks; /* drop blanks at the start of an unquoted field */
+    bool drops_guards; /* drop the apostrophes of csv_formula_at() from quoted fields */
+    bool has_returns;  /* true once a line has ended with CR or CRLF */
     uint64_t line;     /* number of the next line to read, from 1 */
     /* The next fields describe the CSV row that was read last. */
     uint64_t first_line;
@@ -59,8 +62,10 @@ bool csv_skip_line(struct csv *c);
 /* Returns the position of the next row, for csv_return(). The file must be seekable. */
 struct csv_place csv_place(const struct csv *c);
 [[nodiscard]] int csv_return(struct csv *c, struct csv_place place, struct error *e);
-/* True if a spreadsheet would evaluate TEXT as a formula, ignoring any leading apostrophes. */
-bool csv_is_formula(const char *text, size_t n);
+/* True if a formula may begin at offset AT of TEXT, when a spreadsheet splits at , ; | a tab or a blank.
+ * Quotes do not help under another separator, so an export inserts an apostrophe there. Apostrophes at AT are
+ * ignored, so that import can always remove one. */
+bool csv_formula_at(const char *text, size_t n, size_t at);
 /* True if the file has an escape character and no quoting, like the output of PostgreSQL's COPY. */
 bool csv_is_copy(const struct csv *c);
 /* Returns the NUL-terminated text of FIELD in the current row. */

@@ -1,15 +1,12 @@
 #include "cli/records/csv_layout.h"
 
 #include <inttypes.h>
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/records/column_type.h"
 
-/* Separator detection chooses the preferred separator, such as the tab for a TSV file, if it splits at least
- * 50 percent (HALF) of the rows into equally many fields. */
-enum { SAMPLE_ROWS = 60, HALF = 50, SEP_LINE = 8, YEAR_MIN = 1900, YEAR_MAX = 2100 };
+enum { SAMPLE_ROWS = 60, SEPARATORS = 4, SEP_LINE = 8, YEAR_MIN = 1900, YEAR_MAX = 2100 };
 
 /* A summary of one non-empty CSV row, used to detect the separator and the header line. */
 struct row {
@@ -18,16 +15,22 @@ struct row {
     unsigned filled; /* the number of fields in the row that have text */
     unsigned extent; /* the position of the row's last field that has text, counted from 1 */
     bool follows_empty, has_figure;
+    bool has_stray_quote; /* true if a field has a quote, and does not begin with one */
     /* True if the whole row may be one number with a decimal comma, such as 1,5. */
     bool may_be_number;
     char text[QUOTING_EXCERPT_MAX]; /* an excerpt of the row's first field that has text */
 };
 
+/* The first rows of a file, as one separator splits them. */
 struct sample {
+    int separator;
     struct row rows[SAMPLE_ROWS];
     unsigned count;
-    /* The most common number of fields in a row, and the percentage of rows with that number. */
-    unsigned width, share;
+    unsigned split; /* the number of rows with several fields */
+    unsigned width; /* the most common number of fields in these rows, or 1 */
+    /* The index of the row with the column names, and of a later row that may have them instead, or 0. */
+    unsigned names, rival;
+    bool drops_blanks, has_returns, has_needless_quotes;
 };
 
 /* True if X looks like a year. Years are common as column names. */
@@ -46,6 +49,8 @@ static void describe(const struct csv *c, struct row *row)
         if (x.len > 0 && row->filled++ == 0) {
             quoting_excerpt(x.p, x.len, row->text);
         }
+        row->has_stray_quote = row->has_stray_quote ||
+                               (!c->fields[i].quoted && c->quote > 0 && memchr(x.p, c->quote, x.len) != NULL);
         row->extent = x.len > 0 ? i + 1 : row->extent;
         row->has_figure = row->has_figure || (column_cell_is_figure(x) && (i == 0 || !is_year(x)));
     }
@@ -69,19 +74,35 @@ static void look_for_blanks(const struct csv *c, unsigned *fields, unsigned *bla
     }
 }
 
+/* True if the current row of C, which ROW describes, has quotes that an export would not have. */
+static bool has_needless_quotes(const struct csv *c, const struct row *row, const struct sample *s)
+{
+    for (unsigned i = 0; i < c->count; i++) {
+        struct column_cell x = {.p = csv_text(c, i), .len = c->fields[i].len};
+        bool is_name =
+            s->count == 0 ? column_cell_is_figure(x) : i == 0 && strcmp(row->text, s->rows[0].text) == 0;
+
+        if (c->fields[i].quoted && !c->fields[i].was_guarded && !is_name &&
+            !column_cell_needs_quotes(x, s->count > 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void find_width(struct sample *s)
 {
     unsigned most = 0;
 
     for (unsigned i = 0; i < s->count; i++) {
         unsigned same = 0;
-        for (unsigned k = 0; k < s->count; k++) {
+        for (unsigned k = 0; s->rows[i].count > 1 && k < s->count; k++) {
             same += s->rows[k].count == s->rows[i].count;
         }
+        s->split += same > 0;
         if (same > most || (same == most && s->rows[i].count > s->width)) {
             most = same;
             s->width = s->rows[i].count;
-            s->share = most * 100 / s->count;
         }
     }
 }
@@ -93,9 +114,9 @@ static int take_sample(struct csv *c, int separator, struct sample *s, struct er
     unsigned fields = 0, blanks = 0;
     bool end = false, follows_empty = false;
 
-    memset(s, 0, sizeof *s);
+    *s = (struct sample){.separator = separator, .width = 1};
     c->separator = separator;
-    c->drops_blanks = false;
+    c->has_returns = false;
     while (s->count < SAMPLE_ROWS && !end) {
         struct row row = {.place = csv_place(c), .follows_empty = follows_empty};
         int rv = csv_next(c, &end, NULL);
@@ -104,12 +125,14 @@ static int take_sample(struct csv *c, int separator, struct sample *s, struct er
         if (rv == 0) {
             describe(c, &row);
             look_for_blanks(c, &fields, &blanks);
+            s->has_needless_quotes = s->has_needless_quotes || has_needless_quotes(c, &row, s);
         }
         if (!follows_empty) {
             s->rows[s->count++] = row;
         }
     }
-    c->drops_blanks = fields > 0 && blanks == fields && !csv_is_copy(c);
+    s->drops_blanks = fields > 0 && blanks == fields && !csv_is_copy(c);
+    s->has_returns = c->has_returns;
     find_width(s);
     return csv_return(c, begin, e);
 }
@@ -130,41 +153,9 @@ static int read_separator_line(struct csv *c, int *separator, struct error *e)
     return rv;
 }
 
-/* True if the sampled CSV rows are really one column: a header, then numbers with a decimal comma (1,5). */
-static bool is_one_column(const struct sample *s)
-{
-    bool is = s->rows[0].count == 1 && !s->rows[0].has_figure;
-    unsigned numbers = 0;
+/* ---- the line with the column names ---- */
 
-    for (unsigned i = 1; is && i < s->count; i++) {
-        is = s->rows[i].count == 1 || s->rows[i].may_be_number;
-        numbers += s->rows[i].may_be_number;
-    }
-    return is && numbers > 0;
-}
-
-static int choose_separator(struct csv *c, int likely, int *ret_separator, struct error *e)
-{
-    unsigned best = 0, width = 1;
-    struct sample s;
-    int rv = 0;
-
-    *ret_separator = ',';
-    for (const char *p = ",;\t|"; rv == 0 && *p != 0; p++) {
-        rv = take_sample(c, *p, &s, e);
-        unsigned share = *p == likely && s.share >= HALF ? UINT_MAX : s.share;
-        if (is_one_column(&s)) {
-            *ret_separator = ';';
-        } else if (s.width > 1 && (share > best || (share == best && s.width > width))) {
-            best = share;
-            width = s.width;
-            *ret_separator = (unsigned char)*p;
-        }
-    }
-    return rv;
-}
-
-/* Returns the number of columns in use: the largest N such that over a quarter of the rows have text in
+/* Returns the number of columns in use: the largest N such that over a quarter of the split rows have text in
  * column N or later. So trailing separators and a remark beside the table do not count. */
 static unsigned used_width(const struct sample *s)
 {
@@ -175,9 +166,20 @@ static unsigned used_width(const struct sample *s)
         for (unsigned k = 0; k < s->count; k++) {
             reach += s->rows[k].extent >= s->rows[i].extent;
         }
-        width = reach * 4 > s->count && s->rows[i].extent > width ? s->rows[i].extent : width;
+        width = reach * 4 > s->split && s->rows[i].extent > width ? s->rows[i].extent : width;
     }
     return width < s->width ? width : s->width;
+}
+
+/* True if the row at index AT has no figure, and most rows below it have one. */
+static bool is_above_figures(const struct sample *s, unsigned at)
+{
+    unsigned figures = 0;
+
+    for (unsigned i = at + 1; i < s->count; i++) {
+        figures += s->rows[i].has_figure;
+    }
+    return !s->rows[at].has_figure && figures * 2 > s->count - at - 1;
 }
 
 /* True if the row at index AT looks like the CSV header, so that the mostly empty row above it is a title,
@@ -190,55 +192,238 @@ static bool has_names(const struct sample *s, unsigned at, unsigned width)
     return !row->has_figure && (above_figures || (row[-1].extent == 1 && width > 2));
 }
 
-static unsigned find_names(const struct sample *s)
+/* Names that have a figure or a gap may be a title, such as "Account;123", if a better row follows. */
+static unsigned find_rival(const struct sample *s, unsigned width)
+{
+    const struct row *names = &s->rows[s->names];
+
+    for (unsigned i = s->names + 1; (names->has_figure || names->filled < width) && i < s->count / 2 + 1;
+         i++) {
+        if (s->rows[i].filled >= width && !s->rows[i].has_figure) {
+            return is_above_figures(s, i) || (i == s->names + 1 && names->extent * 2 <= width) ? i : 0;
+        }
+    }
+    return 0;
+}
+
+static void find_names(struct sample *s)
 {
     unsigned width = used_width(s), widest = 0, at = 0;
 
     for (unsigned i = 0; i < s->count && s->rows[i].count > 0 && widest < width; i++) {
         const struct row *row = &s->rows[i];
         if (row->follows_empty && row->filled >= width && !row->has_figure) {
-            return i;
+            s->names = i;
+            return;
         }
         widest = row->extent > widest ? row->extent : widest;
     }
     while (at < s->count && s->rows[at].count > 0 && s->rows[at].filled * 2 <= width) {
         at++;
     }
-    if (at == s->count) {
-        return 0;
-    }
+    at = at < s->count ? at : 0;
     if (at > 0 && !has_names(s, at, width)) {
         while (at > 0 && !s->rows[at].follows_empty && s->rows[at - 1].count >= width) {
             at--;
         }
     }
-    return at;
+    s->names = at;
+    s->rival = width > 1 ? find_rival(s, width) : 0;
+}
+
+/* ---- the separator ---- */
+
+/* Counts the rows from the names on that the separator does not split. */
+static unsigned count_unsplit(const struct sample *s)
+{
+    unsigned count = 0;
+
+    for (unsigned i = s->names; i < s->count; i++) {
+        count += s->rows[i].count <= 1;
+    }
+    return count;
+}
+
+/* True if the separator splits the names, and most rows unless the names are surely the first row. */
+static bool is_table(const struct sample *s, bool has_header)
+{
+    const struct row *names = &s->rows[s->names];
+    unsigned rows = s->count - s->names;
+
+    if (has_header && (names->count <= 1 || s->names == 0)) {
+        return names->count > 1;
+    }
+    return count_unsplit(s) * 2 < rows && (rows > 1 || names->follows_empty || !has_header);
+}
+
+/* Counts the malformed rows. A few remarks below the table do not count. */
+static unsigned count_flaws(const struct sample *s)
+{
+    unsigned flaws = 0, end = s->count;
+
+    while (end * 2 > s->count + s->names + 1 && s->rows[end - 1].count == 1) {
+        end--;
+    }
+    for (const struct row *row = s->rows + s->names; row < s->rows + end; row++) {
+        flaws += row->count <= 1 || row->extent > s->rows[s->names].count || row->has_stray_quote;
+    }
+    return flaws;
+}
+
+/* True if A reads the title and the names of B as rows of its table, and these names could be values. */
+static bool explains_title(const struct sample *a, const struct sample *b)
+{
+    for (unsigned i = a->names + 1; i < a->count && a->rows[i].count > 1 && !a->rows[i].follows_empty; i++) {
+        if (a->rows[i].place.line >= b->rows[b->names].place.line) {
+            return a->rows[a->names].place.line < b->rows[b->names].place.line &&
+                   !is_above_figures(b, b->names);
+        }
+    }
+    return false;
+}
+
+static bool has_fewer_flaws(const struct sample *a, const struct sample *b)
+{
+    return count_flaws(a) < count_flaws(b);
+}
+
+/* Removes from the COUNT READINGS each that another one rules out. Returns how many remain. */
+static unsigned rule_out(const struct sample **readings, unsigned count,
+                         bool (*rules_out)(const struct sample *a, const struct sample *b))
+{
+    const struct sample *all[SEPARATORS];
+    unsigned kept = 0;
+
+    memcpy(all, readings, count * sizeof(const struct sample *));
+    for (unsigned b = 0; b < count; b++) {
+        bool is_out = false;
+        for (unsigned a = 0; a < count; a++) {
+            is_out = is_out || rules_out(all[a], all[b]);
+        }
+        readings[kept] = all[b];
+        kept += !is_out;
+    }
+    return kept;
+}
+
+static int ask_separator(const struct sample **readings, unsigned count, struct error *e)
+{
+    error_set(e, Q_INVALID, "the separator is ambiguous, so nothing was imported: give");
+    for (unsigned i = 0; i < count; i++) {
+        const struct sample *s = readings[i];
+        const char quoted[] = {'\'', (char)s->separator, '\'', 0};
+
+        error_append(e, "%s --separator %s for %u columns that begin with \"%s\"", i > 0 ? ", or" : "",
+                     s->separator == '\t' ? "tab" : quoted, s->rows[s->names].count, s->rows[s->names].text);
+    }
+    return Q_INVALID;
+}
+
+/* Samples the file into ALL, and points RET_TABLE to the only plausible reading, or to NULL if the file has
+ * one column. SEPARATOR is the only one to try, or 0. */
+static int choose_reading(struct csv *c, int separator, const struct records_csv_options *options,
+                          struct sample all[SEPARATORS], const struct sample **ret_table, struct error *e)
+{
+    const struct sample *readings[SEPARATORS];
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < (separator != 0 ? 1 : SEPARATORS); i++) {
+        struct sample *s = &all[i];
+
+        TRY(take_sample(c, separator != 0 ? separator : ",;\t|"[i], s, e));
+        if (options->header < 0) {
+            find_names(s);
+        }
+        if (!is_table(s, options->header != 0)) {
+            continue;
+        }
+        if (s->separator == options->likely_separator && count_unsplit(s) * 2 <= s->count) {
+            *ret_table = s;
+            return 0;
+        }
+        readings[count++] = s;
+    }
+    count = rule_out(readings, rule_out(readings, count, explains_title), has_fewer_flaws);
+    /* The user has said what the commas are. */
+    unsigned first = count > 1 && readings[0]->separator == ',' && options->decimal == ',';
+    *ret_table = count > 0 ? readings[first] : NULL;
+    return count > first + 1 ? ask_separator(readings + first, count - first, e) : 0;
+}
+
+/* ---- one column ---- */
+
+/* True if the title of S may be the name of one column, whose values contain the separator. */
+static bool may_be_one_column(const struct sample *s)
+{
+    bool may = s->names > 0 && s->rows[0].text[0] != '#' && !s->rows[s->names].follows_empty;
+
+    for (unsigned i = 0; may && i < s->names; i++) {
+        may = s->rows[i].count == 1;
+    }
+    return may && !is_above_figures(s, s->names);
+}
+
+/* True if the rows, split at commas, are a name and then numbers with a decimal comma. */
+static bool has_only_decimals(const struct sample *s)
+{
+    bool has = s->rows[0].count == 1 && !s->rows[0].has_figure && s->split > 0;
+
+    for (unsigned i = 1; has && i < s->count; i++) {
+        has = s->rows[i].count == 1 || s->rows[i].may_be_number;
+    }
+    return has;
+}
+
+static int ask_header(const struct row *first, const struct row *second, struct error *e)
+{
+    return error_set(
+        e, Q_INVALID,
+        "the header is ambiguous, so nothing was imported: give --header %" PRIu64 " if \"%s\" names %s, or "
+        "--header %" PRIu64 " if it is a title above %u columns that begin with \"%s\"",
+        first->place.line, first->text, first->count == 1 ? "the only column" : "the first column",
+        second->place.line, second->count, second->text);
 }
 
 int csv_layout_find(struct csv *c, const struct records_csv_options *options, struct csv_layout *ret_layout,
                     struct error *e)
 {
     int separator = options->separator;
-    struct sample s;
+    struct sample all[SEPARATORS];
+    const struct sample *s;
 
     TRY(read_separator_line(c, &separator, e));
     while ((int64_t)c->line < options->header && csv_skip_line(c)) {
     }
-    if (separator == 0) {
-        TRY(choose_separator(c, options->likely_separator, &separator, e));
+    TRY(choose_reading(c, separator, options, all, &s, e));
+    bool is_decimal = has_only_decimals(&all[0]) && (s == NULL || s == all);
+    if (separator == 0 && (is_decimal || (s == NULL && options->header > 0))) {
+        TRY(take_sample(c, CSV_NO_SEPARATOR, all, e));
+        s = NULL;
     }
-    TRY(take_sample(c, separator, &s, e));
-    if (options->header > 0 && (s.count == 0 || s.rows[0].follows_empty)) {
+    if (s == NULL) {
+        all[0].names = all[0].rival = 0;
+        all[0].width = 1;
+        s = all;
+    }
+    if (options->header > 0 && (s->count == 0 || s->rows[0].follows_empty)) {
         return error_set(e, Q_INVALID, "line %" PRId64 " has no column names: it is %s", options->header,
-                         s.count == 0 ? "behind the end of the text" : "empty");
+                         s->count == 0 ? "behind the end of the text" : "empty");
     }
-    *ret_layout = (struct csv_layout){.width = s.count > 0 && s.width == 0 ? 1 : s.width};
-    if (options->header >= 0 || s.count == 0) {
-        return 0;
+    if (separator == 0 && may_be_one_column(s)) {
+        return ask_header(&s->rows[0], &s->rows[s->names], e);
     }
-    unsigned names = find_names(&s);
-    if (names > 0) {
-        memcpy(ret_layout->title, s.rows[0].text, sizeof ret_layout->title);
+    if (s->rival > 0) {
+        return ask_header(&s->rows[s->names], &s->rows[s->rival], e);
     }
-    return csv_return(c, s.rows[names].place, e);
+    c->separator = s->separator;
+    c->drops_blanks = s->drops_blanks;
+    c->has_returns = s->has_returns;
+    *ret_layout =
+        (struct csv_layout){.width = s->count > 0 ? s->width : 0,
+                            .has_exact_quotes = options->header != 0 && c->quote == '"' &&
+                                                !s->has_needless_quotes && s->rows[s->names].place.line == 1};
+    if (s->names > 0) {
+        memcpy(ret_layout->title, s->rows[0].text, sizeof ret_layout->title);
+    }
+    return options->header >= 0 || s->count == 0 ? 0 : csv_return(c, s->rows[s->names].place, e);
 }

@@ -48,10 +48,16 @@ bool insert_is_blob(const char *text, size_t n)
            strspn(text + 2, "0123456789abcdefABCDEF") == n - 3;
 }
 
+bool insert_is_hex(const char *text, size_t n)
+{
+    return n >= 2 && n % 2 == 0 && (text[0] == '\\' || text[0] == '0') && text[1] == 'x' &&
+           strspn(text + 2, "0123456789abcdefABCDEF") >= n - 2;
+}
+
 /* Appends the blob value that a TEXT such as x'00ff' stands for. */
 static void put_blob(struct buf *b, const char *text, size_t n)
 {
-    size_t bytes = (n - strlen("x''")) / 2;
+    size_t bytes = (n - strlen("x'")) / 2;
 
     buf_put_u8(b, VALUE_BLOB);
     buf_put_u32(b, (uint32_t)bytes);

@@ -25,16 +25,20 @@ enum insert_type {
     INSERT_INTEGER,
     INSERT_REAL,
     INSERT_TEXT,
-    INSERT_BLOB, /* The value is a blob, written as a text of the form x'00ff'. */
+    INSERT_BLOB, /* The value is a blob, written as a text of the form x'00ff', \x00ff or 0x00ff. */
 };
 
 struct insert_value {
     enum insert_type type;
     bool is_exact; /* True if the input has SQLite's types, so that no spelling stands for another type. */
+    bool is_text;  /* True if the input or the user marks the value as text. */
+    bool is_rounded; /* True if a REAL lacks digits that the input has. */
     int64_t integer;
     double real;      /* A floating-point value may be infinite, but not NaN. */
     const char *text; /* the value's text, borrowed; for a number from CSV, its original spelling */
     size_t len;
+    const char *spelling;             /* a REAL as a JSON object has it, up to a , or }; or NULL */
+    const struct column_facts *facts; /* for a value from CSV, what is known of its column; otherwise NULL */
 };
 
 /* What to do if the table already has a row with the same key. */
@@ -70,6 +74,8 @@ struct insert {
 
 /* True if TEXT has the form x'00ff', which SQL takes for a blob. */
 bool insert_is_blob(const char *text, size_t n);
+/* True if TEXT has the form \x00ff or 0x00ff, in which PostgreSQL and MySQL write a blob. */
+bool insert_is_hex(const char *text, size_t n);
 void insert_init(struct insert *in);
 void insert_close(struct insert *in);
 /* Starts a new INSERT into TABLE with COUNT columns. Drops any rows that were added. */

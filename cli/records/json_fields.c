@@ -18,6 +18,8 @@
 
 static const char own_id[] = "\"" ID_FIELD "\"", renamed[] = "\"" ID_FIELD "_2\"";
 
+static const char infinity[] = "\\u0049nfinity\"";
+
 enum { GROWN_MAX = 4 * RECORD_MAX_BYTES };
 
 /* Kinds of notes for the user. Each is printed only once. */
@@ -188,7 +190,8 @@ static bool read_number(struct json_fields *f, const char *p, size_t n, struct i
         progress_note("line %" PRIu64 " has %s: such numbers are rounded to the 15 to 17 digits of a REAL",
                       f->line, quoting_excerpt(p, n, shown));
     }
-    *v = (struct insert_value){.type = INSERT_REAL, .real = x.real};
+    *v = (struct insert_value){
+        .type = INSERT_REAL, .is_rounded = !exact && !numeral_is_double(&x), .real = x.real};
     return true;
 }
 
@@ -201,6 +204,7 @@ static int read_value(struct json_fields *f, const char *p, size_t n, struct err
     struct mongo_found found = {.form = 0};
     int rv = 0;
 
+    const char *written = p;
     *v = (struct insert_value){.type = INSERT_TEXT};
     if (!f->options.is_plain && (*p == '{' || *p == '[') && memmem(p, n, "{\"$", 3) != NULL) {
         buf_clear(&f->plain);
@@ -223,13 +227,20 @@ static int read_value(struct json_fields *f, const char *p, size_t n, struct err
     } else {
         f->forms[f->count] = found.form << CHAR_BIT | (loses_type ? (uint8_t)*p : 0U);
     }
-    if (*p == '"') {
+    /* `quorate sql` writes a blob as "x'00'", and escapes the first letter of such a text, and of Infinity.
+     */
+    if (*p == '"' && n == sizeof infinity + (p[1] == '-') &&
+        memcmp(p + 1 + (p[1] == '-'), infinity, sizeof infinity - 1) == 0) {
+        *v = (struct insert_value){.type = INSERT_REAL, .real = p[1] == '-' ? -HUGE_VAL : HUGE_VAL};
+    } else if (*p == '"') {
+        v->is_text = p[1] != 'x' && (p[1] != '\\' || p[2] != '\\');
         rv = put_string(f, &f->texts, p, n, e);
     } else if (*p == 'n' || *p == 't' || *p == 'f') {
         *v = (struct insert_value){.type = *p == 'n' ? INSERT_NULL : INSERT_INTEGER, .integer = *p == 't'};
     } else if (*p == '{' || *p == '[' || !read_number(f, p, n, v)) {
         buf_put_bytes(&f->texts, p, n);
     }
+    v->spelling = p == written && *p != '"' ? p : NULL;
     v->len = f->texts.len - begin;
     return rv;
 }

@@ -9,6 +9,8 @@
 
 enum { GROUP = 3, INTEGER_DIGITS = 19, EXPONENT_MAX = 99999, EXPONENT_OF_INFINITY = 999, POWER_MAX = 22 };
 
+enum { AMOUNT_DECIMALS = 8 };
+
 /* All powers of ten that a double holds exactly. */
 static const double powers[POWER_MAX + 1] = {1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,
                                              1e8,  1e9,  1e10, 1e11, 1e12, 1e13, 1e14, 1e15,
@@ -63,6 +65,7 @@ static bool take_whole(struct reader *r, int decimal, struct numeral *x)
 {
     const char *const marks[] = {decimal == ',' ? "." : ",", " ", "'", "\u2019", "\u00a0", "\u202f"};
     bool zero = at_digit(r) && *r->p == '0';
+    bool has_octets = true;
 
     x->whole = take_digits(r, x);
     bool may_have_marks = decimal != 0 && x->whole > 0 && x->whole <= GROUP && r->p < r->end;
@@ -72,7 +75,8 @@ static bool take_whole(struct reader *r, int decimal, struct numeral *x)
                 return false;
             }
             x->whole += GROUP;
-            x->is_spaced = marks[i][0] == ' ';
+            has_octets = has_octets && marks[i][0] == '.' && memcmp(r->p - GROUP, "255", GROUP) <= 0;
+            x->has_code_groups = marks[i][0] == ' ' || (has_octets && (x->whole - 1) / GROUP == 3);
         }
     }
     x->is_padded = zero && x->whole > 1;
@@ -193,4 +197,21 @@ bool numeral_is_exact(const struct numeral *x)
     }
     snprintf(text, sizeof text, "%.*e", x->count - 1, real);
     return text[0] == x->digits[0] && memcmp(text + 2, x->digits + 1, (size_t)x->count - 1) == 0;
+}
+
+bool numeral_is_double(const struct numeral *x)
+{
+    return (x->count <= DBL_DECIMAL_DIG && x->decimals > AMOUNT_DECIMALS && isnormal(x->real)) ||
+           numeral_is_exact(x);
+}
+
+bool numeral_is_doubtful(const struct numeral *x)
+{
+    if (x->has_point || x->is_word) {
+        return false;
+    }
+    if (x->exponent != 0) {
+        return !x->has_exponent_sign && x->sign == 0 && (x->exponent == 'E' || x->whole > 1);
+    }
+    return x->has_code_groups || !x->is_integer;
 }

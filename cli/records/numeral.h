@@ -20,7 +20,7 @@ struct numeral {
     bool has_point, has_exponent_sign;
     bool is_word;        /* true if the parsed text is the word inf or infinity */
     bool is_padded;      /* true if the number has leading zeros, as in 007 */
-    bool is_spaced;      /* ordinary blanks group the digits, as in 12 000 */
+    bool has_code_groups; /* the groups of digits may be those of a code: 12 000, 192.168.178.120 */
     int whole, decimals; /* the numbers of digits before and after the decimal point */
     /* The number's magnitude is the integer in DIGITS times 10^SCALE. DIGITS has COUNT decimal digits,
      * without leading or trailing zeros. */
@@ -35,5 +35,10 @@ bool numeral_read(const char *p, size_t n, int decimal, struct numeral *ret);
 /* True if the parsed number loses no digit as a double: printing x->real with the input's precision gives the
  * input's digits. 9e999, which SQLite writes for infinity, counts as exact. */
 bool numeral_is_exact(const struct numeral *x);
+/* True if the number is exact, or a double as some programs print it: with up to 17 digits, of which the last
+ * is not the nearest, and too far behind the point for an amount. */
+bool numeral_is_double(const struct numeral *x);
+/* True if the number may as well be a code: 1E5, 12 000, or an integer beyond 64 bits. */
+bool numeral_is_doubtful(const struct numeral *x);
 
 #endif

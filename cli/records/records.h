@@ -60,7 +60,8 @@ struct records {
     /* True if the file has no column names. The fields then have generated names, and are matched by
      * position. */
     bool unnamed;
-    /* The column names and types that are known before any record is read; may be empty. */
+    /* The column names and types that are known before any record is read; may be empty. Of its values, which
+     * only CSV has, only the facts are valid. */
     struct record columns;
     /* If the input format defines its own table, KEY names the key column, and SCHEMA is the SQL that follows
      * "CREATE TABLE t (". If they are NULL, the caller chooses. */
@@ -114,9 +115,13 @@ struct records_csv_options {
     /* The decimal separator in CSV numbers: ',' for 1.234,50, '.' for 1,234.50, or 0 for 1234.50 without
      * thousands separators. */
     int decimal;
-    /* True if the file begins with a byte-order mark, as CSV for spreadsheets does. The reader then removes
-     * the apostrophe that keeps a spreadsheet from evaluating a text as a formula: "'=1" is read as =1. */
+    /* True if the file begins with a byte order mark, as CSV for spreadsheets does. The reader then removes
+     * the apostrophes before formulas (csv.h). */
     bool for_spreadsheets;
+    /* Whether a row without values is a row of NULLs (1), or skipped (-1). 0: it is a row in a file that has
+     * the form of `quorate sql --csv`. */
+    int empty_rows;
+    bool has_table;     /* If true, the caller prints the notes on types, since they depend on the table. */
     bool skip_bad;      /* If true, malformed CSV rows are skipped instead of causing an error. */
     bool wants_text;    /* If true, the reader also returns each CSV row as a JSON object, in record.text. */
     uint64_t last_line; /* CSV rows that begin after this line number are not imported; 0 means no limit. */

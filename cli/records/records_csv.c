@@ -17,10 +17,11 @@
 #include "cli/records/csv_layout.h"
 #include "cli/records/records.h"
 
-enum { NAME_MAX_BYTES = 1000, NOTES_MAX = 20, NOTE_MAX_BYTES = 2 * QUOTING_WORD_MAX };
+enum { NAME_MAX_BYTES = 1000 };
 
 struct column {
     char *name, *title; /* the column's name in SQL, and its original text in the CSV header */
+    bool is_quoted;     /* true if the title has quotes */
     struct column_type *type;
     /* The number of the first line in which this CSV column is not blank, or 0 if there is none. */
     uint64_t first_line;
@@ -37,6 +38,7 @@ struct footer {
      * number at which the previous row ends. */
     uint64_t line, line_before;
     char text[QUOTING_EXCERPT_MAX];
+    bool says_sum;
 };
 
 struct table {
@@ -45,6 +47,7 @@ struct table {
     struct csv csv;
     struct records_csv_options options;
     struct csv_layout layout;
+    bool is_export; /* true if the file has the form that `quorate sql --csv` writes */
     struct column columns[CSV_FIELDS_MAX];
     unsigned width;       /* the number of columns in the CSV file */
     unsigned named;       /* the number of columns up to the last one that has a name in the header */
@@ -53,7 +56,7 @@ struct table {
     struct insert_value values[CSV_FIELDS_MAX];
     char *text; /* the current CSV row, formatted as a JSON object */
     /* The next fields count irregular CSV rows, such as repeated headers, for notes to the user. */
-    struct tally headers, short_rows, empty;
+    struct tally headers, short_rows, empty, null_rows, joined;
     /* The number of empty rows that precede some data row, and the number of runs of such empty rows. */
     uint64_t empty_within, gaps;
     /* Rows at the end of the file that may not be data. BELOW_GAP has those after an empty row. SUM is a last
@@ -98,8 +101,8 @@ static bool is_null_text(const struct table *t, struct column_cell x)
     return t->options.null_texts[0] != NULL && word_is_any(x.p, x.len, t->options.null_texts);
 }
 
-/* Reads FIELD of the current row, or returns false if it is NULL. Unwraps ="007", which spreadsheets write to
- * protect a number, and "'=x", which `quorate sql --mode spreadsheet` writes for the text =x. */
+/* Reads FIELD of the current row, or returns false if it is NULL. Unwraps ="007", which protects a code from
+ * a spreadsheet. */
 static inline bool read_cell(const struct table *t, unsigned field, struct column_cell *ret_cell)
 {
     const struct csv_field *f = &t->csv.fields[field];
@@ -112,15 +115,17 @@ static inline bool read_cell(const struct table *t, unsigned field, struct colum
     if (f->is_null || (!f->quoted && ((x.len == 0 && !is_copy) || is_null_text(t, x)))) {
         return false;
     }
-    if (t->options.for_spreadsheets && f->quoted && x.len > 1 && x.p[0] == '\'' &&
-        csv_is_formula(x.p, x.len)) {
-        x = (struct column_cell){.p = x.p + 1, .len = x.len - 1, .is_text = true};
-    } else if (x.len >= 3 && !is_copy && x.p[0] == '=' && x.p[1] == '"' &&
+    if (f->was_guarded) {
+        x.is_text = true;
+    } else if (x.len >= 3 && x.p[0] == '=' && x.p[1] == '"' && !is_copy && !(f->quoted && t->is_export) &&
                memchr(x.p + 2, '"', x.len - 2) == x.p + x.len - 1) {
         x = (struct column_cell){.p = x.p + 2, .len = x.len - 3, .is_text = true};
+        *ret_cell = x;
+        return x.len > 0;
     } else {
         struct column_cell trimmed = column_cell_trim(x);
         x.is_text = is_copy && trimmed.len == 0;
+        x.is_quoted = f->quoted && t->layout.has_exact_quotes && memchr(x.p, ',', x.len) == NULL;
         x.is_blank = trimmed.len == 0 || is_null_text(t, trimmed);
     }
     *ret_cell = x;
@@ -144,7 +149,8 @@ static unsigned last_filled(const struct table *t)
  * may equal the name. */
 static bool is_header_again(const struct table *t)
 {
-    bool same = t->header_line > 0 && t->named > 1 && t->csv.count >= t->named;
+    bool same = t->header_line > 0 && t->named > 1 && t->csv.count >= t->named &&
+                !(t->layout.has_exact_quotes && t->csv.fields[0].quoted && !t->columns[0].is_quoted);
 
     for (unsigned i = 0; same && i < t->named; i++) {
         struct column_cell x = raw_cell(t, i);
@@ -174,16 +180,18 @@ static int check_types(const struct table *t, struct error *e)
 static int check_row(struct table *t, struct error *e)
 {
     const struct csv *c = &t->csv;
+    const char *other = t->records.rows == 0 ? " (--header N names the line with the column names)" : "";
     unsigned filled = c->count > t->width ? last_filled(t) : 0;
     char shown[QUOTING_EXCERPT_MAX];
 
     if (filled > t->width && t->header_line > 0) {
-        return error_set(e, Q_INVALID,
-                         "line %" PRIu64 " has %u fields and the header in line %" PRIu64
-                         " has %u: \"%s\" has no column%s",
-                         c->first_line, filled, t->header_line, t->width,
-                         quoting_excerpt(csv_text(c, filled - 1), c->fields[filled - 1].len, shown),
-                         t->records.rows == 0 ? " (--header N names the line with the column names)" : "");
+        return error_set(
+            e, Q_INVALID,
+            "line %" PRIu64 " has %u fields and the header in line %" PRIu64
+            " has %u: \"%s\" has no column%s",
+            c->first_line, filled, t->header_line, t->width,
+            quoting_excerpt(csv_text(c, filled - 1), c->fields[filled - 1].len, shown),
+            t->width == 1 ? " (--separator none reads whole lines; --header N names another header)" : other);
     }
     if (filled > t->width) {
         return error_set(e, Q_INVALID, "line %" PRIu64 " has %u fields and most lines have %u", c->first_line,
@@ -218,7 +226,9 @@ static int next_row(struct table *t, bool *ret_end, bool *ret_bad, struct error 
         if (rv == 0 && *ret_end) {
             return 0;
         }
-        if (rv == 0 && c->is_empty && !(csv_is_copy(c) && c->count == t->width)) {
+        bool keeps_empty = t->options.empty_rows != 0 ? t->options.empty_rows > 0 : t->is_export;
+        if (rv == 0 && c->is_empty &&
+            !(c->count == t->width && (csv_is_copy(c) || (keeps_empty && c->text.len == c->count)))) {
             count_row(t, &t->empty);
             continue;
         }
@@ -280,8 +290,10 @@ static int table_next(struct records *r, struct record *ret_record, bool *ret_en
         return bad ? error_wrap(e, "the file has changed since it was checked") : rv;
     }
     for (unsigned i = 0; i < t->width; i++) {
-        t->values[i] = read_cell(t, i, &x) ? column_type_value(t->columns[i].type, x)
-                                           : (struct insert_value){.type = INSERT_NULL};
+        t->values[i] =
+            read_cell(t, i, &x)
+                ? column_type_value(t->columns[i].type, x)
+                : (struct insert_value){.type = INSERT_NULL, .facts = column_type_facts(t->columns[i].type)};
     }
     *ret_record = (struct record){.line = t->csv.first_line,
                                   .bytes = t->csv.bytes,
@@ -338,6 +350,7 @@ static int add_column(struct table *t, struct column_cell x, struct error *e)
     }
     c->name = memory_or_end(strdup(name));
     c->title = memory_or_end(strndup(x.p, x.len));
+    c->is_quoted = t->csv.fields[t->width].quoted;
     t->width++;
     return 0;
 }
@@ -403,8 +416,8 @@ static int begin_types(struct table *t, struct error *e)
         *kind = type->kind;
     }
     for (unsigned i = 0; i < t->width; i++) {
-        t->columns[i].type =
-            column_type_new(given[i] != COLUMN_UNKNOWN ? given[i] : of_all, t->options.decimal);
+        t->columns[i].type = column_type_new(given[i] != COLUMN_UNKNOWN ? given[i] : of_all,
+                                             t->options.decimal, t->layout.has_exact_quotes);
     }
     return 0;
 }
@@ -419,8 +432,10 @@ static void end_types(struct table *t)
         column_type_decide(t->columns[i].type, t->columns[i].name);
         t->names[i] = t->columns[i].name;
         t->types[i] = column_type_declared(t->columns[i].type);
+        t->values[i].facts = column_type_facts(t->columns[i].type);
     }
-    t->records.columns = (struct record){.count = t->width, .names = t->names, .types = t->types};
+    t->records.columns =
+        (struct record){.count = t->width, .names = t->names, .types = t->types, .values = t->values};
 }
 
 /* ---- the first pass ---- */
@@ -447,9 +462,22 @@ static void look_for_footer(struct table *t, uint64_t line_before)
     t->sum.line = 0;
     if (line_before > 0 && (below_gap || says_sum(x) || (t->csv.count == 1 && t->named > 1))) {
         struct footer *f = below_gap ? &t->below_gap : &t->sum;
-        *f = (struct footer){.line = t->csv.first_line, .line_before = line_before};
+        *f = (struct footer){.line = t->csv.first_line, .line_before = line_before, .says_sum = says_sum(x)};
         quoting_excerpt(x.p, x.len, f->text);
     }
+}
+
+/* True if a quoted field of the current row has line ends, and as many separators as whole rows would have. A
+ * stray quote may then have joined several rows. */
+static bool may_be_joined(const struct csv *c)
+{
+    size_t lines = 0, separators = 0;
+
+    for (size_t i = 0; c->line > c->first_line + 1 && i < c->text.len; i++) {
+        lines += c->text.data[i] == '\n';
+        separators += c->text.data[i] == c->separator;
+    }
+    return separators > 0 && separators == lines * (c->count - 1);
 }
 
 static void learn_row(struct table *t)
@@ -457,6 +485,11 @@ static void learn_row(struct table *t)
     struct column_cell x;
 
     t->records.rows++;
+    if (t->csv.is_empty && t->options.empty_rows == 0 && t->is_export) {
+        count_row(t, &t->null_rows);
+    } else if (may_be_joined(&t->csv)) {
+        count_row(t, &t->joined);
+    }
     if (t->csv.count < t->named) {
         count_row(t, &t->short_rows);
     }
@@ -522,11 +555,17 @@ static int check_header(const struct table *t, struct error *e)
 
     for (unsigned i = 0; i < t->named; i++) {
         const struct column *c = &t->columns[i];
-        bool is_figure =
-            column_cell_is_figure((struct column_cell){.p = c->title, .len = (uint32_t)strlen(c->title)});
-        bool has_figures = column_type_has_figures(c->type);
+        const struct column_facts *facts = column_type_facts(c->type);
+        struct column_cell title = {.p = c->title, .len = (uint32_t)strlen(c->title)};
+        bool is_truth = facts->is_boolean && column_cell_truth(title) >= 0 &&
+                        !text_is_one_of(cursor_of(title.p, title.len), "n y no");
+        bool is_marked = c->is_quoted && t->layout.has_exact_quotes && facts->kind != COLUMN_TEXT &&
+                         strchr(c->title, ',') == NULL;
+        bool is_figure = !is_marked && (is_truth || column_cell_is_figure(title));
+        bool has_figures = is_truth || column_type_has_figures(c->type);
 
-        if (has_figures && !is_figure && (c->title[0] != 0 || i == 0)) {
+        if (has_figures && !is_figure && (c->title[0] != 0 || i == 0) && !column_cell_means_null(title) &&
+            (is_marked || !column_cell_is_amount(title))) {
             return 0;
         }
         figure = figure == NULL && is_figure && (has_figures || t->records.rows == 0) ? c : figure;
@@ -558,26 +597,40 @@ static int likely_decimal(const struct table *t)
     return t->csv.separator == ';' ? ',' : '.';
 }
 
+/* Fails if a point may mark thousands, or if the last row is called a total and is one. */
+static int check_numbers(const struct table *t, struct error *e)
+{
+    const struct footer *f = t->sum.line > 0 ? &t->sum : &t->below_gap;
+    bool may_group = !t->is_export && likely_decimal(t) == ',';
+
+    for (const struct column *c = t->columns; c < t->columns + t->width; c++) {
+        TRY(may_group ? column_type_check_thousands(c->type, e) : 0);
+        if (f->says_sum && t->options.last_line == 0 && column_type_has_total(c->type, f->line)) {
+            return error_set(e, Q_INVALID,
+                             "line %" PRIu64 " (\"%s\") is the sum of the rows above it, so nothing was "
+                                             "imported: give --last-line %" PRIu64
+                             " to leave it out, or --last-line %" PRIu64 " to import it",
+                             f->line, f->text, f->line_before, t->csv.line);
+        }
+    }
+    return 0;
+}
+
 static void tell_of_columns(const struct table *t, const char *again)
 {
-    char note[NOTE_MAX_BYTES];
     unsigned told = 0, unnamed = 0;
     int decimal = likely_decimal(t);
     const struct column *first_unnamed = NULL;
 
     for (unsigned i = 0; i < t->width; i++) {
         const struct column *c = &t->columns[i];
-        if (column_type_explain(c->type, again, decimal, note, sizeof note) && told++ < NOTES_MAX) {
-            progress_note("%s", note);
+        column_type_explain(c->type, again, decimal);
+        if (!t->options.has_table) {
+            column_facts_tell(t->values[i].facts, c->name, t->types[i][0] != 0, &told);
         }
         if (t->header_line > 0 && c->title[0] == 0 && c->first_line > 0 && unnamed++ == 0) {
             first_unnamed = c;
         }
-    }
-    if (told > NOTES_MAX) {
-        progress_note(
-            "%u more columns have such values: --type COLUMN=TYPE sets the type of one, --type TYPE of all",
-            told - NOTES_MAX);
     }
     if (first_unnamed != NULL) {
         progress_note("line %" PRIu64 " has no name for %u %s with values: line %" PRIu64
@@ -627,6 +680,17 @@ static void records_csv_tell(const struct table *t)
         progress_note("%" PRIu64 " empty %s left out, the first in line %" PRIu64, t->empty_within,
                       t->empty_within == 1 ? "row is" : "rows are", t->empty.first_line);
     }
+    if (t->null_rows.count > 0) {
+        progress_note(
+            "line %" PRIu64
+            " has no values: each such line is a row of NULLs (--empty-rows skip%s leaves them out)",
+            t->null_rows.first_line, again);
+    }
+    if (t->joined.count > 0) {
+        progress_note("line %" PRIu64 " has a quoted field whose lines look like rows: if quotes are "
+                      "ordinary text in this file, give --quote none%s",
+                      t->joined.first_line, again);
+    }
     if (t->headers.count > 0) {
         progress_note("%" PRIu64 " more %s the column names and %s left out, the first in line %" PRIu64
                       " (--header 0 reads all lines as rows)",
@@ -645,12 +709,15 @@ static int open_table(struct table *t, struct error *e)
         return rv;
     }
     TRY(csv_layout_find(&t->csv, &t->options, &t->layout, e));
+    t->is_export = t->layout.has_exact_quotes && !t->csv.has_returns && !t->options.for_spreadsheets &&
+                   (t->csv.separator == ',' || t->layout.width == 1);
     TRY(read_names(t, e));
     TRY(begin_types(t, e));
     struct csv_place begin = csv_place(&t->csv);
     TRY(scan(t, e));
     end_types(t);
     TRY(check_header(t, e));
+    TRY(check_numbers(t, e));
     records_csv_tell(t);
     return records_return(&t->records, &(struct records_place){.at = begin.at, .line = begin.line}, e);
 }
@@ -665,6 +732,7 @@ int records_csv_new(FILE *from, const struct records_csv_options *options, struc
     t->options = *options;
     csv_init(&t->csv, from, ',', options->quote == 0 ? '"' : options->quote);
     t->csv.escape = options->escape;
+    t->csv.drops_guards = options->for_spreadsheets;
     int rv = open_table(t, e);
     if (rv != 0) {
         records_free(&t->records);

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "cli/records/csv.h"
+
 /* Parses a command-line OPTION that takes one character. The user may also give the word NAME, such as "tab",
  * which yields VALUE. */
 static int read_character(const struct args *a, const char *option, const char *name, int value,
@@ -14,6 +16,8 @@ static int read_character(const struct args *a, const char *option, const char *
     }
     if (strcmp(text, name) == 0 || (value == '\t' && strcmp(text, "\\t") == 0)) {
         *ret_character = value;
+    } else if (value == '\t' && strcmp(text, "none") == 0) {
+        *ret_character = CSV_NO_SEPARATOR;
     } else if (strlen(text) == 1 && (unsigned char)text[0] < 128 && strchr("\r\n", text[0]) == NULL) {
         *ret_character = (unsigned char)text[0];
     } else {
@@ -69,6 +73,7 @@ int records_options_read(const struct args *a, struct records_options *ret_optio
     *csv = (struct records_csv_options){.header = args_given(a, "header") ? args_number(a, "header") : -1,
                                         .last_line = (uint64_t)args_number(a, "last-line"),
                                         .skip_bad = args_flag(a, "skip-bad"),
+                                        .has_table = args_given(a, "table"),
                                         .wants_text = args_given(a, "namespace"),
                                         .again = again};
     ret_options->json = (struct records_json_options){.rows = args_text(a, "rows"),
@@ -82,6 +87,12 @@ int records_options_read(const struct args *a, struct records_options *ret_optio
     TRY(read_character(a, "decimal", ".", '.', &csv->decimal, e));
     if (csv->decimal != 0 && csv->decimal != '.' && csv->decimal != ',') {
         return error_set(e, Q_INVALID, "--decimal \"%c\" is neither . nor ,", csv->decimal);
+    }
+    const char *empty = args_given(a, "key") ? "skip" : ""; /* An empty row has no key. */
+    empty = args_given(a, "empty-rows") ? args_text(a, "empty-rows") : empty;
+    csv->empty_rows = (strcmp(empty, "keep") == 0) - (strcmp(empty, "skip") == 0);
+    if (csv->empty_rows == 0 && args_given(a, "empty-rows")) {
+        return error_set(e, Q_INVALID, "--empty-rows \"%s\" is neither keep nor skip", empty);
     }
     if (csv->last_line > 0 && csv->header > (int64_t)csv->last_line) {
         return error_set(e, Q_INVALID, "--last-line is above the line of --header");

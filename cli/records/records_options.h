@@ -13,7 +13,7 @@
 #define RECORDS_OPTIONS \
     TEXT_READER_OPTION, \
     {"separator", ARGS_TEXT, "CHAR", \
-     .help = "CSV: character between fields, or tab (default: found in the file)"}, \
+     .help = "CSV: character between fields, tab or none (default: found in the file)"}, \
     {"quote", ARGS_TEXT, "CHAR", .help = "CSV: character around fields, or none (default: \")"}, \
     {"header", ARGS_NUMBER, "LINE", NULL, 0, INT64_MAX, \
      "CSV: line with the column names; 0: none (default: found in the file)"}, \
@@ -24,6 +24,7 @@
     {"type", ARGS_TEXTS, "COLUMN=TYPE", \
      .help = "CSV: text, integer, real or any; TYPE alone is for all; repeatable"}, \
     {"last-line", ARGS_NUMBER, "LINE", NULL, 1, INT64_MAX, "CSV: skip the lines after it, such as totals"}, \
+    {"empty-rows", ARGS_TEXT, "RULE", .help = "CSV: keep rows without values as NULLs, or skip them"}, \
     {"skip-bad", .help = "CSV: leave out rows that cannot be read, and name them"}, \
     {"rows", ARGS_TEXT, "FIELD", \
      .help = "JSON: field that has the rows, such as a table of TinyDB"}, \

@@ -7,13 +7,14 @@
 #include "base/utf8.h"
 #include "cli/common/json_text.h"
 #include "cli/common/memory.h"
+#include "cli/records/insert.h"
 
 static void set_text(struct cell *c, const char *p, size_t n, bool is_text)
 {
     c->bytes = p;
     c->n = n;
     c->is_text = is_text;
-    c->is_number = c->is_integer = false;
+    c->is_number = c->is_integer = c->is_literal = false;
 }
 
 static void set_word(struct cell *c, const char *word)
@@ -97,7 +98,12 @@ void cell_of_json(struct cell *c, const json_t *v, const char *null_text)
     case JSON_FALSE: set_word(c, "false"); break;
     case JSON_INTEGER: set_integer(c, json_integer_value(v)); break;
     case JSON_REAL: set_real(c, json_real_value(v)); break;
-    case JSON_STRING: set_text(c, json_string_value(v), json_string_length(v), true); break;
+    case JSON_STRING:
+        set_text(c, json_string_value(v), json_string_length(v), true);
+        c->is_literal =
+            insert_is_blob(c->bytes, c->n) ||
+            (c->n == strlen(c->bytes) && strcmp(c->bytes + (c->bytes[0] == '-'), "Infinity") == 0);
+        break;
     case JSON_ARRAY:
     /* Show a JSON array or object as "?": this client never requests SQL values in those forms. */
     case JSON_OBJECT: set_text(c, "?", 1, true); break;

@@ -14,6 +14,7 @@ struct cell {
     const char *bytes; /* the cell's text; it points into the SQL value, or into the field `number` */
     size_t n;
     bool is_text, is_number, is_integer;
+    bool is_literal; /* true if the text stands for a blob or an infinity, which JSON lacks */
     char number[CELL_NUMBER_MAX];
 };
 

@@ -11,6 +11,7 @@
 #include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/net/node_words.h"
+#include "cli/records/column_type.h"
 #include "cli/records/csv.h"
 #include "cli/sql/cell.h"
 #include "cli/sql/spreadsheet.h"
@@ -45,6 +46,8 @@ struct rows {
     const struct sql_format *format;
     const json_t *columns;
     size_t count;      /* the number of columns in the SQL result being printed */
+    bool *is_typed;    /* for each column, true if it has a type other than text */
+    bool is_heading;   /* true while the column names are printed */
     struct cell *cell; /* the cells of the current row, or the column names */
     uint64_t done;     /* the number of result rows printed so far */
     bool header;
@@ -84,13 +87,24 @@ static const char *separator_of(const struct sql_format *f)
 
 /* ---- CSV ---- */
 
+static bool has_formula(const struct cell *c)
+{
+    for (size_t at = 0; c->is_text && at < c->n; at++) {
+        if ((at == 0 || c->bytes[at - 1] <= ';' || c->bytes[at - 1] == '|') &&
+            csv_formula_at(c->bytes, c->n, at)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* If a spreadsheet would alter the cell (01067, or an integer of more than 15 digits), writes it as the
  * formula ="01067", which displays the quoted text, and returns true. */
 static bool put_code(const struct rows *r, const struct cell *c)
 {
     const char *separator = separator_of(r->format);
 
-    if (c->is_text ? csv_is_formula(c->bytes, c->n) || !spreadsheet_converts(c->bytes, c->n)
+    if (c->is_text ? !spreadsheet_converts(c->bytes, c->n) || has_formula(c)
                    : !c->is_integer || c->n - (c->bytes[0] == '-') <= SPREADSHEET_DIGITS) {
         return false;
     }
@@ -99,38 +113,65 @@ static bool put_code(const struct rows *r, const struct cell *c)
     return true;
 }
 
-static bool needs_quotes(const struct cell *c, const char *separator)
+/* True if the cell has the separator, or if import would read it as something else without quotes: as a
+ * number, NULL, or a line that repeats the column names. */
+static bool needs_quotes(const struct rows *r, const struct cell *c)
 {
-    if (c->n == 0) {
-        return c->is_text;
+    const char *separator = separator_of(r->format);
+    const struct column_cell x = {.p = c->bytes, .len = (uint32_t)c->n};
+    const json_t *name = json_array_get(r->columns, 0);
+
+    if (r->format->separator[0] != 0 && memmem(c->bytes, c->n, separator, strlen(separator)) != NULL) {
+        return true;
     }
-    return c->bytes[0] == ' ' || c->bytes[c->n - 1] == ' ' || memchr(c->bytes, '"', c->n) != NULL ||
-           memchr(c->bytes, '\n', c->n) != NULL || memchr(c->bytes, '\r', c->n) != NULL ||
-           (separator[1] == '\0' ? memchr(c->bytes, separator[0], c->n)
-                                 : memmem(c->bytes, c->n, separator, strlen(separator))) != NULL;
+    if (!c->is_text) {
+        return !c->is_number && strpbrk(c->bytes, "\",\r\n") != NULL;
+    }
+    if (r->is_heading) {
+        return column_cell_needs_quotes(x, false) || column_cell_is_figure(x);
+    }
+    return !c->is_literal && (column_cell_needs_quotes(x, r->is_typed[c - r->cell]) ||
+                              (c == r->cell && r->count > 1 && c->n == json_string_length(name) &&
+                               memcmp(c->bytes, json_string_value(name), c->n) == 0));
 }
 
-/* Writes a CSV field. In spreadsheet mode, a leading ' keeps a text from being evaluated as a formula. A
- * formula that already starts with ' gets a second one, so that import can always remove one. */
+/* Writes a CSV field. In spreadsheet mode, an apostrophe precedes each place where a formula may begin. */
 static void put_csv(const struct rows *r, const struct cell *c)
 {
-    bool formula = r->format->mode == SQL_MODE_SPREADSHEET && c->is_text && csv_is_formula(c->bytes, c->n);
+    bool guards = r->format->mode == SQL_MODE_SPREADSHEET && has_formula(c);
+    size_t written = 0;
 
-    if (!formula && !needs_quotes(c, separator_of(r->format))) {
+    if (guards && c->is_literal) {
+        fputs("-9e999", r->to);
+        return;
+    }
+    if (!guards && !needs_quotes(r, c)) {
         sql_result_put(r, c->bytes, c->n);
         return;
     }
-    fputs(formula ? "\"'" : "\"", r->to);
-    for (size_t at = 0; at < c->n;) {
-        const char *quote = memchr(c->bytes + at, '"', c->n - at);
-        size_t n = quote != NULL ? (size_t)(quote - c->bytes) + 1 - at : c->n - at;
-        sql_result_put(r, c->bytes + at, n);
-        if (quote != NULL) {
-            fputc('"', r->to);
+    putc_unlocked('"', r->to);
+    for (size_t at = 0; at < c->n; at++) {
+        bool is_formula = guards && csv_formula_at(c->bytes, c->n, at);
+
+        if (is_formula || c->bytes[at] == '"') {
+            sql_result_put(r, c->bytes + written, at - written);
+            fputs(is_formula ? "'" : "", r->to);
+            fputs(c->bytes[at] == '"' ? "\"" : "", r->to);
+            written = at;
         }
-        at += n;
     }
-    fputc('"', r->to);
+    sql_result_put(r, c->bytes + written, c->n - written);
+    putc_unlocked('"', r->to);
+}
+
+static bool is_empty_row(const struct rows *r)
+{
+    for (const struct cell *c = r->cell; c < r->cell + r->count; c++) {
+        if (c->n > 0 || c->is_text) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static void put_text(const struct rows *r, const char *text)
@@ -142,6 +183,8 @@ static void put_text(const struct rows *r, const char *text)
 
 static void put_fields(const struct rows *r)
 {
+    /* Import skips the empty rows of a spreadsheet, but reads this cell as NULL. */
+    put_text(r, r->format->mode == SQL_MODE_SPREADSHEET && is_empty_row(r) ? "=\"\"" : "");
     for (const struct cell *c = r->cell; c < r->cell + r->count; c++) {
         put_text(r, c > r->cell ? separator_of(r->format) : "");
         if (r->format->mode == SQL_MODE_LIST) {
@@ -173,7 +216,13 @@ static void put_object(const struct rows *r)
         fputs(k > 0 ? "," : "", r->to);
         put_json_text(r, json_string_value(name), json_string_length(name));
         fputc(':', r->to);
-        if (c->is_text) {
+        /* An escaped first letter tells import an infinity from a text, and a text from a blob. */
+        if (c->is_literal && c->bytes[0] != 'x') {
+            fputs(c->bytes[0] == '-' ? "\"-\\u0049nfinity\"" : "\"\\u0049nfinity\"", r->to);
+        } else if (c->is_text && !c->is_literal &&
+                   (insert_is_blob(c->bytes, c->n) || (r->is_typed[k] && insert_is_hex(c->bytes, c->n)))) {
+            fprintf(r->to, "\"\\u%04x%.*s\"", (unsigned)c->bytes[0], (int)c->n - 1, c->bytes + 1);
+        } else if (c->is_text) {
             put_json_text(r, c->bytes, c->n);
         } else {
             sql_result_put(r, c->bytes, c->n);
@@ -256,7 +305,9 @@ static void begin_rows(struct rows *r)
     if (r->header && mode == SQL_MODE_TABLE) {
         add_cells(r);
     } else if (r->header && mode != SQL_MODE_JSON && mode != SQL_MODE_LINE) {
+        r->is_heading = true;
         put_fields(r);
+        r->is_heading = false;
     }
 }
 
@@ -362,6 +413,13 @@ static int print_rows(FILE *body, const json_t *result, const struct sql_format 
     r.count = json_array_size(r.columns);
     TRY(check_columns(&r, e));
     r.cell = memory_or_end(calloc(r.count, sizeof *r.cell));
+    r.is_typed = memory_or_end(calloc(r.count, sizeof *r.is_typed));
+    for (size_t k = 0; k < r.count; k++) {
+        const char *type = json_string_value(json_array_get(json_object_get(result, "types"), k));
+
+        r.is_typed[k] =
+            type != NULL && type[0] != 0 && strstr(type, "text") == NULL && strstr(type, "char") == NULL;
+    }
     begin_rows(&r);
     int rv = put_rows(&r, body, json_object_get(result, "values"), e);
     fputs(rv == 0 && format->mode == SQL_MODE_JSON ? "]\n" : "", to);
@@ -370,6 +428,7 @@ static int print_rows(FILE *body, const json_t *result, const struct sql_format 
     }
     table_close(&r.table);
     free(r.cell);
+    free(r.is_typed);
     return rv;
 }
 

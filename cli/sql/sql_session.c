@@ -587,7 +587,8 @@ static int run_request(struct sql_session *s, struct nature *nature, const char 
 static int print_items(const struct sql_session *s, const struct nature *nature, const struct buf *items,
                        struct error *e)
 {
-    const struct result_json_options options = {.timings = s->format.times, .exact = !s->json};
+    const struct result_json_options options = {
+        .timings = s->format.times, .exact = !s->json, .packed = !s->json};
     struct buf answer = {.max = SIZE_MAX};
     struct json j;
 

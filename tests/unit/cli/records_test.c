@@ -255,6 +255,7 @@ TEST_CASE(marks_between_thousands_belong_to_a_number_on_request)
                         "n=1234.5r s='x'|n=1234.5r s='y'");
     assert_string_equal(csv_with(&comma, "d\n31.12.2024\n"), "d='31.12.2024'");
     assert_string_equal(csv_with(&comma, "d;s\n1.234,5;x\n1.5;y\n"), "d='1.234,5' s='x'|d='1.5' s='y'");
+    assert_string_equal(csv_with(&comma, "ip\n192.168.178.120\n"), "ip='192.168.178.120'");
     assert_string_equal(csv_with(&comma, "d\n0.123\n"), "d='0.123'");
     assert_string_equal(csv_with(&comma, "n;s\n1 234,5;123 456 789\n,5;1\n"),
                         "n=1234.5r s='123 456 789'|n=0.5r s='1'");
@@ -308,7 +309,7 @@ TEST_CASE(a_name_that_says_tsv_may_be_wrong)
 TEST_CASE(an_empty_field_is_null_and_an_empty_text_is_not)
 {
     static const struct records_csv_options na = {.header = -1, .null_texts = {"NA"}};
-    assert_string_equal(csv("a,b\nx,1\n\"\",\n,\"\"\n"), "a='x' b=1|a='' b=-|a=- b=-");
+    assert_string_equal(csv("\"a\",\"b\"\nx,1\n\"\",\n,\"\"\n"), "a='x' b=1|a='' b=-|a=- b=-");
     assert_string_equal(csv_with(&na, "a,b\nNA,1\n\"NA\",NA\n"), "a=- b=1|a='NA' b=-");
     assert_string_equal(csv_with(&na, "a,b\n\"1\",\"NA\"\n\"NA\",\"x\"\n"), "a=1 b='NA'|a=- b='x'");
 }
@@ -333,7 +334,7 @@ TEST_CASE(the_names_are_found_among_empty_fields)
         {"a,,,,\n1,,,,\n", "a=1"},
         {"a,,\n1,2,3\n4,5,6\n", "a=1 column_2=2 column_3=3|"},
         {"id,name,\n1,Ada,x\n", "id=1 name='Ada' column_3='x'"},
-        {"name,\nAda,x\nBob,y\n", "name='Ada' column_2='x'|"},
+        {"name,\nAda,1\nBob,2\n", "name='Ada' column_2=1|"},
         {",name\nx,Ada\ny,Bob\n", "column_1='x' name='Ada'|"},
         {"Staff,,,,,\nname,age,,,,\nAda,36,,,,\n", "name='Ada' age=36"},
         {"Staff,,\nname,town,job\nA,B,C\n", "name='A' town='B' job='C'"},
@@ -350,6 +351,79 @@ TEST_CASE(the_names_are_found_among_empty_fields)
         assert_true(strncmp(rows, files[i].rows, strlen(files[i].rows)) == 0);
     }
     assert_string_equal(csv(files[0].file), files[0].rows);
+}
+
+TEST_CASE(two_plausible_layouts_are_both_named)
+{
+    static const struct {
+        const char *file, *one, *other;
+    } files[] = {
+        {"Date;Montant (EUR, TTC)\r\n05/01/2025;120,50\r\n06/01/2025;99,90\r\n", "--separator ','",
+         "--separator ';'"},
+        {"day\tsum, net\tn\nmon\t1,5\t2\ntue\t2,5\t3\n", "--separator ','", "--separator tab"},
+        {"a|b;c\n1|2;3\n", "--separator ';'", "--separator '|'"},
+        {"tags\nred;blue\ngreen;red\nblue;black\n", "--header 1", "--header 2"},
+        {"name\nSmith, Ann\nDoe, Bob\nEve\n", "--header 1", "--header 2"},
+        {"Staff,\nname,town\nAda,Rome\n", "--header 1", "--header 2"},
+        {"Account;123\n\nday;sum\n1;2\n3;4\n", "--header 1", "--header 3"},
+        {"Report,May,\nid,name,sum\n1,x,2\n3,y,4\n", "--header 1", "--header 2"},
+        {"ada@example.org,Ada\nbob@example.org,Bob\n", "--header 0", "--header 1"},
+        {"Ada,true\nBob,false\n", "--header 0", "--header 1"},
+        {"1,NA\n2,5\n3,6\n", "--header 0", "--header 1"},
+    };
+
+    for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++) {
+        print_message("%s\n", files[i].file);
+        assert_says(csv(files[i].file), files[i].one);
+        assert_says(csv(files[i].file), files[i].other);
+    }
+    assert_string_equal(csv_with(&(struct records_csv_options){.header = 1}, "t\na;b\nc,d\n"),
+                        "t='a;b'|t='c,d'");
+    assert_string_equal(csv_with(&(struct records_csv_options){.header = 2}, "t\na;b\nc;d\n"), "a='c' b='d'");
+    assert_string_equal(
+        csv_with(&(struct records_csv_options){.header = -1, .decimal = ','}, "a;b,c\nx;1,5\n"),
+        "a='x' b,c=1.5r");
+}
+
+TEST_CASE(the_only_plausible_layout_is_taken)
+{
+    static const struct {
+        const char *file, *rows;
+    } files[] = {
+        {"a;b\nx;1,5\ny;2,5\n", "a='x' b='1,5'|"},
+        {"a;b\nx;Main St, Rome\ny;High St, Oslo\n", "a='x' b='Main St, Rome'|"},
+        {"a,b\n1,x;y;z\n2,u;v;w\n", "a=1 b='x;y;z'|"},
+        {"a;b, c\nx;1,5\ny;2\nz;3,5\n", "a='x' b, c='1,5'|"},
+        {"a;\"b, c\"\nx;1,5\n", "a='x' b, c='1,5'"},
+        {"a;b;c\nx;1,5\ny;2,5;z\nTotal\n", "a='x' b='1,5' c=-|"},
+        {"Balance;1.234,56\n\na;b;c\n1.5.24;x;1,5\n2.5.24;y;2,5\n", "a='1.5.24' b='x' c='1,5'|"},
+        {"Statement, May\n\na;b\nx;1,5\ny;2,5\n", "a='x' b='1,5'|"},
+        {"Bank\nAda\nMay\nEUR\nNet\nAll\nNew\n\na;b\nx;1\n", "a='x' b=1"},
+        {"Sales\na,b\n1,x\n", "a=1 b='x'"},
+        {"# exported today\na,b\nx,y\n", "a='x' b='y'"},
+        {"a\nx\ny;z\nu\nv\n", "a='x'|a='y;z'|"},
+        {"a\n\"x;y\"\n\"u;v\"\n", "a='x;y'|"},
+    };
+
+    for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++) {
+        print_message("%s\n", files[i].file);
+        assert_says(csv(files[i].file), files[i].rows);
+    }
+}
+
+TEST_CASE(quotes_mark_a_text_unless_the_file_has_needless_ones)
+{
+    assert_string_equal(csv("a,b\n\"5\",6\n"), "a='5' b=6");
+    assert_string_equal(csv("\"a\",\"b\"\n\"5\",\"6\"\n"), "a=5 b=6");
+    assert_string_equal(csv("a,b\n\"5\",\"x\"\n"), "a=5 b='x'");
+}
+
+TEST_CASE(a_row_of_nulls_is_kept_but_not_the_empty_row_of_a_spreadsheet)
+{
+    assert_string_equal(csv("a,b\n,\n\n1,x\n"), "a=- b=-|a=1 b='x'");
+    assert_string_equal(csv("a,b\r\n,\r\n1,x\r\n"), "a=1 b='x'");
+    assert_string_equal(csv_with(&(struct records_csv_options){.header = -1, .empty_rows = -1}, "a\n1\n\n"),
+                        "a=1");
 }
 
 TEST_CASE(only_fields_with_text_count_against_the_limit)
