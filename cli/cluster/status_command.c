@@ -128,20 +128,26 @@ static void print_conditions(const struct cluster_view *view)
     json_decref(list);
 }
 
-/* Prints where the backups of this history are. The node that makes them knows it best. */
+/* Prints where the backups of this history are, or that none are configured. The node that makes them knows
+ * the place best. */
 static void print_backup_folder(const struct cluster_view *view)
 {
     const char *folder = "";
+    bool is_configured = false, all_answer = true;
 
     for (unsigned i = 0; i < view->count; i++) {
         const json_t *backup = json_object_get(view->nodes[i].own, "backup");
 
+        is_configured = is_configured || backup != NULL;
+        all_answer = all_answer && view->nodes[i].own != NULL;
         if (answer_text(backup, "folder")[0] != '\0' && (folder[0] == '\0' || answer_flag(backup, "turn"))) {
             folder = answer_text(backup, "folder");
         }
     }
     if (folder[0] != '\0') {
         printf("backups: %s\n", folder);
+    } else if (!is_configured && all_answer) {
+        printf("backups: none are configured (docs/run/backup.md)\n");
     }
 }
 
