@@ -16,9 +16,6 @@
 #include "storage/command/statement_rights.h"
 #include "storage/stores/procedures.h"
 
-/* The value of WWW-Authenticate, the same as rqlite's. */
-#define CHALLENGE "Basic realm=\"rqlite\""
-
 /* A request that waits for the check of its password, or for the delay after a wrong login. */
 struct undecided {
     struct login_wait wait;
@@ -448,20 +445,22 @@ static void deny(struct api *api, struct http_request *r, enum http_admission wh
         refuse_text(r, 400, &e); /* like rqlite, report bad parameters before a bad login */
     } else {
         const struct account *account = logged_in(r);
-        bool script = http_header(r, "X-Requested-With") != NULL;
+        const char *script = http_header(r, "X-Requested-With");
 
         explain(r, needs, &e);
         log_refusal(api, r, &e);
         /* Send 403 to a logged-in web page, because after a 401 the browser forgets the login and prompts
          * again. */
-        if (script && account != NULL) {
+        if (script != NULL && account != NULL) {
             refuse_json(r, 403, &e);
             return;
         }
-        http_set_header(r, "WWW-Authenticate", CHALLENGE);
+        /* The status page has its own form, and browsers open no dialog for the scheme Bearer. */
+        bool has_form = script != NULL && strcmp(script, "status-page") == 0;
+        http_set_header(r, "WWW-Authenticate", has_form ? "Bearer" : ADMISSION_CHALLENGE);
         if (path_form(r) == FORM_HRANA) {
             refuse_hrana(r, 401, &e);
-        } else if (script || path_form_is_v1(r)) {
+        } else if (script != NULL || path_form_is_v1(r)) {
             refuse_json(r, 401, &e);
         } else if (account != NULL) {
             refuse_text(r, 401, &e);

@@ -20,6 +20,9 @@
 #include "http/server/connection.h"
 #include "http/server/server.h"
 
+/* The value of WWW-Authenticate, the same as rqlite's. */
+#define ADMISSION_CHALLENGE "Basic realm=\"rqlite\""
+
 /* The HTTP server's callbacks `admit` and `deny`, for a node with accounts. CTX is the struct api. */
 enum http_admission admission_admit(void *ctx, struct http_request *r);
 void admission_deny(void *ctx, struct http_request *r, enum http_admission why);

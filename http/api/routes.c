@@ -268,8 +268,13 @@ static const struct http_route routes[] = {
      "after" OF_ALL, NULL,
      "`{\"id\":N,\"leader\":N,\"nodes\":[{\"id\":N,\"api_address\":URL,\"reachable\":true,\"report\":{"
      "\"status\":{...},\"metrics\":{NAME:N}}}]}`; `report` is null if the member does not respond"},
-    {"/ui", GET, RIGHT_UI, ui_api_handle,
-     .help = "[status page](../run/monitoring.md#the-status-page) for a browser", NULL, NULL, "HTML",
+    {"/ui/account", GET, RIGHT_UI, ui_api_account, .help = "show the client's account, for the status page",
+     "pretty", NULL,
+     "`{\"username\":NAME,\"certificate\":BOOL,\"perms\":[...]}`; the name is `*` without a login, and null "
+     "without accounts"},
+    {"/ui", GET, NEEDS_NOTHING, ui_api_handle,
+     .help = "[status page](../run/monitoring.md#the-status-page) for a browser", NULL, NULL,
+     "HTML without any data. `/ui/sign-out` is always 401, which makes a browser forget its login",
      .prefix = true},
     {"/nodes", GET, RIGHT_STATUS, members_api_nodes,
      .help = "list the members as rqlite does, and check whether each is reachable", "nonvoters ver" OF_ALL,

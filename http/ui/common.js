@@ -64,17 +64,18 @@ function duration(ms) {
 
 function reasonIn(text) {
     try {
-        return JSON.parse(text).error ?? text;
+        const { error, message } = JSON.parse(text);
+        return error ?? message ?? text;
     } catch {
         return text.trim();
     }
 }
 
 // Errors have the STATUS and REASON of the answer, if there is one. fetch() refuses URLs with a login, which the page's own may have.
-// Because of X-Requested-With, the answer is 403 if the account lacks a permission: after 401 the browser asks for another login.
+// Because of X-Requested-With, the browser opens no dialog for a login, and the status is 403 if the account lacks a permission.
 async function ask(path, { headers, ...options } = {}) {
     const answer = await fetch(location.origin + path, {
-        cache: "no-store", headers: { "X-Requested-With": "XMLHttpRequest", ...headers }, ...options,
+        cache: "no-store", headers: { "X-Requested-With": "status-page", ...authorization(), ...headers }, ...options,
     });
     const size = Number(answer.headers.get("Content-Length")), reason = answer.headers.get("X-Quorate-Reason");
     if (size > ANSWER_BYTES_MAX) {

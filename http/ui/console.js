@@ -2,32 +2,40 @@
 // The tab "SQL". It sends all SQL as a read first, so the node decides what is a write. A write needs a confirmation.
 
 const ROWS_MAX = 1000, RECENT_MAX = 10;
-// What the node answers to a read that has a write, a PRAGMA cluster_*, or the first CALL of a store.
-const NEEDS_WRITE = /attempt to change database|can be set only by a write|the store of \S+ was never used/;
+// What the node answers to a read that has a write, a PRAGMA for writes, or the first CALL of a store.
+const NEEDS_WRITE = /attempt to change database|can be set only by a write|for a request that only reads|the store of \S+ was never used/;
 
-// getAll() returns the result with all its rows, for the CSV.
-function showResult(result, getAll = () => result) {
-    if (!result?.columns.length) return "Done";
-    $("rows").replaceChildren(table(result.columns, result.values.slice(0, ROWS_MAX)));
-    $("csv").disabled = false;
-    $("csv").onclick = () => oneAtATime(async () => saveCsv("result", await getAll()));
-    return result.values.length > ROWS_MAX ? `The first ${ROWS_MAX} rows (the CSV has all)` : rowCount(result.values.length);
+function showInBox(content) {
+    $("rows").appendChild(make("div", null, { class: "scroll", tabindex: 0, role: "region", "aria-label": "Result" })).append(content);
+}
+
+// Shows the RESULTS that have columns, and returns a message. getAll() returns the results with all their rows, for the CSV.
+function showResults(results, getAll = () => results) {
+    const shown = results.filter((result) => result.columns.length);
+    const sizeOf = ({ values }) => (values.length > ROWS_MAX ? `The first ${ROWS_MAX} rows (the CSV has all)` : rowCount(values.length));
+    for (const result of shown) {
+        const save = () => oneAtATime(async () => saveCsv("result", result.values.length > ROWS_MAX ? (await getAll())[results.indexOf(result)] : result));
+        if (shown.length === 1) Object.assign($("csv"), { disabled: false, onclick: save });
+        else $("rows").appendChild(make("p", null, { class: "row" })).append(`Result ${shown.indexOf(result) + 1}: ${sizeOf(result)}`, button("Save CSV", save));
+        showInBox(table(result.columns, result.values.slice(0, ROWS_MAX)));
+    }
+    return shown.length === 0 ? "Done" : shown.length === 1 ? sizeOf(shown[0]) : `${shown.length} results`;
 }
 
 /* ---- reads ---- */
 
-// Adds a LIMIT, so that the node reads only what is shown. If that fails, as when SQL has a LIMIT, runs SQL as it is.
-async function runRead(sql) {
-    const began = performance.now(), readAll = async () => (await read([sql]))[0];
-    let result;
+// Adds a LIMIT, so that the node reads only what is shown. If that fails, runs the statements as they are.
+async function runRead(typed) {
+    const began = performance.now(), statements = turnsKeysOn(typed) ? typed.map(withKeysOn) : typed, readAll = () => read(statements);
+    let results;
     try {
-        [result] = await read([`${sql.replace(/;\s*$/, "")}\nLIMIT ${ROWS_MAX + 1}`]);
+        results = await read(statements.map((sql) => (takesLimit(sql) ? `${sql}\nLIMIT ${ROWS_MAX + 1}` : sql)));
     } catch (error) {
         if (!error.inStatement || error.message === "query timeout") throw error;
-        result = await readAll();
+        results = await readAll();
     }
-    const time = duration(performance.now() - began);
-    return `${showResult(result, () => (result.values.length > ROWS_MAX ? readAll() : result))}, ${time}`;
+    const outcome = `${showResults(results, readAll)}, ${duration(performance.now() - began)}`;
+    return turnsKeysOn(typed) ? `${outcome}. The PRAGMA applies only to writes that follow it in the same text.` : outcome;
 }
 
 async function showPlan(sql) {
@@ -38,7 +46,7 @@ async function showPlan(sql) {
         return "│  ".repeat(depths.get(id)) + detail;
     });
     if (!lines.length) return "This statement has no plan.";
-    $("rows").replaceChildren(make("pre", lines.join("\n")));
+    showInBox(make("pre", lines.join("\n")));
     return "The plan. SCAN reads a whole table or index, and SEARCH only a part.";
 }
 
@@ -50,9 +58,6 @@ const writeKeys = new Map();
 // With these statuses the node has done nothing, and would refuse the same request again.
 const REFUSALS = [400, 401, 403, 413, 422];
 
-// Returns SQL without its strings, quoted names and comments.
-const bareSql = (sql) => sql.replace(/'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*|\/\*[^]*?(\*\/|$)/g, " ");
-
 // True if foreign keys are off for this page, although the schema has one or SQL adds one.
 async function ignoresForeignKeys(sql) {
     const [enforced, found] = await read([
@@ -61,9 +66,9 @@ async function ignoresForeignKeys(sql) {
     return !enforced.values[0][0] && (found.values.length > 0 || /\bREFERENCES\b/i.test(bareSql(sql)));
 }
 
-async function confirmWrite(sql) {
+async function confirmWrite(sql, statements) {
     const dialog = $("confirm");
-    $("unenforced").hidden = !(await ignoresForeignKeys(sql));
+    $("unenforced").hidden = turnsKeysOn(statements) || !(await ignoresForeignKeys(sql));
     dialog.querySelector("pre").textContent = sql;
     dialog.querySelector("p").textContent = writeKeys.has(sql) ? "This repeats an attempt that had no result." : "This changes all nodes, and has no undo.";
     dialog.returnValue = "";
@@ -71,16 +76,43 @@ async function confirmWrite(sql) {
     return new Promise((resolve) => (dialog.onclose = () => resolve(dialog.returnValue === "write")));
 }
 
-async function runWrite(sql) {
+// Converts a value of Hrana, libSQL's protocol.
+function valueOfHrana({ type, value, base64 }) {
+    const bytes = Uint8Array.from(atob(base64 ?? ""), (c) => c.charCodeAt(0));
+    if (type === "blob") return new SqlBlob([...bytes]);
+    if (type === "text") return value ?? new TextDecoder().decode(bytes);
+    return type === "null" ? null : new ExactNumber(type === "float" && Number.isInteger(value) ? value.toFixed(1) : String(value));
+}
+
+// As sendSql(), for statements that begin with PRAGMA foreign_keys = ON. The routes /db/ cannot do that, so this uses Hrana.
+async function sendWithKeys([pragma, ...rest], options) {
+    const statements = [pragma, "BEGIN", ...rest.filter((sql) => !/^(BEGIN|COMMIT|END|ROLLBACK)\b/i.test(bareSql(sql).trim())), rollsBack(rest) ? "ROLLBACK" : "COMMIT"];
+    const steps = statements.map((sql, i) => ({ stmt: { sql }, condition: i ? { type: "ok", step: i - 1 } : null }));
+    steps.push({ stmt: { sql: "ROLLBACK" }, condition: { type: "not", cond: { type: "ok", step: steps.length - 1 } } });
+    const [batch] = JSON.parse(await post("/v3/pipeline?defaults=sqlite", { requests: [{ type: "batch", batch: { steps } }, { type: "close" }] }, options)).results;
+    const failed = batch.error ?? batch.response.result.step_errors.slice(0, -1).find(Boolean);
+    if (failed) throw Object.assign(new Error(failed.message), { inStatement: true });
+    return batch.response.result.step_results.slice(0, -1).map(({ cols, rows, affected_row_count }, i) =>
+        ({ sql: statements[i], columns: cols.map((column) => column.name), values: rows.map((row) => row.map(valueOfHrana)), rows_affected: affected_row_count }));
+}
+
+async function sendWrite(statements, key) {
+    const options = { headers: { "Idempotency-Key": key } };
+    if (turnsKeysOn(statements)) return sendWithKeys(statements, options);
+    return (await sendSql("/db/request?", statements, options)).map((result, i) => ({ sql: statements[i], ...result }));
+}
+
+async function runWrite(sql, statements) {
     await ask("/db/execute", { method: "POST", body: "" }); // runs nothing, but fails if the account may not write
-    if (!(await confirmWrite(sql))) return "Cancelled: nothing was changed.";
-    const isRepeat = writeKeys.has(sql), rollsBack = /;\s*ROLLBACK\b/i.test(bareSql(sql));
+    if (!(await confirmWrite(sql, statements))) return "Cancelled: nothing was changed.";
+    const isRepeat = writeKeys.has(sql);
     if (!isRepeat) writeKeys.set(sql, crypto.getRandomValues(new Uint32Array(4)).join("-"));
     try {
-        const [result] = await sendSql("/db/request?exact", [sql], { headers: { "Idempotency-Key": writeKeys.get(sql) } });
+        const results = await sendWrite(statements, writeKeys.get(sql)), shown = showResults(results), changed = results.findLast((result) => changesRows(result.sql));
         writeKeys.delete(sql);
-        if (rollsBack) return `${showResult(result)}. The changes that ROLLBACK covers were not kept.`;
-        return result.columns.length ? `Written. ${showResult(result)}` : `Written. The last change affected ${rowCount(result.rows_affected ?? 0)}.`;
+        if (rollsBack(statements)) return `${shown}. The changes that ROLLBACK covers were not kept.`;
+        if (results.some((result) => result.columns.length)) return `Written. ${shown}`;
+        return changed ? `Written. The last change affected ${rowCount(changed.rows_affected ?? 0)}.` : "Written.";
     } catch (error) {
         if (REFUSALS.includes(error.status)) {
             if (isRepeat) throw new Error(`${error.message}. The earlier attempt may have been done.`);
@@ -92,7 +124,7 @@ async function runWrite(sql) {
         }
         writeKeys.delete(sql);
         if (error.inStatement) throw error;
-        return `${rollsBack ? "Done" : "Written"} by an earlier attempt, whose result was too large to keep.`;
+        return `${rollsBack(statements) ? "Done" : "Written"} by an earlier attempt, whose result was too large to keep.`;
     }
 }
 
@@ -111,11 +143,14 @@ function remember(sql) {
 }
 
 async function run(sql) {
+    const statements = statementsOf(sql);
+    checkKeys(statements);
+    checkRollback(statements);
     try {
-        return await runRead(sql);
+        return statements.length ? await runRead(statements) : "Done";
     } catch (error) {
         if (!NEEDS_WRITE.test(error.message)) throw error;
-        return runWrite(sql);
+        return runWrite(sql, statements);
     }
 }
 

@@ -3,6 +3,7 @@
 // (/v1/cluster/overview) and for the files (/v1/files), and shows current rates as the difference of two reports.
 
 const POLL_MS = 2000, HOUR_MS = 3600000, SPAN_MIN_MS = 60000, EVENTS_KEPT = 1000, EVENTS_SHOWN = 40;
+const LATE_MS = 4000, TIMEOUT_MS = 10000; // without a response, the page first withdraws what it shows, and then asks again
 const CAUSE_MS = 5000; // what happens so near an election belongs to it
 const SILENCE_MS = 30000; // a connection to a dead machine can outlast the election by so long
 const PAGE_BYTES = 4096; // of a file of quorate run
@@ -143,6 +144,24 @@ function troublesOf(node, overview) {
     return [q.disk.full && "full", q.disk.hangs && "hangs", q.disk.slow && "slow", q.applied < appliedBefore && "late", all.some(isNewer) && "old"].filter(Boolean);
 }
 
+/* ---- who leads ---- */
+
+// Counts the voters: all, those that answer, and a majority.
+function votersOf(overview) {
+    const voters = overview.nodes.find((n) => n.id === overview.id)?.report?.status.quorate.members.filter((m) => m.voter) ?? [];
+    const there = voters.filter((m) => overview.nodes.some((n) => n.id === m.id && n.reachable)).length;
+    return { all: voters.length, there, enough: Math.floor(voters.length / 2) + 1 };
+}
+
+// Returns the node that answers, and says that it leads in the newest term; or 0. The node that served this page may still
+// follow a dead leader, and a leader that was paused or cut off may not know yet that it was replaced.
+function leaderOf(overview) {
+    const own = (node) => node.report?.status.quorate, term = Math.max(...overview.nodes.map((node) => own(node)?.term ?? 0));
+    const leader = overview.nodes.find((n) => (own(n) ? own(n).state === "leader" && own(n).term === term : n.reachable && n.id === overview.leader));
+    const { there, enough } = votersOf(overview);
+    return leader && (leader.id === overview.leader || there >= enough) ? leader.id : 0;
+}
+
 /* ---- what is wrong, and what to do ---- */
 
 const lastHeard = (node) => (node.last_heard_ms ? `${duration(node.last_heard_ms)} ago` : "unknown");
@@ -153,23 +172,31 @@ function longWritesOf(overview) {
     return (reportOf(overview.leader) ?? reportOf(overview.id))?.status.quorate.long_writes ?? [];
 }
 
+let known = { id: 0, nodes: [], at: 0 }; // of the last response: the node that sent it, the members, and its time
+
+function linksToOthers() {
+    const others = known.nodes.filter((node) => node.id !== known.id && node.api_address);
+    return others.flatMap((node, i) => [i ? " or " : " Open this page on ", make("a", `node ${node.id}`, { href: `${node.api_address}/ui` })]);
+}
+
+// A node cannot tell whether the others are down or it is cut off from them, so no finding claims either.
 function findingsOf(overview) {
-    const found = [], say = (level, text) => found.push({ level, text });
-    const here = overview.nodes.find((n) => n.id === overview.id);
-    const all = overview.nodes.length, voters = here?.report?.status.quorate.members.filter((m) => m.voter) ?? [];
+    const found = [], say = (level, ...content) => found.push({ level, content });
+    const here = overview.nodes.find((n) => n.id === overview.id), all = overview.nodes.length;
     const away = overview.nodes.filter((n) => !n.reachable);
-    const there = voters.filter((m) => overview.nodes.some((n) => n.id === m.id && n.reachable)).length;
-    const enough = Math.floor(voters.length / 2) + 1, lost = overview.leader === 0 && there < enough;
-    if (overview.leader === 0) {
-        say("bad", lost
-            ? `No leader: ${there} of ${voters.length} voters answer, and ${enough} are needed. Writes wait. Start the other nodes; if their disks are lost: quorate recover DIR on a machine that is left.`
-            : "No leader: an election is under way. Writes wait.");
+    const voters = votersOf(overview), lost = overview.leader === 0 && voters.there < voters.enough;
+    if (lost) {
+        say("bad", `Node ${overview.id} reaches ${voters.there} of ${voters.all} voters, and a leader needs ${voters.enough}. Its writes wait. `
+            + "If it is only cut off, the others still work.", ...linksToOthers());
+        say("bad", "If the others are down, start them. Only if their disks are lost: quorate recover DIR on a machine that is left.");
+    } else if (overview.leader === 0) {
+        say("bad", `Node ${overview.id} reaches no leader, so its writes wait. An election is under way${away.length ? ", or it is cut off from the leader" : ""}.`);
     }
     for (const node of away) {
         const refusal = here?.report?.status.quorate.members.find((m) => m.id === node.id)?.refusal;
         say(away.length * 2 >= all ? "bad" : "warn", refusal
             ? `Node ${node.id} and this one refuse each other: ${refusal}. Delete no directory: one can be the last copy of older data.`
-            : `Node ${node.id} does not answer (${node.error}${node.last_heard_ms ? `, last heard ${lastHeard(node)}` : ""}). Start it${lost ? "" : ", or replace the machine if its disk is lost"}.`);
+            : `Node ${node.id} does not answer (${node.error}${node.last_heard_ms ? `, last heard ${lastHeard(node)}` : ""}).${lost ? "" : " Check the network, start the node, or replace the machine if its disk is lost."}`);
     }
     // Without a leader, no node is ready.
     const isSaid = (c) => c.name === "no_leader" || (overview.leader === 0 && c.cause === "is not ready");
@@ -194,14 +221,23 @@ function findingsOf(overview) {
     return found;
 }
 
-function showState(overview) {
+// LEVEL is good, warn or bad. An alarm also appears in the title, which is all that a background tab shows.
+function showState(text, level, isAlarm, findings) {
+    if ($("state").textContent !== text) $("state").textContent = text;
+    $("state").className = level;
+    document.title = `${isAlarm ? `! ${text} – ` : ""}Quorate ${$("cluster-name").textContent}`.trim();
+    fill($("findings"), ...findings.map((finding) => {
+        const item = make("li", null, { class: finding.level });
+        item.append(...finding.content);
+        return item;
+    }));
+}
+
+function showFindings(overview) {
     const found = findingsOf(overview), there = overview.nodes.filter((n) => n.reachable).length;
     const worst = found.some((f) => f.level === "bad") ? "bad" : found.length ? "warn" : "good";
-    const leads = overview.leader ? `node ${overview.leader} leads` : "no leader";
-    const text = `${there} of ${overview.nodes.length} nodes answer, ${leads}`;
-    if ($("state").textContent !== text) $("state").textContent = text;
-    $("state").className = worst;
-    fill($("findings"), ...found.map((f) => make("li", f.text, { class: f.level })));
+    const leads = overview.leader ? `node ${overview.leader} leads` : "no leader among them";
+    showState(`${there} of ${overview.nodes.length} nodes answer, ${leads}`, worst, worst === "bad" || there < overview.nodes.length, found);
 }
 
 /* ---- nodes ---- */
@@ -221,21 +257,28 @@ function digestsOf(overview) {
     }));
 }
 
+function roleOf(node, leaderId) {
+    const q = node.report?.status.quorate;
+    if (!node.reachable) return "away";
+    if (q?.fenced) return "fenced";
+    if (node.id === leaderId) return "leader";
+    if (!q || q.state === "leader") return "unknown";
+    return q.state === "follower" && !q.members.find((m) => m.id === node.id)?.voter ? "standby" : q.state;
+}
+
 // LEADER is the leader's status, if it has reported one.
-function nodeCard(node, rates, leader, digest, troubles) {
+function nodeCard(node, role, troubles = [], rates, leader, digest) {
     const card = make("article", null, { "data-node": node.id }), title = make("h3");
     const q = node.report?.status.quorate, metrics = node.report?.metrics;
-    const voter = q?.members.find((m) => m.id === node.id)?.voter;
-    const role = !node.reachable ? "away" : !q ? "member" : q.fenced ? "fenced" : q.state === "follower" && !voter ? "standby" : q.state;
     title.append(make("span", `Node ${node.id}`), make("span", role, { class: `role ${role}` }));
     title.append(...troubles.map((word) => make("span", word, { class: `role ${word}` })));
-    if (!node.reachable || q?.fenced || troubles.length) card.className = !node.reachable || q?.fenced || troubles.includes("full") ? "bad" : "warn";
+    card.className = role === "away" || role === "fenced" || troubles.includes("full") ? "bad" : troubles.length ? "warn" : "";
     const facts = make("dl"), fact = (name, value, attributes) => facts.append(make("dt", name), make("dd", value, attributes));
     const marked = (word) => (troubles.includes(word) ? { class: "warn" } : {}), address = make("dd");
     address.append(node.api_address ? make("a", node.api_address, { href: `${node.api_address}/ui` }) : "no HTTP");
     facts.append(make("dt", "Address"), address);
     if (q) {
-        if (q.state === "leader") fact("Leads in term", q.term);
+        if (role === "leader") fact("Leads in term", q.term);
         else fact("Behind the leader", !leader ? "–" : leader.applied > q.applied ? entries(leader.applied - q.applied) : "nothing", marked("late"));
         if (q.preferred_leader) fact("Preferred leader", `node ${q.preferred_leader}${q.preferred_leader_waits ? `: ${q.preferred_leader_waits}` : ""}`);
         fact("Writes applied a second", count(rates?.writes ?? null));
@@ -246,11 +289,17 @@ function nodeCard(node, rates, leader, digest, troubles) {
         fact("Memory", bytes(metrics.process_resident_memory_bytes ?? 0));
         fact("Runs for", duration(q.uptime_ms));
         fact("Version", q.version, marked("old"));
-    } else if (!node.reachable) {
+    } else if (role === "away") {
         fact("Last heard", lastHeard(node));
     }
     card.append(title, facts);
     return card;
+}
+
+function showCards(cards) {
+    const focused = document.activeElement?.closest?.("[data-node]")?.dataset.node;
+    $("nodes").replaceChildren(...cards);
+    if (focused) $("nodes").querySelector(`[data-node="${focused}"] a`)?.focus({ preventScroll: true });
 }
 
 function showEquality(digests) {
@@ -269,32 +318,51 @@ const timeOf = (ms) => `${new Date(ms).toISOString().slice(0, 19).replace("T", "
 const clockOf = (ms) => `${timeOf(ms).slice(11, 16)} UTC`;
 const shortTime = (ms) => timeOf(ms).replace(timeOf(Date.now()).slice(0, 11), "");
 
+/* ---- backups. Only the node that makes them is up to date: the others read the directory once an interval. ---- */
+
+const newestBackups = new Map(); // by node: the time of the newest backup that it knew, which stays when it dies
+const timeAndAge = (ms, now) => `${timeOf(ms)}, ${duration(Math.max(0, now - ms))} ago`;
+
 // Writes since then are lost if all nodes are.
-function archiveOf(q) {
-    const ms = q.backup.log?.complete_ms;
-    if (!q.backup.log) return "no archive";
-    return ms ? `${timeOf(ms)}, ${duration(Math.max(0, q.time_ms - ms))} ago` : q.backup.turn ? "not yet" : "another node's turn";
+function archiveOf({ log, turn }, now) {
+    if (!log) return "no archive";
+    return log.complete_ms ? timeAndAge(log.complete_ms, now) : turn ? "not yet" : "unknown";
 }
 
-function restoreTestOf(q) {
-    const test = q.restore_test, ms = test?.last_success_ms;
-    if (!test) return "no test";
-    const last = ms ? `${timeOf(ms)}, ${duration(Math.max(0, q.time_ms - ms))} ago` : "not yet";
-    return test.phase === "idle" ? last : `${last}; now: ${test.phase}${test.percent ? ` ${test.percent} %` : ""}`;
+function restoreTestOf(tests, now) {
+    const ms = highestOf(tests.map((test) => test.last_success_ms)), running = tests.find((test) => test.phase !== "idle");
+    if (!tests.length) return "no test";
+    const last = ms ? timeAndAge(ms, now) : "not yet";
+    return running ? `${last}; now: ${running.phase}${running.percent ? ` ${running.percent} %` : ""}` : last;
 }
 
-function showBackups(overview) {
-    const rows = [];
-    for (const node of overview.nodes) {
-        const backup = node.report?.status.quorate.backup;
-        if (backup) {
-            rows.push([`Node ${node.id}`, backup.folder || backup.dir, backup.last_success_ms ? timeOf(backup.last_success_ms) : "none yet",
-                archiveOf(node.report.status.quorate), restoreTestOf(node.report.status.quorate), duration(backup.every_ms),
-                backup.running ? "running" : backup.error || "idle"]);
-        }
+// NODES have the same backup-dir.
+function backupRow(nodes, now) {
+    const all = nodes.map((node) => node.report.status.quorate), backups = all.map((q) => q.backup);
+    const backup = backups.find((b) => b.turn) ?? backups.toSorted((a, b) => (b.log?.complete_ms ?? 0) - (a.log?.complete_ms ?? 0))[0];
+    const newest = highestOf([...newestBackups.values()].filter((b) => b.dir === backup.dir).map((b) => b.ms));
+    return [newest ? timeOf(newest) : "none known", archiveOf(backup, now), restoreTestOf(all.map((q) => q.restore_test).filter(Boolean), now),
+        duration(backup.every_ms), backups.some((b) => b.running) ? "running" : backups.find((b) => b.error)?.error ?? "idle",
+        nodes.map((node) => node.id).join(", "), backup.folder || backup.dir];
+}
+
+function showBackups(overview, now) {
+    const backupOf = (node) => node.report?.status.quorate.backup, nodes = overview.nodes.filter(backupOf);
+    for (const id of newestBackups.keys()) {
+        if (!overview.nodes.some((node) => node.id === id && !node.report)) newestBackups.delete(id);
     }
-    showTable("backups", ["Node", "Directory", "Newest backup", "Archive complete until", "Restore tested", "Every", "State"], rows);
+    for (const node of nodes) newestBackups.set(node.id, { dir: backupOf(node).dir, ms: backupOf(node).last_success_ms ?? 0 });
+    const newest = highestOf([...newestBackups.values()].map((b) => b.ms)), isDamaged = nodes.some((node) => backupOf(node).damage);
+    const isPartial = overview.nodes.some((node) => !node.report) && !nodes.some((node) => backupOf(node).turn);
+    Object.assign($("last-backup"), {
+        hidden: newest === null, className: isDamaged || !newest ? "bad" : "",
+        textContent: `Last backup${isPartial ? " known here" : ""}: ${newest ? timeAndAge(newest, now) : "none"}${isDamaged ? ". The backups are damaged" : ""}`,
+    });
+    showTable("backups", ["Newest backup", "Archive complete until", "Restore tested", "Every", "State", "Nodes", "Directory"],
+        [...Map.groupBy(nodes, (node) => backupOf(node).dir).values()].map((group) => backupRow(group, now)));
 }
+
+/* ---- files ---- */
 
 // LISTING is the response of /v1/files.
 function showFiles({ files, more, error }) {
@@ -308,8 +376,11 @@ function showFiles({ files, more, error }) {
     $("tables-of-files").hidden = !rows.length;
 }
 
-const events = new Map(); // by node and id
-let after = 0;            // the newest event that every node has sent
+/* ---- events ---- */
+
+const events = new Map();  // by node and id
+const cursors = new Map(); // by node: the id up to which all its events have arrived, and the start of its process
+let after = 0;             // the lowest cursor of all members, silent or not: each sends the events after it
 
 // A node replaces an event by its repetition, which differs only in numbers and counts the earlier ones.
 function dropRepeated(node, repetition) {
@@ -318,18 +389,22 @@ function dropRepeated(node, repetition) {
     if (earlier) events.delete(earlier[0]);
 }
 
+// A node that is new, or has restarted with another clock, may have events below AFTER. So it is next asked for all.
+function advanceCursor({ id, report }) {
+    const start = report.metrics?.process_start_time_seconds, cursor = cursors.get(id);
+    const from = cursor?.start === start ? cursor?.id ?? 0 : 0;
+    cursors.set(id, { start, id: after <= from ? Math.max(from, ...(report.events ?? []).map((event) => event.id)) : from });
+}
+
 function takeEvents(overview) {
-    const newest = [];
-    for (const node of overview.nodes) {
-        const sent = node.report?.events ?? [];
-        for (const event of sent.filter((e) => !events.has(`${node.id} ${e.id}`))) {
+    for (const node of overview.nodes.filter((n) => n.report)) {
+        for (const event of (node.report.events ?? []).filter((e) => !events.has(`${node.id} ${e.id}`))) {
             if (event.times > 1) dropRepeated(node.id, event);
             events.set(`${node.id} ${event.id}`, { node: node.id, ...event });
         }
-        const ids = [...events.values()].filter((event) => event.node === node.id).map((event) => event.id);
-        if (node.report) newest.push(Math.max(0, ...ids));
+        advanceCursor(node);
     }
-    after = newest.length ? Math.min(...newest) : after;
+    after = overview.nodes.length ? Math.min(...overview.nodes.map((node) => cursors.get(node.id)?.id ?? 0)) : 0;
     const sorted = [...events.entries()].sort((a, b) => a[1].id - b[1].id);
     for (const [key] of sorted.slice(0, -EVENTS_KEPT)) events.delete(key);
     return sorted.slice(-EVENTS_KEPT).map(([, event]) => event);
@@ -341,17 +416,28 @@ function lossOf(event) {
     return event.cause.startsWith("a majority does not answer") ? `node ${event.node} lost its majority, or learned of a newer term` : event.cause;
 }
 
+// A leader that is stopped hands over first, and cannot report that until it runs again. Its successor sees the
+// handover, and then loses the connection. After a crash, the connection is lost first, or the leader is silent.
+function leftAfterHandover({ replaces, losses, time_ms: at }, all) {
+    const told = losses.find((e) => e.cause === `node ${replaces} no longer leads`);
+    const down = all.find((e) => e.event === "peer_down" && e.node === told?.node && e.evidence.id === replaces && Math.abs(e.time_ms - at) < CAUSE_MS);
+    return down?.id > told?.id && !losses.some((e) => e.cause.startsWith("no message")) && !all.some((e) => e.node === replaces && e.id > down.id);
+}
+
 // The reason that explains most: what the old leader did or saw, then its silence.
-function causeOf(election, losses, all) {
-    const before = (e) => e.time_ms <= election.time_ms && e.time_ms > election.time_ms - CAUSE_MS && e.node === election.replaces;
-    const isAgain = election.replaces === election.node;
-    const acts = isAgain ? { stopping: "was restarted" } : { stopping: "was stopped", transfer: "was unfit to lead", transfer_begun: "transferred leadership" };
-    const act = Object.keys(acts).find((name) => all.some((e) => before(e) && e.event === name));
-    if (act) return `node ${election.replaces} ${acts[act]}`;
+function causeOf(election, all) {
+    const { replaces, losses, time_ms: at } = election, isAgain = replaces === election.node;
+    const did = (name, from, until = at) => all.some((e) => e.node === replaces && e.event === name && e.time_ms > from && e.time_ms <= until);
+    const led = election.replacedSince ?? at - CAUSE_MS, transferred = !isAgain && did("transfer_begun", at - CAUSE_MS);
+    if (did("stopping", led)) return `node ${replaces} was ${isAgain ? "restarted" : "stopped"}`;
+    if (did("ended_unexpectedly", led)) return `node ${replaces} was killed or failed`;
+    if (!isAgain && did("transfer", at - CAUSE_MS)) return `node ${replaces} was unfit to lead`;
+    if ((transferred && did("stopping", at, at + CAUSE_MS)) || leftAfterHandover(election, all)) return `node ${replaces} was stopped`;
+    if (transferred) return `node ${replaces} transferred leadership`;
     const told = losses.filter((e) => lossOf(e) && !(isAgain && e.cause.endsWith("no longer leads")));
-    const loss = told.find((e) => e.cause.startsWith("no message")) ?? told.find((e) => e.node !== election.replaces) ?? told[0];
+    const loss = told.find((e) => e.cause.startsWith("no message")) ?? told.find((e) => e.node !== replaces) ?? told[0];
     if (loss) return lossOf(loss);
-    return election.replaces && !isAgain ? `node ${election.replaces} no longer leads` : "";
+    return replaces && !isAgain ? `node ${replaces} no longer leads` : "";
 }
 
 // The old leader, for an election whose predecessor is older than all events that the nodes have kept.
@@ -365,15 +451,21 @@ function replacedIn(election) {
 function joinRoles(all) {
     const elections = new Map(), searches = new Map(), rows = all.filter((e) => e.event !== "role");
     const lost = (e) => rows.push({ ...e, level: "warn", meaning: "knew no leader", cause: lossOf(e), evidence: {} });
-    for (const event of all.filter((e) => e.event === "role")) {
+    const isOfStop = (role) => all.some((e) => e.node === role.node && e.event === "stopping" && e.time_ms > role.time_ms && e.time_ms < role.time_ms + CAUSE_MS);
+    for (const event of all.filter((e) => e.event === "role" || e.event === "started")) {
         const { term, leader } = event.evidence, search = searches.get(event.node);
+        if (event.event === "started") { // a node that does not run waits for no leader
+            if (search && !isOfStop(search)) lost(search);
+            searches.delete(event.node);
+            continue;
+        }
         if (!leader) {
             searches.set(event.node, search ?? event);
             continue;
         }
         if (!elections.has(term)) {
-            const replaces = [...elections.values()].at(-1)?.node;
-            elections.set(term, { time_ms: event.time_ms, node: leader, level: "info", meaning: `became leader in term ${term}`, term, replaces, losses: [] });
+            const { node: replaces, time_ms: replacedSince } = [...elections.values()].at(-1) ?? {};
+            elections.set(term, { time_ms: event.time_ms, node: leader, level: "info", meaning: `became leader in term ${term}`, term, replaces, replacedSince, losses: [] });
         }
         if (search?.time_ms < elections.get(term).time_ms + CAUSE_MS && search.evidence.term <= term) {
             elections.get(term).losses.push(search);
@@ -385,7 +477,8 @@ function joinRoles(all) {
     searches.forEach(lost);
     for (const election of elections.values()) {
         election.replaces ??= replacedIn(election);
-        election.cause = causeOf(election, election.losses, all);
+        election.cause = causeOf(election, all);
+        election.followedAt = all.find((e) => e.event === "role" && e.node === election.replaces && e.evidence.leader && e.evidence.term >= election.term)?.time_ms;
     }
     return { elections: [...elections.values()], rows };
 }
@@ -395,13 +488,15 @@ const LEAVING = ["peer_down", "stopping", "ended_unexpectedly", "stalled", "hand
 const RETURNING = ["started", "peer_up"];
 
 // Returns the ROWS, oldest first, that tell how the leader before ELECTION went and returned, and for how long it was gone.
-function failoverOf({ replaces, losses, time_ms: at }, rows) {
+// Only its successor's lost connection counts, and only until the old leader follows: any other may be the fault of the other end.
+function failoverOf({ node, replaces, losses, followedAt = Infinity, time_ms: at }, rows) {
     const isAboutOld = (e) => (e.event.startsWith("peer_") ? e.evidence.id : e.node) === replaces;
     const since = Math.min(at, ...losses.map((e) => e.time_ms)) - CAUSE_MS;
     const near = rows.filter((e) => e.time_ms > since && (e.node === replaces || isAboutOld(e)) && [...LEAVING, ...RETURNING].includes(e.event));
     const from = Math.min(at, near.find((e) => LEAVING.includes(e.event))?.time_ms ?? at);
     const about = near.filter(isAboutOld);
-    const gone = about.find((e) => ["peer_down", "stopping"].includes(e.event) && e.time_ms < at + SILENCE_MS);
+    const isLoss = (e) => e.event === "peer_down" && e.node === node && e.time_ms < Math.min(followedAt, at + SILENCE_MS);
+    const gone = about.find((e) => isLoss(e) || (e.event === "stopping" && e.time_ms < at + CAUSE_MS));
     const back = gone && about.find((e) => RETURNING.includes(e.event) && e.time_ms > gone.time_ms);
     const goneAgain = back && about.find((e) => ["peer_down", "stopping"].includes(e.event) && e.time_ms > back.time_ms);
     const until = Math.min(goneAgain?.time_ms ?? Infinity, Math.max(at, gone ? back?.time_ms ?? Infinity : at) + CAUSE_MS);
@@ -515,24 +610,20 @@ function showConflicts(overview) {
 
 /* ---- the loop ---- */
 
-let known = []; // the members, for the day when this node does not answer
-
-function show(overview, at) {
+function show(response, at) {
+    const overview = { ...response, leader: leaderOf(response) }, statusOf = (id) => overview.nodes.find((n) => n.id === id)?.report?.status.quorate;
     const rates = overview.nodes.map((node) => ratesOf(node)), digests = digestsOf(overview);
-    const leader = overview.nodes.find((n) => n.id === overview.leader)?.report?.status.quorate;
-    known = overview.nodes.filter((n) => n.id !== overview.id && n.api_address);
-    const own = overview.nodes.find((n) => n.id === overview.id)?.report?.status.quorate, name = own?.cluster_name ?? "";
+    const own = statusOf(overview.id), name = own?.cluster_name ?? "", now = own?.time_ms ?? at; // the browser's clock may be wrong
     const { elections, rows } = joinRoles(takeEvents(overview));
+    known = { id: overview.id, nodes: overview.nodes, at };
     $("cluster-name").textContent = name === "quorate" ? "" : name;
-    document.title = `${overview.leader ? "" : "! "}Quorate ${name === "quorate" ? "" : name}`.trim();
-    showState(overview);
-    drawCharts(overview, rates, elections, own?.time_ms ?? at); // the browser's clock may be wrong
-    const focused = document.activeElement?.closest?.("[data-node]")?.dataset.node;
-    $("nodes").replaceChildren(...overview.nodes.map((node, i) => nodeCard(node, rates[i], leader, digests.get(node.id), troublesOf(node, overview))));
+    showFindings(overview);
+    drawCharts(overview, rates, elections, now);
+    showCards(overview.nodes.map((node, i) =>
+        nodeCard(node, roleOf(node, overview.leader), troublesOf(node, overview), rates[i], statusOf(overview.leader), digests.get(node.id))));
     appliedBefore = Math.max(0, ...overview.nodes.map((n) => n.report?.status.quorate.applied ?? 0));
-    if (focused) $("nodes").querySelector(`[data-node="${focused}"] a`)?.focus({ preventScroll: true });
     showEquality([...digests.values()]);
-    showBackups(overview);
+    showBackups(overview, now);
     showLongWrites(overview);
     showSlow(overview);
     showConflicts(overview);
@@ -540,31 +631,32 @@ function show(overview, at) {
     $("updated").textContent = `served by node ${overview.id}, ${shortTime(at)}`;
 }
 
+// Withdraws every claim about the present. The curves and the events stay, because they are about the past.
 function showFailure(error) {
-    const item = make("li", error.status ? `${error.message}. ` : `This node does not answer (${error.message}). `, { class: "bad" });
-    if (error.status === 401) {
-        item.append("To try again, reload this page.");
-    } else if (known.length) {
-        item.append("Open this page on ");
-        known.forEach((node, i) => item.append(i ? " or " : "", make("a", `node ${node.id}`, { href: `${node.api_address}/ui` })));
-    }
-    $("state").textContent = `The node that served this page ${error.status ? "refuses to show the cluster" : "does not answer"}`;
-    $("state").className = "bad";
-    if (last.size === 0) $("updated").textContent = "";
+    const who = known.id ? `Node ${known.id}, which served this page,` : "The node that served this page", refuses = error.status < 500;
+    showState(`${who} ${refuses ? "refuses to show the cluster" : "does not answer"}`, "bad", true,
+        [{ level: "bad", content: [`The state of the cluster is unknown (${error.message}).`, ...linksToOthers()] }]);
+    showCards(known.nodes.map(({ id, api_address }) => (id === known.id && !refuses
+        ? nodeCard({ id, api_address, last_heard_ms: Date.now() - known.at }, "away") : nodeCard({ id, api_address }, "unknown"))));
+    for (const id of ["last-backup", "backups", "files", "long-writes"]) $(id).hidden = true;
+    for (const current of document.querySelectorAll("figure strong")) current.textContent = "–";
+    for (const end of document.querySelectorAll(".axis :last-child")) end.textContent = clockOf(known.at);
     $("equal").textContent = "";
-    fill($("findings"), item);
-    document.querySelectorAll("figure strong").forEach((current) => (current.textContent = "–"));
-    document.querySelectorAll("article").forEach((card) => card.classList.add("stale"));
+    $("updated").textContent = known.id ? `last response at ${shortTime(known.at)}` : "";
 }
 
 async function refresh() {
-    const signal = AbortSignal.timeout(last.size ? 10000 : 300000); // the first time, somebody may have to log in
+    const signal = AbortSignal.timeout(known.id ? TIMEOUT_MS : 6 * TIMEOUT_MS); // the first response has all events
+    const late = setTimeout(showFailure, LATE_MS, new Error("no response in time"));
     try {
-        show(JSON.parse(await ask(`/v1/cluster/overview?timeout=1500ms&after=${after}`, { signal })), Date.now());
-        showFiles(JSON.parse(await ask("/v1/files", { signal })));
+        if (!(await checkAccount(signal))) return;
+        const [overview, files] = await Promise.all([`/v1/cluster/overview?timeout=1500ms&after=${after}`, "/v1/files"].map((path) => ask(path, { signal })));
+        show(JSON.parse(overview), Date.now());
+        showFiles(JSON.parse(files));
     } catch (error) {
-        showFailure(error);
-        if (error.status === 401) return; // the browser would ask for a login each time
+        showFailure(signal.aborted ? new Error("no response in time") : error);
+    } finally {
+        clearTimeout(late);
     }
     setTimeout(refresh, POLL_MS);
 }

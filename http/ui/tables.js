@@ -78,7 +78,7 @@ function pageStatements({ name, names, key }, after, offset, reversed) {
 }
 
 // A key or an OFFSET can lead to another row after a write. So a row that is read again is compared with what the page has shown.
-const cellsOf = (names, row) => JSON.stringify(names.map((name, c) => (typeof row[c] === "string" ? row[c].slice(0, CELL_CHARS) : row[c])));
+const cellsOf = (names, row) => JSON.stringify(names.map((name, c) => [row[c]?.constructor.name, String(row[c]).slice(0, CELL_CHARS)]));
 const looksSame = (names, shown, row) => row !== undefined && cellsOf(names, shown) === cellsOf(names, row);
 
 // Selects all columns, as the page does: with fewer, SQLite could use an index that has another order.

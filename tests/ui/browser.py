@@ -15,7 +15,7 @@ from typing import Any, Self
 class Browser:
     """One page. Use it in a with statement: the browser and its files are gone afterwards.
 
-    With LOGIN, a name and a password, its user types them when it asks for the first time, and cancels each later dialog.
+    With LOGIN, a name and a password, its user types them into the browser's first dialog, and cancels each later one.
     """
 
     def __init__(self, width: int, height: int, dark: bool = False, login: tuple[str, str] | None = None) -> None:
@@ -40,19 +40,28 @@ class Browser:
         self.number = 0
         self.session: str | None = None
         self.problems: list[str] = []
-        self.login = login
+        self.login, self.watches_dialogs = login, login is not None
         self.dialogs = 0  # for a login
         self.requests: list[dict[str, Any]] = []  # after Network.enable
+        self.size, self.dark = (width, height), dark
+        self.new_tab()
+
+    def new_tab(self) -> str:
+        """Opens a tab, to which all calls go from now on. Returns the value of the attribute `session` that selects it."""
+        self.session = None
         target = self.call("Target.createTarget", url="about:blank")["targetId"]
-        self.session = self.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
+        self.session = str(self.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"])
         self.call("Runtime.enable")
         self.call("Log.enable")
-        self.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1,
-                  mobile=width < 600)
-        if login:
+        self.resize(*self.size)
+        if self.watches_dialogs:
             self.call("Fetch.enable", handleAuthRequests=True)
-        if dark:
+        if self.dark:
             self.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": "dark"}])
+        return self.session
+
+    def resize(self, width: int, height: int) -> None:
+        self.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=width < 600)
 
     def __enter__(self) -> Self:
         return self
@@ -135,7 +144,12 @@ class Browser:
 
     def holds(self, expression: str) -> bool:
         """Whether EXPRESSION is true; what it reads may not be there yet."""
-        return bool(self.value(f"(() => {{ try {{ return !!({expression}); }} catch {{ return false; }} }})()"))
+        try:
+            return bool(self.value(f"(() => {{ try {{ return !!({expression}); }} catch {{ return false; }} }})()"))
+        except RuntimeError as error:
+            if "navigated" not in str(error) and "context" not in str(error):
+                raise
+            return False
 
     def wait(self, expression: str, seconds: float = 60) -> None:
         until = time.monotonic() + seconds
@@ -157,6 +171,14 @@ class Browser:
         element = f"document.querySelector({json.dumps(selector)})"
         self.wait(f"{element}.checkVisibility() && !{element}.disabled")
         self.value(f"{element}.click()")
+
+    def sign_in(self, name: str, password: str) -> None:
+        """Fills in the page's form, and sends it by keyboard."""
+        for field, text in (("username", name), ("password", password)):
+            self.wait(f"document.getElementById('{field}').checkVisibility()")
+            self.value(f"document.getElementById('{field}').focus(); document.activeElement.select()")
+            self.type(text)
+        self.press("Enter", 13, "\r")
 
     def texts(self, selector: str) -> Any:
         return self.value(f"[...document.querySelectorAll({json.dumps(selector)})].map((element) => element.textContent)")

@@ -18,6 +18,7 @@ class Cluster(unittest.TestCase):
 
     nodes = 3
     accounts: list[dict[str, object]] = []
+    flags: list[str] = []  # of the nodes; DIR stands for the test's directory
 
     def run_quorate(self, *arguments):
         return subprocess.run([f"{programs}/quorate", *arguments], check=True, capture_output=True, text=True,
@@ -28,14 +29,20 @@ class Cluster(unittest.TestCase):
         self.addCleanup(shutil.rmtree, self.directory, ignore_errors=True)
         self.addCleanup(subprocess.run, [f"{programs}/quorate", "local", "stop", "--dir", self.directory],
                         capture_output=True, timeout=90)
-        flags = []
+        flags = [flag.replace("DIR", self.directory) for flag in self.flags]
         if self.accounts:
-            file = pathlib.Path(self.directory, "accounts.json")
-            file.touch(0o600)
-            file.write_text(json.dumps(self.accounts))
-            flags = ["--", "--auth", str(file)]
+            flags += ["--auth", self.write_accounts(self.accounts)]
+        self.start(flags)
+
+    def write_accounts(self, accounts):
+        file = pathlib.Path(self.directory, "accounts.json")
+        file.touch(0o600)
+        file.write_text(json.dumps(accounts))
+        return str(file)
+
+    def start(self, flags):
         started = json.loads(self.run_quorate("local", "start", "--dir", self.directory, "--nodes", str(self.nodes), "--http-port", "0",
-                                              "--json", *flags))
+                                              "--json", "--", *flags))
         self.url = dict(enumerate(started["endpoints"], 1))
 
     def type_sql(self, page, statement):
@@ -69,7 +76,13 @@ class Cluster(unittest.TestCase):
 
     def assert_fits(self, page):
         """Nothing makes the page wider than the window."""
-        self.assertEqual(page.value("document.documentElement.scrollWidth"), page.value("innerWidth"))
+        self.assertEqual(page.value("document.documentElement.scrollWidth"), page.value("document.documentElement.clientWidth"))
+
+
+STATE = "document.getElementById('state')"
+# These clusters make no backups, and that is all that the page finds.
+WELL = f"({STATE}.className == 'warn' && [...document.querySelectorAll('#findings li')].every((li) => li.textContent.startsWith('No backup is configured')))"
+ROLES = "[...document.querySelectorAll('article h3 > :nth-child(2)')].map((role) => role.textContent)"
 
 
 def main():

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """data_pages.py DIRECTORY_OF_PROGRAMS [PICTURES [TEST ...]]: the tabs Tables and SQL of the status page in a real browser."""
 
+import csv
+import io
 import json
 import re
 import urllib.request
@@ -23,9 +25,11 @@ class Page(Cluster):
 
     def setUp(self):
         super().setUp()
-        self.page = self.enterContext(Browser(1280, 800, login=self.login))
+        self.page = self.enterContext(Browser(1280, 800))
         self.page.call("Network.enable")
         self.page.open(self.url[1] + "/ui")
+        if self.login:
+            self.page.sign_in(*self.login)
         self.page.wait("document.getElementById('state').className")
 
     def tearDown(self):
@@ -167,27 +171,51 @@ class Tables(Page):
 
                 self.assertEqual(self.browse("#next"), ["101"])
                 self.assertEqual(self.page.texts("#table-name, #table-rows th, img"), [name, name])
-                self.assertTrue(self.page.download("#table-csv").startswith(q + "\r\n1\r\n"))
+                self.assertTrue(self.page.download("#table-csv").startswith(q.replace("; --", ";' --") + "\r\n1\r\n"))
                 self.assert_fits(self.page)
 
     def test_values_stay_exact_and_formulas_stay_text(self):
         values, cells, fields = zip(
             ("-9223372036854775808", "-9223372036854775808", "-9223372036854775808"), ("1700000000", "1700000000", "1700000000"),
-            ("1e999", "Infinity", '"Infinity"'), ("-1e999", "-Infinity", '"-Infinity"'),
-            ("NULL", "NULL", ""), ("'NULL'", "NULL", '"NULL"'), ("''", "", '""'), ("x'00ff'", "x'00ff'", "\"x'00ff'\""),
-            ("'a' || char(0) || 'b'", "a␀b", '"a\0b"'), ("'<b>\"é\",\n=1'", '<b>"é",\n=1', '"<b>""é"",\n=1"'), ("'''a'", "'a", "\"''a\""),
-            *((f"'{text}'", text, f"\"'{text}\"") for text in ("=1+1", "+A1", "-A1", "-Infinity+A1", "@SUM(A1)", " =A1", "\t=A1", "＝A1")))
+            ("1e999", "Infinity", '"Infinity"'), ("-1e999", "-Infinity", "\"'-Infinity\""),
+            ("NULL", "NULL", '=""'), ("'NULL'", "NULL", '"NULL"'), ("''", "", '""'), ("x'00ff'", "blob x'00ff'", "x'00ff'"), ("'x''00ff'''", "x'00ff'", "\"x'00ff'\""),
+            ("'a' || char(0) || 'b'", "a␀b", '"a\0b"'), ("'<b>\"é\",\n=1'", '<b>"é",\n=1', '"<b>""é"",\n\'=1"'), ("'''a'", "'a", "\"'a\""),
+            *((f"'{text}'", text, f"\"'{text}\"") for text in ("=1+1", "+A1", "-A1", "-Infinity+A1", "@SUM(A1)", "＝A1")))
         self.sql(f"CREATE TABLE t (\"=A1\" DATETIME); INSERT INTO t VALUES ({'), ('.join(values)})")
 
         self.assertEqual(self.open_table("t"), list(cells))
         self.assertEqual(len(self.page.texts("#table-rows .null")), 1)
         self.assertEqual(self.page.download("#table-csv").split("\r\n"), ["\"'=A1\"", *fields, ""])
 
+    def test_no_cell_is_a_formula_whichever_separator_opens_the_csv(self):
+        texts = [f"{before}{gap}{sign}2*21{after}" for before, after in (("", ""), *((f"see{s}", f"{s}x") for s in ",;\t\r\n"))
+                 for gap in ("", " ", '"', '" ') for sign in "=+-@"]
+        self.sql("CREATE TABLE t (id, \"a;=1\"); INSERT INTO t VALUES " + ", ".join(f"({i}, '{text}')" for i, text in enumerate(texts)))
+        self.open_table("t")
+
+        saved = self.page.download("#table-csv")
+
+        for separator in ",;\t":
+            cells = [cell for row in csv.reader(io.StringIO(saved, newline=""), delimiter=separator) for cell in row]
+            self.assertEqual([cell for cell in cells if re.match(r'[\s"]*[-=+@]', cell)], [], repr(separator))
+        self.assertEqual([row[1].replace("'", "") for row in csv.reader(io.StringIO(saved, newline=""))][1:], texts)
+
+    def test_on_a_phone_a_number_below_a_long_text_is_on_the_screen(self):
+        self.page.resize(390, 844)
+        self.sql("CREATE TABLE t (id, a); INSERT INTO t VALUES (1, 7), (2, repeat('long ', 30))")
+
+        self.open_table("t")
+
+        self.assertLess(self.page.value("{ const range = new Range(); range.selectNodeContents(document.querySelector('#table-rows td + td'));"
+                                        "range.getBoundingClientRect().right }"), 200)
+        self.assert_fits(self.page)
+        self.picture(self.page, "table-390")
+
     def test_huge_values_are_cut_in_the_page_and_whole_in_the_csv(self):
         self.sql("CREATE TABLE t (a); INSERT INTO t VALUES (repeat('é', 3000000)), (zeroblob(1000000)), ('a' || repeat('😀', 300)); CREATE VIEW v AS SELECT * FROM t")
 
         for name in "tv":
-            self.assertEqual(self.open_table(name), ["é" * 200 + "more", "x'" + "0" * 198 + "more", "a" + "😀" * 99 + "more"])
+            self.assertEqual(self.open_table(name), ["é" * 200 + "more", "blob x'" + "0" * 198 + "more", "a" + "😀" * 99 + "more"])
             self.assertLess(len("".join(self.column(self.last_statements()[0]))), 1000)
             self.page.click("#table-rows tr:last-child .more")
             self.assertEqual(self.outcome("#value pre"), "a" + "😀" * 300)
@@ -195,7 +223,7 @@ class Tables(Page):
         self.page.click("#table-rows .more")
         self.assertIn("first 100,000", self.outcome("#value p"))
         self.page.click("#value button")
-        self.assertEqual([len(line) for line in self.page.download("#table-csv").splitlines()], [3, 3000002, 2000005, 303])
+        self.assertEqual([len(line) for line in self.page.download("#table-csv").splitlines()], [3, 3000002, 2000003, 303])
         self.assertIn("quorate sql --csv", self.run_by_keyboard(self.page, f"SELECT zeroblob(1000000) FROM {numbers(65)}"))
 
 
@@ -219,6 +247,37 @@ class Sql(Page):
         self.page.click("#recent button:nth-child(3)")
         self.assertEqual(self.page.value("document.activeElement.value"), "DELETE FROM t")
 
+    def test_each_statement_shows_its_result(self):
+        self.assertEqual(self.run_by_keyboard(self.page, "SELECT 1; -- a;\nSELECT ';' AS \"x;\" LIMIT 1 /* ; */;;"), ["1", ";"])
+        self.assertEqual(self.page.download("#rows button"), '"1"\r\n1\r\n')
+        self.picture(self.page, "two-results")
+
+        self.assertEqual(self.write("""CREATE TABLE t (a); CREATE TABLE log (a);
+            CREATE TRIGGER r AFTER INSERT ON t BEGIN INSERT INTO log SELECT CASE WHEN 1 THEN 'seen' END; SELECT 1; END;
+            BEGIN; INSERT INTO t VALUES (5) RETURNING a; COMMIT; BEGIN; SELECT a FROM log; COMMIT"""), "Written. 2 results")
+        self.assertEqual(self.page.texts("#rows td"), ["5", "seen"])
+
+    def test_a_text_that_turns_foreign_keys_on_enforces_them(self):
+        on = "PRAGMA foreign_keys=ON;"
+        self.sql("CREATE TABLE parent (id PRIMARY KEY); CREATE TABLE child (p REFERENCES parent ON DELETE CASCADE);"
+                 "INSERT INTO parent VALUES (1), (2), (3); INSERT INTO child VALUES (1), (2), (3)")
+        self.assertEqual(self.run_by_keyboard(self.page, on), [])
+        self.assertEqual(self.run_by_keyboard(self.page, f"{on} PRAGMA foreign_keys"), ["1"])
+        self.assertNotIn("ignores", self.confirmation(f"{on} DELETE FROM parent"))
+        self.assertIn("put it first", self.run_by_keyboard(self.page, f"{on} PRAGMA foreign_keys = off; DELETE FROM parent"))
+
+        self.assertIn("FOREIGN KEY", self.write(f"{on} DELETE FROM parent WHERE id = 3; INSERT INTO child VALUES (9)"))
+        self.assertIn("not kept", self.write(f"{on} BEGIN; DELETE FROM parent; ROLLBACK"))
+        self.write(f"{on} DELETE FROM parent WHERE id = 1 RETURNING 9007199254740993, 1.0, x'00', 'a', NULL")
+        self.assertEqual(self.page.texts("#rows td"), ["9007199254740993", "1.0", "blob x'00'", "a", "NULL"])
+        for rows in (1, 5000):
+            insert = f"{on} INSERT INTO child SELECT 2 FROM {numbers(rows)} RETURNING p"
+            self.page.lose_next_answer("*/v3/pipeline*")
+            self.assertIn("No result", self.write(insert))
+            self.assertIn("Written", self.write(insert))
+
+        self.assertEqual(self.column("SELECT p || ':' || count(*) FROM child GROUP BY p"), ["2:5002", "3:1"])
+
     def confirmation(self, statement):
         """The visible text of the confirmation, which is then cancelled."""
         self.type_sql(self.page, statement)
@@ -240,6 +299,7 @@ class Sql(Page):
             self.sql(f"PRAGMA cluster_foreign_keys = {default}")
             self.assertEqual("cluster_foreign_keys" in self.confirmation("DELETE FROM parent"), warns, default)
 
+        self.assertIn("Written", self.write("PRAGMA foreign_keys = OFF; UPDATE child SET p = p"))
         self.write("DELETE FROM parent")
         self.assertEqual(self.column("SELECT count(*) FROM child"), ["0"])
 
@@ -248,6 +308,7 @@ class Sql(Page):
 
         for statement in ("BEGIN; INSERT INTO t VALUES (1); ROLLBACK", "BEGIN; INSERT INTO t VALUES (1); -- it's a trial\nrollback;"):
             self.assertRegex(self.write(statement), "^Done.*not kept")
+        self.assertIn("whole text", self.run_by_keyboard(self.page, "INSERT INTO t VALUES (1); BEGIN; DELETE FROM t; ROLLBACK"))
         self.assertIn("Written", self.write("INSERT INTO t VALUES ('; ROLLBACK') /* ; ROLLBACK */"))
 
         self.assertEqual(self.column("SELECT a FROM t"), ["; ROLLBACK"])
@@ -294,7 +355,6 @@ class Reader(Page):
 
         self.browse("a[href='#tables']")
         self.assertIn("no tables", self.outcome("#table-outcome"))
-        self.assertEqual(self.page.dialogs, 1)
 
 
 if __name__ == "__main__":

@@ -6,7 +6,6 @@ With PICTURES, a directory, it leaves pictures there of what a person would see.
 
 import copy
 import json
-import pathlib
 import sqlite3
 import subprocess
 import time
@@ -14,11 +13,7 @@ import urllib.request
 from contextlib import closing
 
 from browser import Browser
-from cluster import Cluster, main, programs
-
-STATE = "document.getElementById('state')"
-# These clusters make no backups, and that is all that the page finds.
-WELL = f"({STATE}.className == 'warn' && [...document.querySelectorAll('#findings li')].every((li) => li.textContent.startsWith('No backup is configured')))"
+from cluster import ROLES, STATE, WELL, Cluster, main, programs
 
 
 def card(node: int) -> str:
@@ -109,16 +104,20 @@ class StatusPage(Cluster):
             page.wait("document.getElementById('long-writes').hidden")
             self.assertEqual(page.problems, [])
 
-    def test_it_names_the_others_when_its_own_node_dies(self):
+    def test_when_its_own_node_dies_it_shows_no_leader_and_names_the_others(self):
         with Browser(390, 844, dark=True) as page:
-            page.open(self.url[3] + "/ui")
-            page.wait(WELL)
-            self.run_quorate("local", "kill", "3", "--dir", self.directory)
+            leader = self.open_at_a_follower(page)
+            other = self.url[2 if leader == 1 else 1] + "/ui"
+            page.open(self.url[leader] + "/ui")
+            page.wait(f"{WELL} && $('updated').textContent.includes('node {leader}') && document.title == 'Quorate'")
+            self.run_quorate("local", "kill", str(leader), "--dir", self.directory)
             page.wait("document.querySelectorAll('#findings a').length == 2")
-            self.assertEqual(page.value("document.querySelector('#findings a').href"), self.url[1] + "/ui")
+            self.assertEqual(page.value(ROLES), ["away" if node == leader else "unknown" for node in (1, 2, 3)])
+            self.assertRegex(page.value("document.title"), f"^! Node {leader}.* does not answer")
+            self.assertEqual(page.value("document.querySelector('#findings a').href"), other)
             page.value("document.querySelector('#findings a').focus()")
             time.sleep(5)  # two refreshes
-            self.assertEqual(page.value("document.activeElement.href"), self.url[1] + "/ui")
+            self.assertEqual(page.value("document.activeElement.href"), other)
             self.assert_fits(page)
             self.picture(page, "own-node-killed")
 
@@ -128,7 +127,7 @@ class StatusPage(Cluster):
             page.wait(WELL)
             for node in "12":
                 self.run_quorate("local", "kill", node, "--dir", self.directory)
-            page.wait("document.getElementById('findings').innerText.includes('No leader: 1 of 3')")
+            page.wait("document.getElementById('findings').innerText.includes('Node 3 reaches 1 of 3')")
             findings = page.value("document.getElementById('findings').innerText")
             self.assertIn("quorate recover", findings)
             self.assertNotIn("replace the machine", findings)
@@ -140,6 +139,9 @@ class ThePast(Cluster):
     def overview(self):
         with urllib.request.urlopen(self.url[1] + "/v1/cluster/overview?after=0", timeout=30) as answer:
             return json.load(answer)
+
+    def pretend(self, page, overview):
+        page.value(f"{{ const real = ask; ask = async (path, options) => path.includes('overview') ? {json.dumps(json.dumps(overview))} : real(path, options); }}")
 
     def test_a_new_page_shows_writes_from_before_a_restart(self):
         deadline = time.monotonic() + 120
@@ -167,7 +169,7 @@ class ThePast(Cluster):
         with Browser(1280, 900) as page:
             page.open(self.url[1] + "/ui")
             page.wait(WELL)
-            page.value(f"ask = async () => {json.dumps(json.dumps(overview))}")
+            self.pretend(page, overview)
             page.wait(f"{card(3)}?.className == 'warn'")
             self.assertEqual(page.value("[...document.querySelectorAll('article')].map((a) => [a.className, a.querySelector('.role + .role')?.textContent])"),
                              [["", None], ["bad", "full"], ["warn", "late"], ["warn", "old"]])
@@ -184,7 +186,7 @@ class ThePast(Cluster):
         with Browser(1280, 900) as page:
             page.open(self.url[1] + "/ui")
             page.wait(WELL)
-            page.value(f"ask = async () => {json.dumps(json.dumps(overview))}")
+            self.pretend(page, overview)
             page.wait("document.getElementById('backups').innerText.includes('42 s ago')")
             self.assertIn("51 s ago; now: chunks 7 %", page.value("document.getElementById('backups').innerText"))
 
@@ -195,12 +197,16 @@ class GivenReports(Cluster):
     nodes = 1
     now_ms = 1_800_000_005_000
 
+    @classmethod
+    def setUpClass(cls):
+        cls.page = cls.enterClassContext(Browser(1280, 900))
+
     def setUp(self):
         super().setUp()
-        self.page = self.enterContext(Browser(1280, 900))
+        self.page.resize(1280, 900)
         self.page.open(self.url[1] + "/ui")
         self.page.wait(WELL)
-        self.page.value("new Promise((paused) => { ask = () => new Promise(paused); }).then(() => [events, curves, last].forEach((m) => m.clear()))")
+        self.page.value("new Promise((paused) => { refresh = paused; }).then(() => [events, cursors, curves, last].forEach((m) => m.clear()))")
         self.overview = self.real_overview()
         self.overview["nodes"] = [dict(copy.deepcopy(self.overview["nodes"][0]), id=node) for node in (1, 2, 3)]
         self.report = {node["id"]: node["report"] for node in self.overview["nodes"]}
@@ -215,6 +221,9 @@ class GivenReports(Cluster):
 
     def show(self, browser_ms=0):
         self.page.value(f"show({json.dumps(self.overview)}, {self.now_ms + browser_ms})")
+
+    def silence(self, node):
+        self.overview["nodes"][node - 1].update(reachable=False, report=None, error="not connected", last_heard_ms=0)
 
     def texts(self, selector):
         return self.page.value(f"[...document.querySelectorAll({json.dumps(selector)})].map((e) => e.textContent)")
@@ -264,13 +273,84 @@ class GivenReports(Cluster):
         self.show()
         self.assertEqual([self.facts(node).get("Behind the leader") for node in (1, 2, 3)], [None, "2 entries", "nothing"])
 
-        self.overview["leader"] = 0
-        self.overview["nodes"][0].update(reachable=False, report=None, error="not connected", last_heard_ms=0)
+        self.silence(1)
         self.show()
         self.assertEqual(self.facts(2)["Behind the leader"], "–")
 
+    def test_only_a_node_that_answers_in_the_newest_term_is_the_leader(self):
+        for own in self.own.values():
+            own["members"] = [{"id": node, "voter": True} for node in (1, 2, 3)]
+        with self.subTest("the old leader has just been resumed"):
+            self.own[2].update(state="leader", term=self.own[1]["term"] + 1)
+            self.show()
+            self.assertEqual(self.page.value(ROLES), ["unknown", "leader", "follower"])
+        with self.subTest("this node still follows a dead one"):
+            self.own[1]["state"], self.overview["leader"] = "follower", 2
+            self.silence(2)
+            self.show()
+            self.assertEqual(self.page.value(ROLES), ["follower", "away", "follower"])
+            self.assertIn("! 2 of 3 nodes answer, no leader", self.page.value("document.title"))
+        with self.subTest("this node lost its majority while it waited for the others"):
+            self.own[1]["state"], self.overview["leader"] = "leader", 0
+            self.silence(3)
+            self.show()
+            self.assertEqual(self.page.value(ROLES), ["unknown", "away", "away"])
+
+    def test_the_events_of_a_silent_a_new_and_a_restarted_node_arrive(self):
+        happened = {node: [] for node in (1, 2, 3, 4)}
+        self.report[4] = copy.deepcopy(self.report[3])
+        members = [dict(self.overview["nodes"][0], id=node, report=self.report[node]) for node in happened]
+
+        def happen(node, number):
+            happened[node].append({"id": number, "time_ms": number, "event": "e", "level": "info", "times": 1, "meaning": f"event {number}", "evidence": {}})
+
+        def poll(answering, count=3):
+            for _ in range(2):
+                after = self.page.value("after")
+                for node, report in self.report.items():
+                    report["events"] = [event for event in happened[node] if event["id"] > after]
+                self.overview["nodes"] = [m if m["id"] in answering else dict(m, reachable=False, report=None) for m in members[:count]]
+                self.show()
+
+        self.page.value("after = 0")
+        for node in (1, 2, 3):
+            happen(node, 10 + node)
+        poll({1, 2, 3})
+        for node, number in ((2, 20), (3, 21), (1, 30)):
+            happen(node, number)
+        poll({1})
+        poll({1, 2, 3})
+        happen(4, 5)
+        happen(4, 40)
+        poll({1, 2, 3, 4}, 4)
+        self.report[2]["metrics"]["process_start_time_seconds"] += 1
+        happen(2, 15)
+        poll({1, 2, 3, 4}, 4)
+
+        self.assertEqual(self.texts("#events b"), [f"Event {number}." for number in (40, 30, 21, 20, 15, 13, 12, 11, 5)])
+        self.assertEqual(self.page.value("after"), 20)
+
+    def test_the_last_backup_is_the_newest_that_any_node_has_known(self):
+        for node, own in self.own.items():
+            own["backup"] = {"dir": "/backups", "every_ms": 3600000, "turn": node == 2, "last_success_ms": self.now_ms - 50000 if node == 2 else 0}
+        self.show()
+        self.assertEqual(self.texts("#last-backup"), ["Last backup: 2027-01-15 07:59:15 UTC, 50 s ago"])
+        self.assertEqual(self.texts("#backups td:first-child"), ["2027-01-15 07:59:15 UTC"])
+
+        self.silence(2)
+        self.own[3]["backup"]["damage"] = "a chunk is missing"
+        self.show()
+        self.assertRegex(self.texts("#last-backup.bad")[0], "50 s ago.*damaged")
+
+    def test_a_long_path_fits_on_a_phone_and_the_tabs_fit_a_finger(self):
+        self.page.resize(390, 844)
+        self.overview["conditions"] = [{"name": "prune_fails", "severity": "warning", "node": 2, "cause": "cannot remove " + "/directory" * 9, "cure": "allow it"}]
+        self.show()
+        self.assert_fits(self.page)
+        self.assertGreaterEqual(self.page.value("document.querySelector('header nav a').offsetHeight"), 44)
+
     def test_a_node_that_was_never_heard_was_not_heard_just_now(self):
-        self.overview["nodes"][2].update(reachable=False, report=None, error="not connected", last_heard_ms=0)
+        self.silence(3)
         self.show()
         self.assertEqual(self.facts(3)["Last heard"], "unknown")
         self.assertIn("Node 3 does not answer (not connected).", self.texts("#findings")[0])
@@ -313,7 +393,16 @@ class GivenReports(Cluster):
 
         first = [role(1, 1, 0, "no leader is known"), role(1, 2, 1)]
         silence = "no message from the leader, node 1, for 400 ms"
+        handover, down = [role(2, 2, 0, "node 1 no longer leads"), role(2, 3, 2)], (2, "peer_down", "", {"evidence": {"id": 1}})
+        asked, stop = (1, "transfer_begun", "", {}), (1, "stopping", "", {})
+        restart = [role(1, 2, 0, "a majority does not answer"), stop, (1, "started", "", {})]
         for events, last_row in (
+                ([*handover, down], "Became leader in term 3. Cause: node 1 was stopped. 2 events"),
+                ([down, *handover], "Became leader in term 3. Cause: node 1 no longer leads. 2 events"),
+                ([asked, *handover], "Became leader in term 3. Cause: node 1 transferred leadership. 2 events"),
+                ([asked, *handover, stop], "Became leader in term 3. Cause: node 1 was stopped. 3 events"),
+                ([*restart, (2, "role", "", {"evidence": {"term": 3, "leader": 2}, "id": (self.now_ms + 60000) * 1000, "time_ms": self.now_ms + 60000})],
+                 "Became leader in term 3. Cause: node 1 was stopped."),
                 ([], "Became leader in term 2."),
                 ([role(2, 2, 0, silence), role(2, 3, 2)], f"Became leader in term 3. Cause: {silence}."),
                 ([role(2, 2, 0, "no leader is known"), role(2, 3, 2)], "Became leader in term 3. Cause: node 1 no longer leads."),
@@ -346,6 +435,10 @@ class GivenReports(Cluster):
                  [f"{line} Node 2 knew no leader for 20 s. 2 events"]),
                 ("it loses another node", failover[:2] + [at(111, 1, "peer_down", id=3), at(119, 1, "peer_up", id=3)],
                  [line, "Lost the connection to node 3.", "Connected to node 3."]),
+                ("a third node is cut off", failover[:2] + [at(111, 3, "peer_down", id=1), at(140, 3, "peer_up", id=1)],
+                 [line, "Lost the connection to node 1.", "Connected to node 1."]),
+                ("it follows, and its successor is cut off", [*failover[:2], at(102, 1, "role", term=3, leader=2), failover[2], back[1]],
+                 [line, "Lost the connection to node 1.", "Connected to node 1."]),
                 ("it was never gone", failover[:2] + [at(200, 2, "peer_down", id=1)], [line, "Lost the connection to node 1."])):
             with self.subTest(name):
                 self.assertEqual(self.rows_of(*events), rows)
@@ -364,7 +457,7 @@ class GivenReports(Cluster):
         self.show()
         self.assertEqual([self.page.value(f"{STATE}.className"), self.texts("#findings li")], ["good", []])
 
-        self.overview["nodes"][2].update(reachable=False, report=None, error="not connected", last_heard_ms=0)
+        self.silence(3)
         self.show()
         self.assertIn("No backup is configured on the nodes that answer.", self.texts("#findings")[0])
 
@@ -477,46 +570,107 @@ class WithAccounts(Cluster):
     nodes = 1
     accounts = [{"username": "*", "perms": ["ready"]},
                 {"username": "looks", "password": "p", "perms": ["ui"]},
-                {"username": "watches", "password": "p", "perms": ["ui", "status"]},
+                {"username": "queries", "password": "p", "perms": ["query"]},
+                {"username": "wätches", "password": "p:ß€", "perms": ["ui", "status"]},
                 {"username": "admin", "password": "p", "perms": ["all"]}]
 
-    def test_the_page_names_the_missing_permission_and_the_browser_asks_once(self):
-        with Browser(390, 844, login=("looks", "p")) as page:
+    def signed_in(self, page, name, password="p"):
+        page.open(self.url[1] + "/ui")
+        page.sign_in(name, password)
+        page.wait(f"$('account').textContent == 'Signed in as {name}'")
+
+    def assert_signed_out(self, page):
+        page.wait("$('sign-in').checkVisibility() && !$('state').checkVisibility()")
+        self.assertNotIn("secret", page.value("document.body.textContent"))
+        self.assertEqual(page.value("ask('/db/query?q=SELECT+1').catch((error) => error.status)"), 401)
+
+    def test_the_page_names_the_missing_permission(self):
+        with Browser(390, 844, login=("never", "asked")) as page:
             page.open(self.url[1] + "/ui")
-            page.wait(f"{STATE}.className == 'bad'")
-            self.assertIn("missing permission: status", page.value("document.getElementById('findings').innerText"))
+            for name, password, says in (("admin", "wrong", "wrong name"), ("queries", "p", "missing permission: ui")):
+                page.sign_in(name, password)
+                page.wait(f"$('sign-in-outcome').textContent.includes('{says}')")
+            self.picture(page, "sign-in")
+
+            self.signed_in(page, "looks")
+            page.wait(f"{STATE}.className == 'bad' && $('findings').innerText.includes('missing permission: status')")
             self.assertNotIn("does not answer", page.value("document.body.innerText"))
             self.assertIn("missing permission: query", self.run_by_keyboard(page, "SELECT 1"))
-            time.sleep(5)  # two refreshes
-            page.value("1")
-            self.assertEqual(page.dialogs, 1)
+            self.assertEqual(page.dialogs, 0)
             self.assert_fits(page)
             self.picture(page, "permission-missing")
 
     def test_an_account_that_may_not_query_sees_the_rest(self):
-        with Browser(390, 844, login=("watches", "p")) as page:
-            page.open(self.url[1] + "/ui")
+        with Browser(390, 844) as page:
+            self.signed_in(page, "wätches", "p:ß€")
             page.wait(WELL)
             page.wait("$('files').innerText.includes('Missing permission: query')")
             self.assertIn("missing permission: query", self.run_by_keyboard(page, "SELECT 1"))
-            self.assertEqual(page.dialogs, 1)
 
     def test_the_address_may_have_the_login(self):
         with Browser(390, 844) as page:
             page.open(self.url[1].replace("://", "://admin:p@") + "/ui")
             page.wait(WELL)
             self.assertEqual(self.run_by_keyboard(page, "SELECT 7"), ["7"])
+            page.click("#sign-out")
+            self.assert_signed_out(page)
 
-    def test_a_cancelled_login_is_not_asked_for_again(self):
-        with Browser(390, 844, login=("admin", "p")) as page:
+    def test_a_login_outlasts_only_a_reload_and_signing_out_ends_it_in_all_tabs(self):
+        with Browser(1280, 900) as page:
+            first = page.session
+            self.signed_in(page, "admin")
+            page.value("window.isOld = true")
+            page.call("Page.reload")
+            page.wait(f"!window.isOld && {WELL}")
+            self.assertEqual(self.run_by_keyboard(page, "SELECT 'secret'"), ["secret"])
+            self.assertNotRegex(page.value("JSON.stringify([sessionStorage, localStorage, document.cookie])"), "admin|YWRtaW4|97.100.109")
+
+            page.new_tab()
             page.open(self.url[1] + "/ui")
-            page.wait(WELL)
-            pathlib.Path(self.directory, "accounts.json").write_text(
-                json.dumps([{"username": "admin", "password": "changed", "perms": ["all"]}]))
-            page.wait(f"{STATE}.className == 'bad'")
-            time.sleep(5)
-            page.value("1")
-            self.assertEqual(page.dialogs, 2)
+            self.assert_signed_out(page)
+            self.signed_in(page, "admin")
+            page.open(self.url[1] + "/healthz")
+            page.wait("document.body.innerText.trim() == 'ok'")
+            page.value("history.back()")
+            self.assert_signed_out(page)
+            self.signed_in(page, "admin")
+            page.click("#sign-out")
+            self.assert_signed_out(page)
+
+            page.session = first
+            page.call("Page.bringToFront")
+            self.assert_signed_out(page)
+            self.assertEqual(page.problems, [])
+
+    def test_signing_out_also_ends_a_login_from_the_dialog_of_the_browser(self):
+        with Browser(1280, 900, login=("admin", "p")) as page:
+            page.open(self.url[1] + "/status")
+            page.wait("document.body.innerText.includes('quorate')")
+            page.open(self.url[1] + "/ui")
+            page.wait("$('account').textContent == 'Signed in as admin'")
+
+            page.click("#sign-out")
+
+            self.assert_signed_out(page)
+            self.assertEqual(page.value("fetch('/status').then((response) => response.status)"), 401)
+
+    def test_the_rows_of_an_account_disappear_with_it_or_with_its_permission(self):
+        everybody = {"username": "*", "perms": ["ready", "ui", "status"]}
+        with Browser(1280, 900) as page:
+            for rest, shown in (([{"username": "admin", "password": "p", "perms": ["ui", "status"]}], WELL),
+                                ([everybody], "$('sign-in').checkVisibility()"), (self.accounts[:2], "$('sign-in').checkVisibility()")):
+                self.write_accounts(self.accounts)
+                page.open(self.url[1] + "/healthz")
+                page.wait("document.body.innerText.trim() == 'ok'")
+                while page.value("fetch('/ui/account', { headers: { Authorization: 'Basic ' + btoa('admin:p'), 'X-Requested-With': 'status-page' } })"
+                                 ".then((response) => response.text()).then((text) => !text.includes('\"all\"'))"):
+                    time.sleep(0.1)
+                self.signed_in(page, "admin")
+                self.assertEqual(self.run_by_keyboard(page, "SELECT 'secret'"), ["secret"])
+
+                self.write_accounts(rest)
+
+                page.wait(f"!document.body.textContent.includes('secret') && {shown}")
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@
 static const struct {
     const char *needs, *routes;
 } design[] = {
-    {"", "GET /healthz, GET /, GET /v2, GET /v3, GET /v3-protobuf"},
+    {"", "GET /healthz, GET /, GET /ui, GET /v2, GET /v3, GET /v3-protobuf"},
     {"ready", "GET /readyz"},
     {"status", "GET /status, GET /nodes, GET /metrics, GET /debug/vars, GET /v1/cluster/members, "
                "GET /v1/cluster/overview, GET /v1/events, GET /v1/files"},
@@ -44,7 +44,7 @@ static const struct {
     {"join remove", "POST /v1/cluster/members/{id}/promote, POST /v1/cluster/members/{id}/demote, "
                     "POST /v1/cluster/members/{id}/move, POST /v1/cluster/members/{id}/replace"},
     {"leader-ops", "GET /leader, POST /leader, POST /v1/cluster/transfer, DELETE /v1/writes/{id}"},
-    {"ui", "GET /ui, GET /licenses"},
+    {"ui", "GET /ui/account, GET /licenses"},
 };
 
 struct rig {
