@@ -4,6 +4,7 @@
 import csv
 import io
 import json
+import pathlib
 import re
 import urllib.request
 
@@ -198,7 +199,10 @@ class Tables(Page):
         for separator in ",;\t":
             cells = [cell for row in csv.reader(io.StringIO(saved, newline=""), delimiter=separator) for cell in row]
             self.assertEqual([cell for cell in cells if re.match(r'[\s"]*[-=+@]', cell)], [], repr(separator))
-        self.assertEqual([row[1].replace("'", "") for row in csv.reader(io.StringIO(saved, newline=""))][1:], texts)
+        file = pathlib.Path(self.directory, "again.csv")
+        file.write_bytes(saved.encode("utf-8-sig"))
+        self.run_quorate("import", str(file), "--table", "again", "--endpoint", self.url[1])
+        self.assertEqual(self.column('SELECT again."a;=1" FROM again ORDER BY id'), texts)
 
     def test_on_a_phone_a_number_below_a_long_text_is_on_the_screen(self):
         self.page.resize(390, 844)
