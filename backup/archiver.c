@@ -10,6 +10,7 @@
 #include "backup/backup_turn.h"
 #include "base/log_line.h"
 #include "base/object.h"
+#include "base/shorten.h"
 #include "cluster/replica/committed_log.h"
 #include "env/path_advice.h"
 #include "storage/command/batch.h"
@@ -114,7 +115,7 @@ static void report_failure(struct archiver *a, const struct error *why)
     struct error advised = *why;
 
     path_advice_add(&advised, a->config.target.dir, true);
-    snprintf(a->error, sizeof a->error, "%s", advised.text);
+    shorten_printf(a->error, sizeof a->error, "%s", advised.text);
     a->other_history = false;
     metric_add(&a->metrics[M_FAILURES], 1);
     log_event(a, "archive_failed error=\"%s\"", a->error);

@@ -13,6 +13,7 @@
 #include "backup/format/backup.h"
 #include "base/log_line.h"
 #include "base/object.h"
+#include "base/shorten.h"
 #include "base/whole_file.h"
 #include "cluster/replica/committed_log.h"
 #include "cluster/replica/replica_snapshots.h"
@@ -470,7 +471,7 @@ static void fail_backup(struct backups *b, const struct error *why)
     struct error advised = *why;
 
     path_advice_add(&advised, b->config.dir, true);
-    snprintf(b->error, sizeof b->error, "%s", advised.text);
+    shorten_printf(b->error, sizeof b->error, "%s", advised.text);
     b->is_backing_off = true;
     b->has_failed = why->code != Q_CONFLICT; /* another node would find the lock taken, too */
     metric_add(&b->counters[C_FAILURES], 1);
@@ -573,7 +574,7 @@ static const char *damage_of(const struct backups *b)
 /* CAUSE is B->damage or B->bad_chunk. TEXT is "" if there is none. */
 static void set_damage(struct backups *b, char cause[ERROR_TEXT_MAX], const char *text)
 {
-    snprintf(cause, ERROR_TEXT_MAX, "%s", text);
+    shorten_printf(cause, ERROR_TEXT_MAX, "%s", text);
     if (b->archiver != NULL) {
         archiver_note_damage(b->archiver, damage_of(b)[0] != '\0');
     }
@@ -737,7 +738,7 @@ static void fail_prune(struct backups *b, const struct error *why)
     struct error advised = *why;
 
     path_advice_add(&advised, b->config.dir, true);
-    snprintf(b->prune_error, sizeof b->prune_error, "%s", advised.text);
+    shorten_printf(b->prune_error, sizeof b->prune_error, "%s", advised.text);
     b->prune_pause_ms = MIN(MAX(2 * b->prune_pause_ms, RETRY_MS), b->config.every_ms);
     uint64_t pause_ms = MIN(b->prune_pause_ms, ms_to_backup(b));
     metric_add(&b->counters[C_FAILURES], 1);
@@ -799,10 +800,10 @@ static void note_folder(struct backups *b)
     if (d->left[0] == '\0') {
         b->moved[0] = '\0';
     } else if (d->step != PEEK) {
-        snprintf(b->moved, sizeof b->moved,
-                 "the backups have moved to %.150s, because %.150s has writes of this history that this "
-                 "cluster lacks: a copy of the cluster ran, or its disks were set back",
-                 d->folder, d->left);
+        shorten_printf(b->moved, sizeof b->moved,
+                       "the backups have moved to %s, because %s has writes of this history that this "
+                       "cluster lacks: a copy of the cluster ran, or its disks were set back",
+                       d->folder, d->left);
         if (!was_known) {
             log_event(b, "backups_moved from=\"%s\" dir=\"%s\"", d->left, d->folder);
         }
@@ -850,8 +851,8 @@ static void check_for_hang(struct backups *b, uint64_t now)
         return;
     }
     b->is_hanging = true;
-    snprintf(b->error, sizeof b->error, "%s has not answered for %d s: is its file system still there?",
-             b->config.dir, HANGS_MS / 1000);
+    shorten_printf(b->error, sizeof b->error, "%s has not answered for %d s: is its file system still there?",
+                   b->config.dir, HANGS_MS / 1000);
     metric_add(&b->counters[C_FAILURES], 1);
     log_event(b, "backup_hangs error=\"%s\"", b->error);
 }

@@ -77,7 +77,7 @@ int owner_env_check_first_backup(const char *dir, struct error *e)
     }
     return error_set(
         e, Q_DENIED,
-        "the first backup in %.120s would belong to root, in a directory of user %u, whose nodes could not "
+        "the first backup in %s would belong to root, in a directory of user %u, whose nodes could not "
         "back up there afterwards: run it as that user, or give the backups a directory that root owns",
         dir, (unsigned)st.st_uid);
 }

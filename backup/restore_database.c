@@ -7,6 +7,7 @@
 
 #include "backup/format/archive_reader.h"
 #include "backup/time_text.h"
+#include "base/shorten.h"
 #include "cluster/directory/replay.h"
 #include "cluster/directory/seed.h"
 #include "snapshots/stage.h"
@@ -16,14 +17,13 @@ enum { STEP_CHUNKS = 16 };
 
 void restore_note(struct restore_notes *notes, const char *format, ...)
 {
-    size_t n = strlen(notes->text);
     va_list args;
 
-    if (n > 0 && n + 1 < sizeof notes->text) {
-        notes->text[n++] = '\n';
+    if (notes->text[0] != '\0') {
+        shorten_append(notes->text, sizeof notes->text, "\n");
     }
     va_start(args, format);
-    vsnprintf(notes->text + n, sizeof notes->text - n, format, args);
+    shorten_vappend(notes->text, sizeof notes->text, format, args);
     va_end(args);
 }
 

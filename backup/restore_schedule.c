@@ -10,6 +10,7 @@
 #include "backup/restore_job.h"
 #include "backup/restore_result.h"
 #include "base/log_line.h"
+#include "base/shorten.h"
 
 enum {
     RETRY_MS = 10 * 60 * 1000, /* after a test that failed or was cancelled */
@@ -130,7 +131,7 @@ static void publish_result(struct restore_schedule *t, uint64_t index, const str
 
     result.ended_ms = now > result.ended_ms ? now : result.ended_ms + 1; /* clocks differ a little */
     result.node = replica_id(t->replica);
-    snprintf(result.error, sizeof result.error, "%s", failed != NULL ? failed->text : "");
+    shorten_printf(result.error, sizeof result.error, "%s", failed != NULL ? failed->text : "");
     if (failed == NULL) {
         result.success_ms = now;
         result.success_index = index;

@@ -95,7 +95,7 @@ static int check_present(const struct backup_place_config *config, const struct 
         }
         if (conflict.code == Q_OK) {
             error_set(&conflict, Q_CONFLICT,
-                      "%.150s has histories of which none succeeds the others: choose one with ", dir);
+                      "%s has histories of which none succeeds the others: choose one with ", dir);
             describe(dir, last, &conflict);
         }
         error_append(&conflict, " or ");
@@ -127,8 +127,7 @@ static int check_index(const char *dir, const char *folder, const struct place_h
         return 0;
     }
     error_set(e, Q_CONFLICT,
-              "%.150s has several histories, which reuse log indexes: say which one %s %" PRIu64
-              " means, with ",
+              "%s has several histories, which reuse log indexes: say which one %s %" PRIu64 " means, with ",
               dir, target->index != 0 ? "--index" : "--before",
               target->index != 0 ? target->index : target->before);
     for (const struct place_history *h = all; h < all + count; h++) {
@@ -194,11 +193,10 @@ int succession_check_top(const struct backup_place_config *config, const struct 
     above.dir = parent;
     int rv = backup_place_list_histories(&above, target->index, target->term, &all, &count, e);
     if (rv == 0 && count > 0 && strcmp(all->folder, BACKUP_PLACE_TOP) == 0 && contains(all, target)) {
-        rv = error_set(
-            e, Q_CONFLICT,
-            "--history . is also the name of the history in %.150s, which contains that index, too: "
-            "for that history, give that directory",
-            parent);
+        rv = error_set(e, Q_CONFLICT,
+                       "--history . is also the name of the history in %s, which contains that index, too: "
+                       "for that history, give that directory",
+                       parent);
     }
     free(all);
     return rv == 0 ? 0 : error_append(e, "; to avoid this doubt, use --history %s", folder);

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
+
 static const char *const names[REASONS_PUBLIC] = {
     [Q_OK] = "ok",
     [Q_INVALID] = "invalid",
@@ -114,7 +116,7 @@ int error_set(struct error *e, enum error_code code, const char *format, ...)
         va_list args;
         va_start(args, format);
         e->code = code;
-        vsnprintf(e->text, sizeof e->text, format, args);
+        shorten_vprintf(e->text, sizeof e->text, format, args);
         va_end(args);
         error_because(e, 0, 0);
     }
@@ -141,17 +143,14 @@ int error_wrap(struct error *e, const char *format, ...)
 {
     char text[ERROR_TEXT_MAX];
     va_list args;
-    int n;
 
     if (e == NULL) {
         return Q_INVALID;
     }
     va_start(args, format);
-    n = vsnprintf(text, sizeof text, format, args);
+    shorten_vprintf(text, sizeof text, format, args);
     va_end(args);
-    if (n >= 0 && (size_t)n < sizeof text) {
-        snprintf(text + n, sizeof text - (size_t)n, ": %.*s", (int)(sizeof text - (size_t)n), e->text);
-    }
+    shorten_append(text, sizeof text, ": %s", e->text);
     memcpy(e->text, text, sizeof text);
     return (int)e->code;
 }
@@ -163,9 +162,8 @@ int error_append(struct error *e, const char *format, ...)
     if (e == NULL) {
         return Q_INVALID;
     }
-    size_t n = strlen(e->text);
     va_start(args, format);
-    vsnprintf(e->text + n, sizeof e->text - n, format, args);
+    shorten_vappend(e->text, sizeof e->text, format, args);
     va_end(args);
     return (int)e->code;
 }
@@ -173,7 +171,7 @@ int error_append(struct error *e, const char *format, ...)
 int error_errno(struct error *e, int errno_value, const char *format, ...)
 {
     enum error_code code = Q_IO;
-    char text[ERROR_TEXT_MAX / 2];
+    char text[ERROR_TEXT_MAX];
     va_list args;
 
     switch (errno_value) {
@@ -183,7 +181,7 @@ int error_errno(struct error *e, int errno_value, const char *format, ...)
     case ENOENT: code = Q_NOT_FOUND; break;
     }
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    shorten_vprintf(text, sizeof text, format, args);
     va_end(args);
     error_set(e, code, "%s: %s", text, strerror(errno_value));
     error_because(e, REASON_ERRNO, (uint64_t)errno_value);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/error.h"
+#include "base/shorten.h"
 
 void log_line(void (*log)(void *ctx, const char *line), void *ctx, const char *format, ...)
 {
@@ -11,7 +12,7 @@ void log_line(void (*log)(void *ctx, const char *line), void *ctx, const char *f
     va_list args;
 
     va_start(args, format);
-    vsnprintf(line, sizeof line, format, args);
+    shorten_vprintf(line, sizeof line, format, args);
     va_end(args);
     log(ctx, line);
 }

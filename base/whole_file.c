@@ -13,7 +13,7 @@ int whole_file_path(const char *dir, const char *name, char ret_path[WHOLE_FILE_
     char path[WHOLE_FILE_PATH_MAX];
     int n = snprintf(path, sizeof path, "%s/%s", dir, name);
     if (n < 0 || n >= WHOLE_FILE_PATH_MAX) {
-        return error_set(e, Q_TOO_BIG, "the path of %.100s is too long", name);
+        return error_set(e, Q_TOO_BIG, "the path of %s is too long", name);
     }
     memcpy(ret_path, path, (size_t)n + 1);
     return 0;

@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "base/word.h"
 #include "cli/common/command.h"
 #include "cli/common/progress.h"
@@ -125,7 +126,7 @@ void command_warn_unused(const struct args *a, const char *option, const char *f
 
     if (args_given(a, option) && !(args_knows(a, "quiet") && args_flag(a, "quiet"))) {
         va_start(args, format);
-        vsnprintf(why, sizeof why, format, args);
+        shorten_vprintf(why, sizeof why, format, args);
         va_end(args);
         progress_note("warning: --%s has no effect %s", option, why);
     }

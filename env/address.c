@@ -43,18 +43,18 @@ static int parse_address(const char *text, unsigned least_port, struct address *
     uint64_t port;
 
     if (!split(text, &host, &n, &port_text)) {
-        return error_set(e, Q_INVALID, "address \"%.100s\" is not of the form host:port or [v6]:port", text);
+        return error_set(e, Q_INVALID, "address \"%s\" is not of the form host:port or [v6]:port", text);
     }
     if (n > ADDRESS_HOST_MAX) {
         return error_set(e, Q_TOO_BIG, "the host of an address is longer than %d bytes", ADDRESS_HOST_MAX);
     }
     for (size_t i = 0; i < n; i++) {
         if (host[i] <= ' ' || host[i] == 0x7f) {
-            return error_set(e, Q_INVALID, "address \"%.100s\" has a blank in its host", text);
+            return error_set(e, Q_INVALID, "address \"%s\" has a blank in its host", text);
         }
     }
     if (strlen(port_text) > PORT_DIGITS_MAX || !word_number(port_text, least_port, UINT16_MAX, &port)) {
-        return error_set(e, Q_INVALID, "address \"%.100s\" has no port from %u to 65535", text, least_port);
+        return error_set(e, Q_INVALID, "address \"%s\" has no port from %u to 65535", text, least_port);
     }
     memcpy(a.host, host, n);
     a.host[n] = '\0';
@@ -127,7 +127,7 @@ int address_dialable(const char *text, struct error *e)
     int rv = parse_address(text, 1, &a, e);
 
     if (rv == 0 && address_is_wildcard(&a)) {
-        rv = error_set(e, Q_INVALID, "address \"%.100s\" is one to listen on: nobody reaches a machine by it",
+        rv = error_set(e, Q_INVALID, "address \"%s\" is one to listen on: nobody reaches a machine by it",
                        text);
     }
     return rv;

@@ -9,6 +9,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/shorten.h"
 #include "env/clock.h"
 #include "env/env_disk.h"
 #include "env/env_listener.h"
@@ -765,8 +766,9 @@ int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct e
     u->net.owner = u;
     list_init(&u->net.conns);
     rc = config->no_io_uring ? -ECANCELED : open_ring(u);
-    snprintf(u->disk.writes_by, sizeof u->disk.writes_by, rc == 0 ? "io_uring" : "thread (io_uring: %s)",
-             config->no_io_uring ? "switched off" : strerror(-rc));
+    shorten_printf(u->disk.writes_by, sizeof u->disk.writes_by,
+                   rc == 0 ? "io_uring" : "thread (io_uring: %s)",
+                   config->no_io_uring ? "switched off" : strerror(-rc));
     int rv = open_parts(u, config->readers, e);
     if (rv != 0) {
         u->state = ENV_UV_DRAINING;

@@ -302,7 +302,7 @@ int mount_watch_check(const struct mount_watch *w, const char *path, struct erro
     read_table(w->table, note_if_on_path, &on);
     if (is_stale(w, &on)) {
         return error_set(e, Q_IO,
-                         "the storage of %.150s was unmounted or replaced, but this node still sees the old "
+                         "the storage of %s was unmounted or replaced, but this node still sees the old "
                          "one: restart the node; to prevent this, name the mount point in ReadWritePaths= of "
                          "its unit",
                          path);

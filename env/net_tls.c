@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "env/tls_certificate.h"
 
 enum {
@@ -31,10 +32,10 @@ static void identify(struct net_tls_conn *c)
         strlen(name.text) < sizeof p->identity) {
         snprintf(p->identity, sizeof p->identity, "%.*s", ENV_IDENTITY_MAX - 1, name.text + URI_LENGTH);
     } else {
-        snprintf(p->refusal, sizeof p->refusal, "%s",
-                 refusal[0] != '\0' ? refusal
-                                    : "the received certificate is for no node: it has no name "
-                                      "URI:quorate://CLUSTER/ID");
+        shorten_printf(p->refusal, sizeof p->refusal, "%s",
+                       refusal[0] != '\0' ? refusal
+                                          : "the received certificate is for no node: it has no name "
+                                            "URI:quorate://CLUSTER/ID");
     }
 }
 

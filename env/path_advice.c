@@ -22,8 +22,6 @@ bool path_advice_add(struct error *e, const char *path, bool writes)
 {
     bool denied = has_errno(e, EACCES) || has_errno(e, EROFS),
          missing = has_errno(e, ENOENT) && access(path, F_OK) != 0;
-    size_t n = strlen(e->text);
-    char *end = e->text + n;
 
     if (path[0] == '\0' || strstr(e->text, path) == NULL || (!denied && !missing)) {
         return false;
@@ -31,17 +29,18 @@ bool path_advice_add(struct error *e, const char *path, bool writes)
     /* Give advice about directories that systemd hides only if INVOCATION_ID is set, as it is for each
      * systemd service. */
     if (path_advice_is_hidden(path) && getenv("INVOCATION_ID") != NULL) {
-        snprintf(end, sizeof e->text - n,
-                 "; the systemd unit hides /home, /root, /tmp and /var/tmp: choose a path %s",
-                 writes ? "elsewhere" : "in /etc/quorate");
+        error_append(e, "; the systemd unit hides /home, /root, /tmp and /var/tmp: choose a path %s",
+                     writes ? "elsewhere" : "in /etc/quorate");
     } else if (writes) {
-        snprintf(end, sizeof e->text - n,
-                 "; the node's user must be its owner: %s %u %s; under systemd, also add "
-                 "ReadWritePaths=-%s (or its mount point) with systemctl edit quorated, and restart",
-                 access(path, F_OK) == 0 ? "chown -R" : "install -d -o", (unsigned)geteuid(), path, path);
+        error_append(e,
+                     "; the node's user must be its owner: %s %u %s; under systemd, also add "
+                     "ReadWritePaths=-%s (or its mount point) with systemctl edit quorated, and restart",
+                     access(path, F_OK) == 0 ? "chown -R" : "install -d -o", (unsigned)geteuid(), path, path);
     } else if (denied) {
-        snprintf(end, sizeof e->text - n, "; the node's user must be able to read it: chown -R %u %s",
-                 (unsigned)geteuid(), path);
+        error_append(e, "; the node's user must be able to read it: chown -R %u %s", (unsigned)geteuid(),
+                     path);
+    } else {
+        return false;
     }
-    return *end != '\0';
+    return true;
 }

@@ -12,6 +12,7 @@
 #include <time.h>
 
 #include "base/object.h"
+#include "base/shorten.h"
 #include "env/system_cas.h"
 
 enum { CONTEXT_MAGIC = 0x544c5343, SESSION_MAGIC = 0x544c5353, REFUSAL_MAX = 320 };
@@ -155,8 +156,8 @@ static void explain_name(struct tls_session *s, const X509 *certificate)
     struct tls_name first, second;
     bool one = find_name(certificate, "", 0, &first), more = find_name(certificate, "", 1, &second);
 
-    snprintf(s->refusal, sizeof s->refusal, "the received certificate is for %.100s%s%.100s, not for %.60s",
-             one ? first.text : "nothing", more ? ", " : "", more ? second.text : "", s->name);
+    shorten_printf(s->refusal, sizeof s->refusal, "the received certificate is for %s%s%s, not for %s",
+                   one ? first.text : "nothing", more ? ", " : "", more ? second.text : "", s->name);
 }
 
 /* Writes to S->refusal why STORE has refused the peer's certificate. */
@@ -170,12 +171,12 @@ static void explain_refusal(struct tls_session *s, const X509_STORE_CTX *store)
     switch (error) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
         print_time(X509_get0_notAfter(certificate), text, sizeof text);
-        snprintf(s->refusal, sizeof s->refusal, "%s received certificate expired on %s", whose, text);
+        shorten_printf(s->refusal, sizeof s->refusal, "%s received certificate expired on %s", whose, text);
         break;
     case X509_V_ERR_CERT_NOT_YET_VALID:
         print_time(X509_get0_notBefore(certificate), text, sizeof text);
-        snprintf(s->refusal, sizeof s->refusal, "%s received certificate is not valid before %s", whose,
-                 text);
+        shorten_printf(s->refusal, sizeof s->refusal, "%s received certificate is not valid before %s", whose,
+                       text);
         break;
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH: explain_name(s, certificate); break;
@@ -189,12 +190,12 @@ static void explain_refusal(struct tls_session *s, const X509_STORE_CTX *store)
             /* Replace unprintable characters, because the issuer's name is written to logs and terminals. */
             *p = *p < ' ' || *p > '~' ? '?' : *p;
         }
-        snprintf(s->refusal, sizeof s->refusal, "the received certificate is signed by an unknown CA (%s)",
-                 text);
+        shorten_printf(s->refusal, sizeof s->refusal,
+                       "the received certificate is signed by an unknown CA (%s)", text);
         break;
     default:
-        snprintf(s->refusal, sizeof s->refusal, "the received certificate is not accepted: %s",
-                 X509_verify_cert_error_string(error));
+        shorten_printf(s->refusal, sizeof s->refusal, "the received certificate is not accepted: %s",
+                       X509_verify_cert_error_string(error));
     }
 }
 
@@ -341,7 +342,7 @@ static int take_system_cas(struct tls_context *c, struct error *e)
     if (explain(what, e) == Q_NOMEM || cas.file == NULL) {
         return (int)e->code;
     }
-    return error_set(e, Q_INVALID, "cannot read the CAs in %.200s (check SSL_CERT_FILE)", cas.file);
+    return error_set(e, Q_INVALID, "cannot read the CAs in %s (check SSL_CERT_FILE)", cas.file);
 }
 
 static int set_certificates(struct tls_context *c, const struct tls_config *config, struct error *e)
@@ -643,7 +644,7 @@ int tls_session_new(struct tls_context *c, enum tls_role role, const char *name,
     if (name != NULL && !set_name(s, role, name)) {
         tls_session_free(s);
         ERR_clear_error();
-        return error_set(e, Q_INVALID, "\"%.100s\" cannot be the name in a certificate", name);
+        return error_set(e, Q_INVALID, "\"%s\" cannot be the name in a certificate", name);
     }
     *ret_session = s;
     return 0;

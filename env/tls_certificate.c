@@ -30,7 +30,7 @@ static int add_name(GENERAL_NAMES *names, const char *text, struct error *e)
         }
     }
     return error_set(e, Q_INVALID,
-                     "\"%.100s\" cannot be a name in a certificate: use DNS:, IP:, URI: or email:", text);
+                     "\"%s\" cannot be a name in a certificate: use DNS:, IP:, URI: or email:", text);
 }
 
 static int set_names(X509 *x, const struct tls_subject *subject, struct error *e)
@@ -94,7 +94,7 @@ static int fill(X509 *x, X509 *issuer, EVP_PKEY *key, const struct tls_subject *
     }
     if (X509_NAME_add_entry_by_txt(X509_get_subject_name(x), "CN", MBSTRING_UTF8, (const unsigned char *)name,
                                    -1, -1, 0) != 1) {
-        return error_set(e, Q_INVALID, "\"%.100s\" cannot be the common name of a certificate", name);
+        return error_set(e, Q_INVALID, "\"%s\" cannot be the common name of a certificate", name);
     }
     TRY(set_names(x, subject, e));
     if (X509_set_issuer_name(x, X509_get_subject_name(issuer)) != 1 ||

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "base/whole_file.h"
 #include "cluster/replica/replica_snapshots.h"
 #include "http/access/login.h"
@@ -334,7 +335,7 @@ struct http_sink *service_sink(void *ctx, struct http_request *r, int *ret_statu
     }
     struct http_sink *sink = choose_sink(api, r, &e);
     if (sink == NULL && e.code != Q_OK) {
-        snprintf(api->why, sizeof api->why, "%.*s", (int)sizeof api->why - 1, e.text);
+        shorten_printf(api->why, sizeof api->why, "%s", e.text);
         *ret_status = refusal_status(e.code);
         *ret_why = api->why;
     }

@@ -106,7 +106,7 @@ static int find_content(struct quorate_blob *b, enum quorate_level level, struct
         rv = blob_calls_open(result.bytes, result.len, &rows, e);
     }
     if (rv == Q_NOT_FOUND || (rv == 0 && !blob_calls_next_content(&rows, &b->content, b->type))) {
-        rv = error_set(e, Q_NOT_FOUND, "there is no blob \"%.200s\"", b->name);
+        rv = error_set(e, Q_NOT_FOUND, "there is no blob \"%s\"", b->name);
     }
     free(result.bytes);
     return rv;

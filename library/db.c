@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "base/shorten.h"
 #include "cluster/attempts/stream_request_body.h"
 #include "library/descriptions.h"
 #include "library/library.h"
@@ -111,7 +112,7 @@ int db_refuse(struct quorate_db *db, enum quorate_db_code code, const char *form
     va_list values;
 
     va_start(values, format);
-    vsnprintf(e.text, sizeof e.text, format, values);
+    shorten_vprintf(e.text, sizeof e.text, format, values);
     va_end(values);
     return set_error_locked(db, (int)code, &e);
 }

@@ -7,6 +7,7 @@
 
 #include "base/log_line.h"
 #include "base/object.h"
+#include "base/shorten.h"
 #include "cluster/transport/node_identity.h"
 #include "env/text_file.h"
 
@@ -248,7 +249,7 @@ int certificates_new(const struct certificates_config *config, struct certificat
     if (config->is_node && tls_context_expires(c->context) > now &&
         check_accepted(c, c->context, now, &why) != 0) {
         log_line(config->log, config->ctx, "certificate_refused error=\"%s\"", why.text);
-        snprintf(c->error, sizeof c->error, "%s", why.text);
+        shorten_printf(c->error, sizeof c->error, "%s", why.text);
     }
     *ret_certificates = c;
     return 0;

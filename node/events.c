@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "base/crc32c.h"
 #include "base/json.h"
+#include "base/shorten.h"
 #include "base/whole_file.h"
 #include "node/log_events.h"
 
@@ -83,7 +84,7 @@ static void add(struct events *v, uint64_t id, uint64_t node, unsigned times, co
     to->id = v->last_id = id > v->last_id ? id : v->last_id + 1;
     to->node = node;
     to->times = times;
-    snprintf(to->line, sizeof to->line, "%s", line);
+    shorten_printf(to->line, sizeof to->line, "%s", line);
 }
 
 /* True if the lines A and B differ only in their numbers. */

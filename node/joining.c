@@ -9,6 +9,7 @@
 #include "base/crc32c.h"
 #include "base/log_line.h"
 #include "base/object.h"
+#include "base/shorten.h"
 #include "base/whole_file.h"
 #include "cluster/directory/cluster_info.h"
 #include "raft_glue/log/meta.h"
@@ -64,7 +65,8 @@ static int read_file(struct env *env, const char *path, uint64_t *ret_incarnatio
         } else {
             rv = error_set(
                 e, Q_CORRUPT,
-                "%s is damaged: if this machine was not let in yet, remove the file and start again", path);
+                "%s is damaged: if this machine was not let in yet, remove the file and start again",
+                shorten_whole_or(path, "the file joining of the data directory"));
         }
     }
     buf_close(&found);
@@ -373,13 +375,12 @@ static int joining_refuse(const struct inquiry *k, const struct joining_config *
     (void)cluster_info_load(config->env, r->dir, &own, &ignored);
     sodium_bin2hex(ours, sizeof ours, k->own.cluster_id, CLUSTER_ID_BYTES);
     sodium_bin2hex(theirs, sizeof theirs, k->answer.cluster_id, CLUSTER_ID_BYTES);
-    return error_set(
-        e, Q_MISMATCH,
-        "%.100s holds node %" PRIu64 " of cluster \"%.60s\" (%s), but %s belongs to cluster "
-        "\"%.60s\" (%s): to join that one give another, empty directory; to run the node that is "
-        "here leave join out",
-        r->dir, k->own.node_id, own.name, ours, r->elsewhere[k->first - k->questions], k->answer.cluster_name,
-        theirs);
+    return error_set(e, Q_MISMATCH,
+                     "%s holds node %" PRIu64 " of cluster \"%s\" (%s), but %s belongs to cluster "
+                     "\"%s\" (%s): to join that one give another, empty directory; to run the node that is "
+                     "here leave join out",
+                     r->dir, k->own.node_id, own.name, ours, r->elsewhere[k->first - k->questions],
+                     k->answer.cluster_name, theirs);
 }
 
 int joining_check(const struct joining_config *config, struct error *e)
@@ -398,7 +399,7 @@ int joining_check(const struct joining_config *config, struct error *e)
         rv = 0;
     } else if (config->settings->replaces == k->own.node_id) {
         rv = error_set(e, Q_INVALID,
-                       "%.200s holds node %" PRIu64 " itself, which cannot take its own place: leave replace "
+                       "%s holds node %" PRIu64 " itself, which cannot take its own place: leave replace "
                        "out to start it, or give the machine that is to take its place an empty directory",
                        dir, k->own.node_id);
     } else {

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/list.h"
+#include "base/shorten.h"
 #include "env/env_thread.h"
 #include "node/call_limits.h"
 #include "node/events.h"
@@ -252,11 +253,12 @@ static uint64_t hash_of(const char *line, enum log_repeats repeats)
 static void write_line(struct log_lines *l, uint64_t node, const char *line, unsigned repeated)
 {
     char text[LINE_BYTES + 64];
-    int n = snprintf(text, sizeof text, "%.*s", LINE_BYTES, line);
     uint64_t wall_ms = clock_wall_ms();
     struct line *queued;
     size_t bytes;
 
+    shorten_printf(text, LINE_BYTES + 1, "%s", line);
+    int n = (int)strlen(text);
     if (repeated > 1) {
         n += snprintf(text + n, sizeof text - (size_t)n, " repeated=%u", repeated);
     }
@@ -333,7 +335,7 @@ void log_lines_put(struct log_lines *l, uint64_t node, const char *line, uint64_
             k->told_ms = now_ms;
         }
     } else {
-        snprintf(k->line, sizeof k->line, "%s", line);
+        shorten_printf(k->line, sizeof k->line, "%s", line);
         k->held++;
     }
     pthread_mutex_unlock(&l->lock);

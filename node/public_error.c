@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/shorten.h"
 #include "node/options/options.h"
 
 enum { NUMBER_AT = ERROR_TEXT_MAX - 8, REASON_AT = NUMBER_AT - 1 };
@@ -45,15 +46,13 @@ static bool begins_with_option(const char *text)
     return false;
 }
 
-/* Replaces the N bytes at offset AT of TEXT with WITH. Truncates the result to fit ERROR_TEXT_MAX. */
+/* Replaces the N bytes at offset AT of TEXT with WITH. Shortens the result to fit ERROR_TEXT_MAX. */
 static void replace_words(char *text, size_t at, size_t n, const char *with)
 {
     char was[ERROR_TEXT_MAX];
 
     memcpy(was, text, strlen(text) + 1);
-    text[at] = '\0';
-    strncat(text, with, ERROR_TEXT_MAX - 1 - at);
-    strncat(text, was + at + n, ERROR_TEXT_MAX - 1 - strlen(text));
+    shorten_printf(text, ERROR_TEXT_MAX, "%.*s%s%s", (int)at, was, with, was + at + n);
 }
 
 void public_error_name_options(char *text)
@@ -95,7 +94,7 @@ void public_error_put(struct quorate_error *to, const struct error *from)
 
     fit_advice(&e);
     *to = (struct quorate_error){.code = (enum quorate_code)e.code};
-    memcpy(to->text, e.text, strnlen(e.text, REASON_AT - 1));
+    shorten_printf(to->text, REASON_AT, "%s", e.text);
     to->text[REASON_AT] = (char)(own ? e.reason : error_reason(&e));
     put_le64((uint8_t *)to->text + NUMBER_AT, own ? e.number : error_number(&e));
 }

@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/crc32c.h"
+#include "base/shorten.h"
 #include "env/descriptors.h"
 
 enum {
@@ -155,12 +156,11 @@ int stamp_check_copy(const char *dir, struct error *e)
     bool is_mixed = has_wal(at) && read_stamp(at, &stamp) && stamp.stopped_meta_sum != 0 &&
                     stamp.stopped_meta_sum == sum_of_meta(at);
     close(at);
-    return is_mixed
-               ? error_set(e, Q_CORRUPT,
-                           "%.200s/db.sqlite-wal is not part of this copy, and would damage the database: "
-                           "copy the directory again, into an empty one or with rsync --delete",
-                           dir)
-               : 0;
+    return is_mixed ? error_set(e, Q_CORRUPT,
+                                "%s/db.sqlite-wal is not part of this copy, and would damage the database: "
+                                "copy the directory again, into an empty one or with rsync --delete",
+                                shorten_whole_or(dir, "DIR"))
+                    : 0;
 }
 
 static bool write_fresh_stamp(int at, enum stamp_kind kind)

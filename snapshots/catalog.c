@@ -120,7 +120,7 @@ int catalog_load(struct catalog *c, uint64_t index, uint64_t term, struct manife
     if (rv == 0 && (rv = catalog_decode(&bytes, index, term, ret_m, e)) != 0) {
         char name[CATALOG_FILE_MAX];
         file_name(index, term, name);
-        error_wrap(e, "%.300s/%s", c->dir, name);
+        error_wrap(e, "%s/%s", c->dir, name);
     }
     c->has_differences = c->has_differences || is_version_2(&bytes);
     buf_close(&bytes);
@@ -313,7 +313,7 @@ int catalog_check_one_history(const struct catalog *c, struct error *e)
         if (known != NULL && history_mark_differs(&known->mark, &entry->mark)) {
             return error_set(e, Q_MISMATCH,
                              "the backups %" PRIu64 "-%" PRIu64 " and %" PRIu64 "-%" PRIu64
-                             " in %.150s are of different histories",
+                             " in %s are of different histories",
                              entry->index, entry->term, known->index, known->term, c->dir);
         }
         known = known == NULL || !history_id_is_drawn(&known->mark.id) ? entry : known;

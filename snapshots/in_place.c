@@ -220,10 +220,10 @@ int in_place_add(struct in_place *set, const char *path, uint64_t bytes, uint64_
                  struct error *e)
 {
     if (bytes == 0 || bytes % PAGE_BYTES != 0) {
-        return error_set(e, Q_INVALID, "%.300s: %" PRIu64 " bytes are no whole number of pages", path, bytes);
+        return error_set(e, Q_INVALID, "%s: %" PRIu64 " bytes are no whole number of pages", path, bytes);
     }
     if (manifest_chunks_of(bytes) > MANIFEST_CHUNKS_MAX) {
-        return error_set(e, Q_TOO_BIG, "%.300s: %" PRIu64 " bytes are more than a manifest can name", path,
+        return error_set(e, Q_TOO_BIG, "%s: %" PRIu64 " bytes are more than a manifest can name", path,
                          bytes);
     }
     struct snapshot *s = calloc(1, sizeof *s);

@@ -354,7 +354,7 @@ static int verify(struct stage *s, uint32_t chunk, struct error *e)
         return 0;
     }
     unmark(s, chunk);
-    return error_set(e, Q_CORRUPT, "chunk %u of %.300s reads back differently than it was written", chunk,
+    return error_set(e, Q_CORRUPT, "chunk %u of %s reads back differently than it was written", chunk,
                      s->path);
 }
 
@@ -459,8 +459,8 @@ int stage_swap(struct env *env, const char *dir, uint64_t index, uint64_t term, 
     TRY(whole_file_path(stage, database_name, snapshot, e));
     TRY(env_list_dir(env, stage, note_staged_file, &s, e));
     if (!s.is_ready && !s.is_done) {
-        return error_set(e, Q_NOT_FOUND, "%.300s holds no snapshot of index %" PRIu64 ", term %" PRIu64,
-                         stage, index, term);
+        return error_set(e, Q_NOT_FOUND, "%s holds no snapshot of index %" PRIu64 ", term %" PRIu64, stage,
+                         index, term);
     }
     if (!s.has_snapshot && whole_file_find(env, dir, database_name, e) != 0) {
         return error_wrap(e, "the snapshot of index %" PRIu64 ", term %" PRIu64, index, term);

@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include "base/log_line.h"
+#include "base/shorten.h"
 #include "cluster/requests/request.h"
 #include "storage/command/result.h"
 #include "storage/command/statement_error.h"
@@ -250,8 +251,8 @@ static void read_item(struct cursor *body, const struct result_sql *item, bool f
         statement_error(&e, item->text);
         o->reason = e.reason;
         o->first_failed = first;
-        snprintf(o->failed, sizeof o->failed, "%.*s", (int)cursor_left(&item->text),
-                 (const char *)item->text.p);
+        shorten_printf(o->failed, sizeof o->failed, "%.*s", (int)cursor_left(&item->text),
+                       (const char *)item->text.p);
     } else if (item->item == RESULT_WRITE && first) {
         o->changed = item->rows_affected;
         o->is_full = o->changed >= JOB_BATCH;
@@ -281,7 +282,7 @@ static struct outcome take_answer(struct jobs *j, const struct replica_answer *a
     o.is_node_error = error_lacks_leader(failed.code) || failed.code == Q_CLOSED || failed.code == Q_BUSY ||
                       (failed.code == Q_UNKNOWN && j->checks_time); /* the table shows the outcome */
     if (failed.code != Q_OK || result_open(answer->result, answer->len, RESULT_SQL, &body, &failed) != 0) {
-        snprintf(o.failed, sizeof o.failed, "%s", failed.text);
+        shorten_printf(o.failed, sizeof o.failed, "%s", failed.text);
         return o;
     }
     if (j->checks_time && result_next_item(&body, &item)) {

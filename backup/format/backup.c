@@ -992,7 +992,7 @@ int backup_verify_newest(struct backup *b, const struct chunk_progress *progress
     if (damage.code != Q_OK) {
         const struct error why = rv != 0 ? *e : damage;
 
-        return error_set(e, Q_CORRUPT, "the newest backup in %.150s is damaged (%s)", b->dir, why.text);
+        return error_set(e, Q_CORRUPT, "the newest backup in %s is damaged (%s)", b->dir, why.text);
     }
     return rv;
 }

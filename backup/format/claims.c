@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "base/shorten.h"
 #include "snapshots/catalog.h"
 #include "snapshots/chunks/difference_name.h"
 
@@ -103,7 +104,8 @@ static int apply_claim(const struct claims *c, const struct claim *claim,
     TRY(whole_file_path(c->dir, file, path, e));
     int rv = whole_file_read(c->env, path, &bytes, e);
     if (rv == 0 && !is_intact(&bytes)) {
-        rv = error_set(e, Q_CORRUPT, "%.400s is damaged: delete it when no backup or prune runs", path);
+        rv = error_set(e, Q_CORRUPT, "%s is damaged: delete it when no backup or prune runs",
+                       shorten_whole_or(path, file));
     }
     for (size_t at = MAGIC_BYTES; rv == 0 && at < bytes.len; at += CHUNK_NAME_BYTES) {
         rv = apply(names, (const struct chunk_name *)(bytes.data + at), e);

@@ -275,8 +275,7 @@ int credentials_check_role(const char *role, struct error *e)
 {
     return strcmp(role, "role:eks") == 0 || strcmp(role, "role:ecs") == 0 || strcmp(role, "role:ec2") == 0
                ? 0
-               : error_set(e, Q_INVALID, "unknown role \"%.40s\" (known: role:eks, role:ecs, role:ec2)",
-                           role);
+               : error_set(e, Q_INVALID, "unknown role \"%s\" (known: role:eks, role:ecs, role:ec2)", role);
 }
 
 int credentials_read(const char *file, struct credentials *ret_credentials, struct error *e)

@@ -74,12 +74,12 @@ static int key_of(const struct object_store *s, const char *path, bool is_dir, c
     size_t n = strlen(s->root);
 
     if (strncmp(path, s->root, n) != 0 || (path[n] != '/' && path[n] != '\0')) {
-        return error_set(e, Q_IO, "%.200s is not in the object store %.200s", path, s->root);
+        return error_set(e, Q_IO, "%s is not in the object store %s", path, s->root);
     }
     const char *rest = path + n + strspn(path + n, "/");
     int len = snprintf(ret_key, S3_KEY_MAX, "%s%s%s", s3_client_bucket(s->client)->prefix, rest,
                        is_dir && rest[0] != '\0' ? "/" : "");
-    return len < S3_KEY_MAX ? 0 : error_set(e, Q_IO, "the key of %.200s is too long", path);
+    return len < S3_KEY_MAX ? 0 : error_set(e, Q_IO, "the key of %s is too long", path);
 }
 
 /* ---- changes ---- */
@@ -235,7 +235,7 @@ static int objects_write(struct env_file *file, uint64_t offset, const void *p, 
     struct object_file *f = object_of(file);
 
     if (list_empty(&f->link) || offset != f->bytes.len) {
-        return error_set(e, Q_IO, "object %.300s can only be written once, from its beginning", f->key);
+        return error_set(e, Q_IO, "object %s can only be written once, from its beginning", f->key);
     }
     buf_put_bytes(&f->bytes, p, n);
     return buf_check(&f->bytes, "an object", e);
@@ -254,7 +254,7 @@ static int objects_rename(struct env *env, const char *from, const char *to, str
     TRY(key_of(s, from, false, key, e));
     struct object_file *f = find_draft(s, key);
     if (f == NULL) {
-        return error_set(e, Q_IO, "cannot rename the object %.300s", from);
+        return error_set(e, Q_IO, "cannot rename the object %s", from);
     }
     TRY(key_of(s, to, false, key, e));
     TRY(start_change(s, key, &f->bytes, e));
@@ -361,13 +361,13 @@ static int objects_open(struct env *env, const char *path, unsigned flags, struc
     if ((flags & ENV_CREATE) == 0) {
         rv = fetch_object(s, f, e);
     } else if (find_draft(s, key) != NULL) {
-        rv = error_set(e, Q_CONFLICT, "%.300s is being written", path);
+        rv = error_set(e, Q_CONFLICT, "%s is being written", path);
     } else {
         list_push(&s->drafts, &f->link);
     }
     if (rv != 0) {
         objects_close((struct env_file *)(void *)f);
-        return rv == Q_NOT_FOUND ? error_set(e, Q_NOT_FOUND, "%.400s does not exist", path) : rv;
+        return rv == Q_NOT_FOUND ? error_set(e, Q_NOT_FOUND, "%s does not exist", path) : rv;
     }
     *ret_file = (struct env_file *)(void *)f;
     return 0;
@@ -417,7 +417,7 @@ static int objects_list_between(struct env *env, const char *path, const char *a
     TRY(s3_listing_run(&l, &s->order, e));
     *ret_is_whole = l.is_whole;
     if (l.names == 0 && !was_made(s, key)) {
-        return error_set(e, Q_NOT_FOUND, "%.400s does not exist", path);
+        return error_set(e, Q_NOT_FOUND, "%s does not exist", path);
     }
     return 0;
 }

@@ -63,7 +63,7 @@ static int read_page(struct pager *p, struct error *e)
     struct error why;
 
     if (p->pages++ >= PAGES_MAX || p->names >= NAMES_MAX) {
-        return error_set(e, Q_IO, "the listing of %.300s has more than %d pages or %d names", l->prefix,
+        return error_set(e, Q_IO, "the listing of %s has more than %d pages or %d names", l->prefix,
                          PAGES_MAX, NAMES_MAX);
     }
     struct s3_request *r = s3_request_new(S3_LIST, l->prefix, PAGE_MAX);
@@ -143,8 +143,7 @@ static int check_end(const struct pager *ended, struct error *e)
     TRY(read_pages(&again, e));
     TRY(find_next_name(&again, missed_again, e));
     if (strcmp(missed, missed_again) == 0) {
-        return error_set(e, Q_IO,
-                         "object store %s: its listing of %.200s claims to be complete, but lacks %.100s",
+        return error_set(e, Q_IO, "object store %s: its listing of %s claims to be complete, but lacks %s",
                          s3_client_bucket(l->client)->host, l->prefix, missed);
     }
     return 0;
@@ -185,7 +184,7 @@ static int list_range(struct s3_listing *l, struct error *e)
     while (has_page(&p) && !is_past_range(l, p.last)) {
         TRY(read_page(&p, e));
         if (p.is_unsorted) {
-            return error_set(e, Q_IO, "object store %s: it sorts only some of the names in %.200s",
+            return error_set(e, Q_IO, "object store %s: it sorts only some of the names in %s",
                              s3_client_bucket(l->client)->host, l->prefix);
         }
     }

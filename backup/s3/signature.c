@@ -114,7 +114,7 @@ int signature_put_headers(const struct signature_request *request, const struct 
     struct tm utc;
 
     strftime(stamp, sizeof stamp, "%Y%m%dT%H%M%SZ", gmtime_r(&request->now, &utc));
-    snprintf(day, sizeof day, "%.8s", stamp);
+    snprintf(day, sizeof day, "%.*s", (int)sizeof day - 1, stamp);
     snprintf(scope, sizeof scope, "%s/%s/s3/aws4_request", day, request->region);
     bool done = sha256_text(request->body, request->body_n, body_hash);
     if (is_put) {

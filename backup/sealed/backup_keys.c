@@ -78,7 +78,7 @@ int backup_keys_list(struct backup_keys *k, struct error *e)
         return error_copy(e, &why);
     }
     if (k->count >= BACKUP_KEYRINGS_MAX) {
-        return error_set(e, Q_TOO_BIG, "%.300s has %d keyrings or more", k->keys_dir, BACKUP_KEYRINGS_MAX);
+        return error_set(e, Q_TOO_BIG, "%s has %d keyrings or more", k->keys_dir, BACKUP_KEYRINGS_MAX);
     }
     return 0;
 }
@@ -168,7 +168,7 @@ static int lock_keys(struct backup_keys *k, struct env_file **ret_lock, struct e
     TRY(whole_file_path(k->keys_dir, "lock", path, e));
     int rv = env_lock(k->env, path, ret_lock, e);
     if (rv == Q_CONFLICT) {
-        return error_set(e, Q_CONFLICT, "another process changes the key of %.300s", k->dir);
+        return error_set(e, Q_CONFLICT, "another process changes the key of %s", k->dir);
     }
     return rv;
 }
@@ -253,7 +253,7 @@ int backup_keys_change(struct backup_keys *k, const struct master_key *old, cons
 
     TRY(backup_keys_list(k, e));
     if (k->count == 0) {
-        return error_set(e, Q_NOT_FOUND, "%.300s holds no encrypted backups", k->dir);
+        return error_set(e, Q_NOT_FOUND, "%s holds no encrypted backups", k->dir);
     }
     TRY(backup_keys_open(k, &both, e)); /* first, so that a wrong key does not even create the lock file */
     TRY(lock_keys(k, &lock, e));

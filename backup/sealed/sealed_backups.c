@@ -94,8 +94,8 @@ int directory_refuse_backups(struct env *env, const char *dir, struct error *e)
         return 0;
     }
     return error_set(e, Q_MISMATCH,
-                     "%.150s holds backups, not the data of a node: nothing was changed; quorate restore "
-                     "--from %.150s --dir NEW makes a node's directory from them",
+                     "%s holds backups, not the data of a node: nothing was changed; quorate restore "
+                     "--from %s --dir NEW makes a node's directory from them",
                      dir, dir);
 }
 
@@ -105,7 +105,7 @@ static int check_kind(const struct sealed_backups_config *config, bool has_key, 
 {
     if (kind == DIRECTORY_SEALED_BACKUPS) {
         return error_set(e, Q_CORRUPT,
-                         "the backups in %.150s are encrypted, but %.150s/keys is missing or empty: put it "
+                         "the backups in %s are encrypted, but %s/keys is missing or empty: put it "
                          "back; nothing was changed",
                          config->dir, config->dir);
     }
@@ -113,12 +113,11 @@ static int check_kind(const struct sealed_backups_config *config, bool has_key, 
         return 0;
     }
     if (kind == DIRECTORY_PLAIN_NODE || kind == DIRECTORY_ENCRYPTED_NODE) {
-        return error_set(e, Q_CONFLICT, "backup directory %.300s: it is the directory of a node",
-                         config->dir);
+        return error_set(e, Q_CONFLICT, "backup directory %s: it is the directory of a node", config->dir);
     }
     if (kind == DIRECTORY_PLAIN_BACKUPS) {
         return error_set(e, Q_DENIED,
-                         "the backups in %.200s are not encrypted, but a key is given: nothing was changed; "
+                         "the backups in %s are not encrypted, but a key is given: nothing was changed; "
                          "use a new directory for encrypted backups, or leave out backup-key-file "
                          "(--backup-key-file, QUORATE_BACKUP_KEY_FILE)",
                          config->dir);

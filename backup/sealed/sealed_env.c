@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/env_layer.h"
+#include "base/shorten.h"
 #include "env/crypt/sealed_file.h"
 
 enum { LISTING_MAX = 1024 * 1024 * 1024 }; /* bytes of the names in one directory */
@@ -53,9 +54,9 @@ static int reload_keys(struct sealed_env *s, struct error *e)
 static int refuse_lost_keyring(const struct sealed_env *s, uint32_t number, struct error *e)
 {
     return error_set(e, Q_CLOSED,
-                     "the keyring %.200s/%08" PRIx32 " is missing: put it back, or remove the files that "
+                     "the keyring %s/%08" PRIx32 " is missing: put it back, or remove the files that "
                      "were copied from another directory",
-                     s->keys->keys_dir, number);
+                     shorten_whole_or(s->keys->keys_dir, "keys"), number);
 }
 
 /* ---- names ---- */
@@ -89,7 +90,7 @@ static int stored_path(const struct backup_keyring *keyring, const char *path,
     } else {
         return Q_NOMEM;
     }
-    return n < WHOLE_FILE_PATH_MAX ? 0 : error_set(e, Q_TOO_BIG, "the path of %.100s is too long", name);
+    return n < WHOLE_FILE_PATH_MAX ? 0 : error_set(e, Q_TOO_BIG, "the path of %s is too long", name);
 }
 
 /* Returns under how many names PATH may be stored. They belong to the first keyrings. */
@@ -110,7 +111,7 @@ static int place_path(const struct sealed_env *s, unsigned i, const char *path,
     const struct backup_keyring *keyring = &s->keys->entry[i];
 
     if (keyring->names == NULL && is_chunk(path)) {
-        return error_set(e, Q_NOT_FOUND, "%.300s is not there", path);
+        return error_set(e, Q_NOT_FOUND, "%s is not there", path);
     }
     return stored_path(keyring, path, ret_path, e);
 }
@@ -171,7 +172,7 @@ static int begin_reading(struct sealed_handle *h, struct error *e)
 static int name_file(const struct sealed_handle *h, int rv, struct error *e)
 {
     if (rv == Q_CORRUPT || rv == Q_CLOSED) {
-        error_wrap(e, "%.200s", h->path);
+        error_wrap(e, "%s", h->path);
     }
     return rv;
 }
@@ -250,7 +251,7 @@ static int sealed_write(struct env_file *file, uint64_t offset, const void *p, s
     struct sealed_handle *h = (struct sealed_handle *)file;
 
     return h->sealed != NULL ? sealed_file_write(h->sealed, offset, p, n, e)
-                             : error_set(e, Q_INVALID, "%.300s is sealed, and cannot be changed", h->path);
+                             : error_set(e, Q_INVALID, "%s is sealed, and cannot be changed", h->path);
 }
 
 static int sealed_sync(struct env_file *file, struct error *e)
@@ -269,7 +270,7 @@ static int sealed_rename(struct env *env, const char *from, const char *to, stru
     label_of(from, old_label);
     label_of(to, new_label);
     if (strcmp(old_label, new_label) != 0) {
-        return error_set(e, Q_INVALID, "%.300s is sealed, and cannot get another name", from);
+        return error_set(e, Q_INVALID, "%s is sealed, and cannot get another name", from);
     }
     TRY(stored_path(&s->naming, from, source, e));
     TRY(stored_path(&s->naming, to, target, e));
@@ -397,7 +398,7 @@ static int sealed_open(struct env *env, const char *path, unsigned flags, struct
     struct error why;
 
     if (is_own_name(basename(path))) {
-        return error_set(e, Q_NOT_FOUND, "%.300s is not a file of the backups", path);
+        return error_set(e, Q_NOT_FOUND, "%s is not a file of the backups", path);
     }
     int rv = is_new ? open_new(s, path, flags, stored, &file, &why)
                     : open_existing(s, path, flags, stored, &file, &why);
@@ -431,7 +432,7 @@ static int reveal_name(struct sealed_env *s, const char *path, char *name, struc
 
     if (hidden_names_applies(name)) {
         return error_set(e, Q_DENIED,
-                         "%.200s/%s is not encrypted, but the directory is: move the plain backups to a "
+                         "%s/%s is not encrypted, but the directory is: move the plain backups to a "
                          "directory of their own",
                          path, name);
     }
@@ -478,7 +479,7 @@ static int sealed_list_dir(struct env *env, const char *path, void (*each)(void 
 int sealed_env_new(struct backup_keys *keys, const char *key_file, struct env **ret_env, struct error *e)
 {
     if (keys->entry[0].names == NULL) {
-        return error_set(e, Q_CORRUPT, "the first keyring in %.300s is missing: put it back", keys->keys_dir);
+        return error_set(e, Q_CORRUPT, "the first keyring in %s is missing: put it back", keys->keys_dir);
     }
     struct sealed_env *s = calloc(1, sizeof *s);
     if (s == NULL) {

@@ -388,7 +388,7 @@ static int run_prune(const struct args *a, struct env *env, struct error *e)
     if (rv == 0 && o.place->has_others && !args_given(a, "history")) {
         rv = error_set(
             e, Q_CONFLICT,
-            "%.200s has the backups of several histories, and a prune covers one: choose it with --history "
+            "%s has the backups of several histories, and a prune covers one: choose it with --history "
             "FOLDER, or --history . for the directory itself",
             a->words[0]);
     }

@@ -8,6 +8,7 @@
 #include "backup/owner_env.h"
 #include "base/object.h"
 #include "base/pace.h"
+#include "base/shorten.h"
 #include "cli/backup/place.h"
 #include "cli/backup/pruning.h"
 #include "cli/common/clock.h"
@@ -581,11 +582,10 @@ static void on_done(void *ctx, unsigned connection, void *tag, const struct repl
     } else if (reply->status == 200) {
         backup_create_take(c, one, reply);
     } else {
-        int n = reply->len < 300 ? (int)reply->len : 300;
         bool again = reply->status == 503 || reply->status == 429;
         error_set(&e, reply->status == 404 ? Q_NOT_FOUND : Q_IO,
-                  "node %" PRIu64 " does not give chunk %" PRIu32 ": status %d: %.*s", c->id, one->chunk,
-                  reply->status, n, n > 0 ? reply->body : "");
+                  "node %" PRIu64 " does not give chunk %" PRIu32 ": status %d: %s", c->id, one->chunk,
+                  reply->status, SHORTENED_N(reply->body, reply->len, 300));
         if (again) {
             try_again(c, one, &e);
         } else {
@@ -796,7 +796,7 @@ static int open_directory(struct copy *c, struct error *e)
     }
     if (rv == Q_NOT_FOUND && c->place != NULL && c->place->has_others) {
         return error_append(e, "; those in %s are of another history, and stay until you delete them",
-                            config->dir);
+                            shorten_whole_or(config->dir, "the directory of the backups"));
     }
     return rv;
 }
@@ -826,7 +826,7 @@ static int remove_older(struct copy *c, struct error *e)
         return error_set(e, Q_CORRUPT,
                          "%s is not purged: delete the damaged manifests that quorate backup verify names, "
                          "and repeat the command",
-                         c->place->dir);
+                         shorten_whole_or(c->place->dir, "the directory"));
     }
     return 0;
 }

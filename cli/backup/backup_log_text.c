@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/shorten.h"
 #include "cli/common/json_text.h"
 #include "cli/common/memory.h"
 #include "storage/command/batch.h"
@@ -73,7 +74,7 @@ __attribute__((format(printf, 3, 4))) static void tell_line(struct log_text *t, 
     va_list args;
 
     va_start(args, format);
-    vsnprintf(line, sizeof line, format, args);
+    shorten_vprintf(line, sizeof line, format, args);
     va_end(args);
     buf_put_text(&t->text, line);
     tell_text(t, kind);

@@ -182,9 +182,9 @@ static int show_other_directory(const struct args *a, const struct backup_place 
     case DIRECTORY_PLAIN_NODE: return print_key_report(a, new_report("node"));
     case DIRECTORY_SEALED_BACKUPS:
     case DIRECTORY_ENCRYPTED_NODE:
-        return error_set(e, Q_CORRUPT, "%.150s is encrypted, but %.150s/keys cannot be read: put it back",
-                         place->dir, place->dir);
-    default: return error_set(e, Q_NOT_FOUND, "%.300s holds neither a node nor backups", place->dir);
+        return error_set(e, Q_CORRUPT, "%s is encrypted, but %s/keys cannot be read: put it back", place->dir,
+                         place->dir);
+    default: return error_set(e, Q_NOT_FOUND, "%s holds neither a node nor backups", place->dir);
     }
 }
 
@@ -305,7 +305,7 @@ static int change_histories(struct key_change *c, const char *old, const char *f
     }
     if (c->changed == 0) {
         return error_set(e, Q_NOT_FOUND,
-                         "%.300s holds no encrypted backups; the key of a node is changed with key-file-2",
+                         "%s holds no encrypted backups; the key of a node is changed with key-file-2",
                          c->config.dir);
     }
     return 0;

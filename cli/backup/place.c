@@ -45,7 +45,7 @@ int place_check_plain(const struct cluster_view *view, const char *dir, struct e
         if (has_backup_key(node->own) || has_encrypted_files(node->own)) {
             return error_set(
                 e, Q_DENIED,
-                "node %" PRIu64 " encrypts, but no key is given for the backup in %.200s: give "
+                "node %" PRIu64 " encrypts, but no key is given for the backup in %s: give "
                 "--backup-key-file FILE (or set QUORATE_BACKUP_KEY_FILE), or --plain for a backup "
                 "without encryption",
                 node->id, dir);
@@ -177,11 +177,10 @@ int place_check_history(const struct args *a, struct error *e)
     const char *named = args_text(a, "history");
 
     if (named != NULL && !backup_place_is_history(named)) {
-        return error_set(
-            e, Q_INVALID,
-            "invalid --history \"%.40s\": give the 8 hex digits of a folder of the backups, or . "
-            "for the directory itself",
-            named);
+        return error_set(e, Q_INVALID,
+                         "invalid --history \"%s\": give the 8 hex digits of a folder of the backups, or . "
+                         "for the directory itself",
+                         named);
     }
     return 0;
 }
@@ -212,7 +211,7 @@ static int check_no_namesake(const struct backup_place_config *config, const cha
     }
     if (namesake.exists) {
         return error_set(e, Q_CONFLICT,
-                         "--history %s is ambiguous, because %.150s has a folder of its own name: give that "
+                         "--history %s is ambiguous, because %s has a folder of its own name: give that "
                          "folder as the directory, or move it elsewhere",
                          name, config->dir);
     }

@@ -215,7 +215,7 @@ static int check_pages(const struct restore *r, const struct adopt_notes *notes,
     }
     return error_set(
         e, Q_MISMATCH,
-        "%.100s was changed after a node wrote it, by another program or by damage%s. To take it as it "
+        "%s was changed after a node wrote it, by another program or by damage%s. To take it as it "
         "is, add --ignore-digests. Look at these tables: %s",
         r->from, flipped, notes->differing[0] != '\0' ? notes->differing : "(none)");
 }

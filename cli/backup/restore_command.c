@@ -549,11 +549,10 @@ static int open_directory(void *ctx, const char *dir, enum crypt_dir_use use, st
     TRY(node_directory_open(job->args, job->env, dir, use, ret_dir, e));
     if (job->of_backups && job->place->sealed != NULL && ret_dir->ring == NULL &&
         !args_flag(job->args, "plain")) {
-        return error_set(
-            e, Q_DENIED,
-            "the backups are encrypted, but no key is given for %.200s: give --key-file FILE, or "
-            "--plain for a node without encryption",
-            dir);
+        return error_set(e, Q_DENIED,
+                         "the backups are encrypted, but no key is given for %s: give --key-file FILE, or "
+                         "--plain for a node without encryption",
+                         dir);
     }
     return 0;
 }

@@ -32,7 +32,7 @@ static int refuse_unknown(const struct schema_list *l, const char *name, struct 
             spelling_try(&near, l->object[i].name);
         }
     }
-    error_set(e, Q_NOT_FOUND, "no table \"%.80s\" to restore", name);
+    error_set(e, Q_NOT_FOUND, "no table \"%s\" to restore", name);
     if (near.best != NULL) {
         error_append(e, " (did you mean \"%s\"?)", near.best);
     }
@@ -66,7 +66,7 @@ static int find_table(struct table_source *s, const char *name, struct error *e)
     }
     return s->table->kind == SCHEMA_TABLE || s->table->kind == SCHEMA_VIRTUAL
                ? 0
-               : error_set(e, Q_INVALID, "%.80s is not a table; create it with: %s", name, s->table->sql);
+               : error_set(e, Q_INVALID, "%s is not a table; create it with: %s", name, s->table->sql);
 }
 
 /* Prepares the SQL that sqlite3_mprintf() builds from FORMAT and the table's name. */

@@ -158,7 +158,7 @@ int time_option_read(const char *text, uint64_t now_ms, uint64_t *ret_ms, bool *
     double ms;
 
     if (strlen(text) >= TEXT_MAX || !read_any(text, now_ms, &ms, ret_has_zone)) {
-        return error_set(e, Q_INVALID, "invalid time \"%.*s\": %s", TEXT_MAX, text, advice_for(text));
+        return error_set(e, Q_INVALID, "invalid time \"%s\": %s", text, advice_for(text));
     }
     if (ms < 1 || ms >= end_of_time_ms) {
         return error_set(e, Q_INVALID, "invalid time \"%s\": must be between the years 1970 and 9999", text);

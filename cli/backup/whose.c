@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cli/common/progress.h"
 #include "cli/net/answer.h"
 
@@ -14,9 +15,9 @@ void whose_of(const struct manifest *m, struct whose *ret_whose)
     snprintf(w.cluster, sizeof w.cluster, "%s", m->cluster_name);
     memcpy(w.cluster_id, m->cluster_id, sizeof w.cluster_id);
     w.is_named = databases_of_cluster(w.cluster, w.database);
-    snprintf(w.text, sizeof w.text,
-             strcmp(w.database, w.cluster) != 0 ? "the database %s (cluster %s)" : "the database %s",
-             w.database, w.cluster);
+    shorten_printf(w.text, sizeof w.text,
+                   strcmp(w.database, w.cluster) != 0 ? "the database %s (cluster %s)" : "the database %s",
+                   w.database, w.cluster);
     *ret_whose = w;
 }
 
@@ -85,11 +86,10 @@ static bool may_lack_name(const char *name)
 
 static int refuse(const struct whose *w, const char *dir, const char *name, struct error *e)
 {
-    return error_set(
-        e, Q_MISMATCH,
-        "%.200s has the backups of %.120s, not of %.64s: name another directory, or confirm with "
-        "--backups-of %.64s",
-        dir, w->text, name, w->database);
+    return error_set(e, Q_MISMATCH,
+                     "%s has the backups of %s, not of %s: name another directory, or confirm with "
+                     "--backups-of %s",
+                     dir, w->text, name, w->database);
 }
 
 int whose_check(const struct whose *w, const struct args *a, const char *dir, enum backup_use use,
@@ -135,8 +135,8 @@ static int compare_with_node(const struct whose *w, const json_t *own, const cha
     if (replaces) {
         return error_set(
             e, Q_MISMATCH,
-            "%.200s has the backups of another cluster of %.100s: of this one before a restore, or of an "
-            "unrelated one. To replace data from there, confirm with --backups-of %.64s",
+            "%s has the backups of another cluster of %s: of this one before a restore, or of an "
+            "unrelated one. To replace data from there, confirm with --backups-of %s",
             dir, w->text, w->database);
     }
     progress_note("%s has the backups of another cluster of %s: of this one before a restore, or of an "

@@ -6,6 +6,7 @@
 
 #include "base/object.h"
 #include "base/rng.h"
+#include "base/shorten.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
 #include "cli/common/memory.h"
@@ -228,10 +229,10 @@ static void on_done(void *ctx, unsigned connection UNUSED, void *tag, const stru
         return;
     }
     if (b->result->first_error[0] == 0 && reply != NULL) {
-        snprintf(b->result->first_error, sizeof b->result->first_error, "status %d: %.*s", reply->status,
-                 (int)(reply->len < 150 ? reply->len : 150), reply->body);
+        shorten_printf(b->result->first_error, sizeof b->result->first_error, "status %d: %.*s",
+                       reply->status, (int)reply->len, reply->body);
     } else if (b->result->first_error[0] == 0) {
-        snprintf(b->result->first_error, sizeof b->result->first_error, "%.190s", why->text);
+        shorten_printf(b->result->first_error, sizeof b->result->first_error, "%s", why->text);
     }
     b->result->errors += b->phase == MEASURING;
     if (b->phase == FILLING && ++b->fill_errors > FILL_ERRORS_MAX) {

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cli/common/memory.h"
 #include "cli/net/answer.h"
 #include "cli/net/credentials.h"
@@ -142,11 +143,12 @@ static void look_at_address(const struct doctor_node *node, const json_t *first,
         } else if (fix == NULL && runs) {
             fix = "it runs, as another node is connected to it: correct http-advertise, or http, there";
         } else if (fix == NULL && node->id != 0) {
-            snprintf(start, sizeof start,
-                     "%s; if it ends again, journalctl -u quorated says why; if its files are lost or an old "
-                     "copy: quorate setup DIR --replace %" PRIu64
-                     ", or quorated --join HOST:PORT --replace %" PRIu64,
-                     doctor_report_fix(DOCTOR_UNREACHABLE), node->id, node->id);
+            shorten_printf(
+                start, sizeof start,
+                "%s; if it ends again, journalctl -u quorated says why; if its files are lost or an old "
+                "copy: quorate setup DIR --replace %" PRIu64
+                ", or quorated --join HOST:PORT --replace %" PRIu64,
+                doctor_report_fix(DOCTOR_UNREACHABLE), node->id, node->id);
             fix = start;
         }
         add(d, DOCTOR_UNREACHABLE, node->id, refused ? cure_refusal(refusal) : fix, "gives no status: %s%s%s",
@@ -395,9 +397,9 @@ static void add_no_backups(const struct doctor_node *node, struct doctor_cluster
     char name[DATABASE_CLUSTER_MAX], source[DATABASE_CLUSTER_MAX], fix[DOCTOR_FIX_MAX];
     bool is_named = databases_of_cluster(answer_text(own(node), "cluster_name"), name);
 
-    snprintf(
+    shorten_printf(
         fix, sizeof fix,
-        "set up backups for the default database, then run quorate setup DIR --database %.32s; if quorate "
+        "set up backups for the default database, then run quorate setup DIR --database %s; if quorate "
         "backup create or another program makes the backups, leave out this check: --ignore backup",
         name);
     if (!is_named || !databases_read(name, DATABASE_SOURCE, source)) {

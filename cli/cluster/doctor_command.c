@@ -6,6 +6,7 @@
 
 #include "backup/time_text.h"
 #include "base/object.h"
+#include "base/shorten.h"
 #include "cli/cluster/doctor_cluster.h"
 #include "cli/cluster/doctor_machine.h"
 #include "cli/cluster/peer_probe.h"
@@ -47,7 +48,7 @@ static void ask_told(struct doctor *d, const struct node_view *view, struct doct
     if (rv != 0 && rv != Q_CORRUPT) {
         cluster_view_reason(&e, node->told, sizeof node->told);
     } else if (answer_number(json_object_get(root, "quorate"), "id") != view->id) {
-        snprintf(node->told, sizeof node->told, "%.300s is not its URL", view->told);
+        shorten_printf(node->told, sizeof node->told, "%s is not its URL", view->told);
     }
     json_decref(root);
 }
@@ -100,7 +101,7 @@ static void doctor_ask(struct doctor *d, const struct node_view *view)
             ask_told(d, view, node);
         }
     } else if (rv == Q_CORRUPT) {
-        snprintf(node->error, sizeof node->error, "%s", "its answer is not that of a node");
+        shorten_printf(node->error, sizeof node->error, "%s", "its answer is not that of a node");
     } else {
         cluster_view_reason(&e, node->error, sizeof node->error);
         node->reason = e.reason;
@@ -238,8 +239,8 @@ static void look_at_leaders(struct survey *s)
                    *to = answer_text(voter, "host");
 
         if (strcmp(name, moved) != 0 && led_by(s, from) > 2 * led_by(s, to) + 2) {
-            snprintf(fix, sizeof fix, "quorate member transfer %" PRIu64 " --database %s",
-                     answer_number(voter, "id"), name);
+            shorten_printf(fix, sizeof fix, "quorate member transfer %" PRIu64 " --database %s",
+                           answer_number(voter, "id"), name);
             add(s->doctor, DOCTOR_LEADERS, 0, fix, "%s leads %lld databases, and %s leads %lld", from,
                 led_by(s, from), to, led_by(s, to));
             count_lead(s, from, -1);

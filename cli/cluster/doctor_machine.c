@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/env.h"
+#include "base/shorten.h"
 #include "cli/cluster/config_check.h"
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
@@ -64,7 +65,7 @@ void doctor_machine_url(const json_t *machine, char ret_url[ENDPOINT_MAX])
     if (address_is_wildcard(&address)) {
         snprintf(ret_url, ENDPOINT_MAX, "%s://127.0.0.1:%u", scheme, address.port);
     } else {
-        snprintf(ret_url, ENDPOINT_MAX, "%s://%.250s", scheme, http);
+        snprintf(ret_url, ENDPOINT_MAX, "%s://%.*s", scheme, 250, http);
     }
 }
 
@@ -98,10 +99,10 @@ static void look_at_secret(const char *file, bool optional, struct doctor_report
         if (optional && errno == ENOENT) {
             return;
         }
-        add(r, DOCTOR_SECRET_FILE, "see docs/run/install.md", "%.300s: %s", file, strerror(errno));
+        add(r, DOCTOR_SECRET_FILE, "see docs/run/install.md", "%s: %s", file, strerror(errno));
     } else if (!text_file_is_private(&st)) {
-        snprintf(fix, sizeof fix, "chmod 400 %.250s", file);
-        add(r, DOCTOR_SECRET_FILE, fix, "%.300s can be read by others (mode %03o)", file,
+        shorten_printf(fix, sizeof fix, "chmod 400 %s", file);
+        add(r, DOCTOR_SECRET_FILE, fix, "%s can be read by others (mode %03o)", file,
             (unsigned)(st.st_mode & 0777));
     }
 }
@@ -122,8 +123,8 @@ static void look_at_key(const json_t *machine, const char *option, const char *d
     }
     bool is_there = stat(file, &st) == 0;
     if (is_there && !text_file_is_private(&st)) {
-        snprintf(fix, sizeof fix, "chmod 400 %.250s", file);
-        add(r, DOCTOR_KEY_FILE, fix, "%.300s can be read by others (mode %03o)", file,
+        shorten_printf(fix, sizeof fix, "chmod 400 %s", file);
+        add(r, DOCTOR_KEY_FILE, fix, "%s can be read by others (mode %03o)", file,
             (unsigned)(st.st_mode & 0777));
     } else if (master_key_read(&(struct master_key_source){.file = file}, &key, &e) != 0 &&
                !(e.reason == REASON_ERRNO && e.number == EACCES)) {
@@ -132,7 +133,7 @@ static void look_at_key(const json_t *machine, const char *option, const char *d
     }
     master_key_free(key);
     if (is_there && stat(dir, &of_dir) == 0 && of_dir.st_dev == st.st_dev) {
-        add(r, DOCTOR_KEY_DISK, NULL, "%s = %.300s is on the same file system as %s = %.300s", option, file,
+        add(r, DOCTOR_KEY_DISK, NULL, "%s = %s is on the same file system as %s = %s", option, file,
             dir_option, dir);
     }
 }
@@ -173,17 +174,17 @@ static void look_at_own_disk(const char *dir, struct doctor_report *r)
     uint64_t us;
 
     if (dir[0] == '\0' || statvfs(dir, &fs) != 0) {
-        add(r, DOCTOR_DISK_SPACE, "correct dir in the configuration", "dir = %.300s: %s", dir,
+        add(r, DOCTOR_DISK_SPACE, "correct dir in the configuration", "dir = %s: %s", dir,
             dir[0] == '\0' ? "it is not set" : strerror(errno));
         return;
     }
     if (fs.f_bavail * fs.f_frsize < FREE_BYTES) {
-        add(r, DOCTOR_DISK_SPACE, NULL, "the disk of %.300s has %" PRIu64 " MB free", dir,
+        add(r, DOCTOR_DISK_SPACE, NULL, "the disk of %s has %" PRIu64 " MB free", dir,
             (uint64_t)(fs.f_bavail * fs.f_frsize / 1000000));
     }
     us = sync_us(dir);
     if (us > SYNC_MS * (uint64_t)US_PER_MS) {
-        add(r, DOCTOR_DISK_SYNC, NULL, "the disk of %.300s takes %" PRIu64 " ms to sync a block", dir,
+        add(r, DOCTOR_DISK_SYNC, NULL, "the disk of %s takes %" PRIu64 " ms to sync a block", dir,
             us / US_PER_MS);
     }
 }
@@ -197,7 +198,7 @@ static void look_at_bootstrap(const json_t *machine, unsigned members, struct do
     if (members > 1 && first[0] != '\0' && strchr(first, '=') == strrchr(first, '=') &&
         answer_text(machine, "join")[0] == '\0') {
         add(r, DOCTOR_CONFIG, "add the option join with the peer addresses of the other members",
-            "members = %.200s names only this node: with a new disk, it can begin a second cluster", first);
+            "members = %s names only this node: with a new disk, it can begin a second cluster", first);
     }
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "backup/time_text.h"
+#include "base/shorten.h"
 #include "cli/common/memory.h"
 #include "cli/net/answer.h"
 
@@ -89,8 +90,8 @@ static struct doctor_finding *new_finding(struct doctor_report *r, unsigned chec
     }
     struct doctor_finding *to = &r->finding[r->found++];
     *to = (struct doctor_finding){.check = name_of(check), .node = node};
-    snprintf(to->why, sizeof to->why, "%s", why);
-    snprintf(to->fix, sizeof to->fix, "%s", fix);
+    shorten_printf(to->why, sizeof to->why, "%s", why);
+    shorten_printf(to->fix, sizeof to->fix, "%s", fix);
     return to;
 }
 
@@ -103,7 +104,7 @@ void doctor_report_add(struct doctor_report *r, enum doctor_check check, uint64_
 
     if (to != NULL) {
         va_start(args, what);
-        vsnprintf(to->what, sizeof to->what, what, args);
+        shorten_vprintf(to->what, sizeof to->what, what, args);
         va_end(args);
     }
 }
@@ -121,7 +122,7 @@ void doctor_report_add_conditions(struct doctor_report *r, json_t *list)
                         answer_text(found, "why"), answer_text(found, "cure"));
 
         if (to != NULL) {
-            snprintf(to->what, sizeof to->what, "%s", answer_text(found, "cause"));
+            shorten_printf(to->what, sizeof to->what, "%s", answer_text(found, "cause"));
             snprintf(to->condition, sizeof to->condition, "%s", answer_text(found, "name"));
             to->since_ms = answer_number(found, "since_ms");
         }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "base/word.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
@@ -176,7 +177,7 @@ static void describe(const json_t *r, uint64_t id, char *to, size_t max)
                      answer_flag(m, "leader") ? " and leads" : "", away);
     }
     if (waiting[0] != 0 && (size_t)n < max) {
-        snprintf(to + n, max - (size_t)n, "; %s", waiting);
+        shorten_append(to, max, "; %s", waiting);
     }
 }
 
@@ -202,7 +203,7 @@ static int wait_done(const struct args *a, struct client *client, const struct m
             }
             json_decref(r);
         } else {
-            snprintf(now, sizeof now, "%.*s", PROGRESS_MAX - 1, why.text);
+            shorten_printf(now, sizeof now, "%s", why.text);
         }
         if (*ret_outlook != UNDER_WAY) {
             return 0;
@@ -210,14 +211,14 @@ static int wait_done(const struct args *a, struct client *client, const struct m
         if (work_limit_is_over(&limit, work_cluster_catches_up, &client->endpoints)) {
             return error_set(e, Q_TIMEOUT,
                              "the change is accepted (index %" PRIu64
-                             ") but not done after %.1f s: %.300s; it continues, and quorate member list "
+                             ") but not done after %.1f s: %s; it continues, and quorate member list "
                              "shows its progress",
                              index, (double)(limit.is_default ? clock_ms() - begin : limit.ms) / 1000, now);
         }
         if (clock_ms() - said_ms >= SAY_EVERY_MS && strcmp(now, said) != 0) {
             progress_end(&shown->progress);
             progress_note("%s ...", now);
-            snprintf(said, sizeof said, "%s", now);
+            shorten_printf(said, sizeof said, "%s", now);
             said_ms = clock_ms();
         }
         clock_pause(LOOK_EVERY_MS);
@@ -272,7 +273,7 @@ static int put_body(struct member_request *w, uint64_t id, const char *address, 
     if (strlen(address) < ADDRESS_MAX && strpbrk(address, "\"\\ \t\r\n") == NULL) {
         w->body = json_pack(id != 0 ? "{s:s,s:I}" : "{s:s}", "address", address, "id", (json_int_t)id);
     }
-    return w->body != NULL ? 0 : error_set(e, Q_INVALID, "\"%.100s\" is not host:port", address);
+    return w->body != NULL ? 0 : error_set(e, Q_INVALID, "\"%s\" is not host:port", address);
 }
 
 static int member_add(const struct args *a, struct client *client, struct error *e)

@@ -8,6 +8,7 @@
 #include <sodium.h>
 #include <stdarg.h>
 
+#include "base/shorten.h"
 #include "cli/common/clock.h"
 #include "cli/common/memory.h"
 #include "cluster/transport/handshake.h"
@@ -27,14 +28,14 @@ __attribute__((format(printf, 3, 4))) static bool say(struct talk *t, enum peer_
 
     t->found->answer = answer;
     va_start(args, format);
-    vsnprintf(t->found->why, sizeof t->found->why, format, args);
+    shorten_vprintf(t->found->why, sizeof t->found->why, format, args);
     va_end(args);
     return false;
 }
 
 static bool say_silent(struct talk *t, const char *why)
 {
-    return say(t, PEER_SILENT, "does not answer: %.200s", why);
+    return say(t, PEER_SILENT, "does not answer: %s", why);
 }
 
 /* True if TEXT is a valid host:port, and its host has no character that is special in a URL, such as / or @.
@@ -134,7 +135,7 @@ static bool take_answer(struct talk *t, const struct peer_probe *probe, uint64_t
     }
     bytes = cursor_blob(&in);
     if (hello_read(bytes.p, cursor_left(&bytes), &hello, &e) != 0) {
-        return say(t, PEER_FOREIGN, "%.200s", e.text);
+        return say(t, PEER_FOREIGN, "%s", e.text);
     }
     if (memcmp(hello.cluster_id, probe->cluster_id, sizeof hello.cluster_id) != 0) {
         return say(t, PEER_FOREIGN, "belongs to another cluster");

@@ -77,19 +77,18 @@ static int check_same_cluster(const struct recover_run *r, struct error *e)
                 continue;
             }
             if (memcmp(one->cluster_id, other->cluster_id, sizeof one->cluster_id) != 0) {
-                return error_set(e, Q_MISMATCH, "%.200s and %.200s belong to different clusters", other->dir,
+                return error_set(e, Q_MISMATCH, "%s and %s belong to different clusters", other->dir,
                                  one->dir);
             }
             if (one->id == other->id) {
-                return error_set(e, Q_CONFLICT,
-                                 "%.200s and %.200s are both of node %" PRIu64 ": give the newer one",
+                return error_set(e, Q_CONFLICT, "%s and %s are both of node %" PRIu64 ": give the newer one",
                                  other->dir, one->dir, one->id);
             }
             if (one->problem[0] == '\0' && other->problem[0] == '\0' &&
                 (recovery_is_new(one, other->id, other->incarnation) ||
                  recovery_is_new(other, one->id, one->incarnation))) {
                 return error_set(e, Q_MISMATCH,
-                                 "%.150s and %.150s never worked together: one of them began with an empty "
+                                 "%s and %s never worked together: one of them began with an empty "
                                  "directory after its disk was lost. Look at each alone with --dry-run, and "
                                  "recover the one with the data that you miss",
                                  other->dir, one->dir);
@@ -346,7 +345,7 @@ static int check_room(const struct recover_run *r, struct error *e)
     return best->free >= best->needed
                ? 0
                : error_set(e, Q_NO_SPACE,
-                           "%.200s has %" PRIu64 " MB free, and the recovery makes a second copy of the "
+                           "%s has %" PRIu64 " MB free, and the recovery makes a second copy of the "
                            "database, which takes %" PRIu64
                            " MB: free space, or copy the directory to a larger disk and recover it there",
                            best->dir, best->free / 1000000, best->needed / 1000000 + 1);
@@ -442,7 +441,7 @@ static int recover_look(struct recover_run *r, struct error *e)
         TRY(rv);
     }
     if (r->best == NULL) {
-        return r->count == 1 ? error_set(e, Q_CONFLICT, "%.200s: %.250s", r->at[0].dir, r->at[0].problem)
+        return r->count == 1 ? error_set(e, Q_CONFLICT, "%s: %s", r->at[0].dir, r->at[0].problem)
                              : error_set(e, Q_CONFLICT, "none of these directories can be recovered");
     }
     TRY(r->left_out.count > 0 ? check_all_stopped(r, e) : check_majority(r, e));

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cli/common/command.h"
 #include "cli/common/table.h"
 #include "cli/net/answer.h"
@@ -69,14 +70,15 @@ static void verify_judge(const struct verdict *all, unsigned count, struct verdi
     const char *differing = answer_text(v->body, "differing");
 
     if (v->body == NULL) {
-        snprintf(v->wrong, WHY_MAX, "failed: %s", v->failed.text);
+        shorten_printf(v->wrong, WHY_MAX, "failed: %s", v->failed.text);
     } else if (strcmp(answer_text(v->body, "verdict"), "undecided") == 0) {
-        snprintf(v->wrong, WHY_MAX,
-                 "undecided: %s differs from its digest, and no majority has compared it yet; the node goes "
-                 "on, and its log says more",
-                 differing);
+        shorten_printf(
+            v->wrong, WHY_MAX,
+            "undecided: %s differs from its digest, and no majority has compared it yet; the node goes "
+            "on, and its log says more",
+            differing);
     } else if (!answer_flag(v->body, "ok") && !was_corrected(v)) {
-        snprintf(v->wrong, WHY_MAX, "wrong: %s", differing);
+        shorten_printf(v->wrong, WHY_MAX, "wrong: %s", differing);
     } else if (other != NULL) {
         snprintf(v->wrong, WHY_MAX, "differs from node %" PRIu64, answer_number(other->body, "node"));
     }
@@ -179,7 +181,7 @@ static void verify_ask(struct client *client, uint64_t hang_ms, struct verdict *
     }
     work_limit_start(&watch.limit);
     if (answer_fetch(client, &request, &v->body, &v->failed) != 0 && watch.is_over) {
-        error_set(&v->failed, Q_TIMEOUT, "no progress for %.1f s (--timeout): %.300s", (double)hang_ms / 1000,
+        error_set(&v->failed, Q_TIMEOUT, "no progress for %.1f s (--timeout): %s", (double)hang_ms / 1000,
                   watch.trouble.text);
     }
     client_free(watch.client);

@@ -162,8 +162,8 @@ static int unknown_option(const struct args *a, const char *name, size_t n, stru
 
 static int refuse_second(const char *name, const char *first, const char *second, struct error *e)
 {
-    return error_set(e, Q_INVALID, "--%s is given twice, as \"%.80s\" and as \"%.80s\": give only one", name,
-                     first, second);
+    return error_set(e, Q_INVALID, "--%s is given twice, as \"%s\" and as \"%s\": give only one", name, first,
+                     second);
 }
 
 static bool has_value(const struct args *a, const char *name, const char *value)

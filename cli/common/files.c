@@ -196,7 +196,7 @@ static int find_place(struct files_draft *d, const char *path, struct error *e)
     struct stat st;
 
     if (snprintf(output.path, sizeof output.path, "%s", path) >= (int)sizeof output.path) {
-        return error_errno(e, ENAMETOOLONG, "%.200s", path);
+        return error_errno(e, ENAMETOOLONG, "%s", path);
     }
     if (d->place != FILES_OWN) {
         TRY(output_path_find(path, &output, e));

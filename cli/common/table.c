@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cli/common/files.h"
 #include "cli/common/memory.h"
 
@@ -85,7 +86,7 @@ void table_addf(struct table *t, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    shorten_vprintf(text, sizeof text, format, args);
     va_end(args);
     table_add(t, text);
 }

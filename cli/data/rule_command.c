@@ -300,7 +300,7 @@ static int check_found(const struct args *a, const json_t *root, struct error *e
     }
     if (!answer_flag(root, "found") && !args_flag(a, "dry-run") && !args_flag(a, "missing-ok")) {
         return error_set(e, Q_NOT_FOUND,
-                         "no row of \"%.100s\" was found: the subject is misspelt, or was forgotten before "
+                         "no row of \"%s\" was found: the subject is misspelt, or was forgotten before "
                          "(--missing-ok accepts that)",
                          a->words[0]);
     }

@@ -196,10 +196,10 @@ static int refuse_directory(const char *path, struct error *e)
 
     return fits && access(manifests, F_OK) == 0
                ? error_set(e, Q_INVALID,
-                           "%.100s is a directory of backups: run quorate restore --from %.100s --file "
+                           "%s is a directory of backups: run quorate restore --from %s --file "
                            "old.db, then quorate load old.db",
                            path, path)
-               : error_set(e, Q_INVALID, "%.200s is a directory: give an SQLite file or a file of SQL", path);
+               : error_set(e, Q_INVALID, "%s is a directory: give an SQLite file or a file of SQL", path);
 }
 
 /* Opens the file to load as INPUT. If that cannot be sent as it is, RET_KEPT gets a copy. */
@@ -487,7 +487,7 @@ static int check_adds(const struct args *a, struct error *e)
                : error_set(
                      e, Q_INVALID,
                      "SQL replaces nothing, but runs beside the tables that exist: leave out the option "
-                     "--replace, or make an SQLite file with sqlite3 new.db <%.200s, and load that",
+                     "--replace, or make an SQLite file with sqlite3 new.db <%s, and load that",
                      a->words[0]);
 }
 

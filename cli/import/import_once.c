@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cli/common/memory.h"
 #include "cli/import/resume.h"
 
@@ -73,12 +74,10 @@ struct once {
 /* Writes the names of the table's existing columns to TO, as in "id, name, town". */
 static void list_columns(const struct destination *t, char *to, size_t max)
 {
-    size_t n = 0;
-
     to[0] = 0;
-    for (unsigned i = 0; i < t->existing && n < max; i++) {
+    for (unsigned i = 0; i < t->existing; i++) {
         if (!t->fields.is_generated[i]) {
-            n += (size_t)snprintf(to + n, max - n, "%s%s", n > 0 ? ", " : "", t->fields.columns[i]);
+            shorten_append(to, max, "%s%s", to[0] != 0 ? ", " : "", t->fields.columns[i]);
         }
     }
 }

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cli/common/clock.h"
 #include "cli/common/memory.h"
 #include "cli/net/wire.h"
@@ -86,8 +87,6 @@ static void judge_sql(const struct loader_job *job, const struct reply *reply, b
 static void loader_judge(const struct loader_job *job, const struct reply *reply, bool *ret_again,
                          uint64_t *ret_replaced, struct error *e)
 {
-    int n = reply->len < 300 ? (int)reply->len : 300;
-
     *ret_again = reply->status == 503 || reply->status == 429 || reply->status == 408;
     if (reply->status == 200 && job->sql) {
         judge_sql(job, reply, ret_again, ret_replaced, e);
@@ -99,7 +98,8 @@ static void loader_judge(const struct loader_job *job, const struct reply *reply
             code = Q_UNKNOWN;
         }
         json_decref(root);
-        error_set(e, code, "status %d: %.*s", reply->status, n, n > 0 ? reply->body : "");
+        error_set(e, code, "status %d: %.*s", reply->status, (int)reply->len,
+                  reply->len > 0 ? reply->body : "");
     }
 }
 
@@ -132,7 +132,7 @@ static void send_again(struct loader *l, struct loader_job *job, const struct er
     uint64_t now = clock_us();
 
     l->totals.failures++;
-    snprintf(l->totals.reason, sizeof l->totals.reason, "%.199s", why->text);
+    shorten_printf(l->totals.reason, sizeof l->totals.reason, "%s", why->text);
     if (now - job->first_us > l->config.timeout_ms * 1000) {
         error_set(&l->failed, why->code, "a write was not acknowledged for %.1f s (last: %s)",
                   (double)(now - job->first_us) / 1e6, why->text);

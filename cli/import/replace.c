@@ -113,7 +113,7 @@ static int mark_owners(const struct history *h, const struct earlier_list *all, 
                 return unlocated(h, e);
             }
             return error_set(e, Q_CONFLICT,
-                             "the rows of this file are the first of %.200s, which was imported into "
+                             "the rows of this file are the first of %s, which was imported into "
                              "table %s later; nothing was changed: give --replace for that file",
                              owner->path[0] != 0 ? owner->path : "a longer file", h->table->im->table);
         }

@@ -14,17 +14,16 @@ static int refuse_conflict(const struct history *h, const struct earlier *one, s
 
     if (!earlier_was_read_otherwise(h, one)) {
         return error_set(e, Q_CONFLICT,
-                         "table %s has %" PRIu64 " rows of an earlier state of this file (%.80s%s%s UTC); %s",
+                         "table %s has %" PRIu64 " rows of an earlier state of this file (%s%s%s UTC); %s",
                          table, one->records, one->path, one->path[0] != 0 ? ", " : "", one->time, advice);
     }
     const char *options = "not noted";
     if (one->described) {
         options = one->options[0] != 0 ? one->options : "none";
     }
-    return error_set(e, Q_CONFLICT,
-                     "table %s %s %" PRIu64 " rows of this file, read with other options (%.80s, %s UTC); %s",
-                     table, one->described || one->begins ? "has" : "may have", one->records, options,
-                     one->time, advice);
+    return error_set(
+        e, Q_CONFLICT, "table %s %s %" PRIu64 " rows of this file, read with other options (%s, %s UTC); %s",
+        table, one->described || one->begins ? "has" : "may have", one->records, options, one->time, advice);
 }
 
 /* Handles a table that has the column _line, which imports add, but no entry in the import history _imports.

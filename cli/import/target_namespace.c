@@ -139,7 +139,7 @@ static int write_entry(struct target *t, const struct record *record, const char
 
     if (guard == NULL || t->time != NULL) {
         snprintf(put.condition, sizeof put.condition,
-                 guard == NULL ? "If-None-Match: *" : "If-Match: \"%.20s\"", guard);
+                 guard == NULL ? "If-None-Match: *" : "If-Match: \"%.*s\"", 20, guard);
     }
     TRY(survey(t, record, e));
     return import_put(t->im, x->key.data, x->key.len, record->text, record->text_len, &put, e);

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/shorten.h"
 #include "cli/common/command.h"
 #include "cli/common/files.h"
 #include "cli/local/process.h"
@@ -135,7 +136,7 @@ static int set_paths(struct local_cluster *c, struct error *e)
                snprintf(n->pid_file, PATH_MAX, "%s/node%u.pid", c->dir, n->id) < PATH_MAX &&
                snprintf(n->program_file, PATH_MAX, "%s/node%u.program", c->dir, n->id) < PATH_MAX;
     }
-    return fits ? 0 : error_set(e, Q_INVALID, "the path %.100s... is too long", c->dir);
+    return fits ? 0 : error_set(e, Q_INVALID, "the path %s is too long", c->dir);
 }
 
 /* All nodes are on this machine: one certificate is enough. */
@@ -292,7 +293,7 @@ int local_cluster_delete(const struct local_cluster *c, struct error *e)
 {
     for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
         if (!files_delete_tree(n->dir)) {
-            return error_set(e, Q_IO, "cannot delete %.400s", n->dir);
+            return error_set(e, Q_IO, "cannot delete %s", n->dir);
         }
         (void)files_delete(n->log, NULL);
     }
@@ -662,7 +663,7 @@ static void last_words(const struct local_node *node, char *to, size_t max)
     }
     tail[n] = 0;
     line = strrchr(tail, '\n');
-    snprintf(to, max, "%.*s", (int)max - 1, line != NULL ? line + 1 : tail);
+    shorten_printf(to, max, "%s", line != NULL ? line + 1 : tail);
 }
 
 /* A node that has not joined yet serves no HTTP, but its log says why it waits. */
@@ -677,7 +678,7 @@ static void why_not_joined(const struct local_node *node, char why[LOCAL_WHY_MAX
     if (text != NULL) {
         text += strlen("why=\"");
         n = strlen(text);
-        snprintf(why, LOCAL_WHY_MAX, "%.*s", (int)(n > 0 && text[n - 1] == '"' ? n - 1 : n), text);
+        shorten_printf(why, LOCAL_WHY_MAX, "%.*s", (int)(n > 0 && text[n - 1] == '"' ? n - 1 : n), text);
     }
 }
 
@@ -691,7 +692,7 @@ static void why_not_ready(const struct local_node *node, const struct error *ref
     if (node_words_in(refused->text, WORDS_ADVISES_MOVE)) {
         snprintf(why, LOCAL_WHY_MAX, "no leader is elected yet");
     } else if (line != NULL && line[1] == '[' && strlen(line) > 4) {
-        snprintf(why, LOCAL_WHY_MAX, "%.*s", LOCAL_WHY_MAX - 1, line + 4);
+        shorten_printf(why, LOCAL_WHY_MAX, "%s", line + 4);
     } else {
         why_not_joined(node, why);
     }
@@ -731,7 +732,7 @@ int local_node_ready(const struct local_cluster *c, const struct local_node *nod
         return rv;
     }
     return error_set(e, Q_CONFLICT, "node %u was removed from the cluster, and %s can be deleted", node->id,
-                     node->dir);
+                     shorten_whole_or(node->dir, "its directory"));
 }
 
 /* ---- how commands reach the cluster ---- */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/object.h"
+#include "base/shorten.h"
 #include "cli/backup/place.h"
 #include "cli/common/clock.h"
 #include "cli/common/command.h"
@@ -124,7 +125,7 @@ static int local_load(const struct args *a, const char *name, struct local_clust
 
     TRY(find_dir(a, name, dir, e));
     if (name != NULL && !has_database(a, name)) {
-        return error_set(e, Q_NOT_FOUND, "%.300s has no database \"%s\": quorate local list shows them",
+        return error_set(e, Q_NOT_FOUND, "%s has no database \"%s\": quorate local list shows them",
                          args_text(a, "dir"), name);
     }
     TRY(local_cluster_load(dir, ret_cluster, e));
@@ -273,7 +274,7 @@ static int poll_ready(struct local_cluster *c, struct work_limit limit, struct w
         if (clock_ms() - begin > SAY_AFTER_MS && strcmp(said, why) != 0) {
             progress_end(&shown->progress);
             fprintf(stderr, "waiting for node %u to be ready%s%s ...\n", n->id, why[0] != 0 ? ": " : "", why);
-            snprintf(said, sizeof said, "%s", why);
+            shorten_printf(said, sizeof said, "%s", why);
         }
         work_show_transfer(shown, &all);
         clock_pause(LOOK_EVERY_MS);
@@ -404,7 +405,7 @@ static int restore_first(const struct args *a, const struct local_cluster *c, st
     argv[n] = flag_value(a, "--foreign-keys") != NULL ? "--foreign-keys" : NULL;
     if (process_run((char *const *)argv, NULL) != 0) {
         files_delete_empty_folder(c->nodes[0].dir);
-        return error_set(e, Q_IO, "cannot restore %.300s", args_text(a, "restore"));
+        return error_set(e, Q_IO, "cannot restore %s", args_text(a, "restore"));
     }
     return 0;
 }
@@ -935,11 +936,10 @@ static void clean_up(struct local_cluster *c, const struct local_node *node, str
     if (!has_joined(node)) {
         (void)local_cluster_undo_add(c, NULL);
         if (why.code == Q_TIMEOUT) {
-            error_set(e, why.code, "%.460s; it was stopped and is no member", why.text);
+            error_set(e, why.code, "%s; it was stopped and is no member", why.text);
         }
     } else if (why.code == Q_TIMEOUT) {
-        error_set(e, why.code, "%.400s; it has joined and goes on: quorate status shows how far it is",
-                  why.text);
+        error_set(e, why.code, "%s; it has joined and goes on: quorate status shows how far it is", why.text);
     }
 }
 

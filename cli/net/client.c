@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "base/shorten.h"
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
 #include "cli/common/memory.h"
@@ -455,10 +456,10 @@ void client_words(const struct buf *body, char *to, size_t max)
 {
     json_t *root = json_loadb((const char *)body->data, body->len, 0, NULL);
     const char *text = json_string_value(json_object_get(root, "error"));
-    size_t n = text != NULL || body->len > max ? max : body->len;
+    size_t n = text != NULL ? strlen(text) : body->len;
 
     text = text != NULL ? text : (const char *)body->data;
-    snprintf(to, max, "%.*s", (int)n, text != NULL ? text : "");
+    shorten_printf(to, max, "%.*s", (int)n, text != NULL ? text : "");
     for (n = strlen(to); n > 0 && (to[n - 1] == '\n' || to[n - 1] == '\r'); n--) {
         to[n - 1] = '\0';
     }
@@ -485,7 +486,7 @@ static int client_judge(const struct client_request *request, const struct clien
                         struct error *e)
 {
     bool unknown = says_unknown(response);
-    char words[ERROR_TEXT_MAX * 3 / 4];
+    char words[ERROR_TEXT_MAX];
 
     if (unknown && only_reads(request)) {
         return error_set(e, Q_NO_LEADER, "%s: the leader changed or was too slow", response->endpoint);

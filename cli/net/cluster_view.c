@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cli/net/answer.h"
 #include "cli/net/trust.h"
 
@@ -55,10 +56,10 @@ static void take_members(struct cluster_view *view, const json_t *members)
         }
         take_protection(node, m);
         if (answer_text(m, "refusal")[0] != '\0' && node->refusal[0] == '\0') {
-            snprintf(node->refusal, sizeof node->refusal, "%s: %s",
-                     answer_flag(m, "reachable") ? "its certificate is not accepted"
-                                                 : "its connections are refused",
-                     answer_text(m, "refusal"));
+            shorten_printf(node->refusal, sizeof node->refusal, "%s: %s",
+                           answer_flag(m, "reachable") ? "its certificate is not accepted"
+                                                       : "its connections are refused",
+                           answer_text(m, "refusal"));
             node->refused = !answer_flag(m, "reachable");
         }
         if (answer_text(m, "api_address")[0] != '\0') {
@@ -159,7 +160,7 @@ void cluster_view_reason(const struct error *e, char *ret_why, size_t max)
 {
     size_t n = strlen(e->text), advice = e->reason == REASON_NO_LISTENER ? strlen(CURL_ADVICE) : 0;
 
-    snprintf(ret_why, max, "%.*s", (int)(n > advice ? n - advice : n), e->text);
+    shorten_printf(ret_why, max, "%.*s", (int)(n > advice ? n - advice : n), e->text);
 }
 
 /* Records WHY the endpoint URL did not answer. Adds an entry only if no known node has that URL. */

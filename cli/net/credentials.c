@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/base64.h"
+#include "base/shorten.h"
 #include "cli/common/memory.h"
 #include "clients/file/login.h"
 #include "env/text_file.h"
@@ -167,7 +168,7 @@ int credentials_ask(const char *prompt, bool twice, char ret_text[CREDENTIALS_TE
     }
     int rv = ask_terminal(fd, prompt, ret_text, e);
     if (rv == 0 && twice) {
-        snprintf(second, sizeof second, "%s again", prompt);
+        shorten_printf(second, sizeof second, "%s again", prompt);
         rv = ask_terminal(fd, second, again, e);
         if (rv == 0 && strcmp(again, ret_text) != 0) {
             rv = error_set(e, Q_INVALID, "the passwords differ");
@@ -196,11 +197,10 @@ static int take_user(const struct args *a, const char *name, struct error *e)
     } else if (set != NULL && !is_other) {
         return credentials_use(name, set, e);
     } else {
-        snprintf(prompt, sizeof prompt, "Password of %.100s", name);
+        shorten_printf(prompt, sizeof prompt, "Password of %s", name);
         rv = credentials_ask(prompt, false, password, e);
         if (rv == Q_INVALID) {
-            rv = error_set(e, Q_INVALID, "there is no password for the user %.100s: use --password-file%s",
-                           name,
+            rv = error_set(e, Q_INVALID, "there is no password for the user %s: use --password-file%s", name,
                            is_other ? " (QUORATE_PASSWORD is that of QUORATE_USER)" : " or QUORATE_PASSWORD");
         }
     }

@@ -29,11 +29,10 @@ int databases_check_name(const char *name, struct error *e)
     }
     size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_-");
     if (name[0] < 'a' || name[n] != '\0' || n > DATABASE_NAME_MAX) {
-        return error_set(
-            e, Q_INVALID,
-            "invalid database name \"%.100s\": use up to %d lower-case letters, digits, \"_\" and "
-            "\"-\", with a letter first",
-            name, DATABASE_NAME_MAX);
+        return error_set(e, Q_INVALID,
+                         "invalid database name \"%s\": use up to %d lower-case letters, digits, \"_\" and "
+                         "\"-\", with a letter first",
+                         name, DATABASE_NAME_MAX);
     }
     if (strcmp(name, "secret") == 0 || strcmp(name, "key") == 0) {
         return error_set(e, Q_INVALID, "invalid database name \"%s\": /etc/quorate has a file of that name",
@@ -159,7 +158,7 @@ static int check_directory(const char *dir, struct error *e)
     bool belongs = has_one_of(dir, NULL, &given) || find_named(dir, &given, name);
     return belongs ? 0
                    : error_set(e, Q_INVALID,
-                               "QUORATE_ENDPOINT names no node of %.300s: for --database, unset it, or read "
+                               "QUORATE_ENDPOINT names no node of %s: for --database, unset it, or read "
                                "admin/env of your cluster again",
                                dir);
 }
@@ -226,7 +225,7 @@ static int set_variables(const char *dir, const char *name, bool as_admin, struc
     char urls[URLS_MAX], path[FILE_PATH_MAX], password[CREDENTIALS_TEXT_MAX];
 
     if (!read_endpoints(dir, name, urls)) {
-        return error_set(e, Q_NOT_FOUND, "%.300s has no database \"%s\"", dir,
+        return error_set(e, Q_NOT_FOUND, "%s has no database \"%s\"", dir,
                          name != NULL ? name : DATABASE_DEFAULT);
     }
     set_variable("QUORATE_ENDPOINT", urls);

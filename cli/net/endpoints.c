@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "base/word.h"
 #include "cli/common/memory.h"
 #include "cli/net/credentials.h"
@@ -69,7 +70,8 @@ static int add_one(struct endpoints *list, const char *url, size_t n, struct err
         n--;
     }
     if (n + sizeof HTTPS > sizeof one) {
-        return error_set(e, Q_INVALID, "endpoint \"%.40s...\" is longer than %d bytes", url, ENDPOINT_MAX);
+        return error_set(e, Q_INVALID, "endpoint \"%s\" is longer than %d bytes", SHORTENED(url, 40),
+                         ENDPOINT_MAX);
     }
     snprintf(one, sizeof one, "%s%.*s", scheme != NULL ? "" : SCHEME, (int)n, url);
     if (strncasecmp(one, SCHEME, strlen(SCHEME)) != 0 && !endpoint_is_https(one)) {

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/shorten.h"
 #include "cli/common/clock.h"
 #include "cli/common/memory.h"
 #include "cli/net/credentials.h"
@@ -128,7 +129,7 @@ __attribute__((format(printf, 3, 4))) static bool fail(struct wire *w, struct co
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    shorten_vprintf(text, sizeof text, format, args);
     va_end(args);
     error_set(&why, c->connecting || c->shaking || c->fd < 0 ? Q_NO_LEADER : Q_UNKNOWN, "%s%s",
               w->endpoints.url[c->endpoint], text);

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/shorten.h"
 #include "cli/common/files.h"
 #include "cli/net/answer.h"
 #include "cli/setup/setup.h"
@@ -108,12 +109,12 @@ static int check_rights(const char *top, const char *name, struct error *e)
     snprintf(path, sizeof path, "%s/%s", top, name);
     for (; path[0] != '\0'; *strrchr(path, '/') = '\0') {
         if (stat(path, &st) != 0) {
-            return error_errno(e, errno, "%.300s", path);
+            return error_errno(e, errno, "%s", path);
         }
         bool others_write = (st.st_mode & S_IWOTH) != 0 || ((st.st_mode & S_IWGRP) != 0 && st.st_gid != 0);
         if (st.st_uid != 0 || others_write || (st.st_mode & S_IXOTH) == 0) {
             return error_set(e, Q_DENIED,
-                             "%.300s must belong to root, with a mode such as 755: unpack the archive as "
+                             "%s must belong to root, with a mode such as 755: unpack the archive as "
                              "root, in a folder such as /opt",
                              path);
         }
@@ -128,10 +129,10 @@ static int check_place(const char *top, struct error *e)
 
     snprintf(folder, sizeof folder, "%s/", top);
     if (path_advice_is_hidden(folder)) {
-        return error_set(e, Q_DENIED, "the systemd unit hides %.300s: unpack the archive in /opt", top);
+        return error_set(e, Q_DENIED, "the systemd unit hides %s: unpack the archive in /opt", top);
     }
     if (top[strspn(top, plain)] != '\0') {
-        return error_set(e, Q_DENIED, "the path %.300s may only have letters, digits and / . _ + -", top);
+        return error_set(e, Q_DENIED, "the path %s may only have letters, digits and / . _ + -", top);
     }
     TRY(check_rights(top, "bin/quorate", e));
     TRY(check_rights(top, "bin/quorated", e));
@@ -153,7 +154,7 @@ static int check_unit(const char *unit, struct error *e)
             return error_set(e, Q_CONFLICT,
                              "%s belongs to the package quorate-server or to a build from source: upgrade "
                              "that installation, or remove it",
-                             path);
+                             shorten_whole_or(path, unit));
         }
     }
     snprintf(path, sizeof path, SETUP_UNITS "/%s", unit);
@@ -171,8 +172,8 @@ static int check_link(const char *top, const char *program, struct error *e)
 
     snprintf(path, sizeof path, LINKS "/%s", program);
     if (lstat(path, &st) == 0 && !S_ISLNK(st.st_mode)) {
-        return error_set(e, Q_CONFLICT, "%s is in the way of a link to %.300s/bin/%s: move it away", path,
-                         top, program);
+        return error_set(e, Q_CONFLICT, "%s is in the way of a link to %s/bin/%s: move it away", path, top,
+                         program);
     }
     return 0;
 }

@@ -93,8 +93,8 @@ int setup_read_word(const char *word, struct setup_node *ret_node, struct error 
     if (address_dialable(url, NULL) != 0 || address_parse(url, &address, NULL) != 0 ||
         (number && !address_numeric(&address, &ignored))) {
         return error_set(e, Q_INVALID,
-                         "\"%.200s\" is no host name or IP address by which other machines reach node %s",
-                         host, node.name);
+                         "\"%s\" is no host name or IP address by which other machines reach node %s", host,
+                         node.name);
     }
     *ret_node = node;
     return 0;
@@ -106,7 +106,7 @@ static int check_host(const struct setup *s, const struct setup_node *node, stru
         if (strcmp(s->node[i].host, node->host) == 0 && strcmp(s->node[i].name, node->name) != 0) {
             return error_set(e, Q_CONFLICT,
                              "nodes \"%s\" and \"%s\" have the same host: for a new disk or machine, use "
-                             "quorate setup %.200s --replace %s",
+                             "quorate setup %s --replace %s",
                              s->node[i].name, node->name, s->files.top, s->node[i].name);
         }
     }
@@ -202,7 +202,7 @@ int setup_take(struct setup *s, struct setup_node node, bool has_host, struct er
     old->moved = strcmp(old->host, node.host) != 0;
     if (old->moved && !renews) {
         return error_set(e, Q_CONFLICT,
-                         "node \"%s\" is at %s already: for a new address, use quorate setup %.200s --renew "
+                         "node \"%s\" is at %s already: for a new address, use quorate setup %s --renew "
                          "%s=%s",
                          old->name, old->host, s->files.top, old->name, node.host);
     }
@@ -724,8 +724,8 @@ static int check_not_lost(const struct setup *s, const char *file, struct error 
 {
     for (unsigned i = 0; i < s->count && !setup_files_has(&s->files, file); i++) {
         if (setup_node_has(s, &s->node[i], file)) {
-            return error_set(e, Q_NOT_FOUND, "%.150s/%s is missing: copy it from %.150s/%s/%s", s->files.dir,
-                             file, s->files.dir, s->node[i].name, file);
+            return error_set(e, Q_NOT_FOUND, "%s/%s is missing: copy it from %s/%s/%s", s->files.dir, file,
+                             s->files.dir, s->node[i].name, file);
         }
     }
     return 0;
@@ -741,8 +741,8 @@ static int check_backup_key_is_new(const struct setup *s, struct error *e)
         struct options o;
 
         if (setup_options(s, &s->node[i], &o, NULL) == 0 && has_option(&o, OPTION_backup_key_file)) {
-            rv = error_set(e, Q_NOT_FOUND, "%.150s/backup.key is missing: copy it from %.150s of %s",
-                           s->files.dir, options_text(&o, OPTION_backup_key_file), s->node[i].name);
+            rv = error_set(e, Q_NOT_FOUND, "%s/backup.key is missing: copy it from %s of %s", s->files.dir,
+                           options_text(&o, OPTION_backup_key_file), s->node[i].name);
         }
         options_close(&o);
     }
@@ -758,8 +758,8 @@ static int check_ca_key(const struct setup *s, struct error *e)
     for (const struct setup_node *node = s->node; is_lost && node < s->node + s->count; node++) {
         if (node->renewed || !setup_node_has(s, node, "http.pem")) {
             return error_set(e, Q_NOT_FOUND,
-                             "%.200s/ca.key does not exist: put it back to sign the certificate of %s",
-                             top.dir, node->name);
+                             "%s/ca.key does not exist: put it back to sign the certificate of %s", top.dir,
+                             node->name);
         }
     }
     return 0;

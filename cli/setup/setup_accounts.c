@@ -31,8 +31,7 @@ static int find_account(struct edit *d, const struct buf *text, struct error *e)
             return 0;
         }
     }
-    return error_set(e, Q_NOT_FOUND, "%.200s/accounts.json has no account \"%.128s\"", d->files->dir,
-                     d->name);
+    return error_set(e, Q_NOT_FOUND, "%s/accounts.json has no account \"%s\"", d->files->dir, d->name);
 }
 
 static int save(const struct edit *d, struct error *e)
@@ -57,7 +56,7 @@ static int edit(struct setup_files *f, const char *name, int (*change)(struct ed
     struct buf text;
 
     if (strchr(name, '/') != NULL || strlen(name) > ACCOUNTS_NAME_MAX) {
-        return error_set(e, Q_INVALID, "\"%.128s\" cannot name a file: edit accounts.json yourself", name);
+        return error_set(e, Q_INVALID, "\"%s\" cannot name a file: edit accounts.json yourself", name);
     }
     snprintf(d.token_file, sizeof d.token_file, "admin/%s.token", name);
     snprintf(d.new_token_file, sizeof d.new_token_file, "admin/%s.token.new", name);

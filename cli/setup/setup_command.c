@@ -184,11 +184,10 @@ static int choose_backups(const struct run *r, struct steps *t, struct error *e)
         find_database(r, s->source) == source) {
         return 0;
     }
-    return error_set(
-        e, Q_MISMATCH,
-        "%.200s has the backups of the database %s, not of %s: name another directory (--list shows "
-        "them), or confirm with --backups-of %s",
-        from, t->backups_of, name_of(s), t->backups_of);
+    return error_set(e, Q_MISMATCH,
+                     "%s has the backups of the database %s, not of %s: name another directory (--list shows "
+                     "them), or confirm with --backups-of %s",
+                     from, t->backups_of, name_of(s), t->backups_of);
 }
 
 /* ---- a new database ---- */
@@ -283,9 +282,8 @@ static int take_word(struct run *r, const char *word, struct error *e)
             is_taken = true;
         }
     }
-    return is_taken
-               ? 0
-               : error_set(e, Q_NOT_FOUND, "%.200s/nodes has no machine \"%s\"", r->chosen->dir, node.name);
+    return is_taken ? 0
+                    : error_set(e, Q_NOT_FOUND, "%s/nodes has no machine \"%s\"", r->chosen->dir, node.name);
 }
 
 /* True if the command gives all machines new certificates. With --account, --renew is for its token. */
@@ -381,11 +379,10 @@ static int check_nesting_on(const struct run *r, const char *machine, const char
                                      : OPTION_backup_dir;
 
             if (is_within(options_text(&o, option), dir)) {
-                rv = error_set(
-                    e, Q_CONFLICT,
-                    "the %s of the database %s is inside the data directory %.150s: move it out, and "
-                    "correct %.150s/%s/quorated.ini",
-                    options_name(option), name_of(*d), dir, (*d)->dir, machine);
+                rv = error_set(e, Q_CONFLICT,
+                               "the %s of the database %s is inside the data directory %s: move it out, and "
+                               "correct %s/%s/quorated.ini",
+                               options_name(option), name_of(*d), dir, (*d)->dir, machine);
             }
         }
         options_close(&o);
@@ -458,8 +455,7 @@ static int confirm_drop(struct setup *s, struct error *e)
         const struct setup_node *node = setup_find(s, s->args->words[i], false);
 
         if (node == NULL) {
-            return error_set(e, Q_NOT_FOUND, "%.200s/nodes has no machine \"%.100s\"", s->dir,
-                             s->args->words[i]);
+            return error_set(e, Q_NOT_FOUND, "%s/nodes has no machine \"%s\"", s->dir, s->args->words[i]);
         }
         snprintf(name, sizeof name, "%s/dropped", node->name);
         TRY(setup_put_line(&s->files, name, "This machine has deleted the database.", e));
@@ -518,7 +514,7 @@ static int read_moment(struct run *r, struct error *e)
     }
     if (index != NULL &&
         (index[0] == '\0' || index[strspn(index, "0123456789-")] != '\0' || strlen(index) > 41)) {
-        return error_set(e, Q_INVALID, "invalid --index \"%.50s\": name a backup such as 1938-3", index);
+        return error_set(e, Q_INVALID, "invalid --index \"%s\": name a backup such as 1938-3", index);
     }
     if (args_given(a, "history") && !args_given(a, "restore")) {
         return error_set(e, Q_INVALID, "--history goes with --restore DIR");
@@ -585,11 +581,11 @@ static int check_database(const struct run *r, struct error *e)
                    args_given(a, "account");
 
     if ((is_named || args_flag(a, "list")) && r->all[0]->state == SETUP_NEW) {
-        return error_set(e, Q_NOT_FOUND, "%.200s has no cluster: first run quorate setup %.200s db1 db2 db3",
+        return error_set(e, Q_NOT_FOUND, "%s has no cluster: first run quorate setup %s db1 db2 db3",
                          s->files.top, s->files.top);
     }
     if ((creates && changes) || (args_flag(a, "drop") && s->count == 0)) {
-        return error_set(e, Q_NOT_FOUND, "%.200s has no database \"%s\": --list shows them", s->files.top,
+        return error_set(e, Q_NOT_FOUND, "%s has no database \"%s\": --list shows them", s->files.top,
                          s->database);
     }
     if (s->state == SETUP_DROPPING && !args_flag(a, "drop")) {
@@ -623,14 +619,13 @@ static int check_directory(const struct run *r, struct error *e)
         return 0;
     }
     if (first->trial && !setup_files_has(&first->files, "trial")) {
-        return error_set(e, Q_CONFLICT, "%.300s was made without --trial: choose another directory",
-                         first->dir);
+        return error_set(e, Q_CONFLICT, "%s was made without --trial: choose another directory", first->dir);
     }
     if (setup_node_has(first, first->node, "http.pem") && !setup_files_has(&first->files, "ca.pem") &&
         !may_make_ca) {
         return error_set(e, Q_NOT_FOUND,
-                         "%.200s/ca.pem is missing: put it back, or make a new CA and new certificates for "
-                         "all machines: quorate setup %.200s --renew",
+                         "%s/ca.pem is missing: put it back, or make a new CA and new certificates for "
+                         "all machines: quorate setup %s --renew",
                          first->dir, first->dir);
     }
     return 0;

@@ -334,9 +334,9 @@ int setup_add_account(struct setup_files *f, const char *name, const char *perms
     if (name[0] == '\0' || strpbrk(name, "\"\\:/* ") != NULL || strpbrk(perms, "\"\\") != NULL ||
         snprintf(file, sizeof file, "admin/%s.%s", name, has_token ? "token" : "password") >=
             (int)sizeof file) {
-        return error_set(
-            e, Q_INVALID,
-            "invalid account \"%.100s\" or permissions: use letters, digits, \".\", \"-\", \"_\"", name);
+        return error_set(e, Q_INVALID,
+                         "invalid account \"%s\" or permissions: use letters, digits, \".\", \"-\", \"_\"",
+                         name);
     }
     buf_init(&text, SETUP_TEXT_MAX);
     TRY(setup_files_get(f, "accounts.json", &old, e));

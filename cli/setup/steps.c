@@ -92,7 +92,7 @@ int steps_run(const struct steps *t, bool goes_on, struct error *e)
     for (size_t at = 0; at < t->commands.len && (rv == 0 || goes_on); at += strlen(command + at) + 1) {
         progress_note("running %s", command + at);
         if (system(command + at) != 0) {
-            rv = error_set(e, Q_IO, "a command failed: correct the cause, then run it%s: %.300s",
+            rv = error_set(e, Q_IO, "a command failed: correct the cause, then run it%s: %s",
                            goes_on ? "" : " and those that follow", command + at);
         }
     }
@@ -604,7 +604,7 @@ int steps_restore(struct steps *t, const struct setup *s, struct error *e)
     }
     if (rv == 0 && key_option(o, OPTION_key)[0] != '\0') {
         rv = error_set(e, Q_CONFLICT,
-                       "%.200s/%s/quorated.ini has the option key, which a command would show: use key-file "
+                       "%s/%s/quorated.ini has the option key, which a command would show: use key-file "
                        "or key-command",
                        s->dir, s->node->name);
     }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/object.h"
+#include "base/shorten.h"
 #include "base/spelling.h"
 #include "cli/common/files.h"
 #include "cli/common/memory.h"
@@ -176,7 +177,7 @@ static void add_name(struct sql_session *s, const char *word, const char *list, 
         }
     }
     if (meant.best != NULL) {
-        snprintf(cure, sizeof cure, "did you mean %.150s?", meant.best);
+        shorten_printf(cure, sizeof cure, "did you mean %s?", meant.best);
     }
     error_append(e, ": %s", meant.best != NULL ? cure : list);
     free(known);

@@ -9,6 +9,7 @@
 
 #include "base/hex.h"
 #include "base/json.h"
+#include "base/shorten.h"
 #include "cli/common/clock.h"
 #include "cli/common/input.h"
 #include "cli/common/json_outline.h"
@@ -178,7 +179,7 @@ static int take_parameter(struct binding *b, const char *p, size_t n, struct err
     size_t at = b->count + 1;
 
     if (n >= sizeof mark) {
-        return error_set(e, Q_INVALID, "the parameter %.20s... has a name of more than %d bytes", p,
+        return error_set(e, Q_INVALID, "the parameter %s has a name of more than %d bytes", SHORTENED(p, 20),
                          PARAMETER_NAME_MAX);
     }
     snprintf(mark, sizeof mark, "%.*s", (int)n, p);

@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/json.h"
+#include "base/shorten.h"
 #include "cli/common/json_outline.h"
 #include "cli/common/memory.h"
 #include "cli/net/answer.h"
@@ -398,8 +399,8 @@ bool sql_stream_run(struct sql_stream *s, const struct command_sql *statement, b
     }
     bool ended = was_open && s->phase == SQL_AUTOCOMMIT && e.code != Q_UNKNOWN;
     s->told_outcome = ended || e.code == Q_UNKNOWN || e.reason == REASON_ROLLED_BACK;
-    snprintf(text, sizeof text, "%s%s", e.text,
-             ended && e.reason != REASON_ROLLED_BACK ? " (the transaction was rolled back)" : "");
+    shorten_printf(text, sizeof text, "%s%s", e.text,
+                   ended && e.reason != REASON_ROLLED_BACK ? " (the transaction was rolled back)" : "");
     result_put_statement_error(result, 0, text);
     return false;
 }

@@ -34,7 +34,7 @@ int calls_check_name(const char *name, struct error *e)
     /* The name of a file in the cluster must have no dot, because the permission call:file.a.* for the file
      * "a" would also cover a file named "a.b". */
     if (n == 0 || n > CALLS_NAME_MAX || name[n] != '\0') {
-        return error_set(e, Q_INVALID, "invalid file name \"%.80s\": use 1 to %d of a-z, 0-9, _ and -", name,
+        return error_set(e, Q_INVALID, "invalid file name \"%s\": use 1 to %d of a-z, 0-9, _ and -", name,
                          CALLS_NAME_MAX);
     }
     return 0;

@@ -54,7 +54,7 @@ static uint64_t number_of(const char *variable, uint64_t number)
     const char *value = getenv(variable);
 
     if (value != NULL && value[0] != '\0' && !process_read_number(value, &number)) {
-        error_set(&settings.wrong, Q_INVALID, "%s must be a whole number, not \"%.40s\"", variable, value);
+        error_set(&settings.wrong, Q_INVALID, "%s must be a whole number, not \"%s\"", variable, value);
     }
     return number;
 }

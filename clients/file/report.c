@@ -10,6 +10,7 @@
 #include <syslog.h>
 #include <unistd.h>
 
+#include "base/shorten.h"
 #include "env/pipe_signal.h"
 
 static bool is_stderr_discarded(void)
@@ -28,8 +29,8 @@ static void send_to_system_log(const char *name, const struct error *e)
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
     if (fd >= 0) {
-        snprintf(line, sizeof line, "<%d>quorate[%d]: file %.2000s: %s", LOG_USER | LOG_ERR, (int)getpid(),
-                 name, e->text);
+        shorten_printf(line, sizeof line, "<%d>quorate[%d]: file %s: %s", LOG_USER | LOG_ERR, (int)getpid(),
+                       name, e->text);
         sendto(fd, line, strlen(line), MSG_NOSIGNAL, (const struct sockaddr *)&address, sizeof address);
         close(fd);
     }

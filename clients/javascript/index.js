@@ -169,7 +169,7 @@ export function clusterFetch(urls, { timeout: chosenTimeout, fetch: send = withH
         mayHaveRun ||= leavesDoubt(answer);
         const ranLong = waited > DEFAULT_MS / 2; // a node refuses a request that only waits after 10 s
         if (leavesDoubt(answer) || (ranLong && !isBusy)) restartTimeout(call);
-        problems.set(node.base, `status ${answer.status}: ${(await answer.text()).slice(0, 300)}`);
+        problems.set(node.base, `status ${answer.status}: ${(await answer.text()).replace(/^(.{1000}).+/su, "$1...")}`);
         if (!call.hasOthers && answer.headers.get("x-quorate-reason") === "no_leader") await closeKeptConnection(send, node);
       } catch (error) {
         request.signal?.throwIfAborted();

@@ -3,13 +3,15 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/shorten.h"
+
 void context_log(const struct context *c, const char *format, ...)
 {
     char line[1024];
     va_list args;
 
     va_start(args, format);
-    vsnprintf(line, sizeof line, format, args);
+    shorten_vprintf(line, sizeof line, format, args);
     va_end(args);
     c->config->log(c->config->ctx, line);
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/crc32c.h"
+#include "base/shorten.h"
 #include "base/whole_file.h"
 #include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
@@ -443,14 +444,14 @@ static const char *list_members(const struct sqlite_versions *v, bool only_conne
                                 char ret_list[LIST_BYTES])
 {
     char name[NAME_BYTES];
-    size_t at = 0;
 
-    for (unsigned i = 0; i < members_count(v->context->members) && at < LIST_BYTES; i++) {
+    ret_list[0] = '\0';
+    for (unsigned i = 0; i < members_count(v->context->members); i++) {
         struct member_version row = version_of(v, members_at(v->context->members, i)->id);
 
         if (row.heard || !only_connected) {
-            at += (size_t)snprintf(ret_list + at, LIST_BYTES - at, "%snode %" PRIu64 " has %s",
-                                   at > 0 ? ", " : "", row.id, name_of(v, row.build, name));
+            shorten_append(ret_list, LIST_BYTES, "%snode %" PRIu64 " has %s", ret_list[0] != '\0' ? ", " : "",
+                           row.id, name_of(v, row.build, name));
         }
     }
     return ret_list;
@@ -504,9 +505,10 @@ bool sqlite_versions_describe(const struct sqlite_versions *v, char ret_text[ERR
     if (!any_differs(v, false) || cluster_is_new(v)) {
         return false;
     }
-    snprintf(ret_text, ERROR_TEXT_MAX,
-             "%s: only nodes with %s lead, and a write is acknowledged when a majority has the same result",
-             list_members(v, false, list), name_of(v, leading_version(v), name));
+    shorten_printf(
+        ret_text, ERROR_TEXT_MAX,
+        "%s: only nodes with %s lead, and a write is acknowledged when a majority has the same result",
+        list_members(v, false, list), name_of(v, leading_version(v), name));
     return true;
 }
 

@@ -151,11 +151,11 @@ static int read_and_decode(struct env *env, const char *path, struct buf *b,
 
     if (rv == Q_TOO_BIG) {
         error_set(e, Q_CORRUPT, "it is too large");
-        return error_wrap(e, "%.200s", path);
+        return error_wrap(e, "%s", path);
     }
     TRY(rv);
     if (cluster_info_decode(b->data, b->len, ret_cluster_info, e) != 0) {
-        return error_wrap(e, "%.200s", path);
+        return error_wrap(e, "%s", path);
     }
     return 0;
 }

@@ -222,7 +222,7 @@ int members_open(struct env *env, const char *dir, const struct peers_member *fi
         rv = use_first_list(m, first, count, e);
     } else if (rv != 0 && e != NULL) {
         *e = m->damage;
-        error_wrap(e, "the list of members %.*s/members", ERROR_TEXT_MAX / 2, m->dir);
+        error_wrap(e, "the list of members %s/members", m->dir);
     }
     if (rv != 0) {
         members_free(m);

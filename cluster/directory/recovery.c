@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/saturating.h"
+#include "base/shorten.h"
 #include "base/whole_file.h"
 #include "base/word.h"
 #include "cluster/directory/members.h"
@@ -41,8 +42,7 @@ int recovery_check(struct env *env, const char *dir, struct error *e)
 {
     if (holds_meta(env, dir, RECOVERY_DONE)) {
         return error_set(e, Q_CONFLICT,
-                         "a recovery of %.200s was interrupted: complete it with: quorate recover %.200s",
-                         dir, dir);
+                         "a recovery of %s was interrupted: complete it with: quorate recover %s", dir, dir);
     }
     return 0;
 }
@@ -105,7 +105,7 @@ static int check_state(const struct recovery *r, struct error *e)
     if (r->voter_count == 0 && r->applied > 0) {
         return error_set(e, Q_CORRUPT,
                          "its log has lost the list of voters; to use its database: quorate restore --from "
-                         "%.150s/db.sqlite",
+                         "%s/db.sqlite",
                          r->dir);
     }
     /* A node that is both superseded and retired has led a cluster of its own. */
@@ -120,7 +120,7 @@ static int check_state(const struct recovery *r, struct error *e)
     if (meta->fence != META_NO_FENCE) {
         return error_set(e, Q_CORRUPT,
                          "%s at index %" PRIu64
-                         "; to use its database all the same: quorate restore --from %.150s/db.sqlite",
+                         "; to use its database all the same: quorate restore --from %s/db.sqlite",
                          fence_reason(meta->fence), meta->fence_index, r->dir);
     }
     if (r->applied + 1 < log_first(r->log->log) || r->applied > r->index) {
@@ -199,8 +199,7 @@ static int lock_directory(struct recovery *r, struct error *e)
     path_of(r->dir, "meta", path);
     int rv = env_open(r->env, path, 0, &f, e);
     if (rv == Q_NOT_FOUND && !r->under_way) {
-        return error_set(e, Q_NOT_FOUND, "%.200s is not the directory of a node: it has no file meta",
-                         r->dir);
+        return error_set(e, Q_NOT_FOUND, "%s is not the directory of a node: it has no file meta", r->dir);
     }
     if (rv == 0) {
         env_close(r->env, f);
@@ -208,7 +207,7 @@ static int lock_directory(struct recovery *r, struct error *e)
     path_of(r->dir, "lock", path);
     rv = env_lock(r->env, path, &r->lock, e);
     return rv == Q_CONFLICT
-               ? error_set(e, Q_CONFLICT, "a node runs on %.200s: stop it first (quorate status)", r->dir)
+               ? error_set(e, Q_CONFLICT, "a node runs on %s: stop it first (quorate status)", r->dir)
                : rv;
 }
 
@@ -242,7 +241,7 @@ static int lock_and_inspect(struct recovery *r, struct error *e)
         return rv;
     }
     if (rv != 0) {
-        snprintf(r->problem, sizeof r->problem, "%s", why.text);
+        shorten_printf(r->problem, sizeof r->problem, "%s", why.text);
     }
     return measure_free_space(r, e);
 }
@@ -402,9 +401,9 @@ static int recovery_prepare(const struct recovery *r, char ret_dir[PATH_BYTES], 
     path_of(r->dir, RECOVERY_NEW, ret_dir);
     if (holds_meta(r->env, r->dir, RECOVERY_OLD)) {
         return error_set(e, Q_CONFLICT,
-                         "%.200s/" RECOVERY_OLD
+                         "%s/" RECOVERY_OLD
                          " holds the data from before an earlier recovery: move it away, or remove it",
-                         r->dir);
+                         shorten_whole_or(r->dir, "DIR"));
     }
     TRY(env_make_dir(r->env, ret_dir, e));
     TRY(dir_list(r->env, ret_dir, false, NULL, NULL, e));
@@ -452,9 +451,9 @@ static int build_new_state(const struct recovery *r, const struct recovery_optio
         rv = build_database(&copying, &config, e);
     }
     if (rv == Q_CORRUPT) {
-        error_wrap(
-            e, "%.200s is damaged, and nothing in it was changed: recover another node, or restore a backup",
-            r->dir);
+        error_wrap(e,
+                   "%s is damaged, and nothing in it was changed: recover another node, or restore a backup",
+                   r->dir);
     }
     TRY(rv);
     TRY(seed_make(&config, &at, e));

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cluster/context/fitness.h"
 #include "cluster/disk/compactor.h"
 #include "cluster/disk/wal_flush.h"
@@ -269,20 +270,21 @@ int capacity_refuses(void *ctx, const struct batcher_command *command, struct er
             return 0;
         }
     }
-    snprintf(remedy, sizeof remedy, "%s. Free room there, or start with a smaller --space-min-bytes",
-             removal == REMOVAL_NONE ? "reads, deletes (not inside a linked file), dumps and backups go on"
-                                     : "this delete needs more than that: delete less at once");
+    shorten_printf(remedy, sizeof remedy, "%s. Free room there, or start with a smaller --space-min-bytes",
+                   removal == REMOVAL_NONE
+                       ? "reads, deletes (not inside a linked file), dumps and backups go on"
+                       : "this delete needs more than that: delete less at once");
     if (c->space->full && c->space->free >= space_needed_bytes(c->space)) {
         return error_set(e, Q_NO_SPACE,
                          "the disk of node %" PRIu64
-                         " is full: it takes no new file or block in %.150s, though %" PRIu64
+                         " is full: it takes no new file or block in %s, though %" PRIu64
                          " bytes are free. Its inodes or a quota may be used up (df -i, quota)",
                          c->context->id, c->context->config->dir, c->space->free);
     }
     if (c->space->full) {
         return error_set(e, Q_NO_SPACE,
                          "the disk of node %" PRIu64 " is full: %" PRIu64 " bytes are free, %" PRIu64
-                         " are needed in %.150s: %s",
+                         " are needed in %s: %s",
                          c->context->id, c->space->free, space_needed_bytes(c->space),
                          c->context->config->dir, remedy);
     }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cluster/context/fitness.h"
 #include "raft_glue/applier.h"
 
@@ -221,8 +222,8 @@ void disk_watch_describe(const struct disk_watch *w, char ret_text[DISK_WATCH_TE
 {
     ret_text[0] = '\0';
     if (is_set(w, UNFIT_DISK_HANGS)) {
-        snprintf(ret_text, DISK_WATCH_TEXT_MAX, "a %s of %s has not returned for %" PRIu64 " s", w->hang.call,
-                 w->hang.file, w->hang.late_us / 1000000);
+        shorten_printf(ret_text, DISK_WATCH_TEXT_MAX, "a %s of %s has not returned for %" PRIu64 " s",
+                       w->hang.call, w->hang.file, w->hang.late_us / 1000000);
     } else if (is_set(w, UNFIT_DISK_SLOW)) {
         snprintf(ret_text, DISK_WATCH_TEXT_MAX, "its writes take far longer than those of the other voters");
     }

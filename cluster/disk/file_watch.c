@@ -4,12 +4,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
 #include "cluster/disk/compactor.h"
 #include "raft_glue/applier.h"
 
-enum { CHECK_MS = 500, SHOWN_PATH_MAX = 200 };
+enum { CHECK_MS = 500 };
 
 static bool is_segment(const char *path)
 {
@@ -35,7 +36,7 @@ static void set_missing(struct file_watch *w, const char *path)
     snprintf(w->path, sizeof w->path, "%s", path != NULL ? path : "");
     w->missing[0] = '\0';
     if (path != NULL) {
-        snprintf(w->missing, sizeof w->missing, "%.*s was deleted, moved or replaced", SHOWN_PATH_MAX, path);
+        shorten_printf(w->missing, sizeof w->missing, "%s was deleted, moved or replaced", path);
     }
     fitness_set(c->fitness, UNFIT_FILES_MISSING, path != NULL);
 }

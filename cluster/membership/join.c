@@ -388,11 +388,10 @@ static int check_fits(const struct join_server *s, const struct join_ask *ask, s
     }
     const char *architecture = join_ask_architecture(ask);
     if (strcmp(architecture, build_own_architecture()) != 0) {
-        return error_set(
-            e, Q_MISMATCH,
-            "this cluster runs on %s, and the node that wants to join on %.40s: SQLite reads some "
-            "decimals differently there, so all members need processors of one architecture",
-            build_own_architecture(), architecture);
+        return error_set(e, Q_MISMATCH,
+                         "this cluster runs on %s, and the node that wants to join on %s: SQLite reads some "
+                         "decimals differently there, so all members need processors of one architecture",
+                         build_own_architecture(), architecture);
     }
     return 0;
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cluster/context/fitness.h"
 #include "cluster/context/handover.h"
 #include "cluster/context/preference.h"
@@ -335,9 +336,9 @@ void membership_log_removed(const struct membership *m)
     if (consensus_removed(m->context->consensus)) {
         context_log(m->context,
                     "no_member why=\"node %" PRIu64
-                    " was removed from the cluster: stop it and delete %.200s; the machine can join again as "
+                    " was removed from the cluster: stop it and delete %s; the machine can join again as "
                     "a new member, with --join in place of --id and --members%s\"",
-                    m->context->id, m->context->config->dir,
+                    m->context->id, shorten_whole_or(m->context->config->dir, "its data directory"),
                     m->context->config->certificates ? ", and a certificate for a new id" : "");
     }
 }

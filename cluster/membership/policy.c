@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cluster/context/fitness.h"
 
 #define EACH(m_, view_)                                                                                      \
@@ -566,7 +567,7 @@ static void __attribute__((format(printf, 2, 3))) wait_for(struct policy_step *s
 
     if (step->waits[0] == '\0') {
         va_start(args, format);
-        vsnprintf(step->waits, sizeof step->waits, format, args);
+        shorten_vprintf(step->waits, sizeof step->waits, format, args);
         va_end(args);
     }
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cluster/context/handover.h"
 
 enum { RETRY_MS = 500 /* after a step that failed */, RECORD_MS = 5000 };
@@ -125,7 +126,7 @@ void reconciler_tick(struct reconciler *r)
         return;
     }
     policy_next_step(view, &step);
-    snprintf(r->waits, sizeof r->waits, "%s", step.waits);
+    shorten_printf(r->waits, sizeof r->waits, "%s", step.waits);
     if (step.kind == POLICY_RECORD && r->recording) {
         return; /* other steps do not wait for the record, which may need the voter that they bring */
     }

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/shorten.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/sqlite_versions.h"
 #include "cluster/directory/members.h"
@@ -14,6 +15,8 @@
 /* ---- bootstrap: a node with a new directory waits to learn whether its cluster is new too ---- */
 
 enum { FIRST_LOG_MS = 1000, LOG_INTERVAL_MS = 60000, LIST_BYTES = 200 };
+/* Advice to delete must stay whole when a client puts its endpoint before it. */
+enum { ADVICE_BYTES = ERROR_TEXT_MAX - 48 };
 
 static const char *address_of(const struct context *c, uint64_t id)
 {
@@ -24,48 +27,62 @@ static const char *address_of(const struct context *c, uint64_t id)
 /* Lists the members that are not known to be connected and new: "1 (db1:7001), 3 (db3:7001)". */
 static void list_missing(const struct context *c, const struct bootstrap *b, char text[LIST_BYTES])
 {
-    size_t at = 0;
-
     text[0] = '\0';
-    for (unsigned i = 0; i < b->count && at < LIST_BYTES; i++) {
+    for (unsigned i = 0; i < b->count; i++) {
         if (!b->others[i].is_new) {
-            at += (size_t)snprintf(text + at, LIST_BYTES - at, "%s%" PRIu64 " (%s)", at == 0 ? "" : ", ",
-                                   b->others[i].id, address_of(c, b->others[i].id));
+            shorten_append(text, LIST_BYTES, "%s%" PRIu64 " (%s)", text[0] == '\0' ? "" : ", ",
+                           b->others[i].id, address_of(c, b->others[i].id));
         }
     }
+}
+
+/* Advises to delete DIR, and to join through member BY, which has the address JOIN. OWN is the address of
+ * this node's id. Returns false if the advice does not fit. */
+static bool advise_joining(const struct context *c, uint64_t by, const char *dir, const char *join,
+                           const char *own, struct error *ret_why)
+{
+    uint64_t id = c->config->id;
+
+    *ret_why = (struct error){.code = Q_NO_LEADER};
+    if (c->membership->id_holder.runs) {
+        return shorten_printf(
+            ret_why->text, ADVICE_BYTES,
+            "leader not found: node %" PRIu64 " runs elsewhere (%s): use another id. To add this "
+            "machine as a new member, delete %s and use quorate setup DIR NAME=HOST, or start with "
+            "--join %s and --advertise HOST:PORT, not --id and --members, and its own node-cert if any",
+            id, own, dir, join);
+    }
+    return shorten_printf(
+        ret_why->text, ADVICE_BYTES,
+        "leader not found: this directory is new, but node %" PRIu64 " remembers data of node %" PRIu64
+        ". If they are lost, delete %s and run quorate setup DIR --replace %" PRIu64
+        ", or start with --join %s --replace %" PRIu64
+        " --advertise %s, not --id and --members, and a new node-cert if any. If that is another "
+        "machine, use another id here. If most disks are lost, stop this node, and run quorate recover on "
+        "one that is left",
+        by, id, dir, id, join, id, own);
 }
 
 /* Another directory has this node's id. It belongs to a running node, or this node has lost it. */
 static void explain_superseded(const struct context *c, const struct bootstrap *b, struct error *ret_why)
 {
-    uint64_t id = c->config->id, by = b->by;
+    static const char described[] = "this node's directory";
+    uint64_t by = b->by;
 
     for (unsigned i = 0; by == 0 && i < b->count; i++) {
         by = b->others[i].is_new ? 0 : b->others[i].id;
     }
-    if (c->membership->id_holder.runs) {
-        error_set(
-            ret_why, Q_NO_LEADER,
-            "leader not found: node %" PRIu64 " runs elsewhere (%.80s): use another id. To add this "
-            "machine as a new member, delete %.80s and use quorate setup DIR NAME=HOST, or start with "
-            "--join %.80s and --advertise HOST:PORT, not --id and --members, and its own node-cert if any",
-            id, address_of(c, id), c->config->dir, address_of(c, by));
-        return;
+    const char *join = address_of(c, by), *own = address_of(c, c->config->id);
+    if (!advise_joining(c, by, c->config->dir, join, own, ret_why) &&
+        !advise_joining(c, by, described, join, own, ret_why)) {
+        advise_joining(c, by, described, "HOST:PORT", "HOST:PORT", ret_why);
     }
-    error_set(ret_why, Q_NO_LEADER,
-              "leader not found: this directory is new, but node %" PRIu64 " remembers data of node %" PRIu64
-              ". If this machine has lost them, delete %.50s and run quorate setup DIR --replace %" PRIu64
-              ", or start with --join %.40s --replace %" PRIu64
-              " --advertise %.40s, not --id and --members, and a new node-cert if any. If node %" PRIu64
-              " is another machine, use another id here. If a majority of the disks is lost, stop this node, "
-              "and run quorate recover on one that is left",
-              by, id, c->config->dir, id, address_of(c, by), id, address_of(c, id), id);
 }
 
 static void explain_foreign(const struct context *c, uint64_t other, struct error *ret_why)
 {
     error_set(ret_why, Q_NO_LEADER,
-              "leader not found: this directory is new, but node %" PRIu64 " (%.80s) answers for another "
+              "leader not found: this directory is new, but node %" PRIu64 " (%s) answers for another "
               "cluster. If it has your data, as after a restore or recovery, stop this node and replace it. "
               "If a majority of the disks is lost, first run quorate recover on one that is left. "
               "To begin an empty cluster, give all nodes the same options and new directories",
@@ -91,23 +108,24 @@ static bool explain_copy(const struct context *c, struct error *ret_why)
 {
     const struct copy_check *k = consensus_copy(c->consensus);
     char missing[LIST_BYTES] = "";
-    size_t at = 0;
 
     if (!k->is_suspect || consensus_leader(c->consensus) != 0 || consensus_recovering(c->consensus)) {
         return false;
     }
-    for (const struct copy_witness *w = k->others; w < k->others + k->count && at < LIST_BYTES; w++) {
+    for (const struct copy_witness *w = k->others; w < k->others + k->count; w++) {
         if (w->is_voter && !(copy_check_waits(k) ? w->has_term : w->has_end)) {
-            at += (size_t)snprintf(missing + at, LIST_BYTES - at, "%s%" PRIu64 " (%s)",
-                                   at == 0 ? "node " : ", ", w->id, address_of(c, w->id));
+            shorten_append(missing, LIST_BYTES, "%s%" PRIu64 " (%s)", missing[0] == '\0' ? "node " : ", ",
+                           w->id, address_of(c, w->id));
         }
     }
     error_set(
         ret_why, Q_NO_LEADER,
-        "leader not found: this directory is a copy, which may lack writes, so it waits for %.120s. If it "
+        "leader not found: this directory is a copy, which may lack writes, so it waits for %s. If it "
         "was only moved, and a voter is lost or has moved too, delete the file stamp in it and restart; "
         "else run quorate recover on the newest node",
-        at > 0 ? missing : "a leader");
+        missing[0] == '\0'                      ? "a leader"
+        : strstr(missing, SHORTEN_MARK) == NULL ? missing
+                                                : "the other voters");
     return true;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/blanks.h"
+#include "base/shorten.h"
 #include "base/whole_file.h"
 #include "cluster/context/lease_setting.h"
 #include "cluster/directory/cluster_info.h"
@@ -194,18 +195,17 @@ static unsigned first_servers(const struct replica *r, struct consensus_server r
 static void log_ignored_members(struct replica *r)
 {
     char text[IGNORED_TEXT_MAX] = "";
-    size_t n = 0;
 
-    for (unsigned i = 0; i < r->ignored_count && n < sizeof text - 1; i++) {
+    for (unsigned i = 0; i < r->ignored_count; i++) {
         const struct peers_member *given = &r->first[i];
         const struct member *known = members_find_active(r->context.members, given->id);
 
         if (known == NULL || strcmp(known->address, given->address) != 0) {
-            n += (size_t)snprintf(text + n, sizeof text - n, "%s%" PRIu64 "=%s (%s)", n > 0 ? ", " : "",
-                                  given->id, given->address, known != NULL ? known->address : "no member");
+            shorten_append(text, sizeof text, "%s%" PRIu64 "=%s (%s)", text[0] != '\0' ? ", " : "", given->id,
+                           given->address, known != NULL ? known->address : "no member");
         }
     }
-    if (n > 0) {
+    if (text[0] != '\0') {
         replica_log(r,
                     "members_ignored differs=\"%s\" why=\"the directory has the list of members since the "
                     "first start: remove the option members; to move this node use advertise, for the others "
@@ -225,9 +225,9 @@ static int check_never_worked(struct replica *r, struct error *e)
         return 0;
     }
     return error_set(e, Q_MISMATCH,
-                     "%.200s was made with another list of members, and its cluster has never worked: remove "
+                     "%s was made with another list of members, and its cluster has never worked: remove "
                      "the directory to begin with the new list",
-                     r->dir);
+                     shorten_whole_or(r->dir, "the data directory"));
 }
 
 /* If the ignored member list has this node at its listen address, the node has moved, and advertises that
@@ -281,7 +281,7 @@ static int open_members_from_log(struct replica *r, struct error *e)
     if (!has_self) {
         const struct error why = *e;
 
-        return error_set(e, why.code, "%.200s; " META_REPLACE("ID"), why.text);
+        return error_set(e, why.code, "%s; " META_REPLACE("ID"), why.text);
     }
     return members_open(r->config.env, r->dir, voters, count, &r->context.members, e);
 }
@@ -329,7 +329,7 @@ static int check_directory_has_node(struct replica *r, struct error *e)
     }
     snprintf(path, sizeof path, "%.*s/meta", (int)sizeof path - 8, r->dir);
     if (env_open(r->config.env, path, 0, &meta, e) != 0) {
-        return error_wrap(e, "%.200s holds no node yet, and neither members nor a cluster to join are given",
+        return error_wrap(e, "%s holds no node yet, and neither members nor a cluster to join are given",
                           r->dir);
     }
     env_close(r->config.env, meta);
@@ -342,7 +342,7 @@ static int check_cluster_info(struct replica *r, const struct cluster_info *kept
 {
     if (r->context.info.name[0] != '\0' && kept->name[0] != '\0' &&
         !is_same_name(kept->name, r->context.info.name)) {
-        return error_set(e, Q_MISMATCH, "%.200s belongs to cluster \"%s\", not \"%s\"", r->dir, kept->name,
+        return error_set(e, Q_MISMATCH, "%s belongs to cluster \"%s\", not \"%s\"", r->dir, kept->name,
                          r->context.info.name);
     }
     if (strcmp(r->context.info.semantics, kept->semantics) != 0) {
@@ -351,7 +351,7 @@ static int check_cluster_info(struct replica *r, const struct cluster_info *kept
         const char *advice =
             cluster_semantics_differ(kept->semantics, r->context.info.semantics, stored, given);
         return error_set(e, Q_MISMATCH,
-                         "the cluster of %.200s works with %s, and this node is started with %s: the option "
+                         "the cluster of %s works with %s, and this node is started with %s: the option "
                          "is the same on all members and cannot be changed%s",
                          r->dir, stored, given, advice);
     }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cluster/context/api_address.h"
 #include "cluster/replica/replica_impl.h"
 #include "cluster/transport/rivals.h"
@@ -35,7 +36,7 @@ static void member_status(struct replica *r, const struct member *member, struct
     memcpy(to->address, member->address, sizeof to->address);
     snprintf(to->encryption, sizeof to->encryption, "%s", now.encryption);
     snprintf(to->proof, sizeof to->proof, "%s", now.proof);
-    snprintf(to->refusal, sizeof to->refusal, "%s", now.refusal);
+    shorten_printf(to->refusal, sizeof to->refusal, "%s", now.refusal);
     if (self) {
         api_address_reachable(r->api, r->config.advertise != NULL ? r->config.advertise : member->address,
                               to->api_address);
@@ -114,7 +115,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
         const struct log_report *report = &r->repair.report;
         s->log_lost_first = report->lost_first;
         s->log_lost_last = report->lost_last;
-        snprintf(s->log_damage, sizeof s->log_damage, "%s", report->damage.text);
+        shorten_printf(s->log_damage, sizeof s->log_damage, "%s", report->damage.text);
     }
     memcpy(s->cluster_id, r->context.cluster_id, sizeof s->cluster_id);
     memcpy(s->cluster_name, r->context.info.name, sizeof s->cluster_name);
@@ -173,11 +174,11 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->preference_obstacle = preference_obstacle(&r->preference);
     s->removed = consensus_removed(r->context.consensus);
     if (operator_log_waits_to_begin(r, &waits)) {
-        snprintf(s->waits, sizeof s->waits, "%s", waits.text);
+        shorten_printf(s->waits, sizeof s->waits, "%s", waits.text);
     } else if (s->ready && r->context.snapshots->blocked != NULL) {
-        snprintf(s->waits, sizeof s->waits, "%s", r->context.snapshots->blocked);
+        shorten_printf(s->waits, sizeof s->waits, "%s", r->context.snapshots->blocked);
     }
-    snprintf(s->reconciler, sizeof s->reconciler, "%s", r->membership.reconciler.waits);
+    shorten_printf(s->reconciler, sizeof s->reconciler, "%s", r->membership.reconciler.waits);
     s->second_process_of = rivals_lasting(r->context.peers);
     s->installs = r->installer.count;
     s->taking = snapshots_taking(r->context.snapshots);

@@ -146,7 +146,7 @@ static void split_fail(struct split *s, const struct error *why)
     struct replica_answer answer = {.error = *why};
 
     if (s->finished > 0) {
-        error_set(&answer.error, Q_UNKNOWN, "%" PRIu32 " of %" PRIu32 " statements were done, then: %.300s",
+        error_set(&answer.error, Q_UNKNOWN, "%" PRIu32 " of %" PRIu32 " statements were done, then: %s",
                   s->finished, s->whole->decoded.statements, why->text);
     }
     split_answer(s, &answer);

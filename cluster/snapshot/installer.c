@@ -133,7 +133,7 @@ int installer_finish(void *ctx, const struct consensus_snapshot *snapshot, struc
         const struct error why = *e;
 
         if (why.code == Q_NOT_FOUND) {
-            error_set(e, why.code, "%.200s; " META_REPLACE("ID"), why.text);
+            error_set(e, why.code, "%s; " META_REPLACE("ID"), why.text);
         }
         return error_wrap(e, "the install that was under way, of index %" PRIu64, snapshot->index);
     }

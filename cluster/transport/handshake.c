@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/hex.h"
+#include "base/shorten.h"
 #include "cluster/transport/node_identity.h"
 
 enum { HEX_ID_BYTES = 2 * CLUSTER_ID_BYTES + 1 };
@@ -59,10 +60,9 @@ static uint64_t read_certificate(struct env_protection *p)
         return 0;
     }
     if (!node_identity_same_cluster(&own, &other)) {
-        snprintf(p->refusal, sizeof p->refusal,
-                 "the received certificate is for cluster \"%.*s\", this node's is for \"%.*s\"",
-                 (int)(other.cluster_len < 100 ? other.cluster_len : 100), other.cluster,
-                 (int)(own.cluster_len < 100 ? own.cluster_len : 100), own.cluster);
+        shorten_printf(p->refusal, sizeof p->refusal,
+                       "the received certificate is for cluster \"%.*s\", this node's is for \"%.*s\"",
+                       (int)other.cluster_len, other.cluster, (int)own.cluster_len, own.cluster);
         return 0;
     }
     return other.id;
@@ -426,11 +426,11 @@ static void explain_certificates(const struct handshake *h, char to[ENV_REFUSAL_
     struct side_name own = name_of(h, true), other = name_of(h, false);
 
     if (h->certified != 0) {
-        snprintf(to, ENV_REFUSAL_MAX, "%s does not accept the certificate of %s", other.text, own.text);
+        shorten_printf(to, ENV_REFUSAL_MAX, "%s does not accept the certificate of %s", other.text, own.text);
     } else if (h->protection.own_identity[0] == '\0') {
-        snprintf(to, ENV_REFUSAL_MAX, "%s has no certificate", own.text);
+        shorten_printf(to, ENV_REFUSAL_MAX, "%s has no certificate", own.text);
     } else {
-        snprintf(to, ENV_REFUSAL_MAX, "%s", h->protection.refusal);
+        shorten_printf(to, ENV_REFUSAL_MAX, "%s", h->protection.refusal);
     }
 }
 

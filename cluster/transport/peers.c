@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/crc32c.h"
+#include "base/shorten.h"
 #include "cluster/transport/inbound.h"
 #include "cluster/transport/peer.h"
 #include "cluster/transport/peer_version.h"
@@ -415,7 +416,7 @@ void transport_refused(struct peers *p, enum handshake_role role, enum transport
 
     transport_count(p, by, 1);
     if (member != NULL) {
-        snprintf(member->refusal, sizeof member->refusal, "%s", why->text);
+        shorten_printf(member->refusal, sizeof member->refusal, "%s", why->text);
         member->was_too_old = why->reason == REASON_OLD_MEMBER;
     }
     last->times++;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "base/transitions.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/snapshots.h"
@@ -51,7 +52,7 @@ void rewrite_sweep(const struct context *c)
 static int explain_no_space(const struct rewrite *w, struct error *e)
 {
     return error_wrap(e,
-                      "the disk of node %" PRIu64 " has no room in %.150s for the new database file (%" PRIu64
+                      "the disk of node %" PRIu64 " has no room in %s for the new database file (%" PRIu64
                       " bytes stay free for writes)",
                       w->context->id, w->context->config->dir, w->spare);
 }
@@ -81,11 +82,10 @@ static int check_rows(struct rewrite *w, struct error *e)
 {
     TRY(store_check(w->fresh, &w->found, e));
     if (!w->found.ok) {
-        return error_set(
-            e, Q_MISMATCH,
-            "the rows of the new file differ from the digest: %.200s. `quorate verify` finds out "
-            "why",
-            w->found.differing);
+        return error_set(e, Q_MISMATCH,
+                         "the rows of the new file differ from the digest: %s. `quorate verify` finds out "
+                         "why",
+                         w->found.differing);
     }
     return 0;
 }
@@ -291,7 +291,7 @@ static void rewrite_finish(struct rewrite *w)
     report->state = failed ? VACUUM_FAILED : VACUUM_DONE;
     report->after = w->final_bytes;
     if (failed) {
-        snprintf(report->why, sizeof report->why, "%s", w->why.text);
+        shorten_printf(report->why, sizeof report->why, "%s", w->why.text);
         context_log(w->context, "vacuum_failed error=\"%s\"", w->why.text);
         return;
     }

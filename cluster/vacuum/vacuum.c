@@ -4,6 +4,7 @@
  * memory only. After a change of leader, the new leader grants it to the first run that asks. That is nearly
  * always the run that had it; if not, that run ends after the member that it is working on. */
 #include "cluster/vacuum/vacuum.h"
+#include "base/shorten.h"
 #include "base/transitions.h"
 
 #include <assert.h>
@@ -89,7 +90,7 @@ static void send_report(struct vacuum *v, uint64_t to, uint64_t run, bool begin)
     }
     if (begin && own->run != run && rewrite_begin(&v->rewrite, run, &refused) != 0) {
         node.state = VACUUM_FAILED;
-        snprintf(node.why, sizeof node.why, "%s", refused.text);
+        shorten_printf(node.why, sizeof node.why, "%s", refused.text);
     } else if (own->run == run) {
         node = own->report;
     }
@@ -117,7 +118,7 @@ static void set_state(struct vacuum *v, struct vacuum_node *node, enum vacuum_st
 {
     transitions_check(&transitions[node->state], state, &v->broken);
     node->state = state;
-    snprintf(node->why, sizeof node->why, "%s", why);
+    shorten_printf(node->why, sizeof node->why, "%s", why);
 }
 
 /* Records the result of the current member, which has finished or is given up. */
@@ -138,7 +139,7 @@ static void vacuum_end(struct vacuum *v, const struct error *failed)
     assert(v->view.running);
     v->view.running = false;
     v->current = NULL;
-    snprintf(v->view.why, sizeof v->view.why, "%s", why);
+    shorten_printf(v->view.why, sizeof v->view.why, "%s", why);
     if (leader != 0 && v->has_turn && !v->context->dead) {
         send_frame(v, leader, VACUUM_END_TURN, v->view.run, NULL, 0);
     }
@@ -148,7 +149,7 @@ static void vacuum_end(struct vacuum *v, const struct error *failed)
             set_state(v, node, VACUUM_SKIPPED, why);
         }
         if (node->state == VACUUM_FAILED && failure[0] == '\0') {
-            snprintf(failure, sizeof failure, "%s", node->why);
+            shorten_printf(failure, sizeof failure, "%s", node->why);
         }
     }
     list_take(&waits, &v->waiting); /* callbacks may begin another run */
@@ -189,7 +190,7 @@ static void receive_report(struct vacuum *v, uint64_t from, struct cursor *c)
     if (state == VACUUM_PENDING && v->has_begun) {
         finish_member(v, VACUUM_FAILED, "the node was restarted meanwhile: its file is as it was");
     } else if (state == VACUUM_DONE || state == VACUUM_FAILED) {
-        snprintf(text, sizeof text, "%.*s", (int)cursor_left(&why), (const char *)why.p);
+        shorten_printf(text, sizeof text, "%.*s", (int)cursor_left(&why), (const char *)why.p);
         finish_member(v, (enum vacuum_state)state, text);
     }
     v->has_begun = state != VACUUM_PENDING;

@@ -83,15 +83,14 @@ static int check_files_fit(const struct crypt_dir *d, struct error *e)
         const char *name = witnesses[i].name;
 
         if (kind_of(d, name) == FILE_FOREIGN) {
-            return error_set(
-                e, Q_MISMATCH,
-                "%.150s/%s needs a data key that %.150s/keys does not have: put the files keys and "
-                "keys.2 back that belong to it; nothing was changed",
-                d->dir, name, d->dir);
+            return error_set(e, Q_MISMATCH,
+                             "%s/%s needs a data key that %s/keys does not have: put the files keys and "
+                             "keys.2 back that belong to it; nothing was changed",
+                             d->dir, name, d->dir);
         }
         if (keyring_state(d->ring) == KEYRING_ENCRYPTED && begins_with(d, name, witnesses[i].plain_magic)) {
             return error_set(e, Q_MISMATCH,
-                             "%.150s/%s is plain, and %.150s/keys says that all files are encrypted: put the "
+                             "%s/%s is plain, and %s/keys says that all files are encrypted: put the "
                              "encrypted file back; nothing was changed",
                              d->dir, name, d->dir);
         }
@@ -107,7 +106,7 @@ static int open_keyring(struct crypt_dir *d, const struct master_keys *masters, 
     if (rv == Q_NOT_FOUND || rv == Q_CORRUPT) {
         return error_set(
             e, Q_MISMATCH,
-            "the data in %.200s is encrypted, and its files keys and keys.2, which hold its data "
+            "the data in %s is encrypted, and its files keys and keys.2, which hold its data "
             "keys, are %s: put a copy of one back (without a copy: docs/run/repair.md); nothing was changed",
             d->dir, rv == Q_NOT_FOUND ? "missing" : "damaged");
     }

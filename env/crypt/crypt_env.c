@@ -97,7 +97,7 @@ static int stored_path(const struct crypt_env *c, const char *path, char ret_pat
     char hidden[HIDDEN_NAME_MAX];
 
     if ((size_t)snprintf(ret_path, WHOLE_FILE_PATH_MAX, "%s", path) >= WHOLE_FILE_PATH_MAX) {
-        return error_set(e, Q_IO, "the path %.100s... is too long", path);
+        return error_set(e, Q_IO, "the path %s is too long", path);
     }
     char *name = strrchr(ret_path, '/');
     if (c->hidden == NULL || name == NULL || !node_files_is_chunk(path) || !hidden_names_applies(name + 1)) {

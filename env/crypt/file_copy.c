@@ -64,7 +64,7 @@ int file_copy_write(struct file_copy *c, const char *path, struct error *e)
 
     snprintf(c->path, sizeof c->path, "%s", path);
     if ((size_t)snprintf(c->fresh, sizeof c->fresh, "%s%s", path, fresh_end) >= sizeof c->fresh) {
-        return error_set(e, Q_TOO_BIG, "the path %.100s... is too long", path);
+        return error_set(e, Q_TOO_BIG, "the path %s is too long", path);
     }
     TRY(env_open(c->env, path, 0, &c->source, e));
     crypt_env_watch(c->env, c->source);

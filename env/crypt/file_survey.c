@@ -3,6 +3,7 @@
 #include <fnmatch.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "base/whole_file.h"
 
 enum { PATHS_MAX = 64 * 1024 * 1024 };
@@ -76,7 +77,7 @@ static void note_stale(struct file_survey *s, const char *path, enum file_renewa
         return;
     } else if (is_plain && s->keys.state == KEYRING_ENCRYPTED) {
         error_set(&s->obstacle, Q_CORRUPT,
-                  "%.300s is not encrypted, and the node has not written it so: move it out of the directory",
+                  "%s is not encrypted, and the node has not written it so: move it out of the directory",
                   path);
     } else if (renewal == RENEW_DATABASE) {
         s->stale_database = true;
@@ -108,7 +109,8 @@ static int survey_leftover(struct file_survey *s, const char *folder, struct err
         s->plain++;
         s->stale++;
         error_set(&s->obstacle, Q_CONFLICT,
-                  "%.300s has a copy of the data that the node cannot encrypt: delete that folder", folder);
+                  "%s has a copy of the data that the node cannot encrypt: delete that folder",
+                  shorten_whole_or(folder, strrchr(folder, '/') + 1));
     }
     return 0;
 }

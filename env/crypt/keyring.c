@@ -48,10 +48,10 @@ static void read_copy(const struct keyring_path *path, unsigned copy, struct cop
     }
     int rv = whole_file_read(path->env, file, &ret_copy->bytes, e);
     if (rv == Q_TOO_BIG) {
-        error_set(e, Q_CORRUPT, "%.300s: it is longer than any keyring", file);
+        error_set(e, Q_CORRUPT, "%s: it is longer than any keyring", file);
     } else if (rv == 0 && keyring_format_summary(ret_copy->bytes.data, ret_copy->bytes.len,
                                                  &ret_copy->summary, e) != 0) {
-        error_wrap(e, "%.300s", file);
+        error_wrap(e, "%s", file);
     }
 }
 
@@ -134,7 +134,7 @@ int keyring_check_masters(const struct keyring_summary *s, const struct master_k
             return 0;
         }
     }
-    error_set(e, Q_DENIED, "the data in %.150s is encrypted and needs key %s", dir,
+    error_set(e, Q_DENIED, "the data in %s is encrypted and needs key %s", dir,
               key_id_text(&s->master[0], id));
     if (s->masters > 1) {
         error_append(e, " or %s", key_id_text(&s->master[1], id));
@@ -143,8 +143,7 @@ int keyring_check_masters(const struct keyring_summary *s, const struct master_k
         const struct master_key *key = masters->key[i];
 
         if (key != NULL) {
-            error_append(e, "%s %.110s has %s", any ? " and" : ", but", key->origin,
-                         key_id_text(&key->id, id));
+            error_append(e, "%s %s has %s", any ? " and" : ", but", key->origin, key_id_text(&key->id, id));
             any = true;
         }
     }
@@ -281,8 +280,7 @@ int keyring_add_key(struct keyring *ring, struct error *e)
     int rv = 0;
 
     if (s->keys == KEYRING_KEYS_MAX || newest == UINT32_MAX) {
-        rv =
-            error_set(e, Q_TOO_BIG, "the keyring in %.300s is full: it has %u data keys", ring->dir, s->keys);
+        rv = error_set(e, Q_TOO_BIG, "the keyring in %s is full: it has %u data keys", ring->dir, s->keys);
     } else {
         draw_key(ring, newest + 1);
     }
@@ -368,7 +366,7 @@ static int unseal(struct keyring *ring, const struct copy *copy, const struct ma
 
     ring->now.summary.needs_repair = copy->summary.needs_repair;
     if (rv != 0) {
-        error_wrap(e, "%.300s/%s", ring->dir, ring->name[0]);
+        error_wrap(e, "%s/%s", ring->dir, ring->name[0]);
     }
     return rv;
 }
@@ -405,7 +403,7 @@ int keyring_create(const struct keyring_path *path, const struct master_keys *ma
     int rv = keyring_inspect(path, &there, e);
 
     if (rv == 0) {
-        return error_set(e, Q_CONFLICT, "%.300s has a keyring already", path->dir);
+        return error_set(e, Q_CONFLICT, "%s has a keyring already", path->dir);
     }
     if (rv != Q_NOT_FOUND) {
         return rv;

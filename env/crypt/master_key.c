@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/shorten.h"
 #include "env/shell_command.h"
 #include "env/text_file.h"
 
@@ -41,8 +42,8 @@ static int decode_key(const char *p, size_t n, struct master_key *key, struct er
         snprintf(cause, sizeof cause, "is not valid base64 (%zu characters)", n);
         rv = refuse_key(key->origin, cause, e);
     } else if (bytes.len != CRYPT_KEY_BYTES) {
-        snprintf(cause, sizeof cause, "is too %s (%zu bytes)", bytes.len < CRYPT_KEY_BYTES ? "short" : "long",
-                 bytes.len);
+        shorten_printf(cause, sizeof cause, "is too %s (%zu bytes)",
+                       bytes.len < CRYPT_KEY_BYTES ? "short" : "long", bytes.len);
         rv = refuse_key(key->origin, cause, e);
     } else {
         memcpy(key->bytes, bytes.data, CRYPT_KEY_BYTES);

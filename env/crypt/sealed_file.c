@@ -204,8 +204,7 @@ static int sealed_file_new(struct env *below, struct env_file *file, const struc
     size_t label_len = strlen(label);
 
     if (label_len >= SEALED_LABEL_MAX) {
-        return error_set(e, Q_TOO_BIG, "the name %.100s is longer than %d bytes", label,
-                         SEALED_LABEL_MAX - 1);
+        return error_set(e, Q_TOO_BIG, "the name %s is longer than %d bytes", label, SEALED_LABEL_MAX - 1);
     }
     struct sealed_file *s = calloc(1, sizeof *s);
     if (s == NULL) {

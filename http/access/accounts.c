@@ -11,6 +11,7 @@
 #include <sys/mman.h>
 #include <time.h>
 
+#include "base/shorten.h"
 #include "base/spelling.h"
 #include "base/text.h"
 #include "base/word.h"
@@ -42,7 +43,7 @@ static int refuse_at(struct reader *r, const char *at, const char *format, ...)
     va_list ap;
 
     va_start(ap, format);
-    vsnprintf(why, sizeof why, format, ap);
+    shorten_vprintf(why, sizeof why, format, ap);
     va_end(ap);
     return error_set(r->e, Q_INVALID, "%s, line %zu: %s", r->where, text_line_ends(r->text, at) + 1, why);
 }
@@ -134,7 +135,7 @@ int accounts_take_permission(const char *name, uint32_t *bits, struct buf *calls
     if (is_of_rqlite(name)) {
         return 0;
     }
-    return error_set(e, Q_INVALID, "unknown permission \"%.40s\"%s%s%s", name,
+    return error_set(e, Q_INVALID, "unknown permission \"%s\"%s%s%s", name,
                      meant.best != NULL ? "; did you mean \"" : "", meant.best != NULL ? meant.best : "",
                      meant.best != NULL ? "\"?" : "");
 }
@@ -187,7 +188,7 @@ static int take_member(struct reader *r, const char *at, struct account *a, cons
         return take_permissions(r, at, a, value);
     }
     if (text == NULL) {
-        return refuse_at(r, at, "\"%.40s\" is not a text", key);
+        return refuse_at(r, at, "\"%s\" is not a text", key);
     }
     if (strcmp(key, "username") == 0) {
         if (n == 0 || n > ACCOUNTS_NAME_MAX || strchr(text, ':') != NULL) {
@@ -236,7 +237,7 @@ static int take_member(struct reader *r, const char *at, struct account *a, cons
                    : refuse_at(r, at, "\"expires\" is a date such as 2027-01-31 or 2027-01-31T12:00:00Z");
     }
     return refuse_at(r, at,
-                     "unknown member \"%.40s\" (known: username, password, token_sha256, new_token_sha256, "
+                     "unknown member \"%s\" (known: username, password, token_sha256, new_token_sha256, "
                      "certificate, expires, perms)",
                      key);
 }
@@ -266,7 +267,7 @@ static int check_login(struct reader *r, const char *at, const struct account *a
         if (earlier->has_token && memcmp(earlier->token, a->token, sizeof a->token) == 0 &&
             strcmp(earlier->name, a->name) != 0) {
             return refuse_at(r, at,
-                             "the account \"%.100s\" has the same token: create another one with quorate "
+                             "the account \"%s\" has the same token: create another one with quorate "
                              "account token",
                              earlier->name);
         }
@@ -323,7 +324,7 @@ static int read_account(struct reader *r, struct accounts *all)
     json_decref(object);
     TRY(rv);
     if (a->certificate != NULL && accounts_find_certificate(all, a->certificate) != a) {
-        return refuse_at(r, at, "there is another account with the certificate \"%.200s\"", a->certificate);
+        return refuse_at(r, at, "there is another account with the certificate \"%s\"", a->certificate);
     }
     return accounts_find(all, a->name, strlen(a->name)) == a
                ? 0

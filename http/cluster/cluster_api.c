@@ -236,7 +236,7 @@ static int find_change(const char *rest, struct replica_change *ret_change, stru
         }
     }
     if (verb == NULL) {
-        return error_set(e, Q_NOT_FOUND, "unknown member action \"%.60s\"%s", name,
+        return error_set(e, Q_NOT_FOUND, "unknown member action \"%s\"%s", name,
                          name == NULL || name[0] == 0
                              ? ""
                              : " (known: promote, demote, move, replace; to remove a member use DELETE)");
@@ -277,7 +277,7 @@ static int read_field(const char *key, const json_t *value, const struct fields 
                    : error_set(e, Q_INVALID, "\"%s\" must be the id of a member, a number from 1", key);
     }
     if (to->address == NULL || strcmp(key, "address") != 0) {
-        return error_set(e, Q_INVALID, "unknown field \"%.60s\"", key);
+        return error_set(e, Q_INVALID, "unknown field \"%s\"", key);
     }
     if (text == NULL || strlen(text) > PEERS_ADDRESS_MAX) {
         return error_set(e, Q_INVALID, "\"address\" is not a text of at most %d bytes", PEERS_ADDRESS_MAX);
@@ -301,7 +301,7 @@ static int read_body(const struct http_request *r, const struct fields *to, stru
     }
     root = json_tree_parse(body, n, JSON_REJECT_DUPLICATES, &where);
     if (!json_is_object(root)) {
-        rv = error_set(e, Q_INVALID, "the body is not a JSON object%s%.100s", root == NULL ? ": " : "",
+        rv = error_set(e, Q_INVALID, "the body is not a JSON object%s%s", root == NULL ? ": " : "",
                        root == NULL ? where.text : "");
     }
     json_object_foreach(root, key, value)

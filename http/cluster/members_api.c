@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cluster/replica/member_status.h"
 #include "cluster/replica/peer_call.h"
 #include "http/api/deferred.h"
@@ -154,8 +155,8 @@ static void put_member(struct json *j, const struct replica_member *m, const str
     if (reachable) {
         put_time(j, contact->call.elapsed_us);
     } else {
-        snprintf(error, sizeof error, "%s, last heard %" PRIu64 " ms ago", contact->failed.text,
-                 m->last_heard_ms);
+        shorten_printf(error, sizeof error, "%s, last heard %" PRIu64 " ms ago", contact->failed.text,
+                       m->last_heard_ms);
         js_put_string(j, "error", error);
     }
 }

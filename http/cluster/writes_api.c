@@ -37,7 +37,7 @@ void writes_api_end(void *ctx, struct http_request *r)
     uint64_t id = 0;
 
     if (!word_number(api_path_rest(r), 1, UINT64_MAX, &id)) {
-        error_set(&e, Q_INVALID, "invalid write id \"%.40s\": must be a number from long_writes in /status",
+        error_set(&e, Q_INVALID, "invalid write id \"%s\": must be a number from long_writes in /status",
                   api_path_rest(r));
         refuse_change(r, &e);
         return;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/shorten.h"
 #include "base/utf8.h"
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
@@ -613,7 +614,7 @@ static int on_put(struct http_sink *sink, const void *p, size_t n, const char **
         return 503;
     }
     if (u->failed.code != Q_OK) {
-        snprintf(u->x.api->why, sizeof u->x.api->why, "%.*s", (int)sizeof u->x.api->why - 1, u->failed.text);
+        shorten_printf(u->x.api->why, sizeof u->x.api->why, "%s", u->failed.text);
         *ret_why = u->x.api->why;
         return refusal_status(u->failed.code);
     }

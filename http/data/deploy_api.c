@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/json_scan.h"
+#include "base/shorten.h"
 #include "http/access/accounts.h"
 #include "http/api/exchange.h"
 #include "http/api/refusal.h"
@@ -162,7 +163,7 @@ static int put_definition(struct deploy_exchange *d, unsigned i, const struct de
     TRY(check_name(d, i, e));
     int rv = procedure_file_read(f, def->text.p, cursor_left(&def->text), def->setting, e);
     if (rv == Q_INVALID) { /* report an invalid procedure text like a failed SQL statement */
-        snprintf(words, sizeof words, "invalid: %s", e->text);
+        shorten_printf(words, sizeof words, "invalid: %s", e->text);
         statement_error_of(&d->failed, words);
         d->failed_at = i;
     }

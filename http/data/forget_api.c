@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
 #include "http/api/routes.h"
@@ -297,11 +298,12 @@ static void take_failure(struct forget_exchange *f, const struct cursor *why)
     struct error e;
 
     statement_error(&e, *why);
-    snprintf(failed, FAILURE_MAX, "%.*s", (int)cursor_left(why), (const char *)why->p);
+    shorten_printf(failed, FAILURE_MAX, "%.*s", (int)cursor_left(why), (const char *)why->p);
     if (f->at < f->count && cursor_is(why, FOREIGN_KEYS_FAILED)) {
         char text[FAILURE_MAX];
 
-        snprintf(text, sizeof text, FOREIGN_KEYS_FAILED "%s" RETENTION_KEYS_ADVICE, f->rule[f->at].children);
+        shorten_printf(text, sizeof text, FOREIGN_KEYS_FAILED "%s" RETENTION_KEYS_ADVICE,
+                       f->rule[f->at].children);
         memcpy(failed, text, sizeof text);
         f->rule[f->at].violates_key = true;
     }

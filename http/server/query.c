@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/hex.h"
+#include "base/shorten.h"
 
 /* Decodes N bytes into TO. Returns -1 on success, or the offset of a malformed escape. */
 static ptrdiff_t query_decode(const char *from, size_t n, bool plus_is_space, char *to, size_t *ret_len)
@@ -47,7 +48,8 @@ static bool put_decoded(struct buf *b, const char *p, size_t n, char *error, siz
     if (bad >= 0) {
         size_t left = n - (size_t)bad;
         if (error[0] == '\0') {
-            snprintf(error, error_max, "invalid URL escape \"%.*s\"", (int)(left < 3 ? left : 3), p + bad);
+            shorten_printf(error, error_max, "invalid URL escape \"%.*s\"", (int)(left < 3 ? left : 3),
+                           p + bad);
         }
         return false;
     }

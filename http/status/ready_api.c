@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "cluster/replica/member_status.h"
 #include "http/api/deferred.h"
 #include "http/api/exchange.h"
@@ -73,10 +74,10 @@ static void put_rebuild(const struct replica_status *status, char *to, size_t ro
     } else if (s->index == 0) {
         snprintf(to, room, "it is being rebuilt, and asks the other members for a snapshot");
     } else {
-        snprintf(to, room,
-                 "it is being rebuilt from a snapshot of index %" PRIu64 " (%s, %" PRIu32 " of %" PRIu32
-                 " chunks)",
-                 s->index, s->state, s->chunks_reused + s->chunks_fetched, s->chunks_all);
+        shorten_printf(to, room,
+                       "it is being rebuilt from a snapshot of index %" PRIu64 " (%s, %" PRIu32 " of %" PRIu32
+                       " chunks)",
+                       s->index, s->state, s->chunks_reused + s->chunks_fetched, s->chunks_all);
     }
 }
 
@@ -89,18 +90,18 @@ static bool put_trouble(const struct replica_status *status, char *text, size_t 
     if (status->removed) {
         snprintf(text, size, "[-]removed: this node is no member of the cluster any more");
     } else if (status->disk_hangs) {
-        snprintf(text, size, "[-]disk hangs: %s", status->disk_trouble);
+        shorten_printf(text, size, "[-]disk hangs: %s", status->disk_trouble);
     } else if (status->log_damage[0] != 0) {
         snprintf(text, size,
                  "[-]log damaged: %" PRIu64 " entries between %" PRIu64 " and %" PRIu64
                  " are being repaired from the other members",
                  status->log_lost, status->log_lost_first, status->log_lost_last);
     } else if (status->waits[0] != 0 && !status->ready) {
-        snprintf(text, size, "[-]%s", status->waits);
+        shorten_printf(text, size, "[-]%s", status->waits);
     } else if (status->fenced) {
         put_rebuild(status, rebuild, sizeof rebuild);
-        snprintf(text, size, "[-]database fenced at index %" PRIu64 ": %s; %s", status->fence_index,
-                 status->fence_reason, rebuild);
+        shorten_printf(text, size, "[-]database fenced at index %" PRIu64 ": %s; %s", status->fence_index,
+                       status->fence_reason, rebuild);
     } else if (status->dispute.open && !status->dispute.served) {
         snprintf(text, size,
                  "[-]content disputed: the leader has other content, which is served until it is known who "
@@ -112,7 +113,7 @@ static bool put_trouble(const struct replica_status *status, char *text, size_t 
             connected = connected && status->members[i].reachable;
             refusal = status->members[i].reachable ? "" : status->members[i].refusal;
         }
-        snprintf(text, size, "[+]leader does not exist%s%s", refusal[0] != '\0' ? ": " : "", refusal);
+        shorten_printf(text, size, "[+]leader does not exist%s%s", refusal[0] != '\0' ? ": " : "", refusal);
         if (connected) {
             snprintf(
                 text, size,
@@ -123,9 +124,9 @@ static bool put_trouble(const struct replica_status *status, char *text, size_t 
     } else if (!leader->reachable) {
         snprintf(text, size, "[+]leader not contactable: not connected");
     } else if (status->behind != NULL) {
-        snprintf(text, size,
-                 "[+]leader ok\n[-]behind: this node lacks the writes after index %" PRIu64 ": %s",
-                 status->applied, status->behind);
+        shorten_printf(text, size,
+                       "[+]leader ok\n[-]behind: this node lacks the writes after index %" PRIu64 ": %s",
+                       status->applied, status->behind);
     } else if (!status->ready) {
         snprintf(text, size, "[+]leader ok\n[+]store not ready");
     } else {
@@ -139,8 +140,8 @@ static void respond(struct http_request *r, int code, const char *lines, const s
     char text[LINES_MAX + ENTRY_WATCH_TEXT_MAX + 100];
 
     if (stuck->index != 0) {
-        snprintf(text, sizeof text, "%s\n[-]stuck: this node %s; see docs/run/recovery.md", lines,
-                 stuck->text);
+        shorten_printf(text, sizeof text, "%s\n[-]stuck: this node %s; see docs/run/recovery.md", lines,
+                       stuck->text);
     }
     http_respond_text(r, code, stuck->index != 0 ? text : lines);
 }
@@ -167,9 +168,9 @@ void ready_api_readyz(void *ctx, struct http_request *r)
     } else {
         /* A full or slow disk, a missing file, or data that differs between members, only adds a warning. The
          * node is still ready: it reads, votes and forwards, and a restart would not help. */
-        snprintf(text, sizeof text, READY_ALL "%s%s%s%s", status.disk_full ? DISK_FULL : "",
-                 status.disk_slow ? DISK_SLOW : "", status.files_missing[0] != '\0' ? NO_FILES : "",
-                 status.dispute.open ? DISPUTED : "");
+        shorten_printf(text, sizeof text, READY_ALL "%s%s%s%s", status.disk_full ? DISK_FULL : "",
+                       status.disk_slow ? DISK_SLOW : "", status.files_missing[0] != '\0' ? NO_FILES : "",
+                       status.dispute.open ? DISPUTED : "");
         respond(r, 200, text, &status.stuck);
     }
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "base/whole_file.h"
 #include "cluster/replica/replica_status.h"
 #include "http/access/accounts.h"
@@ -103,11 +104,11 @@ static void say(struct load *r, const char *event, const char *rest)
         if (r->source != NULL && !r->x.busy) {
             load_source_progress(r->source, &p);
         }
-        snprintf(line, sizeof line,
-                 "%s load=%016" PRIx64 " pieces=%" PRIu64 " bytes=%" PRIu64 " rows=%" PRIu64
-                 " tables=%" PRIu64 "/%" PRIu64 " ms=%" PRIu64 "%s",
-                 event, r->load, r->pieces, r->bytes, p.rows, p.tables, p.tables_all, now_ms(r) - r->begun_ms,
-                 rest);
+        shorten_printf(line, sizeof line,
+                       "%s load=%016" PRIx64 " pieces=%" PRIu64 " bytes=%" PRIu64 " rows=%" PRIu64
+                       " tables=%" PRIu64 "/%" PRIu64 " ms=%" PRIu64 "%s",
+                       event, r->load, r->pieces, r->bytes, p.rows, p.tables, p.tables_all,
+                       now_ms(r) - r->begun_ms, rest);
         config->log(config->ctx, line);
     }
     r->said_ms = now_ms(r);
@@ -460,7 +461,7 @@ static void load_api_begin(struct load *r)
     r->phase = PHASE_BEGIN;
     /* Name the client in the node's log. The audit log cannot, because COMMAND_LOAD records no sender. */
     admission_name_client(r->x.http, client, sizeof client);
-    snprintf(rest, sizeof rest, " client=\"%s\"", client);
+    shorten_printf(rest, sizeof rest, " client=\"%s\"", client);
     say(r, "load_started", rest);
     r->begun = true;
     if (r->kind != KIND_SCRIPT) {
@@ -581,7 +582,7 @@ static void load_api_end(struct load *r)
 
     r->phase = PHASE_DONE;
     if (r->failed.code != Q_OK) {
-        snprintf(rest, sizeof rest, " error=\"%s\"", r->failed.text);
+        shorten_printf(rest, sizeof rest, " error=\"%s\"", r->failed.text);
         say(r, "load_failed", rest);
         if (r->kind != KIND_FILE && r->failed.code == Q_SQL) {
             load_api_answer(r);

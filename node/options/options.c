@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/shorten.h"
 #include "base/spelling.h"
 #include "base/word.h"
 #include "env/address.h"
@@ -264,7 +265,6 @@ static bool options_find(const char *name, size_t n, enum option *ret_option)
  * strings BEFORE and BEHIND. */
 static int refuse_name(const char *name, size_t n, const char *before, const char *behind, struct error *e)
 {
-    unsigned shown = n > 100 ? 100 : (unsigned)n;
     char word[NAME_MAX_BYTES];
     struct spelling meant = {.word = word, .n = n};
 
@@ -277,9 +277,9 @@ static int refuse_name(const char *name, size_t n, const char *before, const cha
     const char *list = *before == '-' ? "--help" : "docs/reference/options.md";
 
     return meant.best != NULL ? error_set(e, Q_INVALID, "unknown option %s%.*s%s (did you mean %s? see %s)",
-                                          before, (int)shown, name, behind, meant.best, list)
-                              : error_set(e, Q_INVALID, "unknown option %s%.*s%s (see %s)", before,
-                                          (int)shown, name, behind, list);
+                                          before, (int)n, name, behind, meant.best, list)
+                              : error_set(e, Q_INVALID, "unknown option %s%.*s%s (see %s)", before, (int)n,
+                                          name, behind, list);
 }
 
 int options_set(struct options *o, const char *name, const char *value, enum option_source source,
@@ -344,8 +344,8 @@ static void note_repeated(struct reading *r, enum option option, const char *val
     if (r->line[option] != 0 && differs(r->o, option, value, FROM_FILE)) {
         char *notice = next_notice(r->o, &room);
 
-        snprintf(notice, room, "%s is in line %u and in line %u, which counts", rows[option].name,
-                 r->line[option], line);
+        shorten_printf(notice, room, "%s is in line %u and in line %u, which counts", rows[option].name,
+                       r->line[option], line);
     }
     r->line[option] = line;
 }
@@ -440,7 +440,7 @@ static int assign_flag(struct options *o, enum option option, const char *value,
     if (differs(o, option, value, FROM_FLAG)) {
         char *notice = next_notice(o, &room);
 
-        snprintf(notice, room, "--%s is given twice, and the last one counts", rows[option].name);
+        shorten_printf(notice, room, "--%s is given twice, and the last one counts", rows[option].name);
     }
     return assign(o, option, value, FROM_FLAG, e);
 }

@@ -29,7 +29,7 @@ static int check_cut(const struct options *o, enum option option, struct error *
     return o->source[option] == FROM_FILE && o->cut[option] != 0
                ? error_set(e, Q_INVALID,
                            "option %s in line %u of the configuration file: a ; behind a blank begins a "
-                           "comment, and cuts off what follows \"%.100s\": put commas into the list",
+                           "comment, and cuts off what follows \"%s\": put commas into the list",
                            options_name(option), o->cut[option], options_text(o, option))
                : 0;
 }

@@ -239,11 +239,10 @@ static int check_lasting(const char *path, struct error *e)
 
     close_if_open(mark);
     close_if_open(dir);
-    return marked
-               ? error_set(e, Q_INVALID,
-                           "option dir: %.300s belongs to a temporary node, and will be deleted: use a copy",
-                           path)
-               : 0;
+    return marked ? error_set(e, Q_INVALID,
+                              "option dir: %s belongs to a temporary node, and will be deleted: use a copy",
+                              path)
+                  : 0;
 }
 
 int temporary_new(struct options *o, struct temporary **ret_temporary, struct error *e)

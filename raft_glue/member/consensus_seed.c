@@ -213,9 +213,8 @@ int consensus_seed_open(struct consensus_config *config, struct meta **ret_meta,
         if (meta_state(*ret_meta)->superseded) {
             return consensus_seed_refuse_superseded(id, e);
         }
-        return error_set(e, Q_CONFLICT,
-                         "%.150s was found to be an old copy of its node's disk: " META_OLD_COPY, config->dir,
-                         id, id);
+        return error_set(e, Q_CONFLICT, "%s was found to be an old copy of its node's disk: " META_OLD_COPY,
+                         config->dir, id, id);
     }
     if (config->any_cluster) {
         memcpy(config->cluster_id, meta_state(*ret_meta)->cluster_id, CLUSTER_ID_BYTES);

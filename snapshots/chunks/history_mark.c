@@ -71,13 +71,13 @@ int history_mark_refuse(const struct history_mark *owner, const struct history_m
     if (!history_mark_shares_cluster(owner, found)) { /* the suggested directory needs no new permissions */
         return error_set(
             e, Q_MISMATCH,
-            "%.150s: it holds backups of another cluster: set backup-dir, or --to, to a new directory, "
-            "such as %.150s/%08" PRIx32,
+            "%s: it holds backups of another cluster: set backup-dir, or --to, to a new directory, "
+            "such as %s/%08" PRIx32,
             dir, dir, get_le32(owner->cluster_id));
     }
     return error_set(
         e, Q_MISMATCH,
-        "%.150s: it holds backups of another cluster that was begun with the same members, up to "
+        "%s: it holds backups of another cluster that was begun with the same members, up to "
         "index %" PRIu64 ", and they stay: if this cluster has lost its data, restore it; else %sset "
         "backup-dir, or --to, to a new directory",
         dir, found->index, has_written ? "" : "write to it, so that it gets a folder of its own, or ");

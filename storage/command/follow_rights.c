@@ -3,6 +3,7 @@
 #include <sqlite3.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/command/command.h"
 
 enum { ENTRY_MARK = '"' };
@@ -34,8 +35,8 @@ int follow_rights_put(struct buf *calls, const char *permission, struct error *e
     if (is_of_kind(permission, n, FOLLOW_KEYS) &&
         (ns == 0 || ns > KV_NAMESPACE_MAX || strspn(named, of_namespace) < ns || permission[n - 1] == '*')) {
         return error_set(e, Q_INVALID,
-                         "invalid permission \"%.60s\": write follow-keys:NAMESPACE/PREFIX, without *",
-                         permission);
+                         "invalid permission \"%s\": write follow-keys:NAMESPACE/PREFIX, without *",
+                         SHORTENED(permission, 60));
     }
     buf_put_u8(calls, ENTRY_MARK);
     buf_put_bytes(calls, permission, n + 1);

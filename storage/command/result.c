@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/command/statement_error.h"
 
 void result_put_header(struct buf *b, enum result_kind kind)
@@ -26,7 +27,7 @@ void result_refuse(struct buf *b, enum error_code code, const char *format, ...)
     va_list values;
 
     va_start(values, format);
-    vsnprintf(why.text, sizeof why.text, format, values);
+    shorten_vprintf(why.text, sizeof why.text, format, values);
     va_end(values);
     b->len = 0;
     result_put_error(b, &why);

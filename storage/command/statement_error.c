@@ -75,7 +75,7 @@ static bool matches(const char *begins, const char *has, struct cursor words)
 
 int statement_error(struct error *e, struct cursor words)
 {
-    size_t n = cursor_left(&words) < ERROR_TEXT_MAX ? cursor_left(&words) : ERROR_TEXT_MAX;
+    size_t n = cursor_left(&words);
 
     error_set(e, Q_SQL, "%.*s", (int)n, n > 0 ? (const char *)words.p : "");
     for (size_t i = 0; e != NULL && e->reason == 0 && i < sizeof rows / sizeof rows[0]; i++) {

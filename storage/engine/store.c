@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "base/shorten.h"
 #include "storage/command/instruction_limit.h"
 #include "storage/engine/checkpoint.h"
 #include "storage/engine/private_trial.h"
@@ -651,10 +652,10 @@ static void say_sqlite(const struct store *s, uint64_t index, const struct error
     char line[ERROR_TEXT_MAX + 100];
 
     if (failure == NULL) {
-        snprintf(line, sizeof line, "sqlite_changed version=%s index=%" PRIu64, version, index);
+        shorten_printf(line, sizeof line, "sqlite_changed version=%s index=%" PRIu64, version, index);
     } else {
-        snprintf(line, sizeof line, "sqlite_kept version=%s index=%" PRIu64 " error=\"%s\"", version, index,
-                 failure->text);
+        shorten_printf(line, sizeof line, "sqlite_kept version=%s index=%" PRIu64 " error=\"%s\"", version,
+                       index, failure->text);
     }
     if (s->config.say != NULL) {
         s->config.say(s->config.say_ctx, line);
@@ -672,7 +673,7 @@ static int change_sqlite(struct store *s, uint64_t index, struct error *e)
                    ? 0
                    : error_set(e, Q_MISMATCH,
                                "entry %" PRIu64
-                               " needs the system's SQLite (%.200s)%s; --adopt-sqlite applies it "
+                               " needs the system's SQLite (%s)%s; --adopt-sqlite applies it "
                                "with the built-in one, which may give other rows",
                                index, why.text, build_advice(""));
     }
@@ -1150,8 +1151,8 @@ int store_check(struct store *s, struct store_check *ret_check, struct error *e)
     if (rv == 0) {
         found.ok = names.len == 0;
         found.recount = found.ok ? found.recount : difference.recount;
-        snprintf(found.differing, sizeof found.differing, "%.*s", (int)names.len,
-                 names.len > 0 ? (const char *)names.data : "");
+        shorten_printf(found.differing, sizeof found.differing, "%.*s", (int)names.len,
+                       names.len > 0 ? (const char *)names.data : "");
         *ret_check = found;
     }
     buf_close(&names);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/object.h"
+#include "base/shorten.h"
 #include "base/thread_memory.h"
 #include "storage/command/instruction_limit.h"
 #include "storage/command/parts.h"
@@ -190,8 +191,8 @@ static void note_recount(struct writer *w)
     last->asked = w->asked;
     last->wrong = w->recounted.len > 0;
     last->miscounted_index = last->asked && last->wrong ? last->index : last->miscounted_index;
-    snprintf(last->tables, sizeof last->tables, "%.*s", (int)w->recounted.len,
-             last->wrong ? (const char *)w->recounted.data : "");
+    shorten_printf(last->tables, sizeof last->tables, "%.*s", (int)w->recounted.len,
+                   last->wrong ? (const char *)w->recounted.data : "");
 }
 
 /* Collects what has changed since the last call. */
@@ -1063,6 +1064,7 @@ static int use_zone_of(struct writer *w, const struct store_position *state, str
 /* Runs the commands of an entry in the transaction that is open, which may then be lost. */
 static int run_commands(struct writer *w, struct entry *entry, struct error *e)
 {
+    WITH_UNMARKED_CUTS(!command_version_has(w->sql.command_version, ABILITY_REFUSALS));
     struct cursor commands = entry->batch.command;
 
     assert(w->transaction.depth > 0);
@@ -1360,10 +1362,9 @@ static int check_defaults(struct writer *w, struct error *e)
         }
         buf_close(&guilty);
         rv = error_set(e, Q_SQL,
-                       "SQLite %s would read another default in old rows of %.*s: store it in them, with "
+                       "SQLite %s would read another default in old rows of %s: store it in them, with "
                        "UPDATE table SET column = column",
-                       sqlite3_libversion(), (int)(columns.len < 200 ? columns.len : 200),
-                       (const char *)columns.data);
+                       sqlite3_libversion(), SHORTENED_N(columns.data, columns.len, 200));
     }
     buf_close(&columns);
     return rv;
@@ -1386,11 +1387,11 @@ static void say_renewed(const struct writer *w, const struct buf *tables)
     char line[ERROR_TEXT_MAX];
 
     if (tables->len > 0 && config->say != NULL) {
-        snprintf(line, sizeof line,
-                 "sqlite_changed version=%s index=%" PRIu64
-                 " detail=\"stored generated columns got other values in %.*s\"",
-                 sqlite3_libversion(), w->state.index + 1, (int)(tables->len < 200 ? tables->len : 200),
-                 (const char *)tables->data);
+        shorten_printf(line, sizeof line,
+                       "sqlite_changed version=%s index=%" PRIu64
+                       " detail=\"stored generated columns got other values in %.*s\"",
+                       sqlite3_libversion(), w->state.index + 1, (int)tables->len,
+                       (const char *)tables->data);
         config->say(config->say_ctx, line);
     }
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/shorten.h"
 #include "base/utf8.h"
 #include "storage/sql/sql_bind.h"
 #include "storage/sqlite/statement.h"
@@ -255,10 +256,9 @@ static int check_tables(struct changes *c, bool ends, struct error *e)
         } else if (ends) {
             buf_printf(&deletes, "DELETE FROM main." FOLLOWED " WHERE name = %s;", quoted);
         } else {
-            rv = error_set(
-                e, Q_SQL,
-                "the changes of %.100s are followed, so it cannot be %s: call changes.disable first", name,
-                kind);
+            rv = error_set(e, Q_SQL,
+                           "the changes of %s are followed, so it cannot be %s: call changes.disable first",
+                           SHORTENED(name, 100), kind);
         }
     }
     sqlite3_finalize(rows);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/integrity/state.h"
 #include "storage/sqlite/statement.h"
 
@@ -95,7 +96,8 @@ static int find_rules(struct cluster_zone *z, const char *name, char ret_text[st
     if (z->is_replay) {
         return find_carried(z->carried, name, ret_text)
                    ? 0
-                   : error_set(e, Q_INVALID, "the log entry has no rules for the time zone \"%.64s\"", name);
+                   : error_set(e, Q_INVALID, "the log entry has no rules for the time zone \"%s\"",
+                               SHORTENED(name, 64));
     }
     if (z->noted != NULL && find_carried(cursor_of(z->noted->data, z->noted->len), name, ret_text)) {
         return 0;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/command/statement_error.h"
 #include "storage/execute/run_drop.h"
 #include "storage/execute/run_rights.h"
@@ -415,8 +416,8 @@ static int create_store(struct run *run, const struct call_statement *call, stru
     if (rv == RUN_FAILED && !(run->may_only_read && sql_can(run->s, ABILITY_NAMED_RIGHTS))) {
         char text[300];
 
-        snprintf(text, sizeof text, "conflict: the store of %.*s cannot be made: %s", (int)call->name_len,
-                 call->name, run->why);
+        shorten_printf(text, sizeof text, "conflict: the store of %.*s cannot be made: %s",
+                       (int)call->name_len, call->name, run->why);
         rv = run_fail(run, e, "%s", text);
     }
     run_cut_result(run, at);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/command/follow_rights.h"
 #include "storage/sql/word_checks.h"
 #include "storage/statement/sql_text.h"
@@ -76,8 +77,8 @@ static bool may_call(const struct rights *rights, const char *name, size_t n)
 
 static int deny_call(struct run *run, const char *name, size_t n, const char *why, struct error *e)
 {
-    return run_fail(run_with_code(run, SQLITE_AUTH), e, "permission denied for procedure %.*s%s",
-                    (int)(n < PROCEDURES_NAME_MAX ? n : PROCEDURES_NAME_MAX), name, why);
+    return run_fail(run_with_code(run, SQLITE_AUTH), e, "permission denied for procedure %s%s",
+                    SHORTENED_N(name, n, PROCEDURES_NAME_MAX), why);
 }
 
 /* True if CALL creates or deletes a stored file, and the sender has no permission for that. */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/command/result_spill.h"
 #include "storage/execute/run_children.h"
 #include "storage/execute/run_hazards.h"
@@ -132,8 +133,9 @@ int run_statement_bind(struct run *run, struct sql_bind *given, sqlite3_stmt *st
     if (rc == SQLITE_RANGE && run->called != NULL) {
         char text[PROCEDURES_NAME_MAX + 100];
 
-        snprintf(text, sizeof text, "invalid: the procedure %s uses a parameter that is not in its list",
-                 run->called->name);
+        shorten_printf(text, sizeof text,
+                       "invalid: the procedure %s uses a parameter that is not in its list",
+                       run->called->name);
         return run_fail(run, e, "%s", text);
     }
     if (rc == SQLITE_RANGE) {
@@ -144,9 +146,9 @@ int run_statement_bind(struct run *run, struct sql_bind *given, sqlite3_stmt *st
         } else {
             snprintf(which, sizeof which, " (statement %u)", run->statement);
         }
-        return run_fail(run_with_code(run, rc), e,
-                        "not enough args to execute query: want %d got %d%s%s%.100s", wanted, got, which,
-                        name != NULL ? ": no value for " : "", name != NULL ? name : "");
+        return run_fail(run_with_code(run, rc), e, "not enough args to execute query: want %d got %d%s%s%s",
+                        wanted, got, which, name != NULL ? ": no value for " : "",
+                        SHORTENED(name != NULL ? name : "", 100));
     }
     if (rc == SQLITE_NOMEM) {
         return error_set(e, Q_NOMEM, "out of memory");

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/shorten.h"
 #include "storage/command/follow_rights.h"
 #include "storage/command/statement_rights.h"
 #include "storage/functions/functions.h"
@@ -208,7 +209,7 @@ void stream_run_fail(struct stream_run *run, int code, const char *format, ...)
     va_list values;
 
     va_start(values, format);
-    vsnprintf(text, sizeof text, format, values);
+    shorten_vprintf(text, sizeof text, format, values);
     va_end(values);
     end_step(run, (struct outcome){
                       .end = OUTCOME_FAILED, .code = (uint32_t)code, .text = cursor_of(text, strlen(text))});

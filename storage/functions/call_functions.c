@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "base/shorten.h"
 #include "storage/functions/functions.h"
 #include "storage/functions/pseudonym.h"
 #include "storage/sqlite/statement.h"
@@ -78,8 +79,9 @@ static void sql_ms(sqlite3_context *context, UNUSED int n, sqlite3_value **argum
     double value = digits > 0 && digits < 25 ? strtod(text, &end) : 0;
     double unit = *end == '\0' && (!is_text || value == 0) ? 1 : ms_of(end);
     if (digits == 0 || end != text + digits || unit == 0 || !(fabs(value * unit) < (double)id_max)) {
-        char *why = sqlite3_mprintf(
-            "invalid: \"%.40s\" is no duration with a unit: write 500ms, 30s, 5m, 2h or 7d", text);
+        char *why =
+            sqlite3_mprintf("invalid: \"%s\" is no duration with a unit: write 500ms, 30s, 5m, 2h or 7d",
+                            SHORTENED(text, 40));
         sqlite3_result_error(context, why != NULL ? why : "invalid: no duration", -1);
         sqlite3_free(why);
         return;

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "base/shorten.h"
 #include "storage/functions/calendar.h"
 #include "storage/functions/zone_file.h"
 #include "storage/sql/authorizer.h"
@@ -293,7 +294,7 @@ static void extract(sqlite3_context *context, const char *part, struct moment m)
             return;
         }
     }
-    function_fail(context, "cannot extract \"%.20s\" from this value", part);
+    function_fail(context, "cannot extract \"%s\" from this value", SHORTENED(part, 20));
 }
 
 /* The result has the parts SHOWN. */
@@ -322,7 +323,7 @@ static void truncate_to(sqlite3_context *context, const char *unit, struct momen
             return;
         }
     }
-    function_fail(context, "cannot truncate this value to \"%.20s\"", unit);
+    function_fail(context, "cannot truncate this value to \"%s\"", SHORTENED(unit, 20));
 }
 
 /* (PART, VALUE [, ZONE, ZONE OF VALUE]) */

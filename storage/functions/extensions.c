@@ -134,11 +134,10 @@ static int check_file(const char *name, size_t n, struct error *e)
     for (int attempt = 0; build_pinned() != 0 && attempt < 2; attempt++) {
         snprintf(file, sizeof file, "%.*s%s", (int)n, name, attempt > 0 ? ".so" : "");
         if (extension_copy_calls_directly(file)) {
-            return error_set(
-                e, Q_INVALID,
-                "cannot load %.200s (option extensions): it calls the system's SQLite directly, and "
-                "the node has its own; compile it with sqlite3ext.h",
-                file);
+            return error_set(e, Q_INVALID,
+                             "cannot load %s (option extensions): it calls the system's SQLite directly, and "
+                             "the node has its own; compile it with sqlite3ext.h",
+                             file);
         }
     }
     return 0;
@@ -153,7 +152,7 @@ static int load_file(sqlite3 *db, const char *name, size_t n, struct error *e)
 
     if (rc != SQLITE_OK) {
         rv = why == NULL ? error_set(e, Q_NOMEM, "out of memory for an extension")
-                         : error_set(e, Q_INVALID, "cannot load %.200s (option extensions): %s", file, why);
+                         : error_set(e, Q_INVALID, "cannot load %s (option extensions): %s", file, why);
     }
     sqlite3_free(why);
     free(file);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/functions/builtin.h"
 #include "storage/statement/token.h"
 
@@ -110,7 +111,7 @@ static void answer_with_fraction(sqlite3_context *context, enum kind kind, int n
     } else if (kind == STRFTIME) {
         format_with_fraction(context, seconds, n, arguments);
     } else if (call(context, kind, n, arguments, &result) && (kind == TIME || kind == DATETIME)) {
-        snprintf(text, sizeof text, "%.30s.%03d", text_of(result), (int)(ms % 1000));
+        snprintf(text, sizeof text, "%.*s.%03d", 30, text_of(result), (int)(ms % 1000));
         sqlite3_result_text(context, text, -1, SQLITE_TRANSIENT);
     }
 }
@@ -152,8 +153,8 @@ static void sql_date(sqlite3_context *context, int n, sqlite3_value **arguments)
         int minor = i < time_at ? format_needs(text) : modifier_needs(text);
 
         if (minor > SUBSEC_MINOR && i != time_at) {
-            function_fail(context, "'%.60s' in %s() needs SQLite 3.%d or later on the nodes", text,
-                          names[kind], minor);
+            function_fail(context, "'%s' in %s() needs SQLite 3.%d or later on the nodes",
+                          SHORTENED(text, 60), names[kind], minor);
             return;
         }
         if (minor > SUBSEC_MINOR) {
@@ -210,8 +211,8 @@ static int check_argument(const struct token *quoted, bool is_format, struct err
     }
     return error_set(
         e, Q_INVALID,
-        "'%.60s' in an index, a CHECK or a generated column needs SQLite 3.%d or later on the nodes", text,
-        minor);
+        "'%s' in an index, a CHECK or a generated column needs SQLite 3.%d or later on the nodes",
+        SHORTENED(text, 60), minor);
 }
 
 int newer_dates_check_definition(const char *sql, const char *end, struct error *e)

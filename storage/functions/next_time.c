@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/command/abilities.h"
 #include "storage/functions/calendar.h"
 #include "storage/functions/time_zone.h"
@@ -64,7 +65,7 @@ __attribute__((format(printf, 3, 4))) static bool next_time_check(struct parser 
 
     if (!holds && p->wrong[0] == '\0') {
         va_start(values, format);
-        vsnprintf(p->wrong, sizeof p->wrong, format, values);
+        shorten_vprintf(p->wrong, sizeof p->wrong, format, values);
         va_end(values);
     }
     return holds;
@@ -234,8 +235,8 @@ static void take_offset(struct parser *p, struct schedule *s)
         TAKE(p, "Z");
     }
     take_blanks(p);
-    next_time_check(p, *p->at == '\0', "only UTC or an offset such as +01:00 may follow, not \"%.20s\"",
-                    p->at);
+    next_time_check(p, *p->at == '\0', "only UTC or an offset such as +01:00 may follow, not \"%s\"",
+                    SHORTENED(p->at, 20));
 }
 
 static void take_schedule(struct parser *p, struct schedule *s)
@@ -348,7 +349,8 @@ static void sql_next_time(sqlite3_context *context, int n, sqlite3_value **argum
             "its months have no such day, so it never comes")) {
         sqlite3_result_int64(context, (minute - s.offset) * MINUTE_MS);
     } else {
-        function_fail(context, "invalid: \"%.60s\" is no schedule: %s", text != NULL ? text : "", p.wrong);
+        function_fail(context, "invalid: \"%s\" is no schedule: %s", SHORTENED(text != NULL ? text : "", 60),
+                      p.wrong);
     }
 }
 

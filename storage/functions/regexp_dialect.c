@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/shorten.h"
 #include "base/utf8.h"
 
 enum {
@@ -126,7 +127,7 @@ __attribute__((format(printf, 2, 3))) static void put(struct translation *t, con
     va_list values;
 
     va_start(values, format);
-    vsnprintf(text, sizeof text, format, values);
+    shorten_vprintf(text, sizeof text, format, values);
     va_end(values);
     buf_put_text(t->out, text);
     regexp_dialect_grow(t, ITEM_BYTES + strlen(text));

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "base/shorten.h"
 #include "storage/functions/calendar.h"
 
 enum { NUMBER_MAX = 31, FRACTION_DIGITS = 3, MINUTE_MS = 60 * 1000 };
@@ -167,7 +168,7 @@ static void sql_unix_ms(sqlite3_context *context, UNUSED int count, sqlite3_valu
     int64_t ms = read_time(&r);
     unix_ms_check(&r, r.at == text + n, wrong_form);
     if (r.wrong != NULL) {
-        function_fail(context, "invalid: \"%.40s\" is no time: %s", text, r.wrong);
+        function_fail(context, "invalid: \"%s\" is no time: %s", SHORTENED(text, 40), r.wrong);
     } else {
         sqlite3_result_int64(context, ms);
     }

@@ -10,6 +10,7 @@
 #include <xxhash.h>
 
 #include "base/object.h"
+#include "base/shorten.h"
 #include "storage/functions/calendar.h"
 #include "storage/functions/zone_file.h"
 
@@ -110,8 +111,8 @@ int zone_rules_find(const char *name, char ret_text[static ZONE_RULES_TEXT_MAX],
     struct zone_file *file = NULL;
 
     if (!is_zone_name(name, strlen(name)) || is_ambiguous(name)) {
-        return error_set(e, Q_INVALID,
-                         "invalid time zone \"%.64s\": give a name such as Europe/Berlin or UTC", name);
+        return error_set(e, Q_INVALID, "invalid time zone \"%s\": give a name such as Europe/Berlin or UTC",
+                         SHORTENED(name, 64));
     }
     int rv = zone_file_read(name, &file, e);
     if (rv == Q_NOT_FOUND && zone_file_of_rule(strcmp(name, "UTC") == 0 ? "UTC0" : name, &file)) {
@@ -181,8 +182,8 @@ int zone_rules_decode(const char *text, struct zone_rules **ret_rules, struct er
     }
     if (n == ZONE_RULES_TEXT_MAX || !is_zone_name(text, name) || !read_changes(text + name, rules)) {
         free(rules);
-        return error_set(e, Q_INVALID,
-                         "invalid time zone \"%.64s\": give a name such as Europe/Berlin or UTC", text);
+        return error_set(e, Q_INVALID, "invalid time zone \"%s\": give a name such as Europe/Berlin or UTC",
+                         SHORTENED(text, 64));
     }
     *ret_rules = rules;
     return 0;

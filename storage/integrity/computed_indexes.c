@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/integrity/trigram_indexes.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
@@ -215,7 +216,7 @@ int computed_indexes_check_rest(sqlite3 *db, char *ret_line, size_t size, struct
         if (line == NULL) {
             rv = error_set(e, Q_NOMEM, "out of memory for a check");
         } else if (strcmp(line, "ok") != 0 && !is_about_any(line, &names)) {
-            snprintf(ret_line, size, "%s", line);
+            shorten_printf(ret_line, size, "%s", line);
         }
     }
     sqlite3_finalize(lines);

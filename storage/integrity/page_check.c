@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/shorten.h"
 #include "storage/functions/determinism.h"
 #include "storage/integrity/findings.h"
 #include "storage/integrity/state.h"
@@ -210,7 +211,7 @@ static int refuse_finding(void *ctx, const char *line, struct error *e)
 {
     const struct check *c = ctx;
 
-    return error_set(e, Q_CORRUPT, "%s is damaged: %.*s", c->place->name, VALUE_MAX, line);
+    return error_set(e, Q_CORRUPT, "%s is damaged: %s", c->place->name, SHORTENED(line, VALUE_MAX));
 }
 
 static int check_content(struct check *c, sqlite3 *db, struct error *e)
@@ -273,10 +274,11 @@ static void log_renewed(const struct check *c)
     char line[LINE_MAX_BYTES];
 
     if (c->config->say != NULL) {
-        snprintf(line, sizeof line,
-                 "checksums_written database=%s pages=%" PRIu64 " reason=\"%s; the content is right\"",
-                 c->place->name, c->bad.count,
-                 c->bad.blank == c->bad.count ? "they have only zeros" : "another SQLite program wrote them");
+        shorten_printf(line, sizeof line,
+                       "checksums_written database=%s pages=%" PRIu64 " reason=\"%s; the content is right\"",
+                       c->place->name, c->bad.count,
+                       c->bad.blank == c->bad.count ? "they have only zeros"
+                                                    : "another SQLite program wrote them");
         c->config->say(c->config->say_ctx, line);
     }
 }
@@ -291,9 +293,9 @@ int page_check(const struct connection_place *plain, const struct store_config *
     TRY(walk(&c, false, e));
     TRY(check_bytes(&c, e));
     if (config->say != NULL) {
-        snprintf(line, sizeof line,
-                 "database_checked_whole database=%s bytes=%" PRIu64 " pages_without_checksum=%" PRIu64,
-                 plain->name, c.bytes, c.bad.count);
+        shorten_printf(line, sizeof line,
+                       "database_checked_whole database=%s bytes=%" PRIu64 " pages_without_checksum=%" PRIu64,
+                       plain->name, c.bytes, c.bad.count);
         config->say(config->say_ctx, line);
     }
     int rv = open_content(&c, &authorizer, &db, e);

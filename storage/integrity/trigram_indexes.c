@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/sqlite/statement.h"
 #include "storage/statement/definition.h"
 
@@ -75,9 +76,9 @@ static int check_table(sqlite3 *db, const char *table, bool rebuilds, struct err
 
     if (rc == SQLITE_CORRUPT_VTAB && !rebuilds) {
         return error_set(e, Q_SQL,
-                         "SQLite %s would index other trigrams in the full-text table %.100s: remove the NUL "
+                         "SQLite %s would index other trigrams in the full-text table %s: remove the NUL "
                          "characters from its texts, or drop it until the change is done",
-                         sqlite3_libversion(), table);
+                         sqlite3_libversion(), SHORTENED(table, 100));
     }
     if (rc == SQLITE_CORRUPT_VTAB) {
         rc = run_command(db, table, "rebuild");

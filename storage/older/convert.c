@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/functions/determinism.h"
 #include "storage/integrity/digest.h"
 #include "storage/integrity/state.h"
@@ -180,8 +181,8 @@ static int convert(struct conversion *c, void (*say)(void *ctx, const char *line
     }
     TRY(check_not_damaged(c->old, c->place.name, e));
     TRY(statement_ask(c->old, "PRAGMA page_count", "counting its pages", &pages, e));
-    snprintf(line, sizeof line, "converting database=%s bytes=%lld", c->place.name,
-             (long long)pages * PAGE_BYTES);
+    shorten_printf(line, sizeof line, "converting database=%s bytes=%lld", c->place.name,
+                   (long long)pages * PAGE_BYTES);
     if (say != NULL) {
         say(ctx, line);
     }
@@ -191,7 +192,7 @@ static int convert(struct conversion *c, void (*say)(void *ctx, const char *line
     if (remove_new(c, rv == 0 ? e : NULL) != 0 && rv == 0) {
         rv = (int)e->code;
     }
-    snprintf(line, sizeof line, "converted database=%s", c->place.name);
+    shorten_printf(line, sizeof line, "converted database=%s", c->place.name);
     if (rv == 0 && say != NULL) {
         say(ctx, line);
     }

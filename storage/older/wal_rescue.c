@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/integrity/page_check.h"
 #include "storage/integrity/state.h"
 #include "storage/sql/authorizer.h"
@@ -330,8 +331,8 @@ static int rescue(struct view *v, const char *name, const struct ends *ends,
     TRY(choose_end(v, &view, ends, first.index, &chosen, e));
     TRY(copy_view(&view, chosen.reserved == PAGE_SUM_BYTES, e));
     if (config->say != NULL) {
-        snprintf(line, sizeof line, "wal_rescued database=%s signed_until=%" PRId64 " index=%" PRId64, name,
-                 first.index, chosen.index);
+        shorten_printf(line, sizeof line, "wal_rescued database=%s signed_until=%" PRId64 " index=%" PRId64,
+                       name, first.index, chosen.index);
         config->say(config->say_ctx, line);
     }
     return 0;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "base/shorten.h"
 #include "base/stack.h"
 #include "storage/command/instruction_limit.h"
 #include "storage/command/pragma_value.h"
@@ -128,7 +129,7 @@ static bool is_refused(const struct restricted_names *restricted_names, const ch
 static int deny(struct authorizer *a, const char *before, const char *name, const char *after)
 {
     a->refused = true;
-    snprintf(a->reason, sizeof a->reason, "%s%s%s", before, name != NULL ? name : "", after);
+    shorten_printf(a->reason, sizeof a->reason, "%s%s%s", before, name != NULL ? name : "", after);
     return SQLITE_DENY;
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "base/shorten.h"
 #include "storage/command/batch.h"
 #include "storage/sqlite/memory_watch.h"
 
@@ -327,7 +328,7 @@ int build_check_linked(struct error *e)
     } else if (sqlite3_threadsafe() == 0) {
         snprintf(why, sizeof why, "was compiled with SQLITE_THREADSAFE=0");
     } else if (sqlite3_libversion_number() < OLDEST) {
-        snprintf(why, sizeof why, "is %s, and 3.40 is needed", sqlite3_libversion());
+        shorten_printf(why, sizeof why, "is %s, and 3.40 is needed", sqlite3_libversion());
     }
     if (why[0] != '\0') {
         return error_set(e, Q_MISMATCH, "the SQLite in this program %s" CURE, why);

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/buf.h"
+#include "base/shorten.h"
 #include "storage/sql/expression.h"
 #include "storage/sql/generated_columns.h"
 #include "storage/sqlite/statement.h"
@@ -652,10 +653,10 @@ static int check_definitions(sqlite3 *db, struct error *e)
         if (sql == NULL || name == NULL) {
             rv = error_set(e, Q_NOMEM, "out of memory");
         } else if (sql_values_has_hiding_parameter(sql, strlen(sql))) {
-            rv = error_set(e, Q_SQL, "%.60s: parameters are not allowed in a definition", name);
+            rv = error_set(e, Q_SQL, "%s: parameters are not allowed in a definition", SHORTENED(name, 60));
         } else if (sqlite3_strnicmp(sql, "create", 6) == 0 &&
                    expansion_check(NULL, sql, sql + strlen(sql), COMMAND_VERSION_MAX, &why) != 0) {
-            rv = error_set(e, why.code, "%.60s: %s", name, why.text);
+            rv = error_set(e, why.code, "%s: %s", SHORTENED(name, 60), why.text);
         }
     }
     sqlite3_finalize(rows);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/object.h"
+#include "base/shorten.h"
 #include "storage/sqlite/sql_error.h"
 
 /* Includes the functions of later releases of SQLite. */
@@ -96,7 +97,7 @@ bool function_fail(sqlite3_context *context, const char *format, ...)
     va_list values;
 
     va_start(values, format);
-    vsnprintf(text, sizeof text, format, values);
+    shorten_vprintf(text, sizeof text, format, values);
     va_end(values);
     sqlite3_result_error(context, text, -1);
     return false;

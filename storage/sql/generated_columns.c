@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/shorten.h"
 #include "storage/sql/expression.h"
 #include "storage/sqlite/statement.h"
 #include "storage/statement/token.h"
@@ -172,9 +173,9 @@ static int check_generated(struct generated_table *table, struct error *e)
         if (!visit_copies(table, c, 0)) {
             return error_set(
                 e, Q_SQL,
-                "generated column %.*s is too large with the virtual columns that it names: the limits are "
+                "generated column %s is too large with the virtual columns that it names: the limits are "
                 "%d levels, and %d copied words for a table; make some of them STORED",
-                c->name.n < 60 ? (int)c->name.n : 60, c->name.p, GENERATED_DEPTH_MAX, GENERATED_WORDS_MAX);
+                SHORTENED_N(c->name.p, c->name.n, 60), GENERATED_DEPTH_MAX, GENERATED_WORDS_MAX);
         }
     }
     return 0;

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/sql/authorizer.h"
 #include "storage/statement/token.h"
 
@@ -16,9 +17,9 @@ int word_checks_reserved_names(const char *sql, size_t n, struct error *e)
     for (; token_next(&sql, end, &t); before = t) {
         if (token_is_one_of(&before, "references to") && token_begins(&t, AUTHORIZER_OWN_PREFIX)) {
             return error_set(e, Q_DENIED,
-                             "%.*s is reserved: names that begin with " AUTHORIZER_OWN_PREFIX
+                             "%s is reserved: names that begin with " AUTHORIZER_OWN_PREFIX
                              " are the store's own",
-                             (int)(t.n < 100 ? t.n : 100), t.p);
+                             SHORTENED_N(t.p, t.n, 100));
         }
     }
     return Q_OK;
@@ -60,9 +61,9 @@ static int check_tokenizer(const char *at, const char *end, struct error *e)
     }
     return error_set(
         e, Q_DENIED,
-        "tokenizer %.*s is not allowed in what is replicated: it is not FTS5's own, and other nodes may "
+        "tokenizer %s is not allowed in what is replicated: it is not FTS5's own, and other nodes may "
         "lack it",
-        (int)(name.n < 100 ? name.n : 100), name.p);
+        SHORTENED_N(name.p, name.n, 100));
 }
 
 int word_checks_tokenizers(const char *sql, size_t n, struct error *e)

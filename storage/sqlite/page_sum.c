@@ -23,8 +23,8 @@ int page_sum_check(const uint8_t *p, size_t n, uint64_t offset, const char *path
         uint64_t number = (offset + at) / PAGE_BYTES + 1;
 
         if (!page_sum_ok(p + at, number)) {
-            return error_set(e, Q_CORRUPT, "page %llu of %.300s fails its checksum",
-                             (unsigned long long)number, path);
+            return error_set(e, Q_CORRUPT, "page %llu of %s fails its checksum", (unsigned long long)number,
+                             path);
         }
     }
     return 0;

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/sqlite/frame_buffer.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/vfs_layer.h"
@@ -57,8 +58,8 @@ static int report_bad_page(struct page_file *f, const char *what, uint64_t numbe
 
     atomic_fetch_add(&v->bad_pages, 1);
     pthread_mutex_lock(&v->lock);
-    snprintf(v->last_bad, sizeof v->last_bad, "%s %llu of %s fails its checksum", what,
-             (unsigned long long)number, f->file.name);
+    shorten_printf(v->last_bad, sizeof v->last_bad, "%s %llu of %s fails its checksum", what,
+                   (unsigned long long)number, f->file.name);
     pthread_mutex_unlock(&v->lock);
     return SQLITE_IOERR_DATA;
 }

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/shorten.h"
 #include "storage/sqlite/extension_copy.h"
 #include "storage/sqlite/pristine.h"
 
@@ -89,9 +90,9 @@ static int record_failure(const sqlite3_file *f, int rc, bool needs_space, const
     failure->errno_value = code;
     failure->no_space =
         full || ((needs_space || rc == SQLITE_IOERR_WRITE) && (code == ENOSPC || code == EDQUOT));
-    snprintf(failure->text, sizeof failure->text, "%s%s: %s", what,
-             file->name != NULL ? file->name : "a temporary file",
-             code != 0 ? strerror(code) : sqlite3_errstr(rc));
+    shorten_printf(failure->text, sizeof failure->text, "%s%s: %s", what,
+                   file->name != NULL ? file->name : "a temporary file",
+                   code != 0 ? strerror(code) : sqlite3_errstr(rc));
     return rc;
 }
 
@@ -101,7 +102,7 @@ static int record_failure_at(const sqlite3_file *f, int rc, bool needs_space, co
     char what[80];
 
     if (rc != SQLITE_OK) {
-        snprintf(what, sizeof what, "%s of %d bytes at offset %lld of ", verb, n, (long long)offset);
+        shorten_printf(what, sizeof what, "%s of %d bytes at offset %lld of ", verb, n, (long long)offset);
         record_failure(f, rc, needs_space, what);
     }
     return rc;

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/shorten.h"
 #include "base/spelling.h"
 #include "storage/command/batch.h"
 #include "storage/sqlite/statement.h"
@@ -158,10 +159,10 @@ static int read_parameters(struct procedure *p, struct error *e)
 
         if (next == NULL || strcmp(parameter->name, PROCEDURES_CALL) == 0) {
             return error_set(e, Q_SQL,
-                             "invalid: the parameters of %s are wrong at \"%.40s\": write NAME, NAME=VALUE, "
+                             "invalid: the parameters of %s are wrong at \"%s\": write NAME, NAME=VALUE, "
                              "NAME number, ..., "
                              "%d at most",
-                             p->name, at, PROCEDURES_PARAMETERS_MAX);
+                             p->name, SHORTENED(at, 40), PROCEDURES_PARAMETERS_MAX);
         }
         p->parameters++;
         at = next;
@@ -282,8 +283,8 @@ static int not_found(const struct procedures *p, const char *name, size_t n, str
          at += strlen((const char *)names.data + at) + 1) {
         spelling_try(&meant, (const char *)names.data + at);
     }
-    error_set(e, Q_NOT_FOUND, "not_found: there is no procedure \"%.*s\"%s%s%s", (int)(n < 100 ? n : 100),
-              name, meant.best != NULL ? "; did you mean " : "", meant.best != NULL ? meant.best : "",
+    error_set(e, Q_NOT_FOUND, "not_found: there is no procedure \"%s\"%s%s%s", SHORTENED_N(name, n, 100),
+              meant.best != NULL ? "; did you mean " : "", meant.best != NULL ? meant.best : "",
               meant.best != NULL ? "?" : "");
     buf_close(&names);
     return Q_NOT_FOUND;
@@ -537,8 +538,8 @@ static int unknown_parameter(const struct procedure *p, const char *name, size_t
     for (unsigned i = 0; i < p->parameters; i++) {
         spelling_try(&meant, p->parameter[i].name);
     }
-    return error_set(e, Q_INVALID, "invalid: %s has no parameter \"%.*s\"%s%s%s", p->name,
-                     (int)(n < 100 ? n : 100), name, meant.best != NULL ? "; did you mean " : "",
+    return error_set(e, Q_INVALID, "invalid: %s has no parameter \"%s\"%s%s%s", p->name,
+                     SHORTENED_N(name, n, 100), meant.best != NULL ? "; did you mean " : "",
                      meant.best != NULL ? meant.best : "", meant.best != NULL ? "?" : "");
 }
 
@@ -567,14 +568,14 @@ int procedures_check_parameters(const struct procedure *p, unsigned i, sqlite3_s
         bool is_known = named && (index_of(p, &name) < p->parameters || is_set_before(p, i, &name));
 
         if (!named || (p->infers_parameters && !is_known && *used != ':')) {
-            return error_set(e, Q_INVALID, "invalid: %s uses the parameter %.100s: write it as :NAME",
-                             p->name, used != NULL ? used : "?");
+            return error_set(e, Q_INVALID, "invalid: %s uses the parameter %s: write it as :NAME", p->name,
+                             SHORTENED(used != NULL ? used : "?", 100));
         }
         if (!is_known && strcmp(used, ":" PROCEDURES_CALL) != 0) {
             return error_set(e, Q_INVALID,
-                             "invalid: %s uses %.100s, which is not in its list of parameters \"%.100s\": "
+                             "invalid: %s uses %s, which is not in its list of parameters \"%s\": "
                              "give a new list with --parameters",
-                             p->name, used, p->source);
+                             p->name, SHORTENED(used, 100), SHORTENED(p->source, 100));
         }
     }
     return 0;

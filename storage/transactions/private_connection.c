@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/shorten.h"
 #include "storage/command/result.h"
 #include "storage/functions/call_functions.h"
 #include "storage/functions/functions.h"
@@ -223,6 +224,7 @@ int private_connection_run(struct private_connection *c, const struct command *c
     struct authorizer *authorizer = c->writes.authorizer;
     bool reads = command->op == COMMAND_SQL_QUERY;
     WITH_LOCAL_TIME(&c->zone.local);
+    WITH_UNMARKED_CUTS(!command_version_has(c->command_version, ABILITY_REFUSALS));
 
     assert(c->transaction.depth > 0);
     if (reads) {

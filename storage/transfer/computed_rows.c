@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/integrity/computed_indexes.h"
 #include "storage/sqlite/statement.h"
 #include "storage/statement/token.h"
@@ -66,11 +67,11 @@ static bool read_condition(const char **at, const char *end)
 static int check_condition(sqlite3 *db, const char *table, const char *text, int n, struct error *e)
 {
     char *sql = sqlite3_mprintf("SELECT 1 FROM main.\"%w\" NOT INDEXED WHERE NOT %.*s", table, n, text);
-    int shown = n < SHOWN_BYTES ? n : SHOWN_BYTES;
     bool is_broken = false;
 
     TRY(has_row(db, sql, &is_broken, e));
-    return is_broken ? error_set(e, Q_SQL, "a row breaks CHECK%.*s", shown, text) : 0;
+    return is_broken ? error_set(e, Q_SQL, "a row breaks CHECK%s", SHORTENED_N(text, (size_t)n, SHOWN_BYTES))
+                     : 0;
 }
 
 static int check_conditions(sqlite3 *db, const struct schema_object *table, bool is_renewed, struct error *e)
@@ -106,7 +107,8 @@ static int check_keys(sqlite3 *db, const char *table, bool with_stored, struct e
             const char *column = (const char *)sqlite3_column_text(keys, 1);
 
             rv = column == NULL ? no_memory(e)
-                                : error_set(e, Q_SQL, "a row breaks the foreign key of column %.60s", column);
+                                : error_set(e, Q_SQL, "a row breaks the foreign key of column %s",
+                                            SHORTENED(column, 60));
         }
     }
     sqlite3_finalize(keys);
@@ -174,7 +176,8 @@ static int blame_table(const char *table, struct error *e)
     if (why.code != Q_SQL && why.code != Q_MISMATCH) {
         return (int)why.code;
     }
-    error_set(e, Q_SQL, "table %.60s, with SQLite %s: %.200s", table, sqlite3_libversion(), why.text);
+    error_set(e, Q_SQL, "table %s, with SQLite %s: %s", SHORTENED(table, 60), sqlite3_libversion(),
+              SHORTENED(why.text, 200));
     for (char *at = e->text; (at = strpbrk(at, "\"\r\n")) != NULL;) {
         *at = *at == '"' ? '`' : ' ';
     }

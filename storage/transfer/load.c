@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/functions/functions.h"
 #include "storage/integrity/digest_table.h"
 #include "storage/sql/expansion.h"
@@ -371,14 +372,13 @@ static int run_header(struct stream *s, struct cursor *c, struct error *e)
 static int failed_load(struct stream *s, int rc, const char *sql, size_t n, struct error *e)
 {
     const char *reason = authorizer_take_reason(s->w->authorizer);
-    int shown = n < 80 ? (int)n : 80;
     int code = sql_error(s->w->db, rc, "statement", e);
 
     if (sql_error_is_node_failure((enum error_code)code)) {
         return code;
     }
-    return error_set(e, Q_SQL, "%s, in: %.*s", reason != NULL ? reason : sqlite3_errmsg(s->w->db), shown,
-                     sql);
+    return error_set(e, Q_SQL, "%s, in: %s", reason != NULL ? reason : sqlite3_errmsg(s->w->db),
+                     SHORTENED_N(sql, n, 80));
 }
 
 static bool is_create(const char *sql, size_t n)

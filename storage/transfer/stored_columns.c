@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/shorten.h"
 #include "base/text.h"
 #include "storage/functions/determinism.h"
 #include "storage/sql/sql_bind.h"
@@ -142,14 +143,15 @@ static int compare_column(struct comparison *c, int i, struct error *e)
     }
     const char *column = sqlite3_column_name(c->select, i);
     if (column != NULL && c->is_strict) {
-        return error_set(e, Q_MISMATCH, "the stored generated column %.60s.%.60s would get other values",
-                         c->table->name, column);
+        return error_set(e, Q_MISMATCH, "the stored generated column %s.%s would get other values",
+                         SHORTENED(c->table->name, 60), SHORTENED(column, 60));
     }
-    return column == NULL ? no_memory(e)
-                          : error_set(e, Q_MISMATCH,
-                                      "a node with SQLite %s computes other values than the file has in "
-                                      "stored generated columns (the first is %.60s.%.60s)",
-                                      sqlite3_libversion(), c->table->name, column);
+    return column == NULL
+               ? no_memory(e)
+               : error_set(e, Q_MISMATCH,
+                           "a node with SQLite %s computes other values than the file has in "
+                           "stored generated columns (the first is %s.%s)",
+                           sqlite3_libversion(), SHORTENED(c->table->name, 60), SHORTENED(column, 60));
 }
 
 static int compare_row(struct comparison *c, struct error *e)

@@ -1,5 +1,5 @@
 # The house rules as tests: each prints what breaks them and where.
-foreach(rule shell python javascript unlinted format libraries banned readme plants)
+foreach(rule shell python javascript unlinted format libraries banned cuts readme plants)
     add_test(NAME tidy_${rule} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tidy ${rule} ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
     set_tests_properties(tidy_${rule} PROPERTIES LABELS tidy SKIP_RETURN_CODE 77)
 endforeach()

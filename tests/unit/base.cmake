@@ -5,4 +5,5 @@ quorate_test(base_dir_test LABEL unit SOURCES base/dir_test.c LINKS quorate_base
 quorate_test(base_json_scan_test LABEL unit SOURCES base/json_scan_test.c LINKS quorate_base PkgConfig::JANSSON)
 quorate_test(base_metrics_test LABEL unit SOURCES base/metrics_test.c LINKS quorate_base)
 quorate_test(base_pace_test LABEL unit SOURCES base/pace_test.c LINKS quorate_base)
+quorate_test(base_shorten_test LABEL unit SOURCES base/shorten_test.c LINKS quorate_base)
 quorate_test(base_word_test LABEL unit SOURCES base/word_test.c LINKS quorate_base)

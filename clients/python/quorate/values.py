@@ -86,7 +86,7 @@ def decode(value: Json) -> Any:
     kind = value["type"]
     if kind == "text":
         if "base64" in value:
-            raise error("SQLITE_ERROR", f"cannot decode the text {value['value'][:40]!r} as UTF-8: set text_factory, or select it as a BLOB")
+            raise error("SQLITE_ERROR", f"cannot decode the text that begins with {value['value'][:40]!r} as UTF-8: set text_factory, or select it as a BLOB")
         return value["value"]
     if kind == "integer":
         return int(value["value"])

@@ -408,3 +408,23 @@ SCENE_TEST(refusals_that_do_not_follow_the_format_are_corrupt)
     kit_add(&s->follower, EXECUTE("SELECT 0"));
     expect_corrupt(s);
 }
+
+#define TEN "abcdefghij"
+
+/* The audit stores such messages, so a replay must repeat them. */
+KIT_TEST(a_cut_has_a_mark_except_in_older_entries, kit_open_file)
+{
+    static const char call[] = "SELECT ms('" TEN TEN TEN TEN TEN "')";
+    char create[600] = "CREATE TABLE quorate_";
+
+    memset(create + strlen(create), 'x', 500);
+    strncat(create, " (a)", 5);
+
+    k->command_version = COMMAND_VERSION_6;
+    assert_non_null(strstr(kit_execute(k, call), "\"" TEN TEN TEN TEN "\" is no duration"));
+    assert_null(strstr(kit_execute(k, create), "..."));
+
+    k->command_version = COMMAND_VERSION_7;
+    assert_non_null(strstr(kit_execute(k, call), "\"" TEN TEN TEN TEN "...\" is no duration"));
+    assert_non_null(strstr(kit_execute(k, create), "x...x"));
+}
