@@ -21,7 +21,7 @@ void destination_close(struct destination *t)
 /* ---- columns ---- */
 
 /* The columns of PRAGMA table_xinfo, and the value of its last one for a virtual table's hidden column. */
-enum { INFO_NAME = 1, INFO_TYPE, INFO_DEFAULT = 4, INFO_KEY, INFO_HIDDEN, HIDDEN_VIRTUAL = 1 };
+enum { INFO_NAME = 1, INFO_TYPE, INFO_NOT_NULL, INFO_DEFAULT, INFO_KEY, INFO_HIDDEN, HIDDEN_VIRTUAL = 1 };
 
 int destination_take_column(struct destination *t, const char *table, const json_t *row, struct error *e)
 {
@@ -37,6 +37,8 @@ int destination_take_column(struct destination *t, const char *table, const json
         return 0;
     }
     TRY(fields_add_column(f, import_text_at(row, INFO_NAME), type, e));
+    f->needs_value[column] =
+        import_integer_at(row, INFO_NOT_NULL) != 0 || import_integer_at(row, INFO_KEY) != 0;
     f->is_old[column] = !t->is_created;
     f->is_generated[column] = import_integer_at(row, INFO_HIDDEN) != 0;
     f->has_default[column] =

@@ -397,6 +397,23 @@ static int write_batches(struct once *x, struct error *e)
     return history_finish(&x->history, false, e);
 }
 
+/* Skips the empty rows of a CSV file if the table could not have exported them. */
+static void settle_empty_rows(struct once *x)
+{
+    struct records *from = x->from;
+
+    for (unsigned i = 0; i < from->columns.count; i++) {
+        from->skips_empty = from->skips_empty || x->table.fields.needs_value[x->column_of[i]];
+    }
+    if (from->empty_rows > 0) {
+        progress_note("line %" PRIu64 " has no values: each such line is %s", from->empty_line,
+                      from->skips_empty ? "left out"
+                                        : "a row of NULLs (--empty-rows skip --replace leaves them out)");
+    }
+    uint64_t rows = from->rows - (from->skips_empty ? from->empty_rows : 0);
+    x->history.records = rows < x->im->limit ? rows : x->im->limit;
+}
+
 /* Finds the columns of the table and of the input file, and counts the records. Writes nothing to the
  * cluster. */
 static int survey(struct once *x, struct error *e)
@@ -405,13 +422,13 @@ static int survey(struct once *x, struct error *e)
 
     x->begin.place = x->from->place;
     x->begin.place.at = ftello(x->from->from);
-    x->history.records = x->from->rows < x->im->limit ? x->from->rows : x->im->limit;
     if (rv != 0) {
         return rv;
     }
     TRY(destination_read(&x->table, x->from, e));
     if (x->from->columns.count > 0) {
         TRY(match_file(x, e));
+        settle_empty_rows(x);
         return destination_check_values(&x->table, x->from, x->column_of, e);
     }
     return destination_survey(&x->table, x->from, NULL, NULL, &x->history.records, e);

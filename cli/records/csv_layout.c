@@ -27,7 +27,7 @@ struct sample {
     struct row rows[SAMPLE_ROWS];
     unsigned count;
     unsigned split; /* the number of rows with several fields */
-    unsigned width; /* the most common number of fields in these rows, or 1 */
+    unsigned width; /* the number of fields of those among them that hold the most cells, or 1 */
     /* The index of the row with the column names, and of a later row that may have them instead, or 0. */
     unsigned names, rival;
     bool drops_blanks, has_returns, has_needless_quotes;
@@ -100,8 +100,9 @@ static void find_width(struct sample *s)
             same += s->rows[k].count == s->rows[i].count;
         }
         s->split += same > 0;
-        if (same > most || (same == most && s->rows[i].count > s->width)) {
-            most = same;
+        unsigned cells = same > 0 ? (same - 1) * s->rows[i].count : 0;
+        if (cells > most || (cells == most && s->rows[i].count > s->width)) {
+            most = cells;
             s->width = s->rows[i].count;
         }
     }
@@ -374,14 +375,27 @@ static bool has_only_decimals(const struct sample *s)
     return has;
 }
 
+/* Returns the index of a row that may name the only column, below comments or a spreadsheet's title, or 0. */
+static unsigned find_only_name(const struct sample *s)
+{
+    unsigned at = 1;
+
+    while (at < s->count && s->rows[0].text[0] == '#' && s->rows[at].text[0] == '#') {
+        at++;
+    }
+    bool is_set_off =
+        at < s->count && (s->rows[0].text[0] == '#' || (s->has_returns && s->rows[at].follows_empty));
+    return is_set_off && is_above_figures(s, at) ? at : 0;
+}
+
 static int ask_header(const struct row *first, const struct row *second, struct error *e)
 {
     return error_set(
         e, Q_INVALID,
         "the header is ambiguous, so nothing was imported: give --header %" PRIu64 " if \"%s\" names %s, or "
-        "--header %" PRIu64 " if it is a title above %u columns that begin with \"%s\"",
+        "--header %" PRIu64 " if it is a title above %u column%s beginning with \"%s\"",
         first->place.line, first->text, first->count == 1 ? "the only column" : "the first column",
-        second->place.line, second->count, second->text);
+        second->place.line, second->count, second->count == 1 ? "" : "s", second->text);
 }
 
 int csv_layout_find(struct csv *c, const struct records_csv_options *options, struct csv_layout *ret_layout,
@@ -401,7 +415,8 @@ int csv_layout_find(struct csv *c, const struct records_csv_options *options, st
         s = NULL;
     }
     if (s == NULL) {
-        all[0].names = all[0].rival = 0;
+        all[0].names = 0;
+        all[0].rival = options->header < 0 ? find_only_name(all) : 0;
         all[0].width = 1;
         s = all;
     }

@@ -67,6 +67,10 @@ struct records {
      * "CREATE TABLE t (". If they are NULL, the caller chooses. */
     const char *key, *schema;
     uint64_t rows, skipped; /* CSV only: the numbers of valid rows, and of malformed rows that are skipped */
+    /* CSV only: the number of ROWS that are empty, although the user has not said that such lines are rows,
+     * and the line of the first. The caller may set SKIPS_EMPTY before it reads a record. */
+    uint64_t empty_rows, empty_line;
+    bool skips_empty;
     int (*next)(struct records *r, struct record *ret_record, bool *ret_end, struct error *e);
     void (*free)(struct records *r);
 };

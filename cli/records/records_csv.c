@@ -56,7 +56,7 @@ struct table {
     struct insert_value values[CSV_FIELDS_MAX];
     char *text; /* the current CSV row, formatted as a JSON object */
     /* The next fields count irregular CSV rows, such as repeated headers, for notes to the user. */
-    struct tally headers, short_rows, empty, null_rows, joined;
+    struct tally headers, short_rows, empty, joined;
     /* The number of empty rows that precede some data row, and the number of runs of such empty rows. */
     uint64_t empty_within, gaps;
     /* Rows at the end of the file that may not be data. BELOW_GAP has those after an empty row. SUM is a last
@@ -226,7 +226,8 @@ static int next_row(struct table *t, bool *ret_end, bool *ret_bad, struct error 
         if (rv == 0 && *ret_end) {
             return 0;
         }
-        bool keeps_empty = t->options.empty_rows != 0 ? t->options.empty_rows > 0 : t->is_export;
+        bool keeps_empty =
+            t->options.empty_rows != 0 ? t->options.empty_rows > 0 : t->is_export && !t->records.skips_empty;
         if (rv == 0 && c->is_empty &&
             !(c->count == t->width && (csv_is_copy(c) || (keeps_empty && c->text.len == c->count)))) {
             count_row(t, &t->empty);
@@ -486,7 +487,7 @@ static void learn_row(struct table *t)
 
     t->records.rows++;
     if (t->csv.is_empty && t->options.empty_rows == 0 && t->is_export) {
-        count_row(t, &t->null_rows);
+        t->records.empty_line = t->records.empty_rows++ == 0 ? t->csv.first_line : t->records.empty_line;
     } else if (may_be_joined(&t->csv)) {
         count_row(t, &t->joined);
     }
@@ -679,12 +680,6 @@ static void records_csv_tell(const struct table *t)
     if (t->empty_within > 0) {
         progress_note("%" PRIu64 " empty %s left out, the first in line %" PRIu64, t->empty_within,
                       t->empty_within == 1 ? "row is" : "rows are", t->empty.first_line);
-    }
-    if (t->null_rows.count > 0) {
-        progress_note(
-            "line %" PRIu64
-            " has no values: each such line is a row of NULLs (--empty-rows skip%s leaves them out)",
-            t->null_rows.first_line, again);
     }
     if (t->joined.count > 0) {
         progress_note("line %" PRIu64 " has a quoted field whose lines look like rows: if quotes are "

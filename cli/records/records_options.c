@@ -88,7 +88,9 @@ int records_options_read(const struct args *a, struct records_options *ret_optio
     if (csv->decimal != 0 && csv->decimal != '.' && csv->decimal != ',') {
         return error_set(e, Q_INVALID, "--decimal \"%c\" is neither . nor ,", csv->decimal);
     }
-    const char *empty = args_given(a, "key") ? "skip" : ""; /* An empty row has no key. */
+    /* An empty row has no key. */
+    const char *empty =
+        args_given(a, "key") || args_given(a, "on-conflict") || args_given(a, "dry-run") ? "skip" : "";
     empty = args_given(a, "empty-rows") ? args_text(a, "empty-rows") : empty;
     csv->empty_rows = (strcmp(empty, "keep") == 0) - (strcmp(empty, "skip") == 0);
     if (csv->empty_rows == 0 && args_given(a, "empty-rows")) {

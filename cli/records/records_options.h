@@ -39,7 +39,8 @@ struct records_options {
 };
 
 /* Reads the RECORDS_OPTIONS from the command line A, which must outlive RET_OPTIONS. The command must also
- * define --table and --namespace. Errors: Q_INVALID, with the name of the bad option. */
+ * define --table, --namespace and the options for keys. Errors: Q_INVALID, with the name of the bad option.
+ */
 [[nodiscard]] int records_options_read(const struct args *a, struct records_options *ret_options,
                                        struct error *e);
 /* Returns Q_INVALID if A has an option that does not apply to FORMAT, the format of the file PATH. */
