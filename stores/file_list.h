@@ -26,8 +26,9 @@
 /* It does not compile if the cluster has never had a file. */
 #define FILE_LIST_SQL                                                                                        \
     "SELECT name, size AS bytes, version AS commits, at AS changed_at,\n"                                    \
-    "  CASE WHEN format = 0 THEN 'half deleted' WHEN owner NOT NULL AND until > now_ms() THEN 'writing'\n"   \
-    "    ELSE 'idle' END AS state,\n" FILE_LIST_OLD_PAGES_SQL " AS old_pages\n"                              \
+    "  CASE WHEN format = 0 THEN 'half deleted' WHEN lease = 'idle' THEN 'idle'\n"                           \
+    "    WHEN owner NOT NULL AND until > now_ms() THEN 'writing' ELSE 'idle' END AS "                        \
+    "state,\n" FILE_LIST_OLD_PAGES_SQL " AS old_pages\n"                                                     \
     "FROM stored_files f ORDER BY name"
 
 #endif

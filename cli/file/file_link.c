@@ -117,6 +117,7 @@ int file_link_make(struct client *client, const char *name, const char *path, bo
         return error_errno(e, errno, "cannot create %s", path);
     }
     TRY(file_store_create(client, name, ret_is_new, e));
+    TRY(*ret_is_new ? 0 : file_store_upgrade(client, name, e));
     TRY(is_right ? link_add_mark(p.path, e) : write_link(name, &p, e));
     /* PATH may be a symlink to the link file. If a program replaced that symlink, PATH would open as a local
      * database; a hidden marker file beside PATH prevents that (clients/file/link.h). Ignore a failure: if

@@ -140,6 +140,18 @@ int file_store_renew(struct client *client, const char *name, struct error *e)
     return is_new ? 0 : deploy(client, name, e);
 }
 
+int file_store_upgrade(struct client *client, const char *name, struct error *e)
+{
+    char target[200];
+
+    snprintf(target, sizeof target, "/v1/call/file.%s.read.wanted?level=linearizable", name);
+    int rv = post(client, target, json_pack("{s:i}", "owner", 0), true, nullptr, e);
+    if (rv == Q_NOT_FOUND && (rv = deploy(client, nullptr, e)) == 0) {
+        rv = deploy(client, name, e);
+    }
+    return rv == Q_DENIED ? 0 : rv;
+}
+
 /* A connection that has not asked for the lease yet names 0 as its last one, so it can take this one at once.
  * The earlier owner cannot. */
 int file_store_fence(struct client *client, const char *name, struct error *e)

@@ -16,6 +16,9 @@
                                     struct error *e);
 /* As file_store_create(), and gives a file that exists the procedures of this release. */
 [[nodiscard]] int file_store_renew(struct client *client, const char *name, struct error *e);
+/* Gives the file NAME the procedures of this release if it has those of 0.6.0 or earlier, and the account
+ * may. Otherwise they stay: they work, but each empty transaction costs two log entries. */
+[[nodiscard]] int file_store_upgrade(struct client *client, const char *name, struct error *e);
 /* Takes the write lease of NAME from its owner, and keeps it for a new connection. */
 [[nodiscard]] int file_store_fence(struct client *client, const char *name, struct error *e);
 /* Sets RET_FILES to an array with an object for each file. The caller releases it. */

@@ -10,7 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backup/s3/libcurl.h"
 #include "base/base64.h"
 #include "base/hex.h"
 #include "base/object.h"
@@ -114,7 +113,7 @@ static int make_handle(struct calls *c, const struct process_settings *s, struct
                          "cannot use libcurl 7.66 or later (install the package libcurl4 or libcurl)");
     }
     c->generation = process_generation();
-    c->node = last_node < 0 ? 0 : (unsigned)last_node;
+    c->node = last_node < 0 || c->perform != nullptr ? c->node : (unsigned)last_node;
     libcurl_set_up(curl, c->easy, s->ca_file != NULL ? s->ca_file : "", false, &c->answer);
     libcurl_keep_headers(curl, c->easy, &c->headers);
     libcurl_allow_only_http(curl, c->easy);
@@ -134,7 +133,7 @@ static CURLcode transfer(struct calls *c, const char *url, uint64_t timeout_ms)
     buf_clear(&c->answer);
     curl->easy_setopt(c->easy, CURLOPT_URL, url);
     curl->easy_setopt(c->easy, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
-    CURLcode code = curl->easy_perform(c->easy);
+    CURLcode code = c->perform != nullptr ? c->perform(c, curl) : curl->easy_perform(c->easy);
     buf_put_u8(&c->answer, 0);
     return c->answer.failed == Q_OK ? code : CURLE_OUT_OF_MEMORY;
 }
@@ -161,7 +160,9 @@ static int refusal(const struct calls *c, long status, int reason, struct error 
         return error_set(e, Q_NOT_FOUND, "the cluster has no file %s (quorate file list)", c->name);
     }
     if (reason == REASON_NOT_NULL) {
-        return error_set(e, Q_IO, "the transaction has lost its lease, by a pause of 10 s or a restore");
+        return error_set(
+            e, Q_IO,
+            "the transaction has lost its lease, by a pause of 10 s, a lost connection or a restore");
     }
     text = error != NULL ? error + strlen("\"error\":\"") : text;
     enum error_code code = reason == Q_NO_SPACE ? Q_NO_SPACE : Q_IO;
@@ -292,6 +293,32 @@ int calls_send(struct calls *c, bool writes, uint64_t timeout_ms, struct error *
         is_refused[writes] = rv != Q_DENIED;
     }
     return rv;
+}
+
+long calls_post(struct calls *c, const char *target, const char *body, uint64_t timeout_ms)
+{
+    const struct process_settings *s = process_settings();
+    struct curl_slist login = {s->login, nullptr};
+    struct curl_slist headers = {"Content-Type: application/json", s->login != nullptr ? &login : nullptr};
+    struct error ignored;
+    char url[1024];
+    long status = 0;
+
+    if (!has_handle(c) && make_handle(c, s, &ignored) != 0) {
+        return 0;
+    }
+    curl->easy_setopt(c->easy, CURLOPT_HTTPHEADER, &headers);
+    curl->easy_setopt(c->easy, CURLOPT_POSTFIELDSIZE, (long)strlen(body));
+    curl->easy_setopt(c->easy, CURLOPT_POSTFIELDS, body);
+    snprintf(url, sizeof url, "%s%s", s->node[c->node], target);
+    if (transfer(c, url, timeout_ms) == CURLE_OK) {
+        const char *rows = strstr((const char *)c->answer.data, "\"rows\":[");
+
+        c->row = rows != nullptr ? rows + 1 : "";
+        curl->easy_getinfo(c->easy, CURLINFO_RESPONSE_CODE, &status);
+    }
+    c->node = (c->node + (status / 100 != 2)) % s->nodes;
+    return status;
 }
 
 void calls_add(struct calls *c, const char *procedure, const char *names, const int64_t *values)

@@ -7,15 +7,19 @@
 #ifndef QUORATE_CLIENTS_FILE_CALLS_H
 #define QUORATE_CLIENTS_FILE_CALLS_H
 
+#include "backup/s3/libcurl.h"
 #include "base/buf.h"
 
 enum { CALLS_NAME_MAX = 64 };
 
 struct calls {
     char name[CALLS_NAME_MAX + 1]; /* the name under which the cluster stores the database file */
+    unsigned node;                 /* the endpoint that the next request tries first */
+    /* Unless NULL, this transfers the request of EASY in place of curl_easy_perform(). */
+    CURLcode (*perform)(struct calls *c, const struct libcurl *curl);
+    CURL *easy;
     /* The fields below are private to this module. */
-    void *easy;
-    unsigned generation, node;
+    unsigned generation;
     /* The HTTP socket, which stays open for reuse after the program closes its database. Before reusing it,
      * the next request checks that the program has not closed this descriptor. */
     int resting_fd;
@@ -43,6 +47,9 @@ void calls_add_data(struct calls *c, const uint8_t *p, size_t n);
 /* Sends the request as one transaction. Errors: Q_UNKNOWN if a write may have been applied; Q_NO_LEADER,
  * Q_DENIED, Q_NOT_FOUND, Q_NO_SPACE; Q_IO for all other refusals. */
 [[nodiscard]] int calls_send(struct calls *c, bool writes, uint64_t timeout_ms, struct error *e);
+/* Posts the JSON text BODY to TARGET, once, on the current node. A TIMEOUT_MS of 0 means none. Returns the
+ * HTTP status, or 0 without a response. After that or an error status, the next node becomes current. */
+long calls_post(struct calls *c, const char *target, const char *body, uint64_t timeout_ms);
 
 /* Makes the functions below read the result with this INDEX, from 0, among the results that have rows. */
 void calls_choose_result(struct calls *c, size_t index);

@@ -2,10 +2,15 @@
  * transaction. The cluster checks the lease with each write, so no clock decides what is committed.
  *
  *     none ── take ──> held ── commit ──> kept ── 50 ms ──> none
- *       ^───── end ─────' ^───── take ─────'
+ *       ^───── end ─────'│^───── take ─────'
+ *                        `── rest ──> idle ── 5 s, or another writer asks ──> none
  *
  * A connection whose transactions follow each other closely keeps the lease between them, and so needs one
- * log entry for each, not two. A child of fork() has no lease. One thread at a time, except lease_stop(). */
+ * log entry for each, not two. After two empty transactions it keeps the lease *idle*, and further ones need
+ * no entry. They only read that the lease is still idle: another writer must first mark it as asked for, and
+ * then wait 10 s. The thread waits for that mark, and then ends the lease, or renews it in a transaction.
+ *
+ * A child of fork() has no lease. One thread at a time, except lease_stop(). */
 #ifndef QUORATE_CLIENTS_FILE_LEASE_H
 #define QUORATE_CLIENTS_FILE_LEASE_H
 
@@ -30,10 +35,16 @@ struct lease {
      * turn, the connection does not request the lease before YIELD_MS. */
     uint64_t taken_ms, ended_ms, yield_ms;
     uint64_t sure_ms; /* Until this time, the connection trusts its write lease without asking the cluster. */
+    uint64_t rested_ms; /* when the last transaction ended, if it was empty; otherwise 0 */
+    bool can_be_idle;   /* false if the file has the procedures of 0.6.0 or earlier */
     pthread_t thread;
     pthread_mutex_t mutex; /* guards the fields below */
     pthread_cond_t changed;
-    bool runs, stops, is_kept;
+    /* IS_KEPT is true if the connection has the lease, but no transaction. IS_IDLE stays true during a
+     * transaction, until that writes to the cluster. */
+    bool runs, stops, is_kept, is_idle;
+    unsigned idle_uses;     /* how many transactions the idle lease has served */
+    uint64_t idle_again_ms; /* Before this time the lease does not become idle, because others want it. */
     /* True if the cluster may have uncommitted pages, which are discarded if the write lease ends. */
     bool has_sent;
     /* OWNER is the id under which the connection has the write lease, or 0 if it has no lease. */
@@ -55,6 +66,10 @@ bool lease_is_sure(struct lease *l);
 /* Updates the write lease L after a commit. TAG is the commit's random id. L->calls must still contain the
  * cluster's response to the commit. */
 void lease_committed(struct lease *l, enum lease_keep asked, int64_t tag);
+/* Updates L from the response of the procedure read.head in L->calls, whose request began at SENT_MS. */
+void lease_confirm(struct lease *l, uint64_t sent_ms);
+/* Ends a transaction that has sent no pages: releases the lease, or keeps it idle. */
+void lease_rest(struct lease *l);
 /* Releases the write lease, if the connection has it. If no node answers, the lease expires by itself. */
 void lease_end(struct lease *l);
 /* Stops the thread that renews the write lease, and releases the lease. If the transaction has sent pages,

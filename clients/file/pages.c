@@ -181,6 +181,7 @@ static int check_state(const struct pages_state *s, struct error *e)
 static int read_head(struct pages *p, struct error *e)
 {
     struct calls *c = &p->calls;
+    uint64_t sent_ms = process_now_ms();
 
     calls_add(c, "read.head", "version tag", (int64_t[]){p->state.version, p->state.tag});
     TRY(calls_send(c, false, p->begin_timeout_ms, e));
@@ -188,6 +189,7 @@ static int read_head(struct pages *p, struct error *e)
         return error_set(e, Q_INVALID,
                          "the file is deleted, or has a format that this release does not know");
     }
+    lease_confirm(&p->lease, sent_ms);
     p->excess = calls_number(c, "excess");
     if (calls_number(c, "tag") == p->state.tag) {
         return 0;
@@ -533,7 +535,9 @@ void pages_roll_back(struct pages *p, bool holds)
     }
     /* The cluster deletes uncommitted pages only after the write lease has ended. So if any were sent,
      * release the lease, even if the connection normally holds it between transactions. */
-    if (has_lease && (!p->holds || p->parts > 0)) {
+    if (p->writer == process_generation() && !p->holds && p->parts == 0 && p->failed.code == Q_OK) {
+        lease_rest(&p->lease);
+    } else if (has_lease && (!p->holds || p->parts > 0)) {
         lease_end(&p->lease);
     }
     if (p->holds && p->parts > 0 && p->writer == process_generation()) {

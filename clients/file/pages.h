@@ -88,8 +88,8 @@ void pages_rewind(struct pages *p, const struct pages_state *earlier);
 void pages_fail(struct pages *p, const struct error *cause);
 /* Returns the error that has ended the transaction, or 0 if it can go on. */
 [[nodiscard]] int pages_check(struct pages *p, struct error *e);
-/* Drops the uncommitted writes; the committed content can still be read. Also ends the write lease, unless
- * HOLDS is true and the transaction has not failed. */
+/* Drops the uncommitted writes; the committed content can still be read. Also ends the write lease or
+ * leaves it idle, unless HOLDS is true and the transaction has not failed. */
 void pages_roll_back(struct pages *p, bool holds);
 
 #endif

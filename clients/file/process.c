@@ -1,7 +1,7 @@
 #include "clients/file/process.h"
 
 #include <errno.h>
-#include <pthread.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -98,6 +98,17 @@ const struct process_settings *process_settings(void)
 
     pthread_once(&once, read_settings);
     return &settings;
+}
+
+int process_start_thread(pthread_t *ret_thread, void *(*run)(void *), void *arg)
+{
+    sigset_t all, before;
+
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    int rc = pthread_create(ret_thread, nullptr, run, arg);
+    pthread_sigmask(SIG_SETMASK, &before, nullptr);
+    return rc;
 }
 
 uint64_t process_now_ms(void)

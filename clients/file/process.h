@@ -3,6 +3,8 @@
 #ifndef QUORATE_CLIENTS_FILE_PROCESS_H
 #define QUORATE_CLIENTS_FILE_PROCESS_H
 
+#include <pthread.h>
+
 #include "base/error.h"
 
 struct process_settings {
@@ -26,6 +28,9 @@ void process_unlock(void);
 /* Returns a number that differs between a process and its child. Sockets, threads and leases still belong to
  * the parent after a fork(). */
 unsigned process_generation(void);
+
+/* As pthread_create(). The thread blocks all signals, so that the program's own threads get them. */
+int process_start_thread(pthread_t *ret_thread, void *(*run)(void *), void *arg);
 
 /* Returns a monotonic time that also advances while the machine is suspended. */
 uint64_t process_now_ms(void);

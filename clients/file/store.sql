@@ -6,6 +6,7 @@
 --
 -- Each commit raises the version of its file by 1, and gives it a random tag. After a restore a version comes again, but its tag does not.
 -- A page of the state V is its row with the highest version up to V. Rows above the file's version are parts of a commit that has not ended.
+-- A lease can also be 'idle' between its owner's empty transactions, and 'asked' when another writer wants it then (clients/file/lease.h).
 -- The commit of `quorate file restore` also writes the page -2, the mark of a restore. The newest mark stays as long as the file.
 CREATE TABLE IF NOT EXISTS stored_files(
   name       TEXT PRIMARY KEY,
@@ -34,8 +35,8 @@ CREATE TABLE IF NOT EXISTS stored_file_changes(name TEXT, version INTEGER, page 
 
 -- procedure file.{name}.read.head(version number, tag number)
 -- The newest state. For a reader that has another one: the tag that its version has here, up to 10000 pages that changed since, and page 0.
--- After a restore that tag is -1, so the reader takes the state for another history.
-SELECT format, version, tag, size, cookie, cookie_tag, excess,
+-- After a restore that tag is -1, so the reader takes the state for another history. idle: the owner of an idle lease that has 10 s left.
+SELECT format, version, tag, size, cookie, cookie_tag, excess, iif(lease = 'idle' AND until - {now} BETWEEN 10000 AND 60000, owner, 0) AS idle,
   iif(tag = :tag, NULL, coalesce((SELECT -1 FROM stored_file_pages p WHERE name = '{name}' AND page = -2 AND p.version > :version AND p.version <= f.version),
     (SELECT base FROM stored_file_changes WHERE name = '{name}' AND version = :version + 1 AND page = -1))) AS base,
   iif(tag = :tag OR :tag = 0, NULL, (SELECT group_concat(page) FROM (SELECT page FROM stored_file_changes c
@@ -51,17 +52,29 @@ FROM wanted WHERE assert(EXISTS(SELECT 1 FROM stored_files WHERE name = '{name}'
     OR :parts = 0 AND EXISTS(SELECT 1 FROM stored_file_changes WHERE name = '{name}' AND version = :version + 1 AND page = -1 AND base = :tag),
   'gone', 'the state that this transaction reads is gone: too much was written since it began, or the cluster was restored') IS NULL;
 
+-- procedure file.{name}.read.wanted(owner number)
+-- Has a row unless the lease of this owner is idle.
+SELECT 1 AS wanted WHERE NOT EXISTS(SELECT 1 FROM stored_files WHERE name = '{name}' AND owner = :owner AND lease = 'idle');
+
+-- procedure file.{name}.read.wanted.ready(owner number)
+SELECT 0 WHERE NOT EXISTS(SELECT 1 FROM stored_files WHERE name = '{name}' AND owner = :owner AND lease = 'idle');
+
 -- procedure file.{name}.lease(owner number, tag number, before number)
 -- Takes the lease, if the state is the newest. before: the caller's last lease. A lease whose time is over gets 3 s more when a writer first
--- asks for it: its owner could not renew it while the cluster had no leader.
-UPDATE stored_files SET owner = iif(lease = 'overdue' OR owner = :before, NULL, owner), lease = 'overdue', until = {now} + 3000
-  WHERE name = '{name}' AND owner NOT NULL AND (owner = :before OR until - {now} NOT BETWEEN 0 AND 20000);
+-- asks for it: its owner could not renew it while the cluster had no leader. An idle lease gets 7 s before those, because its owner may have
+-- begun a transaction. soon: the caller should wait instead of failing.
+UPDATE stored_files SET owner = iif(lease = 'overdue' OR owner = :before, NULL, owner),
+    lease = iif(lease = 'idle' AND until > {now}, 'asked', 'overdue'), until = {now} + iif(lease = 'idle' AND until > {now}, 7000, 3000)
+  WHERE name = '{name}' AND owner NOT NULL AND (owner = :before OR lease = 'idle' OR until - {now} NOT BETWEEN 0 AND 20000);
 UPDATE stored_files SET owner = :owner, lease = 'held', until = {now} + 7000 WHERE name = '{name}' AND owner IS NULL AND tag = :tag AND parts = 0;
 UPDATE stored_files SET wanted_at = {now} WHERE name = '{name}' AND owner IS NOT :owner;
-SELECT owner IS :owner AS taken, tag = :tag AS newest, owner IS NULL AS sweeps, lease <> 'held' AS soon FROM stored_files WHERE name = '{name}';
+SELECT owner IS :owner AS taken, tag = :tag AS newest, owner IS NULL AS sweeps, iif(lease = 'asked', until - {now} > 4000, lease <> 'held') AS soon
+FROM stored_files WHERE name = '{name}';
 
 -- procedure file.{name}.renew(owner number, tag number, ends number)
-UPDATE stored_files SET owner = iif(:ends, NULL, owner), lease = 'held', until = {now} + 7000 WHERE name = '{name}' AND owner = :owner AND (:ends OR tag = :tag);
+-- ends 1: the lease ends; 2: it becomes idle.
+UPDATE stored_files SET owner = iif(:ends = 1, NULL, owner), lease = iif(:ends = 2, 'idle', 'held'), until = {now} + iif(:ends = 2, 60000, 7000)
+  WHERE name = '{name}' AND owner = :owner AND (:ends = 1 OR tag = :tag);
 
 -- procedure file.{name}.part(owner number, tag number, parts number)
 -- Comes before the pages of each request, and fails it with NOT NULL unless the sender has the lease, the newest state, and all its earlier parts here.

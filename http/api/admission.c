@@ -74,6 +74,15 @@ static bool may_send_calls(const struct rights *rights, UNUSED struct http_reque
     return cursor_left(&rights->calls) > 0;
 }
 
+static bool may_renew_lease(const struct rights *rights, struct http_request *r)
+{
+    char name[CALLED_MAX], procedure[CALLED_MAX + sizeof "file..renew"];
+    size_t n = read_called(r, name);
+
+    n = (size_t)snprintf(procedure, sizeof procedure, "file.%.*s.renew", (int)n, name);
+    return rights_name_call(rights, procedure, n);
+}
+
 /* The routes on which a permission for the specific procedure, table or namespace can replace the route's
  * general permission. */
 static const struct {
@@ -84,6 +93,7 @@ static const struct {
     {"/v2/pipeline", may_send_calls},
     {"/v3/pipeline", may_send_calls},
     {"/v3/cursor", may_send_calls},
+    {"/v1/files/{name}", may_renew_lease},
     {"/v1/changes/{table}", may_follow_table},
     {"/v1/follow/tables/{table}", may_follow_table},
     {"/v1/follow/keys/{namespace}", may_follow_keys},

@@ -34,6 +34,11 @@ void deferred_on_close(struct deferred *x, void (*close)(void *x))
     list_push(&x->api->deferred, &x->link);
 }
 
+void deferred_cancel_close(struct deferred *x)
+{
+    list_remove(&x->link);
+}
+
 void *deferred_find(const struct api *api, void (*close)(void *x), bool (*fits)(const void *x))
 {
     LIST_EACH (&api->deferred, item) {

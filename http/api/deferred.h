@@ -30,6 +30,8 @@ struct deferred {
 void *deferred_new(size_t size, struct api *api, struct http_request *r, void (*on_timer)(void *x));
 /* Registers CLOSE, which is called once with X when the replica has stopped, unless X is freed first. */
 void deferred_on_close(struct deferred *x, void (*close)(void *x));
+/* Takes back the callback of deferred_on_close(). */
+void deferred_cancel_close(struct deferred *x);
 /* Returns the oldest request whose deferred_on_close() callback is CLOSE and that satisfies FITS, or NULL if
  * there is none. A NULL FITS matches any request. */
 void *deferred_find(const struct api *api, void (*close)(void *x), bool (*fits)(const void *x));

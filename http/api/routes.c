@@ -235,6 +235,10 @@ static const struct http_route routes[] = {
      "`{\"files\":[{\"name\":NAME,\"bytes\":N,\"commits\":N,\"changed_at\":MS,\"state\":TEXT,\"old_pages\":N}"
      "],\"more\":BOOL}`; if the node cannot list them, or the account has neither `query` nor "
      "`call:file.list`: `{\"files\":null,\"denied\":BOOL,\"error\":TEXT}`"},
+    {"/v1/files/{name}", POST, RIGHT_EXECUTE, writer_api_watch,
+     .help = "for the library of `quorate run`: wait 10 s. If the client disconnects first, its lease on the "
+             "file ends. `call:file.NAME.renew` also permits this",
+     "writer", NULL, "204"},
     {"/metrics", GET, RIGHT_STATUS, status_api_metrics,
      .help = "show the [metrics](metrics.md), for Prometheus", NULL, NULL, "text"},
     {"/debug/vars", GET, RIGHT_STATUS, status_api_vars,
@@ -428,6 +432,7 @@ static const struct route_parameter parameters[] = {
     {"wait", "a write responds only when the change is complete. A read with `If-None-Match` waits up to "
              "this long (at most `1h`) for a different result, and then returns 304. Without that header, "
              "`/v1/call/` waits until the call returns something. `/v1/follow/` waits for a change"},
+    {"writer", "the id of the process whose lease ends"},
 };
 
 const struct http_route *api_routes(unsigned *ret_count)

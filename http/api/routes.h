@@ -13,7 +13,7 @@ api_handler hrana_api_version, hrana_api_pipeline, hrana_api_cursor, hrana_api_p
 api_handler call_api_call, call_api_rules, call_api_rule, call_api_changes, call_api_audit;
 api_handler procedure_api_list, procedure_api_show, deploy_api_handle;
 api_handler follow_api_table, follow_api_keys, follow_api_log, follow_api_queue;
-api_handler forget_api_forget, kv_api_handle, blob_api_handle, blob_api_list;
+api_handler forget_api_forget, kv_api_handle, blob_api_handle, blob_api_list, writer_api_watch;
 api_handler ready_api_readyz, health_api_healthz, status_api_status, status_api_events, status_api_metrics;
 api_handler status_api_vars, file_status_handle, licences_handle, ui_api_handle, ui_api_account;
 api_handler cluster_api_list, cluster_api_change, cluster_api_transfer, cluster_api_leader,

@@ -19,7 +19,9 @@ import unittest
 
 NODE = sys.argv.pop(1).removeprefix("http://")
 FILL = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ?) INSERT INTO t SELECT i, zeroblob(3900) FROM n"  # a page for each row
+EMPTY = "BEGIN IMMEDIATE; COMMIT;"
 seen, losses = [], []  # the bodies of requests; for the next commits, what happens in place of their answer
+polls_are_unanswered, unanswered = threading.Lock(), []  # while it is locked, the proxy holds back and lists the waits for an idle lease
 
 
 class Proxy(http.server.BaseHTTPRequestHandler):
@@ -29,6 +31,9 @@ class Proxy(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
         seen.append(body)
+        if "read.wanted" in self.path and polls_are_unanswered.locked():
+            unanswered.append(body)
+            wait_for(lambda: not polls_are_unanswered.locked())
         node = http.client.HTTPConnection(NODE)
         node.request("POST", self.path, body, dict(self.headers))
         answer = node.getresponse()
@@ -466,6 +471,59 @@ class Files(unittest.TestCase):
             self.exit_after(f"{first}; INSERT INTO t VALUES (1, 1)", commits=False)
 
             self.assertIsNone(self.head("owner"))
+
+    def test_empty_transactions_cost_no_log_entry_but_exclude_other_writers(self):
+        other = self.connect()
+        for age in (0, 3600000):
+            self.db.executescript(f"PRAGMA quorate_max_age = {age}")
+            wait_for(lambda: self.db.executescript(EMPTY) and self.head("owner NOT NULL AND lease = 'idle'"))
+            seen.clear()
+
+            for _ in range(3):
+                self.db.executescript(EMPTY * 10 + "DELETE FROM t WHERE k < 0")
+                time.sleep(0.2)  # the lease is trusted for 0.4 s
+
+            self.assertEqual([body for body in seen if b".lease" in body or b".renew" in body], [])
+            self.assertRegex(quorate("file", "list"), f"{self.name} .* idle")
+        self.db.execute("BEGIN IMMEDIATE")
+        self.fails("BUSY", other, "INSERT INTO t VALUES (1, 'other')")
+        self.db.execute("INSERT INTO t VALUES (1, 'poller')")
+        self.db.commit()
+        self.assertEqual(one(other, "SELECT v FROM t"), "poller")
+
+    def test_an_idle_lease_is_handed_to_a_writer_without_a_busy_timeout(self):
+        self.db.executescript(EMPTY * 2)
+        self.assertEqual(self.head("lease"), "idle")
+
+        self.connect().execute("INSERT INTO t VALUES (1, 1)")
+
+        self.db.execute("INSERT INTO t SELECT max(k) + 1, 2 FROM t")
+        self.assertEqual(one(self.db, "SELECT sum(k) FROM t"), 3)
+
+    def test_an_idle_lease_is_checked_before_a_transaction_relies_on_it(self):
+        self.db.executescript(EMPTY * 2)
+        with polls_are_unanswered:
+            wait_for(lambda: unanswered)
+            cluster_sql(f"UPDATE stored_files SET owner = 1, lease = 'held', until = now_ms() + 20000 WHERE name = '{self.name}'")
+
+            self.fails("BUSY", self.db, "BEGIN IMMEDIATE")
+
+    def test_a_poller_that_stands_still_in_its_transaction_excludes_other_writers(self):
+        def poll():
+            db = self.connect()
+            db.executescript(EMPTY * 2 + "BEGIN IMMEDIATE")
+            os.kill(os.getpid(), signal.SIGSTOP)
+            db.execute("INSERT INTO t VALUES (1, 'poller')")
+            db.commit()
+
+        child = in_child(poll)
+        os.waitpid(child, os.WUNTRACED)
+        try:
+            self.fails("BUSY", self.db, "INSERT INTO t VALUES (1, 'other')")
+        finally:
+            os.kill(child, signal.SIGCONT)
+
+        self.assertEqual([os.waitpid(child, 0)[1], one(self.db, "SELECT v FROM t")], [0, "poller"])
 
     def test_an_exit_handler_can_still_commit(self):
         for rows in (1, 300):

@@ -1,6 +1,6 @@
 /* file_client: the library of `quorate run`: links (clients/file/link.h), and any answers of nodes to a
  * transaction (clients/file/pages.h). A link has the lines of its file. A transaction fails with a message,
- * or reads what it has written. The linker replaces libcurl and the pauses by the functions of this file. */
+ * or reads what it has written. The linker replaces libcurl, the pauses and the watch. */
 #include <stdarg.h>
 
 #include "backup/s3/libcurl.h"
@@ -77,6 +77,7 @@ static CURLcode perform(CURL *easy)
 
 const struct libcurl *load_fake(struct error *e) __asm__("__wrap_libcurl_load");
 void skip_pause(uint64_t ms) __asm__("__wrap_process_pause");
+int64_t skip_watch(const struct calls *c) __asm__("__wrap_watch_begin");
 
 const struct libcurl *load_fake(UNUSED struct error *e)
 {
@@ -92,6 +93,11 @@ const struct libcurl *load_fake(UNUSED struct error *e)
 
 void skip_pause(UNUSED uint64_t ms)
 {
+}
+
+int64_t skip_watch(UNUSED const struct calls *c)
+{
+    return 1;
 }
 
 /* ---- the checks ---- */

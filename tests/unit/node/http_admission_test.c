@@ -25,7 +25,7 @@ static const struct {
               "POST /v3/cursor"},
     {"execute", "POST /db/execute, PUT /v1/kv/{namespace}/{key}, PATCH /v1/kv/{namespace}/{key}, "
                 "POST /v1/kv/{namespace}/{key}, DELETE /v1/kv/{namespace}/{key}, POST /v1/kv/{namespace}, "
-                "PUT /v1/blobs/{name}, "
+                "PUT /v1/blobs/{name}, POST /v1/files/{name}, "
                 "DELETE /v1/blobs/{name}"},
     {"query execute", "POST /db/request"},
     {"call", "POST /v1/call/{name}"},
