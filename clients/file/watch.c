@@ -43,23 +43,22 @@ static atomic_bool is_exiting;
 
 /* ---- fork() and exit() ---- */
 
-static void lock_all(void)
+static void lock_gate(void)
 {
     pthread_mutex_lock(&gate);
-    pthread_mutex_lock(&mutex);
 }
 
-static void unlock_all(void)
+static void unlock_gate(void)
 {
-    pthread_mutex_unlock(&mutex);
     pthread_mutex_unlock(&gate);
 }
 
 static void forget_parents_watches(void)
 {
     list_init(&watches);
+    mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     begun = (pthread_cond_t)PTHREAD_COND_INITIALIZER;
-    unlock_all();
+    unlock_gate();
 }
 
 static void stop_all(void)
@@ -72,7 +71,7 @@ static void stop_all(void)
 /* OpenSSL is loaded by now, so its exit handler runs after this one. */
 static void register_handlers(void)
 {
-    is_exiting = pthread_atfork(lock_all, unlock_all, forget_parents_watches) != 0 || atexit(stop_all) != 0;
+    is_exiting = pthread_atfork(lock_gate, unlock_gate, forget_parents_watches) != 0 || atexit(stop_all) != 0;
 }
 
 /* During an exit, this never returns. */
