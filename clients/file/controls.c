@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-enum { MMAP_MAX = 0x7fff0000 }; /* the default of SQLITE_MAX_MMAP_SIZE */
+enum { MMAP_MAX = 0x7fff0000 }; /* SQLite's default upper limit */
 
 /* A negative *ARG asks for the flag. */
 static void get_or_set(bool *flag, int *arg)
