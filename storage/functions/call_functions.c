@@ -30,7 +30,7 @@ static const sqlite3_int64 id_max = INT64_C(1) << 53;
 static const char last_sql[] = "SELECT value FROM quorate_state WHERE key = 'next_id'";
 static const char save_sql[] = "REPLACE INTO quorate_state VALUES ('next_id', ?1)";
 
-static sqlite3_int64 now_ms(sqlite3 *db)
+int64_t call_functions_now_ms(sqlite3 *db)
 {
     sqlite3_vfs *vfs = NULL;
     sqlite3_int64 now = 0;
@@ -44,7 +44,7 @@ static sqlite3_int64 now_ms(sqlite3 *db)
 
 static void sql_now_ms(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_value **arguments)
 {
-    sqlite3_result_int64(context, now_ms(sqlite3_context_db_handle(context)));
+    sqlite3_result_int64(context, call_functions_now_ms(sqlite3_context_db_handle(context)));
 }
 
 /* 0 for what is no unit. */
@@ -133,7 +133,7 @@ int call_functions_next_id(struct call_functions *f, int64_t *ret_id)
 {
     int step = sqlite3_step(f->last);
     sqlite3_int64 last = step == SQLITE_ROW ? sqlite3_column_int64(f->last, 0) : 0;
-    sqlite3_int64 id = now_ms(f->db) * IDS_EACH_MS;
+    sqlite3_int64 id = call_functions_now_ms(f->db) * IDS_EACH_MS;
 
     statement_end(f->last);
     if (step != SQLITE_ROW && step != SQLITE_DONE) {
@@ -207,7 +207,7 @@ static void sql_corrected_now_ms(sqlite3_context *context, UNUSED int n, UNUSED 
 {
     const _Atomic int64_t *ahead_ms = sqlite3_user_data(context);
 
-    sqlite3_result_int64(context, now_ms(sqlite3_context_db_handle(context)) - *ahead_ms);
+    sqlite3_result_int64(context, call_functions_now_ms(sqlite3_context_db_handle(context)) - *ahead_ms);
 }
 
 int call_functions_correct_now(sqlite3 *db, _Atomic int64_t *ahead_ms, struct error *e)

@@ -45,4 +45,7 @@ void call_functions_detach(struct call_functions *f);
 /* Makes now_ms() of a reader subtract *AHEAD_MS, which is kept, from the machine's time. */
 [[nodiscard]] int call_functions_correct_now(sqlite3 *db, _Atomic int64_t *ahead_ms, struct error *e);
 
+/* Returns the time of DB's clock in ms since 1970. In a write, that is the time of the log entry. */
+int64_t call_functions_now_ms(sqlite3 *db);
+
 #endif

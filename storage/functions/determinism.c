@@ -25,6 +25,7 @@ struct determinism {
     struct call_functions call_functions; /* from COMMAND_VERSION_1 on */
     sqlite3 *db;                          /* NULL: not attached */
     struct rng rng;                       /* of random() and randomblob() */
+    struct uuid_source uuids;
     sqlite3_int64 changes_before;         /* total_changes() counts from here */
     sqlite3_stmt *no_change;              /* a DELETE of no row: after it changes() is 0 */
     sqlite3_stmt *one_change;   /* an UPDATE that leaves its row as it is: after it changes() is 1 */
@@ -239,6 +240,7 @@ static int replace_functions(struct determinism *d, struct error *e)
     d->changes_before = 0;
     d->restored_at = -1;
     rng_init(&d->rng, 0);
+    d->uuids = (struct uuid_source){.rng = &d->rng};
     /* Innocuous: they work in defaults, triggers and views where the schema is not trusted. */
     TRY(function_list_add(d->db, replaced, 3, SQLITE_UTF8 | SQLITE_INNOCUOUS, e));
     int rc = sqlite3_create_module_v2(d->db, "quorate_void", &void_module, &d->void_rows, NULL);
@@ -343,6 +345,7 @@ void determinism_begin(struct determinism *d, uint64_t time_ms, const uint8_t se
     /* All 128 bits count: with 64, two of a few billion commands would draw the same identifiers. */
     rng_init(&d->rng, mixed.low64);
     d->rng.state[0] ^= mixed.high64;
+    d->uuids.counter = 0;
 }
 
 static bool has_known_state(const struct determinism *d)
@@ -551,6 +554,11 @@ int determinism_set_version(struct determinism *d, uint8_t command_version, stru
     if (command_version_has(command_version, ABILITY_NEWER_ARGUMENTS) && d->some_changes == NULL) {
         TRY(begin_version_3(d, e));
     }
+    /* They must also go again: an entry of the previous version can follow a trial run of this one. */
+    if (command_version_has(command_version, ABILITY_REFUSALS) != d->authorizer.has_later_functions) {
+        TRY(django_functions_set_later(d->db, !d->authorizer.has_later_functions, &d->uuids, e));
+        d->authorizer.has_later_functions = !d->authorizer.has_later_functions;
+    }
     sqlite3_limit(d->db, SQLITE_LIMIT_TRIGGER_DEPTH,
                   command_version_has(command_version, ABILITY_WIDER_GUARDS) ? TRIGGER_DEPTH_MAX
                                                                              : OLDER_TRIGGER_DEPTH_MAX);
@@ -588,6 +596,7 @@ int determinism_attach_reader(struct authorizer *a, sqlite3 *db, struct error *e
     TRY(restore_functions(db, e));
     TRY(add_newer_functions(db, a, NULL, NULL, e));
     TRY(add_newer_arguments(db, e));
+    TRY(django_functions_set_later(db, true, nullptr, e));
     TRY(call_functions_attach_reader(db, e));
     return authorizer_attach(a, db, false, e);
 }

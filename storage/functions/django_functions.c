@@ -3,7 +3,9 @@
 #include "storage/functions/functions.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <math.h>
+#include <stdio.h>
 
 #include "base/hex.h"
 /* The calls that need no provider: a machine's policy may forbid MD5 and SHA-1 to the others. */
@@ -15,6 +17,7 @@
 #include "base/buf.h"
 #include "base/object.h"
 #include "base/rng.h"
+#include "storage/functions/call_functions.h"
 #include "storage/sqlite/sql_error.h"
 
 /* ---- text ---- */
@@ -190,10 +193,9 @@ static void sql_cot(sqlite3_context *context, int n, sqlite3_value **arguments)
     }
 }
 
-/* At least 0, and less than 1. */
-static void sql_rand(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_value **arguments)
+/* RNG is NULL on a reader. */
+static uint64_t draw(struct rng *rng)
 {
-    struct rng *rng = sqlite3_user_data(context);
     uint64_t drawn;
 
     if (rng != NULL) {
@@ -201,7 +203,47 @@ static void sql_rand(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_valu
     } else {
         sqlite3_randomness(sizeof drawn, &drawn);
     }
-    sqlite3_result_double(context, (double)(drawn >> 11) * 0x1p-53);
+    return drawn;
+}
+
+/* At least 0, and less than 1. */
+static void sql_rand(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_value **arguments)
+{
+    sqlite3_result_double(context, (double)(draw(sqlite3_user_data(context)) >> 11) * 0x1p-53);
+}
+
+/* ---- UUIDs (RFC 9562) ---- */
+
+/* Overwrites the bits of the version and the variant. Django stores 32 digits without hyphens. */
+static void answer_uuid(sqlite3_context *context, uint64_t version, uint64_t high, uint64_t low)
+{
+    char text[33];
+
+    snprintf(text, sizeof text, "%016" PRIx64 "%016" PRIx64, (high & ~UINT64_C(0xf000)) | version << 12,
+             (low & UINT64_MAX >> 2) | UINT64_C(1) << 63);
+    sqlite3_result_text64(context, text, sizeof text - 1, SQLITE_TRANSIENT, SQLITE_UTF8);
+}
+
+static void sql_uuidv4(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_value **arguments)
+{
+    const struct uuid_source *source = sqlite3_user_data(context);
+    struct rng *rng = source != nullptr ? source->rng : nullptr;
+    uint64_t high = draw(rng); /* not as an argument, whose order the compiler chooses */
+
+    answer_uuid(context, 4, high, draw(rng));
+}
+
+/* 48 bits of time, a counter of 42 bits that begins at a random number, and 32 random bits. The clock stands
+ * still during a command, so the counter orders the UUIDs of its rows. */
+static void sql_uuidv7(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_value **arguments)
+{
+    struct uuid_source unordered = {}, *source = sqlite3_user_data(context);
+    uint64_t now_ms = (uint64_t)call_functions_now_ms(sqlite3_context_db_handle(context));
+
+    source = source != nullptr ? source : &unordered;
+    source->counter = 1 + (source->counter != 0 ? source->counter : draw(source->rng) >> 23);
+    answer_uuid(context, 7, now_ms << 16 | source->counter >> 30,
+                source->counter << 32 | draw(source->rng) >> 32);
 }
 
 /* ---- aggregates ---- */
@@ -273,6 +315,34 @@ static void any_value_end(sqlite3_context *context)
     }
 }
 
+/* bit_and(), bit_or() and bit_xor(). The data is the operator. NULL is skipped. */
+static void bits_row(sqlite3_context *context, int n, sqlite3_value **arguments)
+{
+    const char *operator = sqlite3_user_data(context);
+    bool is_first = sqlite3_aggregate_context(context, 0) == nullptr;
+    int64_t x = sqlite3_value_int64(arguments[0]), *bits;
+
+    if (function_has_null(n, arguments)) {
+        return;
+    }
+    if (sqlite3_value_type(arguments[0]) != SQLITE_INTEGER) {
+        function_fail(context, "bit_and(), bit_or() and bit_xor() take only integers");
+    } else if ((bits = sqlite3_aggregate_context(context, sizeof *bits)) == nullptr) {
+        sqlite3_result_error_nomem(context);
+    } else {
+        *bits = is_first ? x : *operator == '&' ? *bits & x : *operator == '|' ? *bits | x : *bits ^ x;
+    }
+}
+
+static void bits_end(sqlite3_context *context)
+{
+    const int64_t *bits = sqlite3_aggregate_context(context, 0);
+
+    if (bits != nullptr) {
+        sqlite3_result_int64(context, *bits);
+    }
+}
+
 static int add_aggregates(sqlite3 *db, struct error *e)
 {
     static const struct {
@@ -313,4 +383,19 @@ int django_functions_attach(sqlite3 *db, struct rng *rng, struct error *e)
     TRY(function_list_add(db, pure, sizeof pure / sizeof pure[0], FUNCTION_PURE, e));
     TRY(function_list_add(db, &drawn, 1, SQLITE_UTF8 | SQLITE_INNOCUOUS, e));
     return add_aggregates(db, e);
+}
+
+int django_functions_set_later(sqlite3 *db, bool exist, struct uuid_source *source, struct error *e)
+{
+    static const char *const aggregates[][2] = {{"bit_and", "&"}, {"bit_or", "|"}, {"bit_xor", "^"}};
+    const struct sql_function drawn[] = {{"uuidv4", 0, exist ? sql_uuidv4 : nullptr, source, 0},
+                                         {"uuidv7", 0, exist ? sql_uuidv7 : nullptr, source, 0}};
+    int rc = SQLITE_OK;
+
+    TRY(function_list_add(db, drawn, sizeof drawn / sizeof drawn[0], SQLITE_UTF8 | SQLITE_INNOCUOUS, e));
+    for (size_t i = 0; rc == SQLITE_OK && i < sizeof aggregates / sizeof aggregates[0]; i++) {
+        rc = sqlite3_create_function(db, aggregates[i][0], 1, FUNCTION_PURE, (void *)aggregates[i][1],
+                                     nullptr, exist ? bits_row : nullptr, exist ? bits_end : nullptr);
+    }
+    return rc == SQLITE_OK ? 0 : sql_error(db, rc, "adding a function", e);
 }

@@ -47,7 +47,7 @@ static int hide_functions(sqlite3 *db, bool for_reads)
 
         /* Those of SQLite are built in, and the store adds the newer ones afterwards. */
         if ((kind == FUNCTION_FOREIGN && !for_reads) || kind == FUNCTION_SQLITES || kind == FUNCTION_NEWER ||
-            kind == FUNCTION_CLIENTS) {
+            kind == FUNCTION_CLIENTS || kind == FUNCTION_LATER) {
             buf_put_u32(&foreign, (uint32_t)sqlite3_column_int(added, 1));
             buf_put_u32(&foreign, (uint32_t)sqlite3_column_int(added, 2));
             buf_put_bytes(&foreign, name, strlen(name) + 1);

@@ -52,6 +52,14 @@ bool like_is_replaced(void);
 [[nodiscard]] int regexp_attach(sqlite3 *db, const struct authorizer *a, struct error *e);
 /* RNG, from which the function rand draws, is kept; NULL: the machine's random numbers. */
 [[nodiscard]] int django_functions_attach(sqlite3 *db, struct rng *rng, struct error *e);
+struct uuid_source {
+    struct rng *rng;
+    uint64_t counter; /* of uuidv7(); the owner sets it to 0 whenever it seeds RNG */
+};
+/* Adds the functions of FUNCTION_LATER, or removes them unless EXIST. SOURCE is kept; NULL: the machine's
+ * random numbers. */
+[[nodiscard]] int django_functions_set_later(sqlite3 *db, bool exist, struct uuid_source *source,
+                                             struct error *e);
 
 /* bm25(), also for the column rank, and the next two. Without FTS5 it does nothing. */
 [[nodiscard]] int rank_attach(sqlite3 *db, struct error *e);

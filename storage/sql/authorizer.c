@@ -385,7 +385,8 @@ static int authorize_function(struct authorizer *a, const char *name)
         return authorizer_refuse(a, "function ", name,
                                  " is not allowed in what is replicated: nodes may answer differently");
     }
-    if (kind <= FUNCTION_LOCAL || (kind == FUNCTION_CLIENTS && !a->sets_flags)) {
+    if (kind <= FUNCTION_LOCAL || (kind == FUNCTION_CLIENTS && !a->sets_flags) ||
+        (kind == FUNCTION_LATER && !a->has_later_functions)) {
         return authorizer_refuse(
             a, "function ", name,
             " is not allowed in what is replicated: it is not SQLite's own, and other nodes may lack it");

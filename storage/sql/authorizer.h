@@ -74,6 +74,7 @@ struct authorizer {
     bool sets_deferral;    /* ABILITY_KNOWN_STATE */
     bool is_wider;         /* ABILITY_WIDER_GUARDS */
     bool knows_unicode_17; /* ABILITY_UNICODE_17 */
+    bool has_later_functions; /* True if the functions of FUNCTION_LATER exist. */
     bool guards_files;     /* True if the database has stored files, and writing them needs a permission. */
     bool gives_ids;        /* True if the statement may call INSERT_ID_FUNCTION (insert_form.h). */
     bool planner;          /* True if a compiled statement changes the schema or the planner's statistics. */

@@ -39,6 +39,7 @@ static const char *const clients[] = {
     "sha384", "sha512",
     /* aggregates */
     "any_value", "stddev_pop", "stddev_samp", "var_pop", "var_samp", NULL};
+static const char *const later[] = {"bit_and", "bit_or", "bit_xor", "uuidv4", "uuidv7", NULL};
 static const char *const stores[] = {
     /* of numbers */
     "abs", "acos", "acosh", "asin", "asinh", "atan", "atan2", "atanh", "ceil", "ceiling", "cos", "cosh",
@@ -63,7 +64,8 @@ static const struct {
     const char *const *names;
     enum function_kind kind;
 } lists[] = {{sqlites, FUNCTION_SQLITES}, {newer, FUNCTION_NEWER},     {stores, FUNCTION_STORES},
-             {clients, FUNCTION_CLIENTS}, {modules, FUNCTION_MODULES}, {local, FUNCTION_LOCAL}};
+             {clients, FUNCTION_CLIENTS}, {modules, FUNCTION_MODULES}, {local, FUNCTION_LOCAL},
+             {later, FUNCTION_LATER}};
 
 void function_refuse(sqlite3_context *context, UNUSED int n, UNUSED sqlite3_value **arguments)
 {

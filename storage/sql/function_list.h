@@ -17,6 +17,7 @@ enum function_kind {
     FUNCTION_SQLITES, /* SQLite's own */
     FUNCTION_NEWER,   /* from later releases of SQLite; the store defines them from COMMAND_VERSION_2 on */
     FUNCTION_CLIENTS, /* for client libraries and procedures; from COMMAND_VERSION_2 on */
+    FUNCTION_LATER,   /* the same, from COMMAND_VERSION_7 on */
     FUNCTION_MODULES, /* of FTS5 and R-tree, which register theirs as extensions do */
     FUNCTION_STORES,  /* the store registers its own version over SQLite's */
 };

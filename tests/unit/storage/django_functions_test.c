@@ -130,6 +130,52 @@ KIT_TEST(rand_is_the_same_on_every_node, kit_open_file)
     kit_end(&other);
 }
 
+KIT_TEST(bits_are_aggregated_without_nulls, kit_open_file)
+{
+    expect_gives(k,
+                 "SELECT bit_and(column1) || ' ' || bit_or(column1) || ' ' || bit_xor(column1) "
+                 "FROM (VALUES (NULL), (7), (NULL), (14), (-2))",
+                 "'6 -1 -9'");
+    expect_gives(k, "SELECT bit_and(NULL)", "NULL");
+    expect_gives(k, "SELECT bit_or(1) WHERE 0", "NULL");
+    expect_gives(k, "SELECT bit_xor(1.5)", "error ...only integers");
+}
+
+KIT_TEST(uuids_are_the_same_on_every_node, kit_open_file)
+{
+    struct kit other;
+
+    kit_open_file(&other);
+    /* This node has run the function before. */
+    RUN(&other, "SELECT uuidv7()");
+    RUN(k, "SELECT 1");
+    for (struct kit *node = k; node != nullptr; node = node == k ? &other : nullptr) {
+        RUN(node,
+            "CREATE TABLE t(n INTEGER PRIMARY KEY, a UNIQUE DEFAULT (UUIDV4()), b DEFAULT (UUIDV7()), "
+            "at DEFAULT (now_ms()))",
+            "WITH RECURSIVE c(n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM c LIMIT 100) "
+            "INSERT INTO t(n) SELECT n FROM c");
+    }
+    assert_true(kit_equal(k, &other));
+    expect_gives(k, "SELECT sum(a REGEXP '^[0-9a-f]{12}4[0-9a-f]{3}[89ab][0-9a-f]{15}$') FROM t", "100");
+    expect_gives(k, "SELECT sum(b REGEXP printf('^%012x7[0-9a-f]{3}[89ab][0-9a-f]{15}$', at)) FROM t", "100");
+    expect_gives(k, "SELECT sum(x.b < y.b) FROM t x JOIN t y ON y.n = x.n + 1", "99");
+    expect_gives(k, "uuidv4() <> uuidv4() AND uuidv7() <> uuidv7()", "1");
+    kit_end(&other);
+}
+
+KIT_TEST(writes_beside_the_previous_release_lack_uuids_and_bits, kit_open_file)
+{
+    k->command_version = COMMAND_VERSION_6;
+    RUN(k, "CREATE TABLE t(a DEFAULT (uuidv4()))");
+    expect_in(k, true, "uuidv7()", "error no such function: uuidv7");
+    expect_in(k, true, "SELECT bit_or(1)", "error no such function: bit_or");
+    expect_answer(k, REQUEST("INSERT INTO t DEFAULT VALUES"), "error ...function: uuidv4...");
+
+    k->command_version = COMMAND_VERSION_7;
+    expect_answer(k, REQUEST("INSERT INTO t DEFAULT VALUES RETURNING length(a) AS v"), "rows v | 32");
+}
+
 KIT_TEST(writes_of_older_rules_lack_them, kit_open_file)
 {
     k->command_version = COMMAND_VERSION_1;

@@ -30,6 +30,12 @@ _QUOTES_TEST = "model_fields.test_jsonfield.TestQuerying.test_lookups_special_ch
 _AUTO_FIELDS = ("AutoField", "BigAutoField", "SmallAutoField")
 _RANGE_TESTS = ("save", "max_value_lookups") if django.VERSION >= (5, 0) else ()
 
+_LIMIT_TESTS = {
+    "backends.sqlite.test_features.FeaturesTests.test_max_query_params_respects_variable_limit": (6, 0),
+    "backends.sqlite.test_operations.SQLiteOperationsTests.test_bulk_batch_size_respects_variable_limit": (6, 0),
+    "backends.sqlite.tests.LastExecutedQueryTest.test_parameter_count_exceeds_variable_or_column_limit": (6, 1),
+}
+
 
 def _convert(sql: str) -> str:
     """From Django's %s and %(name)s to SQLite's ? and :name."""
@@ -79,6 +85,7 @@ class DatabaseFeatures(features.DatabaseFeatures):
     max_query_params = 999
     supports_json_field = True  # Django would open a transaction to find out
     supports_paramstyle_pyformat = True
+    supports_uuid7_function = True  # Django's own needs Python 3.14
 
     if django.VERSION >= (4, 0):  # earlier releases cannot read the rows of RETURNING from SQLite
         can_return_columns_from_insert = True
@@ -94,6 +101,7 @@ class DatabaseFeatures(features.DatabaseFeatures):
             "Each node has the JSON functions, so no statement checks for them.": {
                 "backends.sqlite.test_features.FeaturesTests.test_supports_json_field_operational_error",
             },
+            "The nodes' limits are fixed.": {test for test, since in _LIMIT_TESTS.items() if django.VERSION >= since},
             "No row can have the largest rowid: SQLite would choose the next one at random.": {
                 "model_fields.test_autofield.BigAutoFieldTests.test_documented_range",
                 *(f"model_fields.test_autofield.{field}Tests.test_backend_range_{test}" for field in _AUTO_FIELDS for test in _RANGE_TESTS),
