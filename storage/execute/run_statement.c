@@ -138,6 +138,10 @@ int run_statement_bind(struct run *run, struct sql_bind *given, sqlite3_stmt *st
                        run->called->name);
         return run_fail(run, e, "%s", text);
     }
+    /* A plan needs no values. */
+    if (rc == SQLITE_RANGE && sqlite3_stmt_isexplain(statement) != 0 && sql_can(run->s, ABILITY_REFUSALS)) {
+        return 0;
+    }
     if (rc == SQLITE_RANGE) {
         char which[40] = "";
 

@@ -317,7 +317,8 @@ static int run_items(struct run *run, const struct command *command, uint64_t ti
         }
         any_failed = any_failed || item_failed;
         rows_affected += run->has_called ? 0 : run->status.rows_affected;
-        if (is_atomic && any_failed) {
+        /* As in rqlite, the strings of a query share a snapshot, but do not depend on each other. */
+        if (is_atomic && any_failed && (command->op != COMMAND_SQL_QUERY || run->streams)) {
             break;
         }
         if (command->recorded.checked) {

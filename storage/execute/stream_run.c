@@ -310,16 +310,22 @@ static void put_column(struct buf *items, const char *name)
     buf_put_blob(items, "", 0);
 }
 
-/* Describes a step whose columns are not known before it runs. */
+/* Describes a step that SQLite does not compile. The columns of a CALL are not known before it runs. */
 static void describe(struct stream_run *run, const struct step *step)
 {
     const struct cursor *sql = &step->statement.sql;
     size_t parameters =
         step->kind == STEP_CALL ? sql_values_count((const char *)sql->p, cursor_left(sql)) : 0;
+    struct step_setting setting;
+    bool has_column = step->kind == STEP_SETTING && step_setting_of(*sql, &setting) && !setting.sets &&
+                      setting.flag != STREAM_CASE_SENSITIVE_LIKE;
     struct buf items = {.max = SIZE_MAX};
 
     parameters = parameters < COMMAND_PARAMETERS_MAX ? parameters : COMMAND_PARAMETERS_MAX;
-    result_put_rows(&items, 0);
+    result_put_rows(&items, has_column);
+    if (has_column) {
+        put_column(&items, setting.name);
+    }
     buf_put_u8(&items, 0);
     result_put_rows(&items, (uint32_t)parameters);
     for (size_t i = 0; i < parameters; i++) {
