@@ -1,6 +1,7 @@
 #include "cli/setup/setup.h"
 
 #include <inttypes.h>
+#include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -376,9 +377,27 @@ static bool has_only_certificates(const struct setup *s)
            common_value(s, OPTION_secret_file, value) && value[0] == '\0';
 }
 
+/* True if HOST is an IPv6 address, or a name with only such addresses. Otherwise a node listens on IPv4 only,
+ * because its machine may lack IPv6, or a firewall for it. */
+static bool needs_ipv6(const char *host)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    struct addrinfo *found;
+
+    if (host[0] == '[' || getaddrinfo(host, nullptr, &hints, &found) != 0) {
+        return host[0] == '[';
+    }
+    bool has_ipv4 = false;
+    for (const struct addrinfo *a = found; a != nullptr; a = a->ai_next) {
+        has_ipv4 = has_ipv4 || a->ai_family == AF_INET;
+    }
+    freeaddrinfo(found);
+    return !has_ipv4;
+}
+
 static int put_new(const struct setup *s, const struct setup_node *node, struct buf *text, struct error *e)
 {
-    const char *any = node->host[0] == '[' ? "[::]" : "0.0.0.0";
+    const char *any = s->trial ? node->host : needs_ipv6(node->host) ? "[::]" : "0.0.0.0";
     const struct setup *model = s->model != NULL ? s->model : s;
     /* With --trial, all nodes run on one machine, so a node must not inherit the paths of the others. */
     const struct setup *paths = s->trial ? NULL : s;
@@ -389,7 +408,6 @@ static int put_new(const struct setup *s, const struct setup_node *node, struct 
         return error_set(e, Q_IO, "cannot find %s", s->files.dir);
     }
     if (s->trial) {
-        any = node->host;
         snprintf(etc, sizeof etc, "%s/%s", real, node->name);
     }
     buf_put_text(text,
