@@ -30,7 +30,9 @@ spec:
   replicas: 3
   # The first pod cannot become ready alone.
   podManagementPolicy: Parallel
-  minReadySeconds: 10
+  # With Parallel, a RollingUpdate deletes a pod even while another is down, and ignores the disruption budget.
+  # After a change, run restart_pods of docs/run/containers.md, which evicts the pods within that budget.
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {app: quorate}
   template:

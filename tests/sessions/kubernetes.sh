@@ -25,6 +25,13 @@ start_pod() {
     echo $! >"$1.pid"
 }
 stop_pod() { kill "$(cat "$1.pid")" && wait "$(cat "$1.pid")"; }
+# evict POD: as the disruption budget decides.
+evict() {
+    local other
+    for other in quorate-{0,1,2}; do [ "$other" = "$1" ] || probe "$other" readiness >/dev/null || { echo "$1" >>refused && return 1; }; done
+    rm "due/$1" && { [ ! -e "/proc/$(cat "$1.pid")" ] || stop_pod "$1"; } && start_pod "$1"
+}
+shopt -s lastpipe # so that this shell, and no subshell, starts an evicted pod
 probe() {
     curl -fsk -m 10 "$(pod_spec ".containers[0].$2Probe.httpGet | \"\(.scheme)://$(address "$1"):$PORT\(.path)\"")"
 }
@@ -43,8 +50,10 @@ kubectl() {
     'apply -f packaging/kubernetes.yml') start_pod quorate-0 ;;
     'delete pvc/'*) stop_pod "${3#pod/}" && rm -r "${2#pvc/}" && start_pod "${3#pod/}" ;;
     'delete statefulset '*) for pod in quorate-*.pid; do [ ! -e "$pod" ] || { stop_pod "${pod%.pid}" && rm "$pod"; } || return; done ;;
-    'rollout restart statefulset quorate') for pod in quorate-{2,1,0}; do stop_pod "$pod" && start_pod "$pod" && all_ready || return; done ;;
-    'rollout status statefulset quorate') all_ready ;;
+    'label pods -l app=quorate --overwrite restart=due') mkdir -p due && touch due/quorate-{0,1,2} ;;
+    'get pods -l app=quorate,restart=due -o name') find due -type f -printf 'pod/%f\n' | sort ;;
+    'create --raw /api/v1/namespaces/default/pods/'*'/eviction -f -') evict "$(jq -r .metadata.name)" ;;
+    'wait pdb/quorate '*) all_ready ;;
     'exec -i '*) kubectl exec "${@:3}" ;;
     'exec '*) local words && pod_command "$2" "${@:4}" && "${words[@]}" ;;
     *) return 1 ;;
