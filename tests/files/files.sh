@@ -23,6 +23,7 @@ stored_bytes() { quorate dump --quiet stored.db && sqlite3 stored.db "SELECT sum
 # debian_programs: makes Ruby, Rails, PHP, the libraries of Trac, and the drivers for Perl, Java and Go usable. They are unpacked, and not installed.
 debian_programs() {
     local place packages=(ruby ruby-dev ruby-activerecord ruby-bootsnap ruby-bundler ruby-railties ruby-sqlite3 php-cli php-fpm php-sqlite3 libfcgi-bin
+        php-illuminate-database php-illuminate-events
         libdbd-sqlite3-perl libxerial-sqlite-jdbc-java golang-github-mattn-go-sqlite3-dev python3-jinja2 python3-pkg-resources)
     place=${XDG_CACHE_HOME:-$PROGRAMS/..}/debian-programs-$(cksum <<<"${packages[*]}" | cut -d' ' -f1)
     # shellcheck source=scripts/lib/debian_programs.sh
