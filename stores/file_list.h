@@ -5,8 +5,8 @@
 #define QUORATE_STORES_FILE_LIST_H
 
 /* Counting the old pages of a file would read an index entry for each of its pages. This needs at most 35
- * seeks. Each row of stored_file_changes stands for one old page, except for the row of each commit, the mark
- * of a restore, and the first version of a page that was added. The added pages are the last ones of the
+ * seeks. Each row of stored_file_changes stands for one old page, except for the row of each commit, the
+ * special pages, and the first version of a page that was added. The added pages are the last ones of the
  * file, so a binary search counts them: their oldest version is not before (v, p), the first row of changes.
  *
  * A page that was cut off and added again counts twice until its old version is deleted. */
@@ -20,7 +20,7 @@
     "      WHERE name = f.name AND page = pages - added - step ORDER BY version LIMIT 1), step, 0),\n"       \
     "    step / 2 FROM search WHERE step > 0)\n"                                                             \
     "  SELECT max(0, f.changes - added - max(0, f.version - v + (p < 0)) - (SELECT count(*)\n"               \
-    "    FROM stored_file_pages WHERE name = f.name AND page = -2 AND (version, page) >= (v, p)))\n"         \
+    "    FROM stored_file_pages WHERE name = f.name AND page < -1 AND (version, page) >= (v, p)))\n"         \
     "  FROM search WHERE step = 0), 0)"
 
 /* It does not compile if the cluster has never had a file. */

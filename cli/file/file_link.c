@@ -92,8 +92,9 @@ static int write_link(const char *name, const struct place *p, struct error *e)
     return files_end(&draft, rv, e);
 }
 
-int file_link_make(struct client *client, const char *name, const char *path, bool *ret_is_new,
-                   struct error *e)
+/* *RET_IS_RIGHT is true if PATH needs no new text. */
+static int check_place(const char *name, const char *path, struct place *ret_place, bool *ret_is_right,
+                       struct error *e)
 {
     char text[LINK_BYTES];
     struct link old = {NULL, NULL};
@@ -116,6 +117,26 @@ int file_link_make(struct client *client, const char *name, const char *path, bo
     if (!is_right && access(p.folder, W_OK) != 0) {
         return error_errno(e, errno, "cannot create %s", path);
     }
+    *ret_place = p;
+    *ret_is_right = is_right;
+    return 0;
+}
+
+int file_link_check(const char *name, const char *path, struct error *e)
+{
+    struct place p;
+    bool is_right;
+
+    return check_place(name, path, &p, &is_right, e);
+}
+
+int file_link_make(struct client *client, const char *name, const char *path, bool *ret_is_new,
+                   struct error *e)
+{
+    struct place p;
+    bool is_right;
+
+    TRY(check_place(name, path, &p, &is_right, e));
     TRY(file_store_create(client, name, ret_is_new, e));
     TRY(*ret_is_new ? 0 : file_store_upgrade(client, name, e));
     TRY(is_right ? link_add_mark(p.path, e) : write_link(name, &p, e));
@@ -124,6 +145,25 @@ int file_link_make(struct client *client, const char *name, const char *path, bo
      * the folder is not writable, no program can replace PATH either. */
     (void)link_add_mark(path, &(struct error){.code = Q_OK});
     return 0;
+}
+
+int file_link_find(const char *name, const char *path, char ret_real[PATH_MAX], struct stat *ret_link,
+                   struct error *e)
+{
+    char text[LINK_BYTES];
+    struct link l;
+
+    if (realpath(path, ret_real) == nullptr || !read_link(ret_real, text, &l) || strcmp(l.name, name) != 0) {
+        return error_set(e, Q_CONFLICT, "%s is no link to the file %s", path, name);
+    }
+    TRY(link_check_alone(ret_real, e));
+    return stat(ret_real, ret_link) == 0 ? 0 : error_errno(e, errno, "%s", path);
+}
+
+int file_link_unmark(const char *path, const char *real, struct error *e)
+{
+    TRY(link_has_mark(real) ? link_remove_mark(real, e) : 0);
+    return link_has_mark(path) ? link_remove_mark(path, e) : 0;
 }
 
 int file_link_remove(const char *path, struct error *e)

@@ -23,6 +23,13 @@ struct file_restore {
     bool replaces;             /* true if the target had data */
     int64_t bytes, pages_written;
     uint64_t commit_ms; /* the earliest time for the commit, by clock_ms() */
+    struct file_source from;
+};
+
+struct restores {
+    struct file_restore file[FILE_STORE_TOGETHER_MAX];
+    struct pages *to[FILE_STORE_TOGETHER_MAX];
+    unsigned count;
 };
 
 static int check_size(struct file_restore *r, int64_t bytes, struct error *e)
@@ -38,14 +45,17 @@ static int check_size(struct file_restore *r, int64_t bytes, struct error *e)
 
 static int check(void *ctx, struct client *client, struct error *e)
 {
-    struct file_restore *r = ctx;
-    int64_t bytes = 0;
-    int rv = file_store_size(client, r->target, &bytes, e);
+    struct restores *all = ctx;
 
-    r->client = client;
-    TRY(rv == Q_NOT_FOUND ? 0 : rv);
-    TRY(check_size(r, bytes, e));
-    return run_pass_settings(r->args, &client->endpoints, e);
+    for (struct file_restore *r = all->file; r < all->file + all->count; r++) {
+        int64_t bytes = 0;
+        int rv = file_store_size(client, r->target, &bytes, e);
+
+        r->client = client;
+        TRY(rv == Q_NOT_FOUND ? 0 : rv);
+        TRY(check_size(r, bytes, e));
+    }
+    return run_pass_settings(all->file->args, &client->endpoints, e);
 }
 
 /* Begins a write transaction on the target. With --replace it ends that of another writer, whose commit the
@@ -107,63 +117,118 @@ static int write_pages(struct file_restore *r, const struct file_source *from, s
     return rv;
 }
 
-static int commit_source(struct file_restore *r, const struct file_source *from, struct pages **ret_to,
-                         struct error *e)
+static int upload(struct file_restore *r, struct pages **ret_to, struct error *e)
 {
+    uint8_t page[PAGES_BYTES] = {};
+
     TRY(file_store_renew(r->client, r->target, e));
     TRY(begin_write(r, ret_to, e));
-    TRY(pages_mark_restore(*ret_to, e));
-    TRY(write_pages(r, from, *ret_to, e));
-    TRY(pages_truncate(*ret_to, from->size, e));
+    TRY(pages_write_special(*ret_to, PAGES_RESTORE_MARK, page, e));
+    TRY(file_source_read_origin(&r->from, page, e));
+    TRY(pages_write_special(*ret_to, PAGES_ORIGIN, page, e));
+    TRY(write_pages(r, &r->from, *ret_to, e));
+    return pages_truncate(*ret_to, r->from.size, e);
+}
+
+static int commit_all(struct restores *all, struct error *e)
+{
+    uint64_t commit_ms = 0;
+
+    for (unsigned i = 0; i < all->count; i++) {
+        if (upload(&all->file[i], &all->to[i], e) != 0) {
+            return error_wrap(e, "file %s", all->file[i].target);
+        }
+        commit_ms = all->file[i].commit_ms > commit_ms ? all->file[i].commit_ms : commit_ms;
+    }
     uint64_t now_ms = clock_ms();
-    clock_pause(r->commit_ms > now_ms ? r->commit_ms - now_ms : 0);
-    return pages_commit(*ret_to, false, e);
+    clock_pause(commit_ms > now_ms ? commit_ms - now_ms : 0);
+    return pages_commit_together(all->to, all->count, e);
 }
 
 static int copy(void *ctx, const char *path, struct error *e)
 {
-    struct file_restore *r = ctx;
-    struct file_source from;
-    struct pages *to = NULL;
-    int rv = file_source_open(&from, r->name, path, e);
+    struct restores *all = ctx;
+    int rv = 0;
 
-    if (rv == Q_NOT_FOUND) {
-        error_set(e, Q_NOT_FOUND, "no file \"%s\" to restore", r->name);
-    } else if (rv == 0 && commit_source(r, &from, &to, e) != 0) {
-        /* Q_NOT_FOUND would blame the backup for a target that was deleted meanwhile. */
-        e->code = e->code == Q_NOT_FOUND ? Q_CONFLICT : e->code;
-        rv = error_wrap(e, "file %s", r->target);
+    for (struct file_restore *r = all->file; rv == 0 && r < all->file + all->count; r++) {
+        rv = file_source_open(&r->from, r->name, path, e);
+        r->bytes = r->from.size;
+        if (rv == Q_NOT_FOUND) {
+            error_set(e, Q_NOT_FOUND, "no file \"%s\" to restore", r->name);
+        }
     }
-    r->bytes = from.size;
-    pages_free(to);
-    file_source_close(&from);
+    if (rv == 0 && (rv = commit_all(all, e)) == Q_NOT_FOUND) {
+        /* Q_NOT_FOUND would blame the backup for a target that was deleted meanwhile. */
+        rv = e->code = Q_CONFLICT;
+    }
+    for (unsigned i = 0; i < all->count; i++) {
+        pages_free(all->to[i]);
+        file_source_close(&all->file[i].from);
+    }
     return rv;
+}
+
+static json_t *describe(const struct file_restore *r)
+{
+    return json_pack("{s:s,s:I,s:I,s:b}", "file", r->target, "bytes", (json_int_t)r->bytes, "pages_written",
+                     (json_int_t)r->pages_written, "replaced", r->replaces);
+}
+
+static void report_json(const struct restores *all, json_t *object)
+{
+    if (all->count == 1) {
+        json_object_update_new(object, describe(all->file));
+        return;
+    }
+    json_t *files = json_array();
+    for (unsigned i = 0; i < all->count; i++) {
+        json_array_append_new(files, describe(&all->file[i]));
+    }
+    json_object_set_new(object, "files", files);
 }
 
 static void report(void *ctx, json_t *object)
 {
-    const struct file_restore *r = ctx;
+    const struct restores *all = ctx;
+    bool replaces = false;
 
     if (object != NULL) {
-        json_object_update_new(object, json_pack("{s:s,s:I,s:I,s:b}", "file", r->target, "bytes",
-                                                 (json_int_t)r->bytes, "pages_written",
-                                                 (json_int_t)r->pages_written, "replaced", r->replaces));
+        report_json(all, object);
         return;
     }
-    printf("restored the file %s: %" PRId64 " bytes, pages written: %" PRId64 "\n", r->target, r->bytes,
-           r->pages_written);
-    if (r->replaces) {
-        puts("Restart the programs that have it open.");
+    for (const struct file_restore *r = all->file; r < all->file + all->count; r++) {
+        printf("restored the file %s: %" PRId64 " bytes, pages written: %" PRId64 "\n", r->target, r->bytes,
+               r->pages_written);
+        replaces = replaces || r->replaces;
     }
+    if (replaces) {
+        printf("Restart the programs that have %s open.\n", all->count > 1 ? "them" : "it");
+    }
+}
+
+static int read_names(const struct args *a, struct restores *all, struct error *e)
+{
+    const char *targets[FILE_STORE_TOGETHER_MAX];
+
+    if (args_given(a, "as") &&
+        (args_value(a, "as", all->count - 1) == nullptr || args_value(a, "as", all->count) != nullptr)) {
+        return error_set(e, Q_INVALID, "give --as once for each file, in their order");
+    }
+    for (unsigned i = 0; i < all->count; i++) {
+        targets[i] = args_given(a, "as") ? args_value(a, "as", i) : a->words[i];
+        all->file[i] = (struct file_restore){.args = a, .name = a->words[i], .target = targets[i]};
+        TRY(calls_check_name(a->words[i], e));
+        TRY(calls_check_name(targets[i], e));
+    }
+    return file_store_check_distinct(targets, all->count, e);
 }
 
 int file_restore_run(const struct args *a, struct env *env, struct error *e)
 {
-    struct file_restore r = {
-        .args = a, .name = a->words[0], .target = args_given(a, "as") ? args_text(a, "as") : a->words[0]};
+    struct restores all = {.count = a->word_count};
 
-    if (calls_check_name(r.name, e) != 0 || calls_check_name(r.target, e) != 0) {
+    if (read_names(a, &all, e) != 0) {
         return OUTCOME_USAGE;
     }
-    return restore_into_cluster(a, env, &(struct restore_part){check, copy, report, &r}, e);
+    return restore_into_cluster(a, env, &(struct restore_part){check, copy, report, &all}, e);
 }

@@ -1,4 +1,4 @@
-/* file_restore: sets a file of the cluster back to an earlier state, in one commit.
+/* file_restore: sets files of the cluster back to one earlier moment, in one commit.
  *
  * The commit is an ordinary one: it holds the write lease, and sends the pages that differ. It also carries
  * the mark of a restore (clients/file/store.sql), so that open connections fail instead of continuing on
@@ -10,8 +10,8 @@
 
 struct env;
 
-/* The handler of `quorate file restore`. After Q_UNKNOWN the file may have been restored; after other errors
- * its data is unchanged. */
+/* The handler of `quorate file restore`. After Q_UNKNOWN all files may have been restored; after other
+ * errors their data is unchanged. */
 [[nodiscard]] int file_restore_run(const struct args *a, struct env *env, struct error *e);
 
 #endif

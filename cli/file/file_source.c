@@ -33,6 +33,29 @@ int file_source_open(struct file_source *s, const char *name, const char *dump, 
     return 0;
 }
 
+void file_source_rewind(struct file_source *s, const struct pages_state *at)
+{
+    pages_rewind(s->pages, at);
+    s->size = at->size;
+}
+
+int file_source_read_origin(const struct file_source *s, uint8_t ret_page[PAGES_BYTES], struct error *e)
+{
+    if (s->pages != nullptr) {
+        return pages_read_special(s->pages, PAGES_ORIGIN, ret_page, e);
+    }
+    sqlite3_reset(s->select);
+    sqlite3_bind_int64(s->select, 2, PAGES_ORIGIN);
+    if (sqlite3_step(s->select) != SQLITE_ROW) {
+        return error_set(e, Q_CORRUPT, "%s", sqlite3_errmsg(s->dump));
+    }
+    memset(ret_page, 0, PAGES_BYTES);
+    if (sqlite3_column_bytes(s->select, 1) == PAGES_BYTES) {
+        memcpy(ret_page, sqlite3_column_blob(s->select, 1), PAGES_BYTES);
+    }
+    return 0;
+}
+
 int file_source_read(const struct file_source *s, int64_t at, uint8_t ret_page[PAGES_BYTES], struct error *e)
 {
     if (s->pages != NULL) {

@@ -16,6 +16,11 @@ struct file_source {
  * Q_NOT_FOUND if there is no such file; Q_INVALID if DUMP is no database; those of pages_begin(). */
 [[nodiscard]] int file_source_open(struct file_source *s, const char *name, const char *dump,
                                    struct error *e);
+/* Makes an open source of the cluster read the state AT, which is a recent one. */
+void file_source_rewind(struct file_source *s, const struct pages_state *at);
+/* Reads the file's origin (file_origin.h). */
+[[nodiscard]] int file_source_read_origin(const struct file_source *s, uint8_t ret_page[PAGES_BYTES],
+                                          struct error *e);
 /* Reads the page at the offset AT. Errors: Q_CORRUPT if it is missing; those of pages_read(). */
 [[nodiscard]] int file_source_read(const struct file_source *s, int64_t at, uint8_t ret_page[PAGES_BYTES],
                                    struct error *e);

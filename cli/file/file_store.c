@@ -4,6 +4,7 @@
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/net/answer.h"
+#include "clients/file/pages.h"
 #include "stores/file_list.h"
 
 static const char file_store_sql[] = {
@@ -33,6 +34,18 @@ static bool lacks_table(int rv, const struct error *e)
     return rv != 0 && e->reason == REASON_NO_SUCH_TABLE;
 }
 
+int file_store_check_distinct(const char *const *words, unsigned count, struct error *e)
+{
+    for (unsigned i = 0; i < count; i++) {
+        for (unsigned before = 0; before < i; before++) {
+            if (strcmp(words[before], words[i]) == 0) {
+                return error_set(e, Q_INVALID, "%s is named twice", words[i]);
+            }
+        }
+    }
+    return 0;
+}
+
 int file_store_size(struct client *client, const char *name, int64_t *ret_bytes, struct error *e)
 {
     char target[200];
@@ -55,6 +68,36 @@ int file_store_find(struct client *client, const char *name, struct error *e)
     int64_t ignored;
 
     return file_store_size(client, name, &ignored, e);
+}
+
+int file_store_read_states(struct client *client, const char *const *names, unsigned count,
+                           struct pages_state *ret_states, struct error *e)
+{
+    json_t *calls = json_array(), *root = nullptr;
+
+    for (unsigned i = 0; i < count; i++) {
+        json_array_append_new(calls, json_sprintf("CALL \"file.%s.read.head\"(0, 0)", names[i]));
+    }
+    int rv = post(client, "/db/query?associative&level=linearizable&transaction", json_incref(calls), true,
+                  &root, e);
+    if (rv == Q_DENIED) { /* an account that may only call procedures */
+        rv = post(client, "/db/request?associative&level=linearizable&transaction", json_incref(calls), true,
+                  &root, e);
+    }
+    for (unsigned i = 0; rv == 0 && i < count; i++) {
+        const json_t *result = json_array_get(json_object_get(root, "results"), i), *row = first_row(result);
+
+        if (answer_number(row, "format") != PAGES_FORMAT) {
+            rv = error_set(e, Q_CONFLICT, "cannot read the file %s: %s", names[i],
+                           row != nullptr ? "it was deleted" : answer_text(result, "error"));
+        }
+        ret_states[i] = (struct pages_state){.version = (int64_t)answer_number(row, "version"),
+                                             .tag = (int64_t)answer_number(row, "tag"),
+                                             .size = (int64_t)answer_number(row, "size")};
+    }
+    json_decref(calls);
+    json_decref(root);
+    return rv;
 }
 
 /* Returns the SQL template between FROM and END as a JSON string. Replaces {name} with the stored file's

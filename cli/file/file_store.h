@@ -6,11 +6,21 @@
 
 #include "cli/net/client.h"
 
+struct pages_state;
+
+enum { FILE_STORE_TOGETHER_MAX = 64 }; /* files in one command */
+
+/* Returns Q_INVALID if two of the COUNT names or paths in WORDS are equal. */
+[[nodiscard]] int file_store_check_distinct(const char *const *words, unsigned count, struct error *e);
 /* Checks that the file NAME exists. Needs only the permission to read that file. Errors: Q_NOT_FOUND. */
 [[nodiscard]] int file_store_find(struct client *client, const char *name, struct error *e);
 /* As file_store_find(), and returns the size of the file. */
 [[nodiscard]] int file_store_size(struct client *client, const char *name, int64_t *ret_bytes,
                                   struct error *e);
+/* Reads the states that the COUNT files of NAMES have at one moment. Needs only the permission to read them.
+ */
+[[nodiscard]] int file_store_read_states(struct client *client, const char *const *names, unsigned count,
+                                         struct pages_state *ret_states, struct error *e);
 /* Creates the empty file NAME, unless it exists. */
 [[nodiscard]] int file_store_create(struct client *client, const char *name, bool *ret_is_new,
                                     struct error *e);

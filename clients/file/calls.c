@@ -321,6 +321,21 @@ long calls_post(struct calls *c, const char *target, const char *body, uint64_t 
     return status;
 }
 
+void calls_move(struct calls *to, struct calls *from)
+{
+    if (from->request.failed != Q_OK) {
+        to->request.failed = from->request.failed;
+    } else {
+        buf_printf(&to->request, "}],%.*s", (int)from->request.len - 1, (const char *)from->request.data + 1);
+    }
+    calls_drop(from);
+}
+
+void calls_drop(struct calls *c)
+{
+    buf_clear(&c->request);
+}
+
 void calls_add(struct calls *c, const char *procedure, const char *names, const int64_t *values)
 {
     buf_printf(&c->request, "%s[\"CALL \\\"file.%s.%s\\\"\",{", c->request.len > 0 ? "}]," : "[", c->name,

@@ -44,6 +44,10 @@ void calls_rest(struct calls *c);
 void calls_add(struct calls *c, const char *procedure, const char *names, const int64_t *values);
 /* Adds the N bytes at P, as the parameter "data", to the procedure call that calls_add() added last. */
 void calls_add_data(struct calls *c, const uint8_t *p, size_t n);
+/* Moves the calls that were added to FROM to the end of TO's request. Both must have a call. */
+void calls_move(struct calls *to, struct calls *from);
+/* Forgets the calls that were added. */
+void calls_drop(struct calls *c);
 /* Sends the request as one transaction. Errors: Q_UNKNOWN if a write may have been applied; Q_NO_LEADER,
  * Q_DENIED, Q_NOT_FOUND, Q_NO_SPACE; Q_IO for all other refusals. */
 [[nodiscard]] int calls_send(struct calls *c, bool writes, uint64_t timeout_ms, struct error *e);

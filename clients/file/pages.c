@@ -17,7 +17,6 @@ enum {
      * limit is exceeded by at least this many. */
     SWEEP_LEAST = 64,
     KEPT_MS = 100,
-    RESTORE_MARK = -2, /* a page number; see store.sql */
     SLOTS_LEAST = 2 * PAGES_PART,
     SLOTS_MAX = 1 << 24,
 };
@@ -481,13 +480,77 @@ int pages_truncate(struct pages *p, int64_t size, struct error *e)
     return 0;
 }
 
-int pages_mark_restore(struct pages *p, struct error *e)
+int pages_write_special(struct pages *p, enum pages_special number, const uint8_t page[PAGES_BYTES],
+                        struct error *e)
 {
     TRY(pages_reserve(p, e));
-    assert(p->written.len == 0);
-    p->number[0] = RESTORE_MARK;
-    buf_put_bytes(&p->written, zeros, PAGES_BYTES);
+    assert(p->written.len < p->written.max);
+    p->number[p->written.len / PAGES_BYTES] = number;
+    buf_put_bytes(&p->written, page, PAGES_BYTES);
     return note(p, buf_check(&p->written, "a part", e), e);
+}
+
+int pages_read_special(struct pages *p, enum pages_special number, uint8_t ret_page[PAGES_BYTES],
+                       struct error *e)
+{
+    struct buf bytes = {.max = PAGES_BYTES};
+
+    add_read(p, number, 1);
+    TRY(calls_send(&p->calls, false, process_settings()->timeout_ms, e));
+    bool exists = calls_next_data(&p->calls, &bytes) && bytes.len == PAGES_BYTES;
+    int rv = bytes.failed == Q_NOMEM ? buf_check(&bytes, "a page", e) : 0;
+    memcpy(ret_page, exists ? bytes.data : zeros, PAGES_BYTES);
+    buf_close(&bytes);
+    return rv;
+}
+
+/* Adds the last part and the commit to the next request. RET_NEW is the state after it. */
+static int add_commit(struct pages *p, enum lease_keep keep, struct pages_state *ret_new, struct error *e)
+{
+    const uint8_t *first;
+
+    TRY(find(p, 0, &first, e));
+    const struct pages_state new = {p->state.version + 1, process_random(), p->size,
+                                    get_le32(first + COOKIE_AT), p->state.cookie_tag};
+    TRY(add_part(p, e));
+    if (p->is_cut) {
+        calls_add(&p->calls, "cut", "version pages", (int64_t[]){new.version, pages_in(p->size)});
+    }
+    calls_add(&p->calls, "commit", "version base tag size cookie keep",
+              (int64_t[]){new.version, p->state.tag, new.tag, new.size, new.cookie, keep});
+    *ret_new = new;
+    return 0;
+}
+
+static int send_commit(struct pages *p, struct error *e)
+{
+    int rv = send_part(p, e);
+
+    return rv == Q_UNKNOWN ? error_append(e, "; the commit may or may not have been done") : rv;
+}
+
+int pages_commit_together(struct pages *const *files, size_t count, struct error *e)
+{
+    struct pages_state new;
+
+    /* The pages of the other files go first, so that the size of the last request is limited. */
+    for (size_t i = 0; i < count; i++) {
+        TRY(pages_check(files[i], e));
+        if (i > 0) {
+            TRY(add_part(files[i], e));
+            TRY(send_part(files[i], e));
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (add_commit(files[i], LEASE_END, &new, e) != 0) {
+            calls_drop(&files[0]->calls); /* or the request that ends its lease would commit some files */
+            return (int)e->code;
+        }
+        if (i > 0) {
+            calls_move(&files[0]->calls, &files[i]->calls);
+        }
+    }
+    return send_commit(files[0], e);
 }
 
 int pages_commit(struct pages *p, bool holds, struct error *e)
@@ -498,21 +561,10 @@ int pages_commit(struct pages *p, bool holds, struct error *e)
     }
     enum lease_keep keep = holds ? LEASE_HOLD : p->lease.advice;
     uint64_t now_ms = process_now_ms();
-    const uint8_t *first;
+    struct pages_state new;
 
-    TRY(find(p, 0, &first, e));
-    struct pages_state new = {p->state.version + 1, process_random(), p->size, get_le32(first + COOKIE_AT),
-                              p->state.cookie_tag};
-    TRY(add_part(p, e));
-    if (p->is_cut) {
-        calls_add(&p->calls, "cut", "version pages", (int64_t[]){new.version, pages_in(p->size)});
-    }
-    calls_add(&p->calls, "commit", "version base tag size cookie keep",
-              (int64_t[]){new.version, p->state.tag, new.tag, new.size, new.cookie, keep});
-    if (send_part(p, e) != 0) {
-        return e->code == Q_UNKNOWN ? error_append(e, "; the commit may or may not have been done")
-                                    : (int)e->code;
-    }
+    TRY(add_commit(p, keep, &new, e));
+    TRY(send_commit(p, e));
     lease_committed(&p->lease, keep, new.tag);
     new.cookie_tag = new.cookie != p->state.cookie ? new.tag : new.cookie_tag;
     p->state = new;

@@ -11,6 +11,8 @@
 
 /* One request transfers at most PAGES_PART pages. */
 enum { PAGES_FORMAT = 1, PAGES_BYTES = 4096, PAGES_PART = 256 };
+/* The numbers of the pages that are no part of the database; see store.sql. */
+enum pages_special { PAGES_RESTORE_MARK = -2, PAGES_ORIGIN = -3 };
 /* A request for a missing page also fetches at most this many stale pages. */
 enum { PAGES_STALE_MAX = 32 };
 
@@ -78,12 +80,20 @@ void pages_rewind(struct pages *p, const struct pages_state *earlier);
 [[nodiscard]] int pages_reserve(struct pages *p, struct error *e);
 [[nodiscard]] int pages_write(struct pages *p, const void *bytes, size_t n, int64_t at, struct error *e);
 [[nodiscard]] int pages_truncate(struct pages *p, int64_t size, struct error *e);
-/* Marks the transaction as a restore: after its commit, pages_begin() fails with Q_MISMATCH in all other
- * connections that have read the file. Call it before the first write. */
-[[nodiscard]] int pages_mark_restore(struct pages *p, struct error *e);
+/* Writes a special page. Call it before the first write of the database. After a commit with
+ * PAGES_RESTORE_MARK, pages_begin() fails with Q_MISMATCH in all other connections that have read the file.
+ */
+[[nodiscard]] int pages_write_special(struct pages *p, enum pages_special number,
+                                      const uint8_t page[PAGES_BYTES], struct error *e);
+/* Reads a special page. One that is missing has only zeros. */
+[[nodiscard]] int pages_read_special(struct pages *p, enum pages_special number,
+                                     uint8_t ret_page[PAGES_BYTES], struct error *e);
 /* Commits the writes. If HOLDS is true, the connection does not release its write lease, and the next write
  * transaction begins at once. Errors: Q_UNKNOWN if the commit may have been applied. */
 [[nodiscard]] int pages_commit(struct pages *p, bool holds, struct error *e);
+/* Commits the writes to COUNT different files in one transaction of the cluster, and ends their leases.
+ * Afterwards the caller may only free them. Errors: as pages_commit(). */
+[[nodiscard]] int pages_commit_together(struct pages *const *files, size_t count, struct error *e);
 /* Makes all reads and writes fail with CAUSE, which is copied, until pages_begin(). */
 void pages_fail(struct pages *p, const struct error *cause);
 /* Returns the error that has ended the transaction, or 0 if it can go on. */

@@ -8,6 +8,7 @@
 -- A page of the state V is its row with the highest version up to V. Rows above the file's version are parts of a commit that has not ended.
 -- A lease can also be 'idle' between its owner's empty transactions, and 'asked' when another writer wants it then (clients/file/lease.h).
 -- The commit of `quorate file restore` also writes the page -2, the mark of a restore. The newest mark stays as long as the file.
+-- The page -3 has the journal mode, owner and permissions of the imported database (cli/file/file_origin.h).
 CREATE TABLE IF NOT EXISTS stored_files(
   name       TEXT PRIMARY KEY,
   format     INTEGER NOT NULL,           -- 0: the file is being deleted

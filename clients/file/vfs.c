@@ -101,7 +101,7 @@ static bool is_running(const struct connection *c, const char *keyword)
  * begins its own, and a committing statement has already turned autocommit on. */
 static bool is_in_explicit_transaction(const struct connection *c)
 {
-    if (c->db == NULL || c->host->sqlite.is_import || is_running(c, "VACUUM")) {
+    if (c->db == NULL || is_running(c, "VACUUM")) {
         return false;
     }
     return !c->host->sqlite.get_autocommit(*c->db) || is_running(c, "COMMIT") || is_running(c, "END") ||
@@ -248,9 +248,8 @@ static int file_read(sqlite3_file *f, void *to, int n, sqlite3_int64 at)
 }
 
 /* Writes to the file. When a database in WAL mode is copied into the file, its header is switched to rollback
- * mode, because a file of the cluster has no WAL; no other byte is ever changed. Except in `quorate file
- * import`, such a copy is refused if its pages have reserved bytes, because they may hold a checksum that
- * would become wrong. */
+ * mode, because a file of the cluster has no WAL; no other byte is ever changed. Such a copy is refused if
+ * its pages have reserved bytes, because they may hold a checksum that would become wrong. */
 static int file_write(sqlite3_file *f, const void *bytes, int n, sqlite3_int64 at)
 {
     struct connection *c = connection_of(f);
@@ -258,7 +257,7 @@ static int file_write(sqlite3_file *f, const void *bytes, int n, sqlite3_int64 a
     bool is_wal = at == 0 && n > RESERVED_AT && pages_is_plain(header) && header[VERSIONS_AT] == 2;
     struct error e;
 
-    if (is_wal && header[RESERVED_AT] != 0 && !c->host->sqlite.is_import) {
+    if (is_wal && header[RESERVED_AT] != 0) {
         error_set(&e, Q_INVALID,
                   "a database in WAL mode with reserved bytes cannot be copied into a file: give it "
                   "journal_mode = DELETE first");
@@ -576,7 +575,7 @@ static int meet_connection(sqlite3_file *f, sqlite3 **db)
         c->is_aborted = c->is_aborted || (other->owner == c->owner && other->is_aborted);
     }
     process_unlock();
-    c->is_attached = !c->host->sqlite.is_import && is_running(c, "ATTACH") && !is_running(c, "VACUUM");
+    c->is_attached = is_running(c, "ATTACH") && !is_running(c, "VACUUM");
     c->pager = pager_find(c->host->sqlite.vfs_find(NULL), c->path, f);
     return SQLITE_OK;
 }
@@ -747,16 +746,13 @@ static int open_path(struct host *h, sqlite3_vfs *vfs, const char *path, sqlite3
     struct error e;
 
     marked = symbolic[0] != '\0' && link_has_mark(symbolic) ? symbolic : marked;
-    marked = h->sqlite.is_import ? NULL : marked;
     bool exists = access(path, F_OK) == 0;
     if (marked == NULL || exists) {
         TRY(h->local.xOpen(vfs, path, f, marked != NULL ? flags & ~SQLITE_OPEN_CREATE : flags, ret_flags));
         f->pMethods->xRead(f, text, sizeof text - 1, 0);
         bool is_link = link_parse(text, &l);
         if (!is_link && marked == NULL) {
-            bool is_guarded = process_settings()->guards_local && !h->sqlite.is_import;
-
-            return is_guarded ? local_guard(&h->sqlite, path, !exists, f) : SQLITE_OK;
+            return process_settings()->guards_local ? local_guard(&h->sqlite, path, !exists, f) : SQLITE_OK;
         }
         f->pMethods->xClose(f);
         if (is_link) {
@@ -781,7 +777,7 @@ static int open_database(struct host *h, sqlite3_vfs *vfs, const char *path, sql
         }
         return open_remote(h, vfs, path, name, f);
     }
-    if (!h->sqlite.is_import && (strstr(path, "?quorate=") != NULL || strstr(path, "&quorate=") != NULL)) {
+    if (strstr(path, "?quorate=") != NULL || strstr(path, "&quorate=") != NULL) {
         error_set(&e, Q_INVALID, "SQLite has not read this name as a URI: open a link (quorate file link)");
         return refuse(h, path, &e, f);
     }

@@ -16,16 +16,12 @@ struct vfs_host {
     typeof(sqlite3_filename_wal) *filename_wal;
     /* This function pointer is NULL if the program's SQLite lacks sqlite3_database_file_object(). */
     typeof(sqlite3_database_file_object) *file_object;
-    /* These four are not needed if IS_IMPORT is true. */
     typeof(sqlite3_get_autocommit) *get_autocommit;
     typeof(sqlite3_next_stmt) *next_stmt;
     typeof(sqlite3_stmt_busy) *stmt_busy;
     typeof(sqlite3_sql) *sql;
     /* Reports the message of an error to the user, because a VFS can return only a code to SQLite. */
     void (*report)(const char *name, const struct error *e);
-    /* True if the program is `quorate file import`. It stacks no other VFS on this one, and may open any path
-     * as a local file, even a path that is reserved for a link to the cluster (link.h). */
-    bool is_import;
 };
 
 #endif
