@@ -39,6 +39,7 @@ struct change {
     struct replica_change change;
     bool transfers; /* true for a transfer of leadership, false for a membership change */
     struct peer_call call;
+    uint64_t to;     /* the id of the requested leader; 0: any */
     uint64_t leader; /* the id of the old leader; after the transfer of leadership, of the new one */
 };
 
@@ -118,6 +119,12 @@ static void on_look(void *x)
         deferred_start_timer(&c->x, LOOK_MS);
     } else if (!done && c->transfers) {
         cluster_api_fail(c, ERROR_OF(Q_TIMEOUT, "timeout: no other leader is known yet"));
+    } else if (c->transfers && c->to != 0 && status.leader != c->to) {
+        struct error why;
+
+        error_set(&why, Q_CONFLICT, "member %" PRIu64 " was elected instead of member %" PRIu64 ": try again",
+                  status.leader, c->to);
+        cluster_api_fail(c, &why);
     } else {
         c->leader = status.leader;
         succeed(c, done);
@@ -190,6 +197,7 @@ static void transfer(struct api *api, struct http_request *r, uint64_t to, uint6
 
     if (c != NULL) {
         c->transfers = true;
+        c->to = to;
         c->leader = leader;
         c->call.timeout_ms = params_change_timeout_ms(r, api->config.request_timeout_ms);
         c->call.done = on_asked;

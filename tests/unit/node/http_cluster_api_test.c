@@ -275,6 +275,15 @@ API_TEST(leadership_moves_by_either_interface)
            "{\"error\":\"there is no member 9\",\"reason\":\"not_found\",\"code\":\"not_found\"}");
 }
 
+API_TEST(a_transfer_fails_if_another_member_is_elected)
+{
+    w->replica.leader_after_transfer = 3;
+
+    expect(post(w, "/v1/cluster/transfer?wait", "{\"to\":2}"), 409,
+           "{\"error\":\"member 3 was elected instead of member 2: try again\",\"reason\":\"conflict\","
+           "\"code\":\"conflict\"}");
+}
+
 /* rqlite's way. */
 
 API_TEST(remove_is_what_clients_of_rqlite_know)
