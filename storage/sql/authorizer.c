@@ -613,6 +613,9 @@ static int on_authorize(void *context, int action, const char *third, const char
     if (authorizer_must_stop(a)) {
         return deny(a, "compiling this statement", NULL, " takes too long");
     }
+    if (action == SQLITE_ANALYZE && a->analyzes != NULL && !a->analyzes(a->analyzes_ctx, third)) {
+        return SQLITE_IGNORE;
+    }
     const char *barred = a->bars != NULL ? a->bars(a->bars_ctx, action, third) : NULL;
     if (barred != NULL) {
         return authorizer_refuse(a, barred, NULL, "");
@@ -728,6 +731,13 @@ int authorizer_attach(struct authorizer *a, sqlite3 *db, bool writer, struct err
     *a = (struct authorizer){.magic = AUTHORIZER_MAGIC, .db = db, .writer = writer, .is_wider = !writer};
     int rc = sqlite3_set_authorizer(db, on_authorize, a);
     return rc == SQLITE_OK ? Q_OK : sql_error(db, rc, "setting the authorizer", e);
+}
+
+void authorizer_limit_analyze(struct authorizer *a, bool (*analyzes)(const void *ctx, const char *table),
+                              const void *ctx)
+{
+    a->analyzes = analyzes;
+    a->analyzes_ctx = ctx;
 }
 
 void authorizer_guard(struct authorizer *a, const uint32_t *held)

@@ -103,6 +103,8 @@ struct authorizer {
     void *ctx;
     const char *(*bars)(void *ctx, int action, const char *table); /* may be NULL */
     void *bars_ctx;
+    bool (*analyzes)(const void *ctx, const char *table); /* may be NULL */
+    const void *analyzes_ctx;
     enum stack_rule stack_rule;
     const char *stack_refusal;
     char reason[AUTHORIZER_REASON_MAX];
@@ -124,6 +126,9 @@ void authorizer_watch(struct authorizer *a, bool (*ends)(void *ctx), void *ctx);
  */
 void authorizer_bar(struct authorizer *a, const char *(*bars)(void *ctx, int action, const char *table),
                     void *ctx);
+/* Makes ANALYZE skip each table for which ANALYZES returns false. NULL removes the callback. */
+void authorizer_limit_analyze(struct authorizer *a, bool (*analyzes)(const void *ctx, const char *table),
+                              const void *ctx);
 /* Calls ENDS. For a slow SQL function, which SQLite cannot interrupt either. */
 bool authorizer_must_stop(const struct authorizer *a);
 /* Call these two around a command; STACK_DECIDES holds at other times. Under another rule, the second returns

@@ -206,3 +206,57 @@ KIT_TEST(a_request_that_only_reads_changes_none_of_it, kit_open_file)
     expect_read(k, "PRAGMA user_version", "rows user_version | 0");
     expect_read(k, STATISTICS, "error no such table: sqlite_stat1");
 }
+
+/* Makes COUNT tables with one row and two indexes each. */
+static void make_many_tables(struct kit *k, unsigned count)
+{
+    struct buf sql = {.max = SIZE_MAX};
+
+    for (unsigned i = 0; i < count; i++) {
+        buf_printf(&sql, "CREATE TABLE t%u (a UNIQUE, b UNIQUE); INSERT INTO t%u VALUES (1, 1);", i, i);
+    }
+    buf_put_u8(&sql, 0);
+    RUN(k, (const char *)sql.data);
+    buf_close(&sql);
+}
+
+/* One statement for each table took over a million instructions. */
+KIT_TEST(analyze_and_optimize_take_instructions_in_proportion_to_the_tables, kit_open_file)
+{
+    static const char in_order[] =
+        "SELECT count(*) AS n, total(tbl < before) AS wrong FROM"
+        " (SELECT tbl, lag(tbl) OVER (ORDER BY rowid) AS before FROM sqlite_stat1)";
+
+    make_many_tables(k, 510);
+    k->instructions_max = 300 * 1000;
+
+    RUN(k, "PRAGMA optimize");
+    expect_read(k, in_order, "rows n,wrong | 1020,0...");
+    RUN(k, "ANALYZE");
+    expect_read(k, in_order, "rows n,wrong | 1020,0...");
+}
+
+KIT_TEST(tables_together_get_the_statistics_and_counters_of_older_entries, open_with_tables)
+{
+    static const char *const steps[] = {
+        "ANALYZE z; INSERT INTO sqlite_stat1 VALUES ('gone', x'00', 7), (NULL, NULL, NULL), ('a', 'i', '5')",
+        "INSERT INTO empty VALUES (1), (2); PRAGMA optimize",
+        "DELETE FROM m; DELETE FROM z WHERE b > 2; PRAGMA optimize",
+        "INSERT INTO \"a \"\"b\" VALUES (4), (5); ANALYZE",
+    };
+    static const char counters[] = "SELECT last_insert_rowid(), changes(), total_changes()";
+    static const char rows[] = "SELECT tbl, idx, stat FROM sqlite_stat1 ORDER BY rowid";
+    struct kit older;
+
+    kit_open_file(&older);
+    older.command_version = COMMAND_VERSION_6;
+    make_tables(&older, false);
+
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        assert_string_equal(kit_answer(k, REQUEST(steps[i], counters)),
+                            kit_answer(&older, REQUEST(steps[i], counters)));
+        assert_null(strstr(k->shown, "error"));
+        assert_string_equal(kit_query(k, rows), kit_query(&older, rows));
+    }
+    kit_end(&older);
+}
