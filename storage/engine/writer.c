@@ -1753,6 +1753,9 @@ int writer_run_speculatively(struct writer *w, const struct store_entry *from,
         w->is_spoiled = w->is_spoiled || raises_version || early.has_tried_commit;
     }
     w->takes_back = w->is_before_log = false;
+    if (w->is_spoiled && sqlite3_get_autocommit(w->db) == 0) { /* closing rolls back, and needs no memory */
+        return error_set(e, Q_NOMEM, "out of memory");
+    }
     TRY(write_watch_judge(&early.watch, early.is_not_alone ? 0 : rv, cost, e));
     if (w->role == WRITER_APPLIES && (cost->bytes > WAL_KEPT_BYTES || limits->free_bytes < WAL_KEPT_BYTES)) {
         shorten_wal(w);

@@ -15,10 +15,14 @@ set_source_files_properties(alloc_test.c PROPERTIES COMPILE_OPTIONS "-include;${
 target_link_options(alloc_test PRIVATE
     -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=strdup,--wrap=posix_memalign)
 quorate_nightly_test(alloc_all ${CMAKE_COMMAND} -E env ALLOC_STEP=1 $<TARGET_FILE:alloc_test>)
+set_tests_properties(alloc_all PROPERTIES TIMEOUT 3600)
 
-quorate_nightly_test(alloc_load_all ${CMAKE_COMMAND} -E env ALLOC_STEP=1 $<TARGET_FILE:alloc_load_test>)
-set_tests_properties(alloc_all alloc_load_all PROPERTIES TIMEOUT 3600)
-quorate_test(alloc_load_test LABEL unit SOURCES load_test.c failing.c
-    LINKS storage_kit PkgConfig::SQLITE PkgConfig::RAFT PkgConfig::CRYPTO)
-target_link_options(alloc_load_test PRIVATE
-    -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=strdup,--wrap=posix_memalign)
+foreach(name load write)
+    quorate_test(alloc_${name}_test LABEL unit SOURCES ${name}_test.c failing.c
+        LINKS storage_kit PkgConfig::SQLITE PkgConfig::RAFT PkgConfig::CRYPTO)
+    target_link_options(alloc_${name}_test PRIVATE
+        -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=strdup,--wrap=posix_memalign)
+    quorate_nightly_test(alloc_${name}_all ${CMAKE_COMMAND} -E env ALLOC_STEP=1 $<TARGET_FILE:alloc_${name}_test>)
+    set_tests_properties(alloc_${name}_all PROPERTIES TIMEOUT 3600)
+endforeach()
+set_property(TEST alloc_write_test APPEND PROPERTY LABELS heavy)
