@@ -34,7 +34,7 @@ bool utf8_valid(const void *p, size_t n)
         uint8_t low, high;
 
         if (bytes[i] < 0x80) {
-            i++;
+            i += n - i >= 8 && (get_le64(bytes + i) & 0x8080808080808080) == 0 ? 8 : 1;
             continue;
         }
         size_t len = sequence(bytes[i], &low, &high);

@@ -68,11 +68,9 @@ static void drop_guards(struct csv *c, struct csv_field *f)
     c->text.len = f->at + len;
 }
 
-/* Reads one character. Returns '\n' for a line end of any kind. */
-static int next_char(struct csv *c)
+/* Counts CH, which has just been read, and returns it; '\n' for a line end of any kind. */
+static int take_char(struct csv *c, int ch)
 {
-    int ch = getc_unlocked(c->from);
-
     c->bytes += ch != EOF;
     if (ch == END_OF_DOS_FILE) {
         int next = getc_unlocked(c->from);
@@ -92,6 +90,11 @@ static int next_char(struct csv *c)
     return ch;
 }
 
+static int next_char(struct csv *c)
+{
+    return take_char(c, getc_unlocked(c->from));
+}
+
 static void csv_put(struct csv *c, int ch)
 {
     if (c->text.len < c->text.cap) {
@@ -102,8 +105,8 @@ static void csv_put(struct csv *c, int ch)
 }
 
 /* The fast path for most of a file: copies bytes up to STOP, the escape character or a control character, as
- * far as the row's buffer has room. */
-static void copy_ordinary(struct csv *c, int stop)
+ * far as the row's buffer has room. Returns the byte that it has read after them. */
+static int copy_ordinary(struct csv *c, int stop)
 {
     FILE *from = c->from;
     uint8_t *to = c->text.data;
@@ -113,9 +116,9 @@ static void copy_ordinary(struct csv *c, int stop)
     while ((ch = getc_unlocked(from)) >= ' ' && ch != stop && ch != escape && len < room) {
         to[len++] = (uint8_t)ch;
     }
-    ungetc(ch, from);
     c->bytes += len - c->text.len;
     c->text.len = len;
+    return ch;
 }
 
 static bool ends_field(const struct csv *c, int ch)
@@ -156,8 +159,7 @@ static int read_quoted(struct csv *c, int *ch, struct error *e)
     uint64_t line = c->line;
 
     for (;;) {
-        copy_ordinary(c, c->quote);
-        int got = getc_unlocked(c->from);
+        int got = copy_ordinary(c, c->quote);
         c->bytes += got != EOF;
         if (got == EOF) {
             *ch = EOF;
@@ -230,8 +232,7 @@ static int read_field(struct csv *c, int *ch, struct error *e)
                 put_escaped(c, f, ch);
             } else {
                 csv_put(c, *ch);
-                copy_ordinary(c, c->separator);
-                *ch = next_char(c);
+                *ch = take_char(c, copy_ordinary(c, c->separator));
             }
         }
         f->is_null = f->is_null && c->text.len == f->at + 2;

@@ -15,7 +15,7 @@ struct row {
     unsigned filled; /* the number of fields in the row that have text */
     unsigned extent; /* the position of the row's last field that has text, counted from 1 */
     bool follows_empty, has_figure;
-    bool has_stray_quote; /* true if a field has a quote, and does not begin with one */
+    bool has_stray_quote; /* true if a field has a quote, and begins neither with one nor with =" */
     /* True if the whole row may be one number with a decimal comma, such as 1,5. */
     bool may_be_number;
     char text[QUOTING_EXCERPT_MAX]; /* an excerpt of the row's first field that has text */
@@ -49,8 +49,9 @@ static void describe(const struct csv *c, struct row *row)
         if (x.len > 0 && row->filled++ == 0) {
             quoting_excerpt(x.p, x.len, row->text);
         }
-        row->has_stray_quote = row->has_stray_quote ||
-                               (!c->fields[i].quoted && c->quote > 0 && memchr(x.p, c->quote, x.len) != NULL);
+        row->has_stray_quote =
+            row->has_stray_quote || (!c->fields[i].quoted && c->quote > 0 &&
+                                     memchr(x.p, c->quote, x.len) != NULL && strncmp(x.p, "=\"", 2) != 0);
         row->extent = x.len > 0 ? i + 1 : row->extent;
         row->has_figure = row->has_figure || (column_cell_is_figure(x) && (i == 0 || !is_year(x)));
     }
