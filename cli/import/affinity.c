@@ -160,7 +160,7 @@ static void keep_spelling(struct insert_value *v)
     v->type = v->text != NULL && !v->is_exact ? INSERT_TEXT : v->type;
 }
 
-enum affinity_fit affinity_convert(enum affinity affinity, bool is_new, struct insert_value *value)
+enum affinity_fit affinity_convert(enum affinity affinity, bool restores_types, struct insert_value *value)
 {
     bool is_bare = !value->is_text && !value->is_exact;
 
@@ -172,7 +172,7 @@ enum affinity_fit affinity_convert(enum affinity affinity, bool is_new, struct i
         return FIT_EXACT;
     } else if (affinity >= AFFINITY_OTHER) {
         return value->type == INSERT_TEXT ? convert_text(affinity, value) : fit_number(affinity, value);
-    } else if (!is_new && is_bare && value->facts != NULL && value->facts->has_bare_numbers) {
+    } else if (restores_types && is_bare && value->facts != NULL && value->facts->has_bare_numbers) {
         restore_type(value);
     }
     return affinity == AFFINITY_BLOB && value->type == INSERT_TEXT ? FIT_AS_TEXT : FIT_EXACT;

@@ -26,8 +26,9 @@ enum affinity_fit {
 };
 
 enum affinity affinity_of(const char *type);
-/* Converts VALUE for a column. IS_NEW is true if the import has chosen the column's type from the file. */
-enum affinity_fit affinity_convert(enum affinity affinity, bool is_new, struct insert_value *value);
+/* Converts VALUE for a column. With RESTORES_TYPES, a column without a type gets each bare number of an
+ * export as a number, even if other values are texts. */
+enum affinity_fit affinity_convert(enum affinity affinity, bool restores_types, struct insert_value *value);
 /* False if no value of a CSV column with these FACTS can be refused. */
 bool affinity_may_refuse(enum affinity affinity, const struct column_facts *facts);
 

@@ -37,8 +37,8 @@ int destination_take_column(struct destination *t, const char *table, const json
         return 0;
     }
     TRY(fields_add_column(f, import_text_at(row, INFO_NAME), type, e));
-    f->needs_value[column] =
-        import_integer_at(row, INFO_NOT_NULL) != 0 || import_integer_at(row, INFO_KEY) != 0;
+    f->is_key[column] = import_integer_at(row, INFO_KEY) != 0;
+    f->needs_value[column] = import_integer_at(row, INFO_NOT_NULL) != 0 || f->is_key[column];
     f->is_old[column] = !t->is_created;
     f->is_generated[column] = import_integer_at(row, INFO_HIDDEN) != 0;
     f->has_default[column] =

@@ -36,6 +36,13 @@ int fields_add_column(struct fields *f, const char *name, const char *type, stru
     return 0;
 }
 
+/* A key keeps the type that the file gives its whole column, as in the import that created the table, since
+ * 12 would not find the row of '12'. */
+static bool restores_types(const struct fields *f, unsigned column)
+{
+    return f->is_old[column] && !f->is_key[column] && (int)column != f->reserved;
+}
+
 /* Prints the note on the type of a CSV column, if that type is what COLUMN stores. */
 static void tell_of_type(struct fields *f, unsigned column, const struct column_facts *facts)
 {
@@ -43,7 +50,7 @@ static void tell_of_type(struct fields *f, unsigned column, const struct column_
     bool is_text = facts->kind == COLUMN_TEXT, applies = affinity != AFFINITY_TEXT;
 
     if (f->is_old[column] && affinity == AFFINITY_NONE) {
-        is_text = is_text && !(facts->has_bare_numbers && facts->has_numerals);
+        is_text = is_text && !(restores_types(f, column) && facts->has_bare_numbers && facts->has_numerals);
     } else if (is_text) {
         applies = affinity == AFFINITY_OTHER && !facts->has_numerals;
     }
@@ -101,7 +108,7 @@ int fields_convert(struct fields *f, unsigned column, uint64_t line, struct inse
     f->has_begun[column] = true;
     enum affinity_fit fit = f->is_generated[column]
                                 ? FIT_EXACT
-                                : affinity_convert(f->affinities[column], !f->is_old[column], value);
+                                : affinity_convert(f->affinities[column], restores_types(f, column), value);
     if (fit == FIT_AS_TEXT && !f->has_misfit[column]) {
         f->has_misfit[column] = true;
         progress_note("line %" PRIu64 " has \"%s\" for the %s column %s: such values stay text", line,

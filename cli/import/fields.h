@@ -18,7 +18,7 @@ struct fields {
     enum affinity affinities[INSERT_COLUMNS_MAX];
     /* For each table column, true if it is generated or has a default other than NULL. */
     bool has_default[INSERT_COLUMNS_MAX];
-    bool is_generated[INSERT_COLUMNS_MAX];
+    bool is_generated[INSERT_COLUMNS_MAX], is_key[INSERT_COLUMNS_MAX];
     bool needs_value[INSERT_COLUMNS_MAX]; /* For each table column, true if it is NOT NULL or in the key. */
     bool is_old[INSERT_COLUMNS_MAX]; /* For each table column, true if it existed before this import. */
     /* For each table column, true once it has had a value, and once a value has not fitted its type. */

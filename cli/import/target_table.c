@@ -90,7 +90,7 @@ static int add_key(struct table *x, const char *name, struct error *e)
                          KEYS_MAX);
     }
     column = column >= 0 ? column : (int)f->column_count;
-    x->is_key[column] = true;
+    x->is_key[column] = f->is_key[column] = true;
     x->keys[x->target.key_count++] = (unsigned)column;
     return column == (int)f->column_count ? fields_add_column(f, name, "", e) : 0;
 }

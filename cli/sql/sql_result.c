@@ -119,7 +119,6 @@ static bool needs_quotes(const struct rows *r, const struct cell *c)
 {
     const char *separator = separator_of(r->format);
     const struct column_cell x = {.p = c->bytes, .len = (uint32_t)c->n};
-    const json_t *name = json_array_get(r->columns, 0);
 
     if (r->format->separator[0] != 0 && memmem(c->bytes, c->n, separator, strlen(separator)) != NULL) {
         return true;
@@ -130,9 +129,14 @@ static bool needs_quotes(const struct rows *r, const struct cell *c)
     if (r->is_heading) {
         return column_cell_needs_quotes(x, false) || column_cell_is_figure(x);
     }
-    return !c->is_literal && (column_cell_needs_quotes(x, r->is_typed[c - r->cell]) ||
-                              (c == r->cell && r->count > 1 && c->n == json_string_length(name) &&
-                               memcmp(c->bytes, json_string_value(name), c->n) == 0));
+    if (c == r->cell && r->count > 1) {
+        const json_t *name = json_array_get(r->columns, 0);
+
+        if (c->n == json_string_length(name) && memcmp(c->bytes, json_string_value(name), c->n) == 0) {
+            return true;
+        }
+    }
+    return !c->is_literal && column_cell_needs_quotes(x, r->is_typed[c - r->cell]);
 }
 
 /* Writes a CSV field. In spreadsheet mode, an apostrophe precedes each place where a formula may begin. */
