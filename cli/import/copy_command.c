@@ -215,9 +215,10 @@ static int open_source(const struct args *a, struct text_input *input, FILE **re
     }
     TRY(S_ISREG(st.st_mode) ? input_check_alone(path, e) : 0);
     TRY(text_input_open(path, args_text(a, "encoding"), input, e));
-    return text->bytes > 0 && ftello(text->from) == 0
-               ? 0
-               : keep(text->from, is_input ? "standard input" : path, ret_kept, &text->bytes, e);
+    if (text->bytes > 0 && ftello(text->from) == 0) {
+        return 0;
+    }
+    return keep(text->from, is_input ? "standard input" : path, ret_kept, &text->bytes, e);
 }
 
 static const json_t *first_value(const json_t *root, size_t statement)

@@ -17,7 +17,7 @@ struct destination {
     /* The index of the column _line, which numbers the rows of a table that an import created; -1 if none. */
     int line;
     bool is_created; /* true if this import has created the table, or chosen its types again */
-    int rowid; /* The index of the table's INTEGER PRIMARY KEY column, or -1 if it has none. */
+    int rowid;       /* The index of the table's INTEGER PRIMARY KEY column, or -1 if it has none. */
 };
 
 void destination_close(struct destination *t);

@@ -90,9 +90,11 @@ static int refuse_value(const struct fields *f, unsigned column, uint64_t line,
     error_append(e, "would change: declare the column TEXT to keep it");
     bool is_whole = f->affinities[column] != AFFINITY_REAL && len - strspn(shown, "+-0") < INTEGER_DIGITS &&
                     strpbrk(shown, ".,eE") == NULL;
-    return value->facts != NULL ? error_append(e, ", or give --type %s=%s to store the nearest number", name,
-                                               is_whole ? "integer" : "real")
-                                : error_append(e, ", or write the number that it should store");
+    if (value->facts == NULL) {
+        return error_append(e, ", or write the number that it should store");
+    }
+    return error_append(e, ", or give --type %s=%s to store the nearest number", name,
+                        is_whole ? "integer" : "real");
 }
 
 int fields_convert(struct fields *f, unsigned column, uint64_t line, struct insert_value *value,

@@ -13,14 +13,14 @@
 enum { FIELDS_COLUMNS_MAX = INSERT_COLUMNS_MAX - 1 };
 
 struct fields {
-    char *columns[INSERT_COLUMNS_MAX];   /* the table's column names */
-    char *types[INSERT_COLUMNS_MAX];     /* The declared SQL type of each table column. */
+    char *columns[INSERT_COLUMNS_MAX]; /* the table's column names */
+    char *types[INSERT_COLUMNS_MAX];   /* The declared SQL type of each table column. */
     enum affinity affinities[INSERT_COLUMNS_MAX];
     /* For each table column, true if it is generated or has a default other than NULL. */
     bool has_default[INSERT_COLUMNS_MAX];
     bool is_generated[INSERT_COLUMNS_MAX], is_key[INSERT_COLUMNS_MAX];
     bool needs_value[INSERT_COLUMNS_MAX]; /* For each table column, true if it is NOT NULL or in the key. */
-    bool is_old[INSERT_COLUMNS_MAX]; /* For each table column, true if it existed before this import. */
+    bool is_old[INSERT_COLUMNS_MAX];      /* For each table column, true if it existed before this import. */
     /* For each table column, true once it has had a value, and once a value has not fitted its type. */
     bool has_begun[INSERT_COLUMNS_MAX], has_misfit[INSERT_COLUMNS_MAX];
     unsigned notes; /* the number of notes on inferred types */

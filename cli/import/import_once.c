@@ -57,7 +57,7 @@ struct once {
     /* Records before this record number are not sent in the packed binary form (insert.h). */
     uint64_t packs_from;
     uint64_t refused; /* the number of the last record that was skipped for a value, counted from 1 */
-    unsigned most; /* The current limit for the number of rows in one batch. */
+    unsigned most;    /* The current limit for the number of rows in one batch. */
     /* The next fields hold the batch of rows that is being read from the file. */
     struct batch batch;
     struct insert insert;

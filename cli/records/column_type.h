@@ -30,8 +30,8 @@ enum column_kind {
 /* One value of a CSV column. NULL values are not represented. */
 struct column_cell {
     const char *p;
-    uint32_t len; /* The length has only 32 bits, so that the struct fits into two registers. */
-    bool is_text; /* the file marks the field as text, as in ="007" */
+    uint32_t len;   /* The length has only 32 bits, so that the struct fits into two registers. */
+    bool is_text;   /* the file marks the field as text, as in ="007" */
     bool is_quoted; /* the field has quotes for no other reason than that it is text */
     /* True if the cell is blank or matches --null. In a numeric column it then becomes NULL. */
     bool is_blank;

@@ -30,8 +30,8 @@ enum insert_type {
 
 struct insert_value {
     enum insert_type type;
-    bool is_exact; /* True if the input has SQLite's types, so that no spelling stands for another type. */
-    bool is_text;  /* True if the input or the user marks the value as text. */
+    bool is_exact;   /* True if the input has SQLite's types, so that no spelling stands for another type. */
+    bool is_text;    /* True if the input or the user marks the value as text. */
     bool is_rounded; /* True if a REAL lacks digits that the input has. */
     int64_t integer;
     double real;      /* A floating-point value may be infinite, but not NaN. */

@@ -18,10 +18,10 @@ struct numeral {
     char sign;       /* the sign as written: '+', '-', or 0 for none */
     char exponent;   /* the exponent's letter: 'e', 'E', or 0 for none */
     bool has_point, has_exponent_sign;
-    bool is_word;        /* true if the parsed text is the word inf or infinity */
-    bool is_padded;      /* true if the number has leading zeros, as in 007 */
+    bool is_word;         /* true if the parsed text is the word inf or infinity */
+    bool is_padded;       /* true if the number has leading zeros, as in 007 */
     bool has_code_groups; /* the groups of digits may be those of a code: 12 000, 192.168.178.120 */
-    int whole, decimals; /* the numbers of digits before and after the decimal point */
+    int whole, decimals;  /* the numbers of digits before and after the decimal point */
     /* The number's magnitude is the integer in DIGITS times 10^SCALE. DIGITS has COUNT decimal digits,
      * without leading or trailing zeros. */
     int count, scale;

@@ -609,8 +609,8 @@ static int check_numbers(const struct table *t, struct error *e)
         if (f->says_sum && t->options.last_line == 0 && column_type_has_total(c->type, f->line)) {
             return error_set(e, Q_INVALID,
                              "line %" PRIu64 " (\"%s\") is the sum of the rows above it, so nothing was "
-                                             "imported: give --last-line %" PRIu64
-                             " to leave it out, or --last-line %" PRIu64 " to import it",
+                             "imported: give --last-line %" PRIu64 " to leave it out, or --last-line %" PRIu64
+                             " to import it",
                              f->line, f->text, f->line_before, t->csv.line);
         }
     }
