@@ -36,9 +36,9 @@ static json_t *fail_at_number(const struct numbers *s, enum json_error_code code
     if (why != NULL) {
         *why = (json_error_t){.line = 1, .position = (int)(s->current.end - s->text)};
         why->line += (int)text_line_ends(s->text, s->current.p);
-        shorten_printf(why->text, sizeof why->text, "%s near '%.*s'",
+        shorten_printf(why->text, sizeof why->text, "%s near '%s'",
                        code == json_error_out_of_memory ? "out of memory" : "real number overflow",
-                       (int)(len < SHOWN_MAX ? len : SHOWN_MAX), (const char *)s->current.p);
+                       SHORTENED_N(s->current.p, len, SHOWN_MAX));
         why->text[sizeof why->text - 1] = (char)code; /* json_error_code() reads this byte */
     }
     return NULL;

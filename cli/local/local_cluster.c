@@ -35,7 +35,7 @@ enum {
     LOCAL_PORTS_FIRST = 10081, /* 10080 is the highest port that browsers and fetch() refuse */
     BLOCKS_LEAST = 32,
     READY_PROBE_MS = 1000,
-    LOG_TAIL = 1000,
+    LOG_TAIL = 2000, /* more than the longest line of a log */
     ARGUMENTS_MAX = 128,
     ARGUMENT_BYTES_MAX = 4 * 1024 * 1024,
 };

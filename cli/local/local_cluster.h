@@ -31,7 +31,7 @@ enum {
     LOCAL_NODES_MAX = 16, /* the maximum number of nodes, including those added or removed later */
     LOCAL_ID_MAX = 1000000,
     LOCAL_FLAGS_MAX = 64,
-    LOCAL_WHY_MAX = 320,
+    LOCAL_WHY_MAX = ERROR_TEXT_MAX,
     LOCAL_URLS_MAX = LOCAL_NODES_MAX * 40,
 };
 

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/table_function.h"
 
@@ -137,7 +138,7 @@ int table_rebuilds_find_loss(sqlite3 *db, bool qualifies, bool needs_copy, struc
             rv = has_copy(db, qualifies, table, &is_copied, e);
         }
         if (rv == 0 && refers != 0 && (is_copied != 0 || !needs_copy)) {
-            sqlite3_snprintf(FOREIGN_KEYS_NAME_MAX, ret_child, "%s", name);
+            shorten_printf(ret_child, FOREIGN_KEYS_NAME_MAX, "%s", name);
         }
     }
     sqlite3_finalize(children);

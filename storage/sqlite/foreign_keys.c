@@ -1,5 +1,6 @@
 #include "storage/sqlite/foreign_keys.h"
 
+#include "base/shorten.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/table_function.h"
 
@@ -117,8 +118,8 @@ int foreign_keys_find_orphans(sqlite3 *db, const char *parent, char ret_child[FO
     while (!found && statement_next(keys, "listing foreign keys", &rv, e)) {
         rv = has_orphan(db, keys, parent, &found, e);
     }
-    sqlite3_snprintf(FOREIGN_KEYS_NAME_MAX, ret_child, "%s",
-                     found ? (const char *)sqlite3_column_text(keys, 0) : "");
+    shorten_printf(ret_child, FOREIGN_KEYS_NAME_MAX, "%s",
+                   found ? (const char *)sqlite3_column_text(keys, 0) : "");
     sqlite3_finalize(keys);
     return rv;
 }
@@ -144,7 +145,7 @@ int foreign_keys_find_action(sqlite3 *db, bool (*matches)(void *ctx, const struc
         if (key.child == NULL || key.parent == NULL) {
             rv = out_of_memory(e);
         } else if (matches(ctx, &key)) {
-            sqlite3_snprintf(FOREIGN_KEYS_NAME_MAX, ret_child, "%s", key.child);
+            shorten_printf(ret_child, FOREIGN_KEYS_NAME_MAX, "%s", key.child);
         }
     }
     sqlite3_finalize(keys);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/shorten.h"
 #include "storage/functions/determinism.h"
 #include "storage/integrity/computed_indexes.h"
 #include "storage/integrity/state.h"
@@ -245,8 +246,8 @@ static int note_pages(struct adopt *a, struct adopt_notes *notes, struct error *
     if (rv == 0 && (rv = state_sum_check(a->made, NULL, e)) == Q_CORRUPT) {
         buf_printf(&names, "%squorate_state", names.len > 0 ? ", " : "");
     }
-    sqlite3_snprintf(sizeof notes->differing, notes->differing, "%.*s", (int)names.len,
-                     names.len > 0 ? (const char *)names.data : "");
+    shorten_printf(notes->differing, sizeof notes->differing, "%.*s", (int)names.len,
+                   names.len > 0 ? (const char *)names.data : "");
     buf_close(&names);
     return rv == Q_CORRUPT ? 0 : rv; /* the checksums themselves may have been changed */
 }
@@ -259,8 +260,8 @@ static int renew_rows(struct adopt *a, struct adopt_notes *notes, struct error *
     if (rv == Q_SQL) {
         error_append(e, CORRECT_IT);
     }
-    sqlite3_snprintf(sizeof notes->renewed, notes->renewed, "%.*s", (int)names.len,
-                     names.len > 0 ? (const char *)names.data : "");
+    shorten_printf(notes->renewed, sizeof notes->renewed, "%.*s", (int)names.len,
+                   names.len > 0 ? (const char *)names.data : "");
     buf_close(&names);
     return rv;
 }
