@@ -162,8 +162,11 @@ const char *shorten_value(const void *value, size_t n, size_t max, char *to)
     }
     n = strnlen(value, n <= max ? n : max + 1);
     bool marks = n > max && !cuts_unmarked;
-    size_t kept = n <= max ? n : marks ? character_start(value, max) : max;
+    size_t kept = n <= max ? n : max;
 
+    if (marks) {
+        kept = character_start(value, max);
+    }
     memcpy(to, value, kept);
     memcpy(to + kept, marks ? SHORTEN_MARK : "", marks ? sizeof SHORTEN_MARK : 1);
     return to;

@@ -118,14 +118,13 @@ static bool explain_copy(const struct context *c, struct error *ret_why)
                            w->id, address_of(c, w->id));
         }
     }
+    const char *awaited = strstr(missing, SHORTEN_MARK) == NULL ? missing : "the other voters";
     error_set(
         ret_why, Q_NO_LEADER,
         "leader not found: this directory is a copy, which may lack writes, so it waits for %s. If it "
         "was only moved, and a voter is lost or has moved too, delete the file stamp in it and restart; "
         "else run quorate recover on the newest node",
-        missing[0] == '\0'                      ? "a leader"
-        : strstr(missing, SHORTEN_MARK) == NULL ? missing
-                                                : "the other voters");
+        missing[0] != '\0' ? awaited : "a leader");
     return true;
 }
 

@@ -67,18 +67,18 @@ struct authorizer {
     /* True from COMMAND_VERSION_2 on: a request may turn on the PRAGMAs of AUTHORIZER_FLAGS_OFF and call the
      * functions of FUNCTION_CLIENTS, and REINDEX skips the store's own indexes. */
     bool sets_flags;
-    bool sets_keys;        /* ABILITY_KEYS_DEFAULT */
-    bool sets_limit;       /* ABILITY_CHANGING_LIMIT */
-    bool sets_rebuilds;    /* ABILITY_TABLE_REBUILDS */
-    bool sets_zone;        /* ABILITY_TIME_ZONE */
-    bool sets_deferral;    /* ABILITY_KNOWN_STATE */
-    bool is_wider;         /* ABILITY_WIDER_GUARDS */
-    bool knows_unicode_17; /* ABILITY_UNICODE_17 */
+    bool sets_keys;           /* ABILITY_KEYS_DEFAULT */
+    bool sets_limit;          /* ABILITY_CHANGING_LIMIT */
+    bool sets_rebuilds;       /* ABILITY_TABLE_REBUILDS */
+    bool sets_zone;           /* ABILITY_TIME_ZONE */
+    bool sets_deferral;       /* ABILITY_KNOWN_STATE */
+    bool is_wider;            /* ABILITY_WIDER_GUARDS */
+    bool knows_unicode_17;    /* ABILITY_UNICODE_17 */
     bool has_later_functions; /* True if the functions of FUNCTION_LATER exist. */
-    bool guards_files;     /* True if the database has stored files, and writing them needs a permission. */
-    bool gives_ids;        /* True if the statement may call INSERT_ID_FUNCTION (insert_form.h). */
-    bool planner;          /* True if a compiled statement changes the schema or the planner's statistics. */
-    bool statistics;       /* True if a compiled statement changes the statistics. */
+    bool guards_files; /* True if the database has stored files, and writing them needs a permission. */
+    bool gives_ids;    /* True if the statement may call INSERT_ID_FUNCTION (insert_form.h). */
+    bool planner;      /* True if a compiled statement changes the schema or the planner's statistics. */
+    bool statistics;   /* True if a compiled statement changes the statistics. */
     /* On the writer, while a client's PRAGMA statement is compiled: receives its effects. Otherwise NULL. The
      * pragma_... tables in other statements are checked as usual. */
     struct authorizer_pragma *pragma;
