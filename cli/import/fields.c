@@ -54,7 +54,13 @@ static void tell_of_type(struct fields *f, unsigned column, const struct column_
     } else if (is_text) {
         applies = affinity == AFFINITY_OTHER && !facts->has_numerals;
     }
-    if (applies || !f->is_old[column]) {
+    if (affinity >= AFFINITY_OTHER && !is_text && facts->note[0] != 0) {
+        /* The note's advice does not help here, since the column would convert a text again. */
+        const char *advice = strstr(facts->note, ": --type");
+        progress_note("column %s is %s, and %.*s", f->columns[column], f->types[column],
+                      (int)(advice != NULL ? (size_t)(advice - facts->note) : strlen(facts->note)),
+                      facts->note);
+    } else if (applies || !f->is_old[column]) {
         column_facts_tell(facts, f->columns[column], is_text, &f->notes);
     }
 }
