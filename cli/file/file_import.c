@@ -1,6 +1,5 @@
 #include "cli/file/file_import.h"
 
-#include <sqlite3.h>
 #include <stdlib.h>
 
 #include "base/object.h"
@@ -10,6 +9,7 @@
 #include "cli/file/file_origin.h"
 #include "cli/file/file_store.h"
 #include "cli/file/file_users.h"
+#include "clients/file/vfs_host.h"
 
 enum { BUSY_MS = 10000, BUSY_PAUSE_MS = 50 };
 

@@ -88,9 +88,10 @@ static bool find_owner(const uint8_t origin[PAGES_BYTES], uid_t *ret_user, gid_t
         return false;
     }
     *ret_user = user != nullptr ? user->pw_uid : get_le32(origin + UID_AT);
-    *ret_group = group != nullptr      ? group->gr_gid
-                 : names[1][0] == '\0' ? get_le32(origin + GID_AT)
-                                       : (gid_t)-1;
+    *ret_group = names[1][0] == '\0' ? get_le32(origin + GID_AT) : (gid_t)-1;
+    if (group != nullptr) {
+        *ret_group = group->gr_gid;
+    }
     return true;
 }
 

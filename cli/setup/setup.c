@@ -397,7 +397,7 @@ static bool needs_ipv6(const char *host)
 
 static int put_new(const struct setup *s, const struct setup_node *node, struct buf *text, struct error *e)
 {
-    const char *any = s->trial ? node->host : needs_ipv6(node->host) ? "[::]" : "0.0.0.0";
+    const char *any = !s->trial && needs_ipv6(node->host) ? "[::]" : "0.0.0.0";
     const struct setup *model = s->model != NULL ? s->model : s;
     /* With --trial, all nodes run on one machine, so a node must not inherit the paths of the others. */
     const struct setup *paths = s->trial ? NULL : s;
@@ -408,6 +408,7 @@ static int put_new(const struct setup *s, const struct setup_node *node, struct 
         return error_set(e, Q_IO, "cannot find %s", s->files.dir);
     }
     if (s->trial) {
+        any = node->host;
         snprintf(etc, sizeof etc, "%s/%s", real, node->name);
     }
     buf_put_text(text,

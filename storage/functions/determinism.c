@@ -26,10 +26,10 @@ struct determinism {
     sqlite3 *db;                          /* NULL: not attached */
     struct rng rng;                       /* of random() and randomblob() */
     struct uuid_source uuids;
-    sqlite3_int64 changes_before;         /* total_changes() counts from here */
-    sqlite3_stmt *no_change;              /* a DELETE of no row: after it changes() is 0 */
-    sqlite3_stmt *one_change;   /* an UPDATE that leaves its row as it is: after it changes() is 1 */
-    sqlite3_stmt *some_changes; /* a DELETE of VOID_ROWS, which are 0 at all other times */
+    sqlite3_int64 changes_before; /* total_changes() counts from here */
+    sqlite3_stmt *no_change;      /* a DELETE of no row: after it changes() is 0 */
+    sqlite3_stmt *one_change;     /* an UPDATE that leaves its row as it is: after it changes() is 1 */
+    sqlite3_stmt *some_changes;   /* a DELETE of VOID_ROWS, which are 0 at all other times */
     int64_t void_rows;
     int64_t restored, restored_at; /* that 1 stands for RESTORED, while SQLite's total is RESTORED_AT */
     int64_t version;               /* of the schema that the query planner knows */

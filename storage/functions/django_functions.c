@@ -329,8 +329,10 @@ static void bits_row(sqlite3_context *context, int n, sqlite3_value **arguments)
         function_fail(context, "bit_and(), bit_or() and bit_xor() take only integers");
     } else if ((bits = sqlite3_aggregate_context(context, sizeof *bits)) == nullptr) {
         sqlite3_result_error_nomem(context);
+    } else if (*operator == '&') {
+        *bits = is_first ? x : *bits & x;
     } else {
-        *bits = is_first ? x : *operator == '&' ? *bits & x : *operator == '|' ? *bits | x : *bits ^ x;
+        *bits = *operator == '|' ? *bits | x : *bits ^ x;
     }
 }
 
