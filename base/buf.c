@@ -8,7 +8,7 @@
 
 #include "base/thread_memory.h"
 
-enum { BUF_FIRST = 64 };
+enum { BUF_FIRST = 64, BUF_DOUBLED_MAX = 4 * 1024 * 1024 };
 
 void buf_init(struct buf *b, size_t max)
 {
@@ -67,7 +67,9 @@ static size_t cap_for(const struct buf *b, size_t n)
     while (cap < b->len + n) {
         cap = cap > b->max / 2 ? b->max : cap * 2;
     }
-    return cap;
+    /* Unused capacity counts against the memory budget, too. */
+    size_t ample = b->len + n + (b->len + n) / 8;
+    return cap > BUF_DOUBLED_MAX && ample > BUF_DOUBLED_MAX && ample < cap ? ample : cap;
 }
 
 size_t buf_growth(const struct buf *b, size_t n)
@@ -87,7 +89,7 @@ __attribute__((noinline)) static uint8_t *grow(struct buf *b, size_t n)
     }
     if (b->len + n > b->cap) {
         size_t cap = cap_for(b, n);
-        uint8_t *data = realloc(b->data, cap);
+        uint8_t *data = memory_budget_allows((int64_t)(cap - b->cap)) ? realloc(b->data, cap) : NULL;
         if (data == NULL) {
             b->failed = Q_NOMEM;
             return NULL;

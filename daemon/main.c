@@ -12,6 +12,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/memory_budget.h"
 #include "env/descriptors.h"
 #include "env/env_thread.h"
 #include "env/machine_memory.h"
@@ -34,6 +35,9 @@ enum {
     WATCHDOG_MESSAGES = 4,
     LOOP_MS = 1000,
     LITTLE_MEMORY = 1024 * 1024 * 1024,
+    /* With less, the gaps that larger blocks leave in the heap could take the memory of the log. */
+    TINY_MEMORY = 200 * 1024 * 1024,
+    TINY_BLOCK_MAX = 128 * 1024,
 };
 
 static void help(void)
@@ -226,7 +230,7 @@ static void raise_descriptor_limit(void)
 static void share_freed_memory(void)
 {
     mallopt(M_ARENA_MAX, 1);
-    mallopt(M_MMAP_THRESHOLD, SPARE_BLOCK_MIN);
+    mallopt(M_MMAP_THRESHOLD, machine_memory_bytes() < TINY_MEMORY ? TINY_BLOCK_MAX : SPARE_BLOCK_MIN);
     mallopt(M_TRIM_THRESHOLD, 2 * SPARE_BLOCK_MIN);
 }
 
@@ -258,6 +262,7 @@ int main(int argc, char **argv)
     if (has_little_memory) {
         share_freed_memory();
     }
+    memory_budget_count_heap();
     descriptors_fill(); /* before there is a descriptor to get one of their numbers */
     hooks.cancel_fd = signalfd(-1, &signals, SFD_CLOEXEC);
     bool temporary = options_number(&options, OPTION_temporary) != 0;

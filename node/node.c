@@ -14,6 +14,7 @@
 #include "backup/restore_schedule.h"
 #include "backup/s3/credentials.h"
 #include "base/log_line.h"
+#include "base/memory_budget.h"
 #include "base/object.h"
 #include "base/saturating.h"
 #include "base/whole_file.h"
@@ -1222,6 +1223,7 @@ static int node_prepare(struct quorate *node, struct error *e)
     TRY(small_set_options(&node->options, e));
     TRY(small_fit_memory(&node->options, machine_memory_bytes(), e));
     TRY(settings_make(&node->options, &node->settings, e));
+    memory_budget_set(node->settings.replica.memory_bytes);
     TRY(events_new(&node->events, e));
     log.events = node->events;
     return log_lines_new(&log, &node->lines, e);

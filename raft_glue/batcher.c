@@ -8,6 +8,7 @@
 #include "base/object.h"
 #include "storage/command/refusals.h"
 
+enum { PAYLOAD_KEPT_BYTES = 1024 * 1024 };
 enum { BATCHER_MAGIC = 0x51c0de02, MS = 1000000 };
 
 enum counter {
@@ -521,7 +522,7 @@ static void encode_batch(struct batcher *b, const struct batcher_batch *sent)
     b->encoded_version = batch.command_version;
     memcpy(batch.digest, position->digest, sizeof batch.digest);
     env_random(b->config.env, batch.seed, sizeof batch.seed);
-    buf_clear(&b->payload);
+    buf_clear_keeping(&b->payload, PAYLOAD_KEPT_BYTES);
     buf_clear_keeping(&b->refusals, BATCH_BYTES_MAX);
     batch_put_header(&b->payload, &batch);
     LIST_EACH (&b->queue, item) {
@@ -660,11 +661,29 @@ static bool runs_at_end_of_log(const struct batcher *b)
            b->running->index == consensus_last(consensus) + 1;
 }
 
+/* The log cannot refuse an entry for lack of memory. So a large one is refused before, unless its copies for
+ * the cache and the disk can be allocated now. */
+static bool has_memory_for_log(size_t bytes)
+{
+    if (bytes <= PAYLOAD_KEPT_BYTES) {
+        return true;
+    }
+    void *volatile cached = malloc(bytes), *volatile written = malloc(bytes);
+    bool has_both = cached != NULL && written != NULL;
+
+    free(written);
+    free(cached);
+    return has_both;
+}
+
 static int submit_with_refusals(struct batcher *b, struct error *e)
 {
     buf_put_bytes(&b->payload, b->refusals.data, b->refusals.len);
     TRY(buf_check(&b->refusals, "the messages of failed statements", e));
     TRY(buf_check(&b->payload, "a batch with the messages of its failed statements", e));
+    if (!has_memory_for_log(b->payload.len)) {
+        return error_set(e, Q_NOMEM, "out of memory for a large write, so nothing was done: retry later");
+    }
     return consensus_submit(b->config.consensus, LOG_COMMANDS, b->payload.data, (uint32_t)b->payload.len, e);
 }
 
@@ -691,6 +710,7 @@ static bool append_running(struct batcher *b, const struct speculative_outcome *
     b->pending_term = sent->term;
     b->is_on_thread = true; /* a callback must not begin the next run in the payload */
     int rv = submit_with_refusals(b, &refused.error);
+    buf_clear_keeping(&b->payload, PAYLOAD_KEPT_BYTES);
     b->is_on_thread = false;
     if (rv != 0) {
         b->pending_index = 0;

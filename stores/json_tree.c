@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/json_scan.h"
+#include "base/memory_budget.h"
 #include "base/shorten.h"
 #include "base/text.h"
 #include "env/thread_state.h"
@@ -70,11 +71,29 @@ static json_t *restore_reals(json_t *tree, struct numbers *s, json_error_t *why)
     return json_incref(tree);
 }
 
+/* Jansson does not survive each failed allocation, so a large TEXT is judged before it is parsed. A string is
+ * copied up to three times. */
+static bool fits_into_memory(struct cursor text)
+{
+    enum { ALWAYS_BYTES = 64 * 1024, VALUE_BYTES = 128, COPIES = 3 };
+
+    if (cursor_left(&text) <= ALWAYS_BYTES) {
+        return true;
+    }
+    uint64_t values = VALUE_BYTES * (uint64_t)json_scan_count(text);
+    return (values <= ALWAYS_BYTES || memory_budget_fits(MEMORY_LARGE, values)) &&
+           memory_budget_fits(MEMORY_WRITE, values + COPIES * cursor_left(&text));
+}
+
 json_t *json_tree_parse(const void *text, size_t n, size_t flags, json_error_t *why)
 {
     struct numbers s = {.text = text, .rest = cursor_of(text, n)};
 
     assert((flags & JSON_DECODE_INT_AS_REAL) == 0);
+    if (!fits_into_memory(s.rest)) {
+        s.current = cursor_of(text, 0);
+        return fail_at_number(&s, json_error_out_of_memory, why);
+    }
     if (!next_real(&s)) {
         return json_loadb(text, n, flags, why);
     }

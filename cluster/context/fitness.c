@@ -19,7 +19,7 @@ enum {
     RETRY_ELECTIONS = 3,      /* between two transfers; one that fails takes one */
 
     CANNOT_COMMIT = UNFIT_DISK_HANGS | UNFIT_NO_MAJORITY,
-    TAKES_NO_WRITES = CANNOT_COMMIT | UNFIT_CLOCK,
+    TAKES_NO_WRITES = CANNOT_COMMIT | UNFIT_CLOCK | UNFIT_NO_MEMORY,
 };
 
 /* The worst reason comes first. */
@@ -27,6 +27,7 @@ static const struct reason_words {
     enum unfit_reason reason;
     const char *name, *text;
 } reason_words[] = {
+    {UNFIT_NO_MEMORY, "no_memory", "it has no memory for a write"},
     {UNFIT_FILES_MISSING, "files_missing", "its files were deleted, moved or replaced"},
     {UNFIT_DISK_HANGS, "disk_hangs", "its disk hangs"},
     {UNFIT_NO_MAJORITY, "no_majority", "it reaches no majority of voters whose disks work"},

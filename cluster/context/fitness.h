@@ -1,9 +1,9 @@
-/* fitness: keeps leadership away from a node whose disk or clock is worse than that of another voter.
+/* fitness: keeps leadership away from a node whose disk, clock or memory is worse than another voter's.
  *
  * Other modules find the reasons why this node is unfit to lead, and the node announces them. While a fitter
  * voter answers:
  *
- *   - As a leader, the node transfers leadership to that voter. If it cannot commit, or has a wrong clock, it
+ *   - As a leader, the node transfers leadership to that voter. If it cannot write, or has a wrong clock, it
  *     accepts no write meanwhile. Otherwise it first gives its open transactions time to end (handover.h).
  *   - As a follower, it does not campaign. If no other node is elected, because this node has entries that
  *     they lack, it campaigns, and transfers leadership when its log is replicated.
@@ -33,6 +33,7 @@ enum unfit_reason {
     UNFIT_NO_MAJORITY = 16, /* it lacks a majority without the voters whose disks hang */
     UNFIT_DISK_HANGS = 32,
     UNFIT_FILES_MISSING = 64, /* see cluster/disk/file_watch.h */
+    UNFIT_NO_MEMORY = 128,    /* see cluster/replica/memory_pressure.h */
 };
 
 /* Marks a member that lags, in the policy's view. It is no reason: it only ranks equally fit successors. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory_budget.h"
 #include "base/object.h"
 #include "cluster/transport/peers.h"
 #include "storage/engine/store.h"
@@ -45,6 +46,7 @@ struct client {
 
 struct rpc {
     OBJECT_MAGIC;
+    size_t held_bytes; /* the bodies of pending requests */
     struct context *context;
     size_t reply_max; /* bytes of a reply's body */
     bool stopped;
@@ -353,6 +355,15 @@ static bool send_reply(struct rpc *rpc, const struct rpc_request *request, const
            context_send(rpc->context, request->from, PEERS_BULK, FRAME_ANSWER, rpc->body.data, rpc->body.len);
 }
 
+static void free_request(struct rpc_request *request)
+{
+    struct rpc *rpc = request->owner;
+
+    rpc->held_bytes -= request->len;
+    memory_budget_remove((int64_t)(rpc->handlers[request->kind].size + request->len));
+    free(request);
+}
+
 void rpc_reply(struct rpc_request *request, const struct rpc_reply *reply)
 {
     struct rpc *rpc = request->owner;
@@ -376,7 +387,7 @@ void rpc_reply(struct rpc_request *request, const struct rpc_reply *reply)
     }
     rpc->waiting[request->kind]--;
     list_remove(&request->link);
-    free(request);
+    free_request(request);
 }
 
 /* Returns the slot to reuse when all are taken. One of them belongs to a former member, because a node has
@@ -416,14 +427,19 @@ static void serve(struct rpc *rpc, const struct rpc_request *head)
 {
     const struct rpc_handler *handler = &rpc->handlers[head->kind];
     bool full = handler->max != 0 && rpc->waiting[head->kind] == handler->max;
-    struct rpc_request *request = rpc->stopped || full ? NULL : malloc(handler->size + head->len);
+    bool is_of_client = head->kind == RPC_COMMAND || head->kind == RPC_QUERY || head->kind == RPC_STREAM;
+    bool fits = !is_of_client || memory_budget_admits(rpc->held_bytes, head->len);
+    struct rpc_request *request = rpc->stopped || full || !fits ? NULL : malloc(handler->size + head->len);
     struct rpc_reply refused = {.result = NULL};
 
     assert(handler->max == 0 || rpc->waiting[head->kind] <= handler->max);
     metric_add(&rpc->served, 1);
     if (request == NULL) {
+        const char *why = full ? "too many requests of other nodes wait here"
+                               : "the leader has no memory for this request now: retry later";
+
         error_set(&refused.error, rpc->stopped ? Q_NOT_LEADER : Q_BUSY, "%s",
-                  rpc->stopped ? stopping.text : "too many requests of other nodes wait here");
+                  rpc->stopped ? stopping.text : why);
         send_reply(rpc, head, &refused);
         return;
     }
@@ -434,6 +450,8 @@ static void serve(struct rpc *rpc, const struct rpc_request *head)
     request->owner = rpc;
     list_push(&rpc->requests, &request->link);
     rpc->waiting[head->kind]++;
+    rpc->held_bytes += head->len;
+    memory_budget_add((int64_t)(handler->size + head->len));
     handler->serve(handler->ctx, request);
 }
 
@@ -549,7 +567,7 @@ void rpc_free(struct rpc *rpc)
         return;
     }
     LIST_EACH_SAFE (&rpc->requests, item) {
-        free(CONTAINER_OF(item, struct rpc_request, link));
+        free_request(CONTAINER_OF(item, struct rpc_request, link));
     }
     env_timer_free(rpc->context->env, rpc->delivery_timer);
     buf_close(&rpc->body);

@@ -590,7 +590,7 @@ static bool modules_are_idle(struct replica *r)
     return applier_idle(r->context.applier) && trials_idle(r->context.trials) &&
            speculative_runs_idle(&r->speculative_runs) && rpc_idle(r->context.rpc) && !r->space.busy &&
            !r->check.busy && r->context.dumps == 0 && membership_idle(&r->membership) &&
-           snapshots_are_idle(r);
+           snapshots_are_idle(r) && !r->memory_pressure.is_busy;
 }
 
 static void close_peers(struct replica *r)
@@ -764,6 +764,7 @@ void replica_on_tick(void *owner)
     disk_watch_tick(&r->disk_watch, long_work_ms(r));
     file_watch_tick(&r->file_watch);
     clocks_tick(&r->clocks);
+    memory_pressure_tick(&r->memory_pressure, &r->context);
     fitness_tick(&r->fitness);
     preference_tick(&r->preference, is_ready_to_lead(r));
     requests_tick(&r->requests);

@@ -30,6 +30,7 @@
 #include "cluster/replica/copy_watch.h"
 #include "cluster/replica/entry_watch.h"
 #include "cluster/replica/first_zone.h"
+#include "cluster/replica/memory_pressure.h"
 #include "cluster/replica/operator_log.h"
 #include "cluster/replica/replica.h"
 #include "cluster/replica/version_raise.h"
@@ -64,6 +65,7 @@ struct replica {
     struct drain drain;
     struct list parts; /* struct replica_part */
     struct key_clock key_clock;
+    struct memory_pressure memory_pressure;
     struct membership membership;
     struct member_versions versions;
     struct version_raise version_raise;

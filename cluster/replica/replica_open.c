@@ -455,7 +455,6 @@ static int open_store(struct replica *r, struct error *e)
         .cache_bytes = r->config.sqlite_cache_bytes,
         .checkpoint_bytes = r->config.checkpoint_bytes,
         .concurrent_bytes = r->config.concurrent_bytes,
-        .read_memory_max = r->config.memory_bytes / 4,
         .doubted = is_database_doubted(r),
         .has_peers = members_count(r->context.members) > 1,
         .adopt_sqlite = r->config.adopt_sqlite,
@@ -931,6 +930,7 @@ void replica_free(struct replica *r)
 
         part->type->free(part);
     }
+    memory_pressure_close(&r->memory_pressure);
     store_close(r->context.store);
     buf_close(&r->check.command);
     members_free(r->context.members);

@@ -143,13 +143,14 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->foreign_keys = store_foreign_keys(r->context.store) == KEYS_ON;
     s->instructions_max = store_instructions_max(r->context.store);
     s->disk_hangs = fitness_disk_hangs(&r->fitness);
+    s->lacks_memory = r->memory_pressure.is_exhausted;
     s->disk_slow = (r->fitness.own.reasons & UNFIT_DISK_SLOW) != 0;
     disk_watch_describe(&r->disk_watch, s->disk_trouble);
     memcpy(s->files_missing, r->file_watch.missing, sizeof s->files_missing);
     entry_watch_describe(&r->entry_watch, &s->stuck);
     /* A node that receives a snapshot is not ready: the log cannot bring it up to date. */
     s->ready = s->leader != 0 && s->behind == NULL && at->term == s->term && !r->fence.raised &&
-               !r->divergence.suspect && !r->context.stopping && !s->disk_hangs &&
+               !r->divergence.suspect && !r->context.stopping && !s->disk_hangs && !s->lacks_memory &&
                !command_version_is_too_old(&r->context) && (s->stuck.index == 0 || s->stuck.may_end) &&
                strcmp(s->snapshot_transfer.role, "target") != 0;
     s->term_changes = r->role_log.term_changes;

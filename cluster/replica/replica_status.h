@@ -67,6 +67,7 @@ struct replica_status {
     bool disk_full;                                /* true if it refuses writes while it leads */
     uint64_t disk_free, disk_needed, disk_ballast; /* bytes; UINT64_MAX free: no limit is known */
     bool disk_hangs, disk_slow;                    /* see cluster/disk/disk_watch.h; a hang clears READY */
+    bool lacks_memory;                             /* see memory_pressure.h; clears READY */
     char disk_trouble[DISK_WATCH_TEXT_MAX];        /* says more about either; else "" */
     char files_missing[FILE_WATCH_TEXT_MAX];       /* names a file that is not at its path; else "" */
     /* While recovering: how many entries of the log are lost, between which indexes (0: none), and the first

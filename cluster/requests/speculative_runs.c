@@ -45,6 +45,9 @@ static void run_done(struct env_work *work)
     struct batcher *batcher = s->context->batcher;
 
     s->is_running = false;
+    bool lacks_memory =
+        s->rv == 0 && s->outcome.end == SPECULATIVE_REFUSED && s->outcome.cost.why.code == Q_NOMEM;
+    s->no_memory_ms = lacks_memory ? env_now_ms(s->context->env) : 0;
     if (s->rv != 0) {
         s->fatal(s->context, &s->error);
         batcher_ran(batcher, NULL);

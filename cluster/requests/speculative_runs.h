@@ -22,6 +22,8 @@ struct speculative_runs {
     /* Called at most once a second while a run hangs and other writes wait: another node should lead. */
     void (*hangs)(void *ctx);
 
+    uint64_t no_memory_ms; /* read-only: when the last run failed for lack of memory; 0 if it did not */
+
     /* Private. */
     struct env_work work, drop;
     bool is_running, is_dropping;

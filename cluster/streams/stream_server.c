@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "base/memory_budget.h"
 #include "base/transitions.h"
 #include "cluster/streams/runner.h"
 
@@ -11,6 +12,12 @@ enum {
     RUNS_MAX = 4096,
     ANSWERS_MAX = 1024,
     ANSWER_BYTES_MAX = 64 * 1024 * 1024, /* for all kept answers together */
+    /* Beyond this many, or these bytes, kept answers expire after KEPT_MS. Large ones do so at once if memory
+     * is short. */
+    IDLE_ANSWERS = 32,
+    IDLE_BYTES = 1024 * 1024,
+    KEPT_MS = 15000,
+    LARGE_BYTES = 1024,
 };
 
 enum state {
@@ -40,6 +47,7 @@ struct served {
     struct list waiters;
     struct buf answer;
     uint64_t index;
+    uint64_t answered_ms;
 };
 
 struct served_run {
@@ -89,8 +97,38 @@ static void forget_answer(struct served *served)
     stream_server_forget(served);
 }
 
-/* Evicts the oldest answers first. An answer of an open transaction is stored nowhere else, so only the limit
- * on bytes evicts it. */
+static void forget_large_answers(struct stream_server *s)
+{
+    LIST_EACH_SAFE (&s->answered, link) {
+        if (s->answer_bytes <= IDLE_BYTES || memory_budget_fits(MEMORY_BEGIN, 0)) {
+            break;
+        }
+        if (served_of(link)->answer.cap > LARGE_BYTES) {
+            forget_answer(served_of(link));
+        }
+    }
+}
+
+void stream_server_reclaim(struct stream_server *s)
+{
+    uint64_t now = env_now_ms(s->context->env);
+
+    LIST_EACH_SAFE (&s->answered, link) {
+        struct served *old = served_of(link);
+
+        if ((s->answers <= IDLE_ANSWERS && s->answer_bytes <= IDLE_BYTES) ||
+            now - old->answered_ms < KEPT_MS) {
+            break;
+        }
+        if (!transactions_has(s->context->transactions, old->id, old->account)) {
+            forget_answer(old);
+        }
+    }
+    forget_large_answers(s);
+}
+
+/* Evicts the oldest answers first. An answer of an open transaction is stored nowhere else, so only a lack
+ * of memory evicts it. */
 static void keep_answer(struct served *served)
 {
     struct stream_server *s = served->owner;
@@ -99,6 +137,7 @@ static void keep_answer(struct served *served)
     assert(served->state != KEPT);
     set_state(served, KEPT);
     list_push(&s->answered, &served->link);
+    served->answered_ms = env_now_ms(s->context->env);
     s->answers++;
     s->answer_bytes += served->answer.cap;
     LIST_EACH_SAFE (&s->answered, link) {
@@ -112,6 +151,7 @@ static void keep_answer(struct served *served)
             forget_answer(old);
         }
     }
+    forget_large_answers(s);
 }
 
 /* A failure is not kept: the next attempt may succeed. A waiter may send that attempt, or its next request,

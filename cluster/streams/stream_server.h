@@ -44,6 +44,8 @@ static inline bool stream_server_has_waiter(const struct stream_waiter *waiter)
 {
     return waiter->served != NULL;
 }
+/* Frees kept answers that are old, and large ones if memory is short. Call about every 50 ms. */
+void stream_server_reclaim(struct stream_server *s);
 bool stream_server_idle(const struct stream_server *s);
 /* As replica_check_state(). */
 const char *stream_server_check_state(const struct stream_server *s);

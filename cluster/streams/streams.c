@@ -407,6 +407,7 @@ static void close_one(struct routed_request *q)
 static void on_tick(struct replica_part *part)
 {
     poll_waiting(streams_of(part), tick);
+    stream_server_reclaim(&streams_of(part)->server);
 }
 
 /* Ends all requests that wait for a leader, like requests_abort_waiting(). */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "base/memory_budget.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/handover.h"
 #include "cluster/context/write_memory.h"
@@ -19,6 +20,7 @@
 
 enum {
     BYTES_MAX = 256 * 1024 * 1024,
+    WAITING_ALWAYS = 64, /* transactions that may wait to begin, however little memory is free */
     /* The bytes of an entry besides the statements: headers, the response, rights and sender. */
     ENTRY_EXTRA = BATCH_HEADER_MAX + IDEMPOTENCY_ANSWER_MAX + RIGHTS_CALLS_MAX + COMMAND_SENDER_MAX + 256,
 };
@@ -53,6 +55,20 @@ static void begin_now(struct txn *t)
     txn_run_request(t, t->part);
 }
 
+/* Each transaction needs a connection with its own copy of the schema. An exclusive one has the memory of the
+ * next write. The first of the others always begins, so that none waits in vain. */
+bool txn_begin_has_memory(const struct txn *t)
+{
+    const struct transactions *ts = t->owner;
+    unsigned open = ts->open[TXN_READ_ONLY] + ts->open[TXN_CONCURRENT] + ts->open[TXN_DEFERRED];
+
+    if (t->kind == TXN_EXCLUSIVE || open == 0) {
+        return true;
+    }
+    uint64_t bytes = store_memory_for_transactions(ts->context->store, open + 1);
+    return memory_budget_fits(bytes > 0 ? MEMORY_BEGIN : MEMORY_LARGE, bytes);
+}
+
 static bool has_free_place(const struct txn *t)
 {
     const struct transactions *ts = t->owner;
@@ -69,7 +85,7 @@ void txn_begin_retry(struct txn *t)
 {
     assert(t->state == TXN_WAITING);
     assert(!write_lock_is_requested(&t->ticket));
-    if (txn_is_held_back(t) || !has_free_place(t)) {
+    if (txn_is_held_back(t) || !has_free_place(t) || !txn_begin_has_memory(t)) {
         txn_block(t);
         return;
     }
@@ -196,6 +212,7 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
         .is_exclusive = true,
         .is_low_priority = kind == TXN_DEFERRED,
         .client = body->account != 0 ? body->account : XXH3_64bits(t->id, sizeof t->id) | 1};
+    ts->count++;
     list_push(&ts->all, &t->link);
     list_push(&ts->by_id[t->id[0]], &t->same_id);
     part->transaction = t;
@@ -212,6 +229,12 @@ void txn_begin(struct transaction_part *part, bool is_confirmed)
     if (!writes && ts->open[TXN_READ_ONLY] >= TRANSACTIONS_READ_ONLY_MAX) {
         error_set(&e, Q_BUSY, WRITE_LOCK_BUSY ": %d transactions that only read are open, the limit",
                   TRANSACTIONS_READ_ONLY_MAX);
+        txn_begin_refuse(part, &e);
+        return;
+    }
+    if (ts->count - ts->context->handover->open >= WAITING_ALWAYS && !memory_budget_fits(MEMORY_LARGE, 0)) {
+        error_set(&e, Q_BUSY,
+                  WRITE_LOCK_BUSY ": the leader has no memory for one more waiting transaction: retry later");
         txn_begin_refuse(part, &e);
         return;
     }

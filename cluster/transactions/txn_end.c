@@ -8,6 +8,7 @@
 
 void txn_free(struct txn *t)
 {
+    t->owner->count--;
     list_remove(&t->link);
     list_remove(&t->same_id);
     list_remove(&t->blocked);
@@ -70,7 +71,7 @@ void txn_end(struct txn *t, enum txn_counter how)
     learn_from_end(t, how);
     t->locks.needs_order = t->began_as == TXN_CONCURRENT && open_transaction_needs_order(t->open);
     ts->wakes_again = read_locks_release(&ts->locks, &t->locks, how == C_COMMITTED, t->entry_index) ||
-                      t->began_as == TXN_CONCURRENT || t->began_as == TXN_DEFERRED || ts->wakes_again;
+                      t->began_as != TXN_EXCLUSIVE || ts->wakes_again;
     ts->wakes_again = chain_leave(&t->chain, how == C_COMMITTED) || ts->wakes_again;
     open_transaction_release_ids(t->open);
     write_lock_release(ts->context->write_lock, &t->ticket);

@@ -48,6 +48,7 @@ struct transactions {
     bool wakes_again;    /* true if a transaction has released something that a blocked one may wait for */
     uint64_t numbers;    /* counts the transactions, for txn_number() */
     unsigned open[TXN_KINDS]; /* open transactions, by the kind as which they began */
+    unsigned count;           /* the length of ALL */
     unsigned exclusive_runs;  /* exclusive transactions that are on a thread */
     bool uses_side_thread;    /* true while a transaction runs on ENV_SIDE_TRIAL */
     const char *broken;       /* the first forbidden transition (base/transitions.h) */

@@ -1,5 +1,6 @@
 #include "cluster/transactions/txn_timeouts.h"
 
+#include "cluster/context/handover.h"
 #include "cluster/transactions/deferred.h"
 #include "cluster/transactions/exclusive.h"
 #include "cluster/transactions/txn_begin.h"
@@ -13,6 +14,11 @@ static void time_out_begin(struct txn *t, uint64_t ms)
 
     if (txn_is_held_back(t)) {
         error_set(&e, Q_BUSY, WRITE_LOCK_BUSY ": the leader was changing for %.1f s", (double)ms / 1000);
+    } else if (!txn_begin_has_memory(t)) {
+        error_set(&e, Q_BUSY,
+                  WRITE_LOCK_BUSY ": the leader had no memory for more than %u open transactions for %.1f s: "
+                                  "keep fewer open, or give the node more memory",
+                  t->owner->context->handover->open, (double)ms / 1000);
     } else if (t->kind == TXN_CONCURRENT || t->kind == TXN_DEFERRED) {
         error_set(&e, Q_BUSY, WRITE_LOCK_BUSY ": %u %s transactions, the limit, were open for %.1f s",
                   t->owner->open[TXN_CONCURRENT] + t->owner->open[TXN_DEFERRED],

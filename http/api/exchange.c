@@ -7,6 +7,7 @@
 #include <strings.h>
 #include <xxhash.h>
 
+#include "base/memory_budget.h"
 #include "cluster/replica/replica_status.h"
 #include "cluster/requests/origin.h"
 #include "env/address.h"
@@ -58,13 +59,21 @@ static bool is_too_large(const uint8_t *result, size_t n)
 }
 
 /* Renders a result whose answer may overflow into a file. It blocks, so it never runs on the loop. */
-static void render_any_size(struct exchange *x, const uint8_t *result, size_t n)
+static void render_any_size(struct exchange *x, const uint8_t *result, size_t n, enum memory_use use)
 {
     const struct error *file = &x->overflow.failed;
+    struct memory_claim claim;
 
+    memory_claim_begin(&claim, use);
     overflow_begin(&x->overflow, &x->body);
     render(x, result, n);
     overflow_end(&x->overflow, &x->body);
+    memory_claim_end(&claim);
+    if (claim.was_refused) {
+        x->body.failed = Q_NOMEM;
+        memory_budget_refuse(&x->failed);
+        return;
+    }
     if (x->request.spill == NULL) {
         return;
     }
@@ -85,7 +94,7 @@ static void on_reader(struct replica_request *request, const uint8_t *result, si
     struct exchange *x =
         CAST(struct exchange, CONTAINER_OF(request, struct exchange, request), EXCHANGE_MAGIC);
 
-    render_any_size(x, result, n);
+    render_any_size(x, result, n, MEMORY_LARGE);
     /* The request will wait for a change, so find the tables that it reads. */
     if (x->wait_until_us != 0 && (x->unchanged || x->records_tables)) {
         replica_read_tables(x->api->config.replica, x->command.data, x->command.len, &x->waiting.tables);
@@ -477,8 +486,12 @@ static bool handle_unchanged(struct exchange *x, const struct replica_answer *an
  * would repeat the write. */
 static void refuse_oversized_answer(struct exchange *x, struct replica_answer answer)
 {
-    error_set(&answer.error, Q_SQL, "this was done, but its answer is larger than the limit of %zu bytes",
-              x->body.max);
+    if (x->body.failed == Q_NOMEM) {
+        error_set(&answer.error, Q_SQL, "this was done, but the node has no memory for its response");
+    } else {
+        error_set(&answer.error, Q_SQL, "this was done, but its answer is larger than the limit of %zu bytes",
+                  x->body.max);
+    }
     if (x->style == EXCHANGE_JSON) {
         refuse_key(x, &answer);
     } else {
@@ -501,7 +514,7 @@ bool exchange_refuse_if_mismatch(struct exchange *x, const char *tag)
 
 static void complete_exchange(struct exchange *x, const struct replica_answer *answer)
 {
-    if (x->body.failed == Q_TOO_BIG && answer->logged && !x->reads) {
+    if (x->body.failed != Q_OK && answer->logged && !x->reads) {
         refuse_oversized_answer(x, *answer);
         return;
     }
@@ -528,9 +541,12 @@ static void render_on_thread(struct env_work *work)
     struct exchange *x = CONTAINER_OF(work, struct exchange, work);
 
     if (buf_check(&x->result, "the result", &x->failed) == 0) {
-        render_any_size(x, x->result.data, x->result.len);
+        render_any_size(x, x->result.data, x->result.len,
+                        x->answer.logged && !x->reads ? MEMORY_WRITE : MEMORY_LARGE);
+    } else {
+        x->body.failed = x->result.failed;
     }
-    buf_clear(&x->result);
+    buf_close(&x->result);
 }
 
 static void on_rendered(struct env_work *work)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory_budget.h"
 #include "cluster/replica/replica_status.h"
 
 enum {
@@ -14,6 +15,7 @@ enum {
     PAUSE_TIMES = 4,
     /* While this many woken requests read, a request that has found a result wakes only one successor. */
     READING_MAX = 16,
+    WAITING_ALWAYS = 64, /* clients that may wait, however little memory is free */
 };
 
 enum { WAITING, WOKEN, COUNTS };
@@ -337,6 +339,9 @@ int waiting_check_room(const struct waiting *w, int64_t subscribers, unsigned co
 {
     unsigned max = connections_max - connections_max / 4;
 
+    if (w->connections + subscribers >= WAITING_ALWAYS && !memory_budget_fits(MEMORY_LARGE, 0)) {
+        return error_set(e, Q_BUSY, "this node has no memory for one more waiting client: retry later");
+    }
     if (w->connections + subscribers < max) {
         return 0;
     }

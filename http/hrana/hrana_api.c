@@ -6,6 +6,7 @@
  * stream in most clients, so SQL errors are reported inside the results. */
 #include <xxhash.h>
 
+#include "base/memory_budget.h"
 #include "base/object.h"
 #include "cluster/requests/origin.h"
 #include "cluster/streams/streams.h"
@@ -82,16 +83,22 @@ static int render_any_size(void *x, struct error *e)
     struct hrana_request *h = deferred_of(x);
     const struct error *file = &h->overflow.failed;
     int rv = buf_check(&h->kept_outcomes, "the answer", e);
+    struct memory_claim claim;
 
+    memory_claim_begin(&claim, h->may_have_written ? MEMORY_WRITE : MEMORY_LARGE);
     if (rv == 0) {
         overflow_begin(&h->overflow, &h->body);
         rv = render(h, e);
         overflow_end(&h->overflow, &h->body);
     }
+    memory_claim_end(&claim);
     if (rv == 0) {
         rv = buf_check(&h->body, "the answer", e);
     }
     buf_close(&h->kept_outcomes);
+    if (claim.was_refused) {
+        return memory_budget_refuse(e);
+    }
     if (rv != 0 && file->code != Q_OK) {
         return error_set(e, file->code == Q_NO_SPACE ? Q_NO_SPACE : Q_IO,
                          "the answer is too large for memory, and this node cannot keep it in spool/: %s",

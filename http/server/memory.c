@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory_budget.h"
 #include "base/object.h"
 
 enum { MEMORY_MAGIC = 0x484d4d31 };
@@ -18,7 +19,7 @@ static const struct metric table[COUNTS] = {
                .name = "quorate_http_memory_max_bytes",
                .help = "Limit of quorate_http_memory_bytes."},
     [REFUSED] = {.name = "quorate_http_memory_refused_total",
-                 .help = "Requests and responses refused because http-memory was exhausted."},
+                 .help = "Requests and responses refused for lack of memory."},
 };
 
 struct http_memory {
@@ -59,17 +60,31 @@ void http_memory_free(struct http_memory *m)
 
 bool http_memory_has(const struct http_memory *m, size_t n)
 {
-    return n <= m->max - m->used;
+    return n <= m->max - m->used && memory_budget_admits(m->used, n);
+}
+
+static void count(struct http_memory *m, size_t n)
+{
+    assert(m->magic == MEMORY_MAGIC);
+    m->used += n;
+    metric_set(&m->metrics[USED], (int64_t)m->used);
 }
 
 bool http_memory_take(struct http_memory *m, size_t n)
 {
-    assert(m->magic == MEMORY_MAGIC);
     if (!http_memory_has(m, n)) {
         return false;
     }
-    m->used += n;
-    metric_set(&m->metrics[USED], (int64_t)m->used);
+    count(m, n);
+    return true;
+}
+
+bool http_memory_take_owed(struct http_memory *m, size_t n)
+{
+    if (!http_memory_has(m, n) && (n > m->max - m->used || !memory_budget_fits(MEMORY_WRITE, 0))) {
+        return false;
+    }
+    count(m, n);
     return true;
 }
 

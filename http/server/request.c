@@ -52,6 +52,15 @@ static bool request_take(struct http_request *r, size_t n)
     return true;
 }
 
+static bool take_owed(struct http_request *r, size_t n)
+{
+    if (!http_memory_take_owed(r->memory, n)) {
+        return false;
+    }
+    r->taken += n;
+    return true;
+}
+
 static void give(struct http_request *r, size_t n)
 {
     if (n > 0) {
@@ -115,14 +124,17 @@ bool http_request_turn(struct http_request *r, const struct buf *body)
     if (!r->streams || !r->wants_events) {
         http_request_drop_input(r);
     }
-    return size <= HTTP_REQUEST_ANSWER_MIN / 2 || request_take(r, size);
+    if (size <= HTTP_REQUEST_ANSWER_MIN / 2) {
+        return true;
+    }
+    return r->repeatable || http_is_get(r) ? request_take(r, size) : take_owed(r, size);
 }
 
 bool http_request_turn_piece(struct http_request *r, size_t n)
 {
     give(r, r->piece_bytes);
     r->piece_bytes = 0;
-    if (!request_take(r, n)) {
+    if (!take_owed(r, n)) {
         return false;
     }
     r->piece_bytes = n;

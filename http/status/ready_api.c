@@ -91,6 +91,8 @@ static bool put_trouble(const struct replica_status *status, char *text, size_t 
         snprintf(text, size, "[-]removed: this node is no member of the cluster any more");
     } else if (status->disk_hangs) {
         shorten_printf(text, size, "[-]disk hangs: %s", status->disk_trouble);
+    } else if (status->lacks_memory) {
+        snprintf(text, size, "[-]out of memory: this node has no memory for a write; give it more");
     } else if (status->log_damage[0] != 0) {
         snprintf(text, size,
                  "[-]log damaged: %" PRIu64 " entries between %" PRIu64 " and %" PRIu64

@@ -97,8 +97,8 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
       "maximum number of client connections",                                                                \
       "If the node logs `clients_crowded`, raise it and the limit on open files.")                           \
     X(http_memory, "http-memory", OPTION_SIZE, "256M", 1 << 20, INT64_C(1) << 40,                            \
-      "memory for requests and unread responses",                                                            \
-      "The default is at most 1/4 of the memory. Raise it if `quorate_http_memory_refused_total` grows.")    \
+      "maximum memory for requests and unread responses",                                                    \
+      "They must also fit into the node's [memory](limits.md#memory).")                                      \
     X(idle, "http-idle-timeout", OPTION_TIME, "60s", 100, 86400000,                                          \
       "close a client connection after this long without a request",                                         \
       "Keep it above your proxy's idle timeout.")                                                            \

@@ -17,7 +17,6 @@ static const struct {
     {OPTION_sqlite_cache_bytes, 32, MIB},
     {OPTION_cache_bytes, 32, MIB},
     {OPTION_queue_bytes, 16, SETTINGS_BODY_MAX},
-    {OPTION_http_memory, 4, 3 * SETTINGS_BODY_MAX},
 };
 
 static const struct {

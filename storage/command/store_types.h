@@ -58,7 +58,6 @@ struct store_config {
     uint64_t
         checkpoint_bytes; /* growth of the WAL between two checkpoints; the size of their steps follows */
     uint64_t concurrent_bytes; /* memory of a concurrent transaction; the limits of all together follow */
-    uint64_t read_memory_max;  /* of all reads of SQL together; 0: no limit */
     bool doubted;   /* the database was found bad before: read all of it, and open it only if it is sound */
     bool has_peers; /* other nodes can replace the database, so a page in doubt counts as damaged */
     bool adopt_sqlite;  /* record this SQLite where another is recorded, instead of Q_MISMATCH: an upgrade */

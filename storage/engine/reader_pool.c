@@ -1,20 +1,22 @@
 #include "storage/engine/reader_pool.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "storage/functions/call_functions.h"
 #include "storage/functions/functions.h"
 #include "storage/integrity/state.h"
-#include "storage/sqlite/memory_watch.h"
 #include "storage/sqlite/statement.h"
 #include "storage/stores/kv.h"
 
 /* In a pool with a wait limit, a waiting thread is woken after this many reads by other threads, or when its
  * limit expires: waking a thread takes longer than reading a key. */
 enum { READS_PER_WAKEUP = 16 };
+
+enum { SCHEMA_KEPT_BYTES = 256 * 1024 }; /* an idle reader keeps a parsed schema up to this size */
+
+enum reader_use { READER_SHRUNK, READER_UNUSED, READER_USED }; /* since the last reader_pool_reclaim() */
 
 /* A read-only connection. A command runs on one snapshot of the database, which is held by the statement that
  * reads the applied index: it stays open, at its one row, until the command has run, and SQLite's other
@@ -29,6 +31,8 @@ struct reader {
     struct kv kv;
     struct cluster_zone zone; /* used by SQL */
     struct reader *next_free;
+    enum reader_use use;
+    bool is_alone; /* true if no other reader was lent when this one was */
     bool is_own; /* true after reader_pool_begin_own(), while it is lent */
     /* The snapshot that INDEX holds, after a read and until the next one. */
     bool has_snapshot;
@@ -43,6 +47,7 @@ struct reader_pool {
     unsigned count;
     pthread_mutex_t lock; /* guards what follows */
     bool keeps_none;
+    unsigned lent;       /* readers that are not in FREE_LIST */
     unsigned reads_done; /* reads so far */
     pthread_cond_t freed;
     struct reader *free_list;
@@ -98,6 +103,22 @@ static void close_reader(struct reader *r)
     memset(r, 0, sizeof *r);
 }
 
+/* Frees the cached pages of R, and a large schema unless KEEPS_SCHEMA. The next read parses it again. */
+static void shrink_reader(struct reader *r, bool keeps_schema)
+{
+    WITH_SQLITE(r->sqlite);
+    struct error ignored;
+
+    end_snapshot(r);
+    sqlite3_db_release_memory(r->db);
+    if (!keeps_schema && connection_schema_bytes(r->db) > SCHEMA_KEPT_BYTES) {
+        authorizer_trust(&r->authorizer, true);
+        (void)statement_once(r->db, "PRAGMA writable_schema = RESET", &ignored);
+        authorizer_trust(&r->authorizer, false);
+    }
+    r->use = READER_SHRUNK;
+}
+
 /* Opens R again if the writer has changed to the other SQLite. */
 static int follow_writer(const struct reader_pool *pool, struct reader *r, struct error *e)
 {
@@ -148,6 +169,7 @@ int reader_pool_new(const struct store_config *config, const struct connection_p
             reader_pool_free(pool);
             return (int)e->code;
         }
+        shrink_reader(reader, pool->count + 1 == count);
         reader->next_free = pool->free_list;
         pool->free_list = reader;
     }
@@ -174,6 +196,7 @@ static struct reader *take_reader(struct reader_pool *pool)
     if (pool->free_list != NULL || wait_for_free(pool)) {
         reader = pool->free_list;
         pool->free_list = reader->next_free;
+        reader->is_alone = pool->lent++ == 0;
     }
     pthread_mutex_unlock(&pool->lock);
     return reader;
@@ -185,6 +208,8 @@ static void return_reader(struct reader_pool *pool, struct reader *reader)
     if (pool->keeps_none && reader->has_snapshot) {
         end_snapshot(reader);
     }
+    pool->lent--;
+    reader->use = READER_USED;
     reader->next_free = pool->free_list;
     pool->free_list = reader;
     bool wakes = pool->wait_ms == TIMED_WAIT_NO_LIMIT || ++pool->reads_done % READS_PER_WAKEUP == 0;
@@ -219,6 +244,40 @@ void reader_pool_keep_snapshots(struct reader_pool *pool, bool keeps)
          reader = reader->next_free) {
         if (reader->db != NULL) {
             end_snapshot(reader);
+        }
+    }
+    pthread_mutex_unlock(&pool->lock);
+}
+
+bool reader_pool_reclaim(struct reader_pool *pool, bool all)
+{
+    bool has_freed = false;
+
+    if (pool == NULL) {
+        return false;
+    }
+    pthread_mutex_lock(&pool->lock);
+    for (struct reader *reader = pool->free_list; reader != NULL; reader = reader->next_free) {
+        if (reader->use == READER_USED && (!all || reader == pool->free_list)) {
+            reader->use = READER_UNUSED;
+        } else if (reader->use != READER_SHRUNK && reader->db != NULL) {
+            shrink_reader(reader, reader == pool->free_list);
+            has_freed = true;
+        }
+    }
+    pthread_mutex_unlock(&pool->lock);
+    return has_freed;
+}
+
+void reader_pool_drop_schemas(struct reader_pool *pool)
+{
+    if (pool == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&pool->lock);
+    for (struct reader *reader = pool->free_list; reader != NULL; reader = reader->next_free) {
+        if (reader->db != NULL) {
+            shrink_reader(reader, false);
         }
     }
     pthread_mutex_unlock(&pool->lock);
@@ -268,20 +327,16 @@ static int use_settings(const struct store_shared *shared, struct reader *reader
     return rv;
 }
 
-static int run_sql(struct sql *sql, struct reader_query *q, struct error *e)
+/* A new snapshot may need the schema parsed again. One reader may always have that copy, so that no client
+ * can keep small reads from running. */
+static int begin_query(struct store_shared *shared, struct reader *reader, struct reader_query *q,
+                       struct error *e)
 {
-    struct read_memory memory;
-
-    memory_watch_begin_read(&memory, sql->config->read_memory_max);
-    int rv = sql_run(sql, q->command, q->timeout_ms, &q->answer, e);
-    memory_watch_end_read(&memory);
-    if (rv == Q_NOMEM && memory.was_refused) {
-        return error_set(e, Q_NOMEM,
-                         "out of memory: all reads of this node together may use %" PRIu64
-                         " bytes, a quarter of its memory",
-                         sql->config->read_memory_max);
-    }
-    return rv;
+    memory_claim_change(&q->claim, reader->is_alone ? MEMORY_WRITE : MEMORY_SMALL);
+    TRY(use_settings(shared, reader, q->command->stream.flags, e));
+    TRY(begin_snapshot(shared, reader, e));
+    memory_claim_change(&q->claim, MEMORY_LARGE);
+    return 0;
 }
 
 static int run_on_snapshot(struct store_shared *shared, struct reader *reader, struct reader_query *q,
@@ -290,13 +345,12 @@ static int run_on_snapshot(struct store_shared *shared, struct reader *reader, s
     const struct command *command = q->command;
     uint64_t zone = atomic_load(&shared->zone); /* the snapshot is not older */
 
-    TRY(use_settings(shared, reader, command->stream.flags, e));
-    TRY(begin_snapshot(shared, reader, e));
+    TRY(begin_query(shared, reader, q, e));
     if (command_is_sql(command->op)) {
         reader->sql.instructions_max = atomic_load(&shared->instructions_max);
         TRY(cluster_zone_use(&reader->zone, reader->db, reader->sql.config, zone, e));
         WITH_LOCAL_TIME(&reader->zone.local);
-        return run_sql(&reader->sql, q, e);
+        return sql_run(&reader->sql, command, q->timeout_ms, &q->answer, e);
     }
     if (command_reads(command->op)) {
         return kv_run(&reader->kv, command, &q->answer, e);

@@ -9,6 +9,7 @@
 #ifndef QUORATE_STORAGE_ENGINE_READER_POOL_H
 #define QUORATE_STORAGE_ENGINE_READER_POOL_H
 
+#include "base/memory_budget.h"
 #include "storage/execute/reads.h"
 #include "storage/execute/sql.h"
 #include "storage/sqlite/connection.h"
@@ -24,6 +25,12 @@ struct reader_pool;
 void reader_pool_free(struct reader_pool *pool);
 /* If KEEPS is false, ends the kept snapshots, and keeps none until a call with true. Accepts NULL. */
 void reader_pool_keep_snapshots(struct reader_pool *pool, bool keeps);
+/* Frees the caches of the connections that were not used since the last call, or of ALL free ones. Only the
+ * next connection to be used keeps a large schema. Returns false if there was nothing to free. Accepts NULL.
+ */
+bool reader_pool_reclaim(struct reader_pool *pool, bool all);
+/* Frees the caches and large schemas of all free connections. Accepts NULL. */
+void reader_pool_drop_schemas(struct reader_pool *pool);
 
 /* A client's command that only reads, with the limits of store_read(). */
 struct reader_query {
@@ -32,6 +39,7 @@ struct reader_query {
     unsigned brief_ms;
     bool on_caller_thread, may_overrun;
     struct reading reading;
+    struct memory_claim claim; /* the caller begins and ends it */
     struct buf answer;
     uint64_t index; /* of ANSWER */
 };

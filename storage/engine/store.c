@@ -2,12 +2,14 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <malloc.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory_budget.h"
 #include "base/object.h"
 #include "base/shorten.h"
 #include "storage/command/instruction_limit.h"
@@ -39,7 +41,9 @@ enum {
     CALLER_WAIT_MS = 5,
     RUNS_MAX = 4, /* runs of one long query that is stopped again and again */
     MEASURE_BYTES = 1024 * 1024,
-    STOP_LONG_MS = 200, /* time for long queries to stop; the writer continues */
+    CONNECTION_BYTES = 256 * 1024,           /* of a private connection, without its schema */
+    UNKNOWN_SCHEMA_BYTES = 16 * 1024 * 1024, /* assumed until a new schema is measured */
+    STOP_LONG_MS = 200,                      /* time for long queries to stop; the writer continues */
     STOP_SHORT_MS = 10, /* time for short ones, at the end of a checkpoint; they need microseconds */
 };
 
@@ -75,6 +79,9 @@ struct store {
     _Atomic uint64_t takeover_bytes; /* store_takeover_bytes() */
     uint64_t measured_schema, unmeasured_bytes; /* at its last measurement; growth of the WAL since */
     _Atomic uint64_t kept_schema; /* store_schema_version() when a change of SQLite failed; 0: none has */
+
+    _Atomic uint64_t schema_bytes,
+        sized_schema; /* store_schema_bytes(), and the schema version that it is of */
 
     atomic_bool held; /* by store_hold(); worker thread */
     uint64_t held_index;
@@ -813,9 +820,12 @@ int store_apply_some(struct store *s, struct store_entry *entries, unsigned coun
     assert(count > 0);
     struct pin *pin = begin_write(s, entries->is_long);
     uint64_t wal_before = store_wal_bytes(s);
+    struct memory_claim claim;
 
     store_note_entry(&s->config, entries->index);
+    memory_claim_begin(&claim, MEMORY_APPLY);
     int rv = apply_some(s, entries, entries->is_long ? 1 : count, results, ret_applied, e);
+    memory_claim_end(&claim);
     if (rv != Q_NOMEM) { /* the node dies in that entry */
         store_note_entry(&s->config, 0);
     }
@@ -1020,15 +1030,37 @@ static int run_to_end(struct store *s, struct reader_query *q, struct error *e)
     }
 }
 
+/* Frees what was not used since the last call, or ALL that is idle. Returns false if there was nothing. */
+static bool reclaim(struct store *s, bool all, bool keeps_spares)
+{
+    struct reading reading;
+
+    reading_init(&reading, &s->reads, READING_LOOKUP);
+    reading_enter(&reading);
+    bool has_freed = !keeps_spares && private_pool_reclaim(&s->transactions, all);
+    has_freed = reader_pool_reclaim(s->readers, all) || has_freed;
+    has_freed = reader_pool_reclaim(atomic_load(&s->caller_readers), all) || has_freed;
+    reading_leave(&reading);
+    return has_freed;
+}
+
 static int answer_query(struct store *s, struct reader_query *q, struct buf *result, uint64_t *ret_index,
                         struct error *e)
 {
     buf_init(&q->answer, s->config.result_max);
     reading_init(&q->reading, &s->reads, READING_QUERY);
+    memory_claim_begin(&q->claim, MEMORY_LARGE);
     int rv = run_to_end(s, q, e);
+    if (rv == Q_NOMEM && q->claim.was_refused && reclaim(s, true, false)) {
+        rv = run_to_end(s, q, e);
+    }
     if (rv == 0) {
         buf_put_bytes(result, q->answer.data, q->answer.len);
         rv = buf_check(result, "the result", e);
+    }
+    memory_claim_end(&q->claim);
+    if (rv == Q_NOMEM && q->claim.was_refused) {
+        memory_budget_refuse(e);
     }
     if (rv == 0) {
         *ret_index = q->index;
@@ -1082,6 +1114,71 @@ static void end_read(struct store *s, struct reading *reading, struct sql *reade
 {
     reader_pool_give_back(s->readers, reader);
     reading_leave(reading);
+}
+
+/* The allocator, and this project's lists of tables and columns, nearly double SQLite's count. */
+static void measure_schema(struct store *s)
+{
+    uint64_t version = store_schema_version(s), index;
+    struct reading reading;
+    struct error ignored;
+    struct sql *reader = begin_read(s, &reading, READING_LOOKUP, &ignored);
+
+    if (reader == NULL) {
+        return;
+    }
+    if (reader_pool_begin_own(s->readers, reader, &index, &ignored) == 0) {
+        atomic_store(&s->schema_bytes, 2 * connection_schema_bytes(reader->db));
+        atomic_store(&s->sized_schema, version);
+    }
+    end_read(s, &reading, reader);
+}
+
+static bool knows_schema_bytes(const struct store *s)
+{
+    return atomic_load(&s->sized_schema) == store_schema_version(s);
+}
+
+void store_reclaim(struct store *s, bool keeps_spares)
+{
+    reclaim(s, false, keeps_spares);
+    if (!knows_schema_bytes(s)) {
+        measure_schema(s);
+    }
+}
+
+void store_defragment(struct store *s)
+{
+    struct reading reading;
+
+    begin_write(s, false);
+    reading_init(&reading, &s->reads, READING_LOOKUP);
+    reading_enter(&reading);
+    reader_pool_drop_schemas(s->readers);
+    reading_leave(&reading);
+    if (s->speculative != NULL && speculative_state_position(s->speculative)->index == s->position.index) {
+        keep_wal(s);
+        close_writers(s);
+        use_speculative_state(s);
+    }
+    end_write(s, false, NULL);
+    malloc_trim(0);
+}
+
+uint64_t store_schema_bytes(const struct store *s)
+{
+    return atomic_load(&s->schema_bytes);
+}
+
+uint64_t store_memory_for_transactions(struct store *s, unsigned count)
+{
+    unsigned connections = private_pool_connections(&s->transactions);
+    uint64_t schema = store_schema_bytes(s);
+
+    if (!knows_schema_bytes(s) && schema < UNKNOWN_SCHEMA_BYTES) {
+        schema = UNKNOWN_SCHEMA_BYTES;
+    }
+    return count > connections ? (count - connections) * (schema + CONNECTION_BYTES) : 0;
 }
 
 static int scan_must_stop(void *ctx)
@@ -1337,7 +1434,6 @@ static int copy_back(struct store *s, bool force, struct checkpoint_end *ret_end
     assert(!s->held);
     reader_pool_keep_snapshots(s->readers, false);
     reader_pool_keep_snapshots(atomic_load(&s->caller_readers), false);
-    private_pool_trim(&s->transactions);
     int rv = copy_most(s, force, &is_exclusive, e);
     store_position(s, ret_position);
     if (is_exclusive) {

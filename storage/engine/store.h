@@ -111,6 +111,16 @@ bool store_keeps_sqlite(const struct store *s);
 
 /* For open_transaction_new(). */
 struct private_pool *store_transactions(struct store *s);
+/* Estimates the further memory that COUNT open transactions need for their connections. Any thread. */
+uint64_t store_memory_for_transactions(struct store *s, unsigned count);
+/* Frees the connections and caches that were not used since the last call, and measures the schema if it has
+ * changed. It uses a reader. KEEPS_SPARES exempts the connections of transactions. Any thread. */
+void store_reclaim(struct store *s, bool keeps_spares);
+/* Frees the schemas of the readers and of an idle speculative state, which are parsed again when they are
+ * needed, and returns free memory to the system. Apply thread. */
+void store_defragment(struct store *s);
+/* Returns the memory of one connection's copy of the schema, as of the last store_reclaim(). Any thread. */
+uint64_t store_schema_bytes(const struct store *s);
 struct row_ids *store_row_ids(struct store *s);
 
 /* As slow_list_copy(), with times of config.elapsed_ns. */

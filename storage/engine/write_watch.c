@@ -19,6 +19,8 @@ static bool must_stop(void *ctx)
         watch->end = WATCH_CANCELLED;
     } else if (memory_watch_is_exceeded(&watch->memory)) {
         watch->end = WATCH_TOO_MUCH_MEMORY;
+    } else if (watch->claim.was_refused) {
+        watch->end = WATCH_NO_MEMORY;
     } else if (store_now_ns(watch->sql->config) - watch->began_ns > watch->elapsed_ns ||
                (watch->weighs && budget_weight(watch->sql->budget) > watch->elapsed_ns / INSTRUCTION_NS)) {
         watch->end = WATCH_TOO_LONG;
@@ -33,6 +35,7 @@ void write_watch_begin(struct write_watch *watch, struct sql *sql, const struct 
                                   .began_ns = store_now_ns(sql->config),
                                   .elapsed_ns = limits->elapsed_ns};
     memory_watch_begin(&watch->memory, limits->memory);
+    memory_claim_begin(&watch->claim, MEMORY_WRITE);
     budget_begin(sql->budget);
     budget_watch(sql->budget, sql->db, must_stop, watch);
     authorizer_watch(sql->authorizer, must_stop, watch);
@@ -44,8 +47,13 @@ void write_watch_begin(struct write_watch *watch, struct sql *sql, const struct 
 /* A write can exceed its memory after the last call of must_stop(). */
 static void note_late_excess(struct write_watch *watch)
 {
-    if (watch->end == WATCH_RUNNING && !watch->has_ended && memory_watch_is_exceeded(&watch->memory)) {
+    if (watch->end != WATCH_RUNNING || watch->has_ended) {
+        return;
+    }
+    if (memory_watch_is_exceeded(&watch->memory)) {
         watch->end = WATCH_TOO_MUCH_MEMORY;
+    } else if (watch->claim.was_refused) {
+        watch->end = WATCH_NO_MEMORY;
     }
 }
 
@@ -80,6 +88,7 @@ void write_watch_end(struct write_watch *watch)
     budget_watch(sql->budget, sql->db, NULL, NULL);
     note_late_excess(watch);
     memory_watch_end(&watch->memory);
+    memory_claim_end(&watch->claim);
     watch->has_ended = true;
 }
 
@@ -101,6 +110,11 @@ int write_watch_judge(const struct write_watch *watch, int rv, struct write_cost
                   "this write needs more than %" PRIu64
                   " bytes of memory (option write-memory-max): nothing was done",
                   watch->limits->memory);
+    } else if (watch->end == WATCH_NO_MEMORY) {
+        struct error refusal;
+
+        memory_budget_refuse(&refusal);
+        error_set(why, Q_NOMEM, "%s: nothing was done", refusal.text);
     } else if (watch->end == WATCH_CANCELLED) {
         error_set(why, Q_TIMEOUT, "nobody waits for this write any more: nothing was done");
     } else if (watch->end == WATCH_TOO_MANY_BYTES) {

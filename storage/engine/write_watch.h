@@ -9,6 +9,7 @@
 #ifndef QUORATE_STORAGE_ENGINE_WRITE_WATCH_H
 #define QUORATE_STORAGE_ENGINE_WRITE_WATCH_H
 
+#include "base/memory_budget.h"
 #include "storage/execute/sql_connection.h"
 #include "storage/sqlite/memory_watch.h"
 
@@ -19,7 +20,15 @@ struct write_watch {
     uint64_t began_ns, elapsed_ns; /* of the piece that runs */
     bool weighs, has_ended;
     struct memory_watch memory;
-    enum { WATCH_RUNNING, WATCH_TOO_LONG, WATCH_TOO_MUCH_MEMORY, WATCH_CANCELLED, WATCH_TOO_MANY_BYTES } end;
+    struct memory_claim claim;
+    enum {
+        WATCH_RUNNING,
+        WATCH_TOO_LONG,
+        WATCH_TOO_MUCH_MEMORY, /* for any moment */
+        WATCH_NO_MEMORY,       /* beside what else the node holds now */
+        WATCH_CANCELLED,
+        WATCH_TOO_MANY_BYTES
+    } end;
     uint64_t bytes;
 };
 

@@ -99,6 +99,14 @@ uint64_t connection_cache_bytes(const struct connection_place *place, enum conne
     return (place->cache_bytes > 0 ? place->cache_bytes : CACHE_KIB * UINT64_C(1024)) / divisors[use];
 }
 
+uint64_t connection_schema_bytes(sqlite3 *db)
+{
+    int bytes = 0, highest;
+
+    sqlite3_db_status(db, SQLITE_DBSTATUS_SCHEMA_USED, &bytes, &highest, 0);
+    return (uint32_t)bytes;
+}
+
 static int set_cache(sqlite3 *db, const struct connection_place *place, enum connection_use use,
                      struct error *e)
 {

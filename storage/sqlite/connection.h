@@ -39,6 +39,8 @@ enum { CONNECTION_BUSY_MS = 10000 }; /* how long to wait for another process tha
                                   sqlite3 **ret_db, struct error *e);
 /* The size of the page cache that such a connection gets. */
 uint64_t connection_cache_bytes(const struct connection_place *place, enum connection_use use);
+/* Returns the memory of the schema that DB has parsed. The call visits all of that schema. */
+uint64_t connection_schema_bytes(sqlite3 *db);
 /* Opens a file as immutable: without WAL, journal or lock, whatever its header says. No other file is
  * created. VFS is as above. Errors: Q_NOT_FOUND; SQLite's. */
 [[nodiscard]] int connection_open_immutable(const char *path, const char *vfs, sqlite3 **ret_db,

@@ -1,6 +1,5 @@
 #include "storage/sqlite/memory_watch.h"
 
-#include <assert.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <sqlite3.h>
@@ -18,7 +17,7 @@
 constexpr int64_t LIMIT_MAX = INT64_C(1) << 50; /* so that sums of limits do not overflow */
 
 enum { CEILING_EXTRA = 80 * 1024 * 1024 }; /* above the limit: more than the largest value */
-enum { READ_STEP = 1024 * 1024 };          /* each read has this much, and borrows this much in advance */
+enum { BLOCK_EXTRA = 24 }; /* headers and padding: a third of a parsed schema, whose blocks are small */
 
 static struct allocator {
     sqlite3_mem_methods below;
@@ -31,31 +30,10 @@ static _Atomic int64_t allowed; /* the sum of the limits of all watches */
 static thread_local int64_t ceiling = INT64_MAX; /* of thread_memory */
 static thread_local uint64_t refusals;
 
-static _Atomic int64_t lent; /* to the reads of all threads */
-static thread_local struct read_memory *reading;
-
-/* Raises the ceiling of a read by at least NEEDED, if all reads together stay within its limit. */
-static bool borrow(int64_t needed)
-{
-    int64_t bytes = needed + READ_STEP;
-
-    if (reading == NULL) {
-        return false;
-    }
-    if (atomic_fetch_add(&lent, bytes) + bytes > reading->max) {
-        atomic_fetch_sub(&lent, bytes);
-        reading->was_refused = true;
-        return false;
-    }
-    reading->borrowed += bytes;
-    ceiling += bytes;
-    return true;
-}
-
 static bool may_allocate(int more)
 {
-    if (thread_memory.bytes + more <= ceiling || borrow(thread_memory.bytes + more - ceiling)) {
-        return true;
+    if (thread_memory.bytes + more <= ceiling) {
+        return memory_budget_allows(more);
     }
     refusals++;
     return false;
@@ -65,7 +43,7 @@ static void *counted_malloc(const sqlite3_mem_methods *below, int n)
 {
     void *p = may_allocate(n) ? spare_blocks_malloc(below, n) : NULL;
 
-    thread_memory_add(p != NULL ? below->xSize(p) : 0);
+    thread_memory_add(p != NULL ? below->xSize(p) + BLOCK_EXTRA : 0);
     return p;
 }
 
@@ -73,9 +51,9 @@ static void counted_free(const sqlite3_mem_methods *below, void *p)
 {
     int n = below->xSize(p);
 
-    thread_memory_remove(n);
-    if (atomic_load(&lent) > 0) {
-        below->xFree(p); /* large reads and spare blocks together could take the memory for the next entry */
+    thread_memory_remove(n + BLOCK_EXTRA);
+    if (n >= SPARE_BLOCK_MIN && memory_claim_is_for_client()) {
+        below->xFree(p); /* spare blocks belong to the share of the next write */
     } else {
         spare_blocks_free(below, p, n);
     }
@@ -226,21 +204,4 @@ void memory_watch_end(const struct memory_watch *w)
 {
     ceiling = INT64_MAX;
     atomic_fetch_sub(&allowed, w->max);
-}
-
-void memory_watch_begin_read(struct read_memory *r, uint64_t max)
-{
-    assert(reading == NULL && ceiling == INT64_MAX);
-    *r = (struct read_memory){.max = max > 0 && max < LIMIT_MAX ? (int64_t)max : LIMIT_MAX};
-    reading = r;
-    ceiling = thread_memory.bytes + READ_STEP;
-}
-
-void memory_watch_end_read(const struct read_memory *r)
-{
-    reading = NULL;
-    ceiling = INT64_MAX;
-    if (r->borrowed > 0) {
-        atomic_fetch_sub(&lent, r->borrowed);
-    }
 }

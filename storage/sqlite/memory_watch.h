@@ -10,6 +10,7 @@
  *
  * The caller can ask only between two instructions, and one instruction or a compilation can allocate without
  * a bound. So the counter also refuses memory far beyond the limit: SQLite then fails with SQLITE_NOMEM.
+ * It also refuses what the thread's claim cannot have (base/memory_budget.h).
  *
  * Threads: any thread; a watch stays on one. */
 #ifndef QUORATE_STORAGE_SQLITE_MEMORY_WATCH_H
@@ -30,16 +31,5 @@ void memory_watch_begin(struct memory_watch *w, uint64_t max);
 /* Also true if SQLite was refused memory. Ask once more after the statement. */
 bool memory_watch_is_exceeded(const struct memory_watch *w);
 void memory_watch_end(const struct memory_watch *w);
-
-/* Reads share one limit, so that they leave memory for applying entries. It holds only with the counter. */
-struct read_memory {
-    bool was_refused;      /* read-only: true if SQLite was refused memory */
-    int64_t max, borrowed; /* private */
-};
-
-/* From now on, the thread gets no memory from SQLite that would take all reads of the process past MAX; 0 is
- * no limit. R is kept until the end. The thread has no watch meanwhile. */
-void memory_watch_begin_read(struct read_memory *r, uint64_t max);
-void memory_watch_end_read(const struct read_memory *r);
 
 #endif

@@ -5,6 +5,8 @@
 #include <stdatomic.h>
 #include <stddef.h>
 
+#include "base/memory_budget.h"
+
 enum { BLOCKS_MAX = 128 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -24,6 +26,7 @@ static void free_all(void)
         const struct block *last = &blocks[--count];
 
         last->allocator->xFree(last->p);
+        memory_budget_add_spare(-last->size);
     }
     growth = 0;
     pthread_mutex_unlock(&mutex);
@@ -51,6 +54,7 @@ static void *take(const sqlite3_mem_methods *allocator, int n)
     for (unsigned i = 0; i < count && p == NULL; i++) {
         if (blocks[i].allocator == allocator && blocks[i].size >= n) {
             p = blocks[i].p;
+            memory_budget_add_spare(-blocks[i].size);
             blocks[i] = blocks[--count];
         }
     }
@@ -64,6 +68,7 @@ static bool keep(const sqlite3_mem_methods *allocator, void *p, int size)
     bool fits = count < BLOCKS_MAX;
     if (fits) {
         blocks[count++] = (struct block){.allocator = allocator, .p = p, .size = size};
+        memory_budget_add_spare(size);
     }
     pthread_mutex_unlock(&mutex);
     return fits;

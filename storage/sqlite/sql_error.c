@@ -68,6 +68,9 @@ int sql_error(sqlite3 *db, int rc, const char *what, struct error *e)
         error_because(e, REASON_BAD_PAGE, 0);
         return (int)code;
     }
+    if (code == Q_NOMEM) { /* WHAT may be the node's own SQL, and is not to blame */
+        return error_set(e, code, "%s", message);
+    }
     if (code == Q_CORRUPT && db != NULL) {
         page_vfs_note_malformed(db);
     }

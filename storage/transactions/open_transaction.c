@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/memory_budget.h"
 #include "storage/command/check_statement.h"
 #include "storage/execute/changes.h"
 #include "storage/execute/validated_result.h"
@@ -1119,6 +1120,23 @@ static bool must_stop_reading(void *transaction)
     return open_transaction_migrates(t) && t->lease.connection != NULL && is_stopped(t);
 }
 
+/* The holder of the write lock makes the next write, and so has the memory of that. */
+static int run_step_in_budget(struct open_transaction *t, const struct step *step,
+                              enum open_transaction_end *ret_end, struct error *e)
+{
+    struct memory_claim claim;
+
+    memory_claim_begin(&claim, t->limits.has_lock ? MEMORY_WRITE : MEMORY_SMALL);
+    int rv = run_step(t, step, ret_end, e);
+    memory_claim_end(&claim);
+    if (rv == Q_NOMEM && claim.was_refused) {
+        return error_set(e, Q_NOMEM,
+                         "the transaction was rolled back because the leader is out of memory: run it again "
+                         "later, keep fewer transactions open, or give the node more memory");
+    }
+    return rv;
+}
+
 static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t disk_bytes)
 {
     enum open_transaction_end end = OPEN_CONTINUES;
@@ -1133,7 +1151,7 @@ static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t 
         atomic_store(&t->runs, step_is_statement(step.kind) ? step.bytes.p : NULL);
         write_quota_begin(disk_bytes, is_stopped, t);
         read_stop_begin(must_stop_reading, t);
-        int rv = run_step(t, &step, &end, &e);
+        int rv = run_step_in_budget(t, &step, &end, &e);
         read_stop_end();
         if (write_quota_end(&written)) {
             open_transaction_stop(t, STREAM_NO_ROOM);

@@ -6,7 +6,7 @@
 #include "base/object.h"
 #include "storage/row_ids/row_ids.h"
 
-enum { SPARES_LEAST = 4 }; /* connections that stay open without being used */
+enum { SPARES_LEAST = 4 }; /* pins that stay open without being used; connections that keep a large cache */
 
 void private_pool_init(struct private_pool *pool)
 {
@@ -156,12 +156,54 @@ bool private_pool_yield(struct private_pool *pool, bool force)
     return reclaim_up_to(pool, force ? LEASE_KEEPS_BRIEFLY : LEASE_YIELDS);
 }
 
-void private_pool_trim(struct private_pool *pool)
+/* ---- memory ---- */
+
+/* The caller holds the lock. */
+static bool shrink_idle_leases(struct private_pool *pool, bool all)
+{
+    bool has_freed = false;
+
+    LIST_EACH (&pool->connected, link) {
+        struct private_lease *lease = CONTAINER_OF(link, struct private_lease, link);
+
+        if (!lease->running && (all || !lease->has_run)) {
+            WITH_SQLITE(lease->connection->sqlite);
+            uint64_t before = private_connection_memory(lease->connection);
+
+            private_connection_shrink(lease->connection);
+            has_freed = has_freed || private_connection_memory(lease->connection) < before;
+        }
+        lease->has_run = false;
+    }
+    return has_freed;
+}
+
+/* Closing a connection with a large schema takes long, so the lock is not held meanwhile. */
+bool private_pool_reclaim(struct private_pool *pool, bool all)
+{
+    struct list closing, *link;
+
+    list_init(&closing);
+    pthread_mutex_lock(&pool->lock);
+    for (unsigned count = all ? pool->spares : pool->unused; count > 0; count--) {
+        list_push(&closing, &take_spare(pool, pool->spare.next)->link);
+    }
+    pool->unused = pool->spares;
+    free_spare_pins(pool, SPARES_LEAST);
+    bool has_freed = shrink_idle_leases(pool, all) || !list_empty(&closing);
+    pthread_mutex_unlock(&pool->lock);
+    while ((link = list_pop(&closing)) != NULL) {
+        private_connection_free(CONTAINER_OF(link, struct private_connection, link));
+    }
+    return has_freed;
+}
+
+unsigned private_pool_connections(struct private_pool *pool)
 {
     pthread_mutex_lock(&pool->lock);
-    free_spares(pool, pool->unused > SPARES_LEAST ? pool->unused - SPARES_LEAST : 0);
-    free_spare_pins(pool, SPARES_LEAST);
+    unsigned count = pool->spares + atomic_load(&pool->leases);
     pthread_mutex_unlock(&pool->lock);
+    return count;
 }
 
 void private_pool_disconnect(struct private_pool *pool)
@@ -187,6 +229,7 @@ static void set_running(struct private_lease *lease, bool running)
     pthread_mutex_lock(&lease->pool->lock);
     assert(lease->running != running);
     lease->running = running;
+    lease->has_run = true;
     pthread_mutex_unlock(&lease->pool->lock);
 }
 

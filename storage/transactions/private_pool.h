@@ -39,7 +39,7 @@ struct private_pool {
     pthread_mutex_t lock;
     struct list connected;   /* struct private_lease */
     struct list spare;       /* struct private_connection; the most recently used is last */
-    unsigned spares, unused; /* UNUSED: spares not used since private_pool_trim() */
+    unsigned spares, unused; /* UNUSED: spares not used since private_pool_reclaim() */
     struct list spare_pins;
     struct pin *newest; /* NULL if the newest pin has ended */
 };
@@ -51,8 +51,11 @@ void private_pool_close(struct private_pool *pool);
  * them from all idle leases but those with LEASE_INSISTS. Returns false if an idle lease keeps its
  * snapshot. */
 bool private_pool_yield(struct private_pool *pool, bool force);
-/* Closes most of the connections that were not used since the last call. */
-void private_pool_trim(struct private_pool *pool);
+/* Closes the spare connections that were not used since the last call, or ALL of them, and likewise frees the
+ * cached pages of idle leases. Returns false if there was nothing to free. Call it as a read (reads.h). */
+bool private_pool_reclaim(struct private_pool *pool, bool all);
+/* Returns the number of connections that are spare, or belong to a lease. */
+unsigned private_pool_connections(struct private_pool *pool);
 /* Closes all connections, because the database is being closed. No read may be running. */
 void private_pool_disconnect(struct private_pool *pool);
 
@@ -77,6 +80,7 @@ struct private_lease {
     /* Private. */
     struct list link;
     bool running;
+    bool has_run; /* since private_pool_reclaim() */
     struct reading reading;
     enum which_sqlite selected_before; /* the SQLite to select again after the run */
 };

@@ -3,6 +3,7 @@ quorate_test(base_buf_test LABEL unit SOURCES base/buf_test.c LINKS quorate_base
 quorate_test(base_crc32c_test LABEL unit SOURCES base/crc32c_test.c LINKS quorate_base)
 quorate_test(base_dir_test LABEL unit SOURCES base/dir_test.c LINKS quorate_base quorate_testlib)
 quorate_test(base_json_scan_test LABEL unit SOURCES base/json_scan_test.c LINKS quorate_base PkgConfig::JANSSON)
+quorate_test(base_memory_budget_test LABEL unit SOURCES base/memory_budget_test.c LINKS quorate_base)
 quorate_test(base_metrics_test LABEL unit SOURCES base/metrics_test.c LINKS quorate_base)
 quorate_test(base_pace_test LABEL unit SOURCES base/pace_test.c LINKS quorate_base)
 quorate_test(base_shorten_test LABEL unit SOURCES base/shorten_test.c LINKS quorate_base)

@@ -44,13 +44,14 @@ def clean_environment() -> dict[str, str]:
 
 
 class Process:
-    """Changes of program, arguments, environment and memory_max count from the next start on. The log has the output of all starts."""
+    """Changes of program, arguments, environment, memory_max and cgroup count from the next start on. The log has the output of all starts."""
 
     def __init__(self, program: Path, log: Path) -> None:
         self.program, self.log = program, log
         self.arguments: list[str] = []
         self.environment = clean_environment()
         self.memory_max: int | None = None  # RLIMIT_DATA in bytes. A program with AddressSanitizer cannot start under it.
+        self.cgroup: Path | None = None
         self.child: subprocess.Popen[bytes] | None = None
         self.paused = False
 
@@ -78,6 +79,8 @@ class Process:
             end_with_parent(parent)
             if self.memory_max:
                 resource.setrlimit(resource.RLIMIT_DATA, (self.memory_max, self.memory_max))
+            if self.cgroup:
+                (self.cgroup / "cgroup.procs").write_text(str(os.getpid()))
 
         with self.log.open("ab") as log:
             self.child = subprocess.Popen([self.program, *self.arguments], env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log,

@@ -600,7 +600,6 @@ SCENE_TEST(default_caches_and_buffers_shrink_with_the_memory_and_chosen_ones_do_
     assert_int_equal(s->settings.replica.sqlite_cache_bytes, 4 << 20);
     assert_int_equal(s->settings.replica.cache_bytes, 20 << 20);
     assert_int_equal(s->settings.replica.queue_bytes, 8 << 20);
-    assert_int_equal(options_number(&s->o, OPTION_http_memory), 32 << 20);
 }
 
 static uint64_t cgroup_limit(struct scene *s, const char *list)

@@ -88,46 +88,6 @@ TEST_CASE(memory_that_is_freed_again_has_still_exceeded_the_limit)
     assert_int_equal(exit_status_of(exceed_for_a_moment), 1);
 }
 
-static void *read_8_mib(void *unused)
-{
-    struct read_memory own;
-
-    memory_watch_begin_read(&own, 15 * MIB);
-    void *p = sqlite3_malloc(8 * MIB);
-    sqlite3_free(p);
-    memory_watch_end_read(&own);
-    return p != NULL ? &other : unused;
-}
-
-static bool other_thread_can_read(void)
-{
-    pthread_t thread;
-    void *result;
-
-    pthread_create(&thread, NULL, read_8_mib, NULL);
-    pthread_join(thread, &result);
-    return result != NULL;
-}
-
-/* Bit 0: the other thread's read has memory beside this thread's. Bit 1: it has memory afterwards. */
-static int read_beside_and_after(void)
-{
-    struct read_memory own;
-
-    memory_watch_install();
-    memory_watch_begin_read(&own, 15 * MIB);
-    void *p = sqlite3_malloc(8 * MIB);
-    bool beside = other_thread_can_read();
-    sqlite3_free(p);
-    memory_watch_end_read(&own);
-    return p == NULL ? -1 : beside | other_thread_can_read() << 1;
-}
-
-TEST_CASE(the_reads_of_all_threads_share_one_limit)
-{
-    assert_int_equal(exit_status_of(read_beside_and_after), 2);
-}
-
 static int exceed_without_statistics(void)
 {
     struct memory_watch own;

@@ -619,15 +619,6 @@ SCENE_TEST(a_read_times_out_inside_an_expression)
     buf_close(&sql);
 }
 
-SCENE_TEST(a_read_that_needs_too_much_memory_fails_and_the_next_works)
-{
-    s->k.config.read_memory_max = (uint64_t)8 * MIB;
-    kit_reopen(&s->k);
-
-    assert_false(kit_can_read(&s->k, QUERY("SELECT length(randomblob(9000000))")));
-    assert_true(kit_can_read(&s->k, QUERY("SELECT length(randomblob(6000000))")));
-}
-
 SCENE_TEST(the_caller_can_cancel_a_run)
 {
     static atomic_bool ends = true;
