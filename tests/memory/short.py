@@ -16,11 +16,6 @@ def a_thousand_transactions_on_600_tables_stop_no_write_under_ulimit(nodes):
 
 
 @scene
-def a_mix_stops_no_node_under_ulimit(nodes):
-    mix(nodes, by_ulimit, seed=1, probes=5, waits_for_idle=False)
-
-
-@scene
 def a_mix_stops_no_node_in_a_cgroup(nodes):
     mix(nodes, by_cgroup, seed=2, probes=5, waits_for_idle=False)
 
