@@ -608,7 +608,7 @@ static void set_subject(struct forget_exchange *f, const struct buf *subject)
 }
 
 /* CHECKED is an array, or NULL. */
-static int begin_purge(struct forget_exchange *f, const json_t *checked, struct error *e)
+static int begin_purge(struct forget_exchange *f, json_t *checked, struct error *e)
 {
     struct buf names = {.max = SIZE_MAX};
     struct json j;
@@ -633,8 +633,8 @@ static int read_body(struct forget_exchange *f, struct error *e)
     const void *body = http_body(f->x.http, &n);
     json_t *root = n > 0 ? json_tree_parse(body, n, JSON_REJECT_DUPLICATES, NULL) : NULL;
     const json_t *given = json_object_get(root, "subject"), *dry = json_object_get(root, "dry_run");
-    const json_t *answers = json_object_get(root, "answers"),
-                 *checked = json_object_get(root, "checked_indexes");
+    const json_t *answers = json_object_get(root, "answers");
+    json_t *checked = json_object_get(root, "checked_indexes");
     struct buf subject = {.max = SUBJECT_MAX};
     int rv = 0;
 
