@@ -3,7 +3,8 @@
 
 # rows_of N: the results of ./queries in the database of node N, a line for each.
 rows_of() {
-    answers "$1" 200 '/db/query?level=none' -H 'Content-Type: application/json' -d "[$(sed 's/\\/&&/g; s/.*/"&"/' queries | paste -sd,)]" |
+    local without_key="s/FROM stored_rule_subjects$/& WHERE store <> 'secret'/" # an upgrade adds the row that names the key of the pseudonyms
+    answers "$1" 200 '/db/query?level=none' -H 'Content-Type: application/json' -d "[$(sed -e "$without_key" -e 's/\\/&&/g; s/.*/"&"/' queries | paste -sd,)]" |
         comparable | sed 's/{"columns"/\n&/g'
 }
 
