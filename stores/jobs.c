@@ -454,7 +454,7 @@ static void on_called(struct replica_request *request, const struct replica_answ
     metric_add(&j->counters[C_ROWS], (int64_t)outcome.changed);
     if (outcome.failed[0] != '\0') {
         job->unfinished = job->is_scanning = false;
-        bool violates_key = is_rule(job) && strcmp(outcome.failed, FOREIGN_KEYS_FAILED) == 0;
+        bool violates_key = is_rule(job) && statement_error_is_key_violation(outcome.failed);
 
         fail_job(j, job, violates_key ? FOREIGN_KEYS_FAILED RETENTION_KEYS_ADVICE : outcome.failed);
     } else if (outcome.is_full && !job->of_store && !job->reports_more) {

@@ -657,7 +657,7 @@ static int check_other_child(struct table_runs *all, const char *child, struct e
 /* SQLite cannot check a key whose parent has no unique index, and enforces it for no client. */
 static int unless_mismatch(int rv, const struct error *e)
 {
-    return rv != 0 && strstr(e->text, "foreign key mismatch") != NULL ? 0 : rv;
+    return rv != 0 && statement_error_is_key_mismatch(e) ? 0 : rv;
 }
 
 /* Makes the final transaction fail if it takes the parent from a row, which a new row with the same id would

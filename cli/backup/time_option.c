@@ -78,12 +78,9 @@ static bool read_ago(const char *p, uint64_t now_ms, double *ret_ms)
 static int64_t offset_ms_of(const char *text)
 {
     const char *sign = strpbrk(text, "+-");
-    int hours = 0, minutes = 0;
+    struct tm zone = {};
 
-    if (sign != NULL && sscanf(sign + 1, "%2d:%2d", &hours, &minutes) < 2) { /* NOLINT(cert-err34-c) */
-        sscanf(sign + 1, "%2d%2d", &hours, &minutes);                        /* NOLINT(cert-err34-c) */
-    }
-    return (sign != NULL && *sign == '-' ? -1 : 1) * (hours * INT64_C(60) + minutes) * 60 * 1000;
+    return sign != NULL && strptime(sign, "%z", &zone) != NULL ? zone.tm_gmtoff * 1000 : 0;
 }
 
 /* Rewrites TEXT for moment_read(): "today" and "yesterday" become dates in the zone of TEXT, UTC becomes Z,

@@ -17,7 +17,7 @@ static bool take(struct cursor *text, const char *pattern)
     const uint8_t *p = text->p;
 
     for (; *pattern != '\0'; pattern++, p++) {
-        if (p == text->end || (*pattern == '0' ? !isdigit(*p) : *p != *pattern)) {
+        if (p == text->end || (*pattern == '0' ? !isdigit(*p) : *p != (uint8_t)*pattern)) {
             return false;
         }
     }

@@ -109,6 +109,16 @@ bool statement_error_is_conflict(const char *words)
     return matches(stream_failure_text(STREAM_CONFLICT), NULL, cursor_of(words, strlen(words)));
 }
 
+bool statement_error_is_key_violation(const char *words)
+{
+    return matches("FOREIGN KEY constraint failed", "", cursor_of(words, strlen(words)));
+}
+
+bool statement_error_is_key_mismatch(const struct error *e)
+{
+    return matches("", "foreign key mismatch", cursor_of(e->text, strlen(e->text)));
+}
+
 bool statement_error_is_missing(const struct error *e)
 {
     return e->reason == REASON_NO_SUCH_TABLE || e->reason == REASON_NO_SUCH_COLUMN ||

@@ -21,5 +21,9 @@ bool statement_error_is_missing(const struct error *e);
 bool statement_error_is_of_dropped_table(const struct error *e);
 /* True if WORDS report a conflict of a concurrent transaction. */
 bool statement_error_is_conflict(const char *words);
+/* True if WORDS are SQLite's own for a violated foreign key, without any advice. */
+bool statement_error_is_key_violation(const char *words);
+/* True if the parent of a foreign key has no unique index for it. */
+bool statement_error_is_key_mismatch(const struct error *e);
 
 #endif

@@ -8,7 +8,10 @@
 
 #define PSEUDONYM_PREFIX "anon_"
 
-enum { PSEUDONYM_HASH_BYTES = 12, PSEUDONYM_LENGTH = sizeof PSEUDONYM_PREFIX - 1 + 2 * PSEUDONYM_HASH_BYTES };
+enum {
+    PSEUDONYM_HASH_BYTES = 12,
+    PSEUDONYM_LENGTH = (int)sizeof PSEUDONYM_PREFIX - 1 + 2 * PSEUDONYM_HASH_BYTES
+};
 
 static inline void pseudonym_format(const uint8_t *hash, char ret_text[static PSEUDONYM_LENGTH + 1])
 {
