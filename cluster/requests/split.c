@@ -25,6 +25,7 @@ struct split {
     uint32_t count; /* the statements in that part */
     struct cursor next;
     uint32_t finished;    /* statements that were answered */
+    uint32_t refused;     /* those of them that were never sent, because the list had stopped */
     uint64_t timeout_ms;  /* counts from PROGRESS_MS */
     uint64_t progress_ms; /* when a part was last answered; with a VACUUM, when the request arrived */
     size_t part_bytes;
@@ -147,7 +148,7 @@ static void split_fail(struct split *s, const struct error *why)
 
     if (s->finished > 0) {
         error_set(&answer.error, Q_UNKNOWN, "%" PRIu32 " of %" PRIu32 " statements were done, then: %.300s",
-                  s->finished, s->whole->decoded.statements, why->text);
+                  s->finished - s->refused, s->whole->decoded.statements, why->text);
     }
     split_answer(s, &answer);
 }
@@ -224,8 +225,9 @@ static void stop_after_failures(struct split *s, struct cursor items)
             return;
         }
         s->next = behind;
-        if (cursor_left(&sql) > 0) {
-            result_put_statement_error(&s->whole->result, 0, LIST_STOP_MESSAGE);
+        if (cursor_left(&sql) > 0) { /* the reason comes once, so that the result fits its limit */
+            result_put_statement_error(&s->whole->result, 0,
+                                       s->refused++ == 0 ? LIST_STOP_MESSAGE : "not executed");
         }
     }
 }

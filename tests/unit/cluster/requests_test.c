@@ -511,7 +511,7 @@ CLUSTER_TEST(a_large_write_goes_on_with_the_next_leader_or_does_nothing, cluster
                  client.b.code == Q_OK ? "put 2" : "put 1");
 }
 
-static void put_many_inserts(unsigned flags)
+static void put_many_inserts(unsigned flags, unsigned failing)
 {
     enum { COUNT = 2000 };
     char sql[160];
@@ -522,14 +522,14 @@ static void put_many_inserts(unsigned flags)
         int n =
             snprintf(sql, sizeof sql,
                      "INSERT INTO %s VALUES (%u, 'a text that is so long that all is more than an entry')",
-                     i == 7 ? "nope" : "t", i);
+                     i == failing ? "nope" : "t", i);
         command_put_statement(&client.b.command, sql, (size_t)n, 0);
     }
 }
 
-static void ask_for_many_inserts(struct group_node *node, unsigned flags)
+static void ask_for_many_inserts(struct group_node *node, unsigned flags, unsigned failing)
 {
-    put_many_inserts(flags);
+    put_many_inserts(flags, failing);
     ask_again(&client.b, node);
 }
 
@@ -538,14 +538,26 @@ CLUSTER_TEST(a_long_request_is_done_statement_by_statement_or_as_one, cluster_se
     struct group_node *leader = start();
     expect_shown(ask_sql(&client.a, leader, COMMAND_SQL_EXECUTE, "CREATE TABLE t (a, b)"), "write 0/0");
 
-    ask_for_many_inserts(cluster_follower(0), COMMAND_TRANSACTION);
+    ask_for_many_inserts(cluster_follower(0), COMMAND_TRANSACTION, 1990);
     expect_shown(&client.b, "error no such table: nope");
     expect_shown(ask_sql(&client.c, cluster_settled(), COMMAND_SQL_QUERY, "SELECT count(*) FROM t"),
                  "rows 0");
-    ask_for_many_inserts(cluster_follower(0), 0);
+    ask_for_many_inserts(cluster_follower(0), 0, 1990);
     expect_shown(&client.b, "write 1999/1");
     expect_shown(ask_sql(&client.c, cluster_settled(), COMMAND_SQL_QUERY, "SELECT count(*) FROM t"),
                  "rows 1999");
+}
+
+CLUSTER_TEST(a_long_request_stops_at_the_part_after_a_failure, cluster_set_up_encrypted)
+{
+    struct group_node *leader = start();
+    expect_shown(ask_sql(&client.a, leader, COMMAND_SQL_EXECUTE, "CREATE TABLE t (a, b)"), "write 0/0");
+
+    ask_for_many_inserts(cluster_follower(0), 0, 7);
+    expect_shown(&client.b, "error not executed");
+    expect_shown(ask_sql(&client.c, cluster_settled(), COMMAND_SQL_QUERY,
+                         "SELECT min(a), max(a) > 7, max(a) < 1999, count(*) = max(a) FROM t"),
+                 "rows 0,1,1,1");
 }
 
 /* Idempotency keys. */
@@ -594,7 +606,7 @@ CLUSTER_TEST(a_large_write_with_a_key_is_done_once_and_as_one, cluster_set_up_en
     expect_shown(ask_again(&client.b, leader), "put 2");
 
     expect_shown(ask_sql(&client.a, leader, COMMAND_SQL_EXECUTE, "CREATE TABLE t (a, b)"), "write 0/0");
-    put_many_inserts(0);
+    put_many_inserts(0, 7);
     command_add_key(&client.b.command, "", "many", 4, false);
     expect_shown(ask_again(&client.b, leader), "write 1999/1");
     uint64_t index = client.b.index;
