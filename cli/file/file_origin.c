@@ -124,9 +124,9 @@ void file_origin_set_owner(const uint8_t origin[PAGES_BYTES], const struct stat 
         user = st.st_uid;
         group = st.st_gid;
     }
-    if (files_set_owner(draft, user, group) && group != (gid_t)-1) {
+    /* A member of the link's group can set only the group. */
+    if ((files_set_owner(draft, user, group) && group != (gid_t)-1) ||
+        (link != nullptr && files_set_owner(draft, (uid_t)-1, group))) {
         draft->mode = mode;
-    } else if (link != nullptr && files_set_owner(draft, (uid_t)-1, group)) {
-        draft->mode = mode; /* a member of the link's group */
     }
 }

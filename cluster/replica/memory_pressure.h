@@ -15,7 +15,7 @@
 /* The owner provides the memory, which starts zeroed. */
 struct memory_pressure {
     bool is_exhausted; /* read-only: true while the node is unfit for lack of memory */
-    bool is_busy; /* read-only: true while WORK is on a thread */
+    bool is_busy;      /* read-only: true while WORK is on a thread */
 
     /* Private. */
     struct context *context;

@@ -83,7 +83,7 @@ async function ask(path, { headers, ...options } = {}) {
         throw new Error(`The result has ${bytes(size)}, and this page takes ${bytes(ANSWER_BYTES_MAX)}. Use: quorate sql --csv`);
     }
     const text = await answer.text();
-    if (!answer.ok) throw Object.assign(new Error(`${answer.status}: ${reasonIn(text).slice(0, 300)}`), { status: answer.status, reason });
+    if (!answer.ok) throw Object.assign(new Error(`${answer.status}: ${reasonIn(text).replace(/^(.{600}).+/s, "$1...")}`), { status: answer.status, reason });
     return text;
 }
 

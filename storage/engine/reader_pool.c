@@ -33,7 +33,7 @@ struct reader {
     struct reader *next_free;
     enum reader_use use;
     bool is_alone; /* true if no other reader was lent when this one was */
-    bool is_own; /* true after reader_pool_begin_own(), while it is lent */
+    bool is_own;   /* true after reader_pool_begin_own(), while it is lent */
     /* The snapshot that INDEX holds, after a read and until the next one. */
     bool has_snapshot;
     uint64_t held_index, held_changes;

@@ -5,8 +5,8 @@
 #include "tests/unit/cluster/cluster.h"
 
 #define HANGS UINT64_MAX
-/* No module sets or clears it. */
-#define UNFIT_OTHERWISE ((enum unfit_reason)128)
+/* No module sets or clears it, because these nodes have no memory budget. */
+#define UNFIT_OTHERWISE UNFIT_NO_MEMORY
 
 /* Since SINCE_US the node writes without a pause, and each write takes WRITE_US. */
 static struct disk {

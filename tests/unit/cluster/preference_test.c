@@ -5,8 +5,8 @@
 #include "cluster/vacuum/vacuum.h"
 #include "tests/unit/cluster/streamer.h"
 
-/* No module sets or clears it. */
-#define UNFIT_OTHERWISE ((enum unfit_reason)128)
+/* No module sets or clears it, because these nodes have no memory budget. */
+#define UNFIT_OTHERWISE UNFIT_NO_MEMORY
 
 enum { PREFERRED_ID = 3, SOON_MS = 10000, LATER_MS = 20000 };
 
@@ -180,7 +180,7 @@ CLUSTER_TEST(fitness_goes_before_the_preference, set_up_leading)
 {
     fitness_set(&preferred->replica->fitness, UNFIT_OTHERWISE, true);
     CLUSTER_UNTIL(cluster_leader() != NULL && cluster_leader() != preferred);
-    expect_to_wait_because("unfit");
+    expect_to_wait_because("no memory");
 
     fitness_set(&preferred->replica->fitness, UNFIT_OTHERWISE, false);
     assert_true(leads_within_ms(SOON_MS));

@@ -26,7 +26,7 @@ KIT_TEST(a_statement_that_runs_too_long_is_stopped_and_the_next_one_runs, kit_op
     assert_string_equal(
         kit_read(k, sql_command(COMMAND_SQL_QUERY, COMMAND_TRANSACTION, endless, "SELECT 1 AS x", NULL), 50,
                  &index),
-        "error query timeout");
+        "error query timeout; rows x | 1");
 }
 
 KIT_TEST(a_read_sees_all_that_was_applied_since_the_last_one_on_its_connection, kit_open_ticking)
