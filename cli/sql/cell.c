@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/json.h"
 #include "base/utf8.h"
 #include "cli/common/json_text.h"
@@ -90,6 +91,23 @@ static void set_integer(struct cell *c, int64_t v)
     set_decimal(c, v < 0, v < 0 ? 0 - (uint64_t)v : (uint64_t)v, 0);
 }
 
+static void set_literal(struct cell *c, const char *p, size_t n)
+{
+    set_text(c, p, n, true);
+    c->is_literal = true;
+}
+
+static void set_blob(struct cell *c, struct cursor bytes)
+{
+    c->digits.max = SIZE_MAX;
+    buf_clear(&c->digits);
+    buf_put_text(&c->digits, "x'");
+    hex_put(&c->digits, bytes.p, cursor_left(&bytes));
+    buf_put_bytes(&c->digits, "'", sizeof "'");
+    done_or_end(c->digits.failed == Q_OK);
+    set_literal(c, (const char *)c->digits.data, c->digits.len - 1);
+}
+
 void cell_of_json(struct cell *c, const json_t *v, const char *null_text)
 {
     switch (json_typeof(v)) {
@@ -118,6 +136,12 @@ bool cell_of_value(struct cell *c, const struct value *v, const char *null_text)
         set_integer(c, v->integer);
     } else if (v->type == VALUE_REAL && isfinite(v->real)) {
         set_real(c, v->real);
+    } else if (v->type == VALUE_REAL && isinf(v->real)) {
+        const char *word = v->real > 0 ? "Infinity" : "-Infinity";
+
+        set_literal(c, word, strlen(word));
+    } else if (v->type == VALUE_BLOB) {
+        set_blob(c, v->bytes);
     } else if (v->type == VALUE_TEXT && utf8_valid(v->bytes.p, cursor_left(&v->bytes))) {
         set_text(c, (const char *)v->bytes.p, cursor_left(&v->bytes), true);
     } else {

@@ -11,16 +11,16 @@ enum { CELL_NUMBER_MAX = 40 };
 /* An SQL value as text. A real always has a decimal point or an exponent. A whole number in the range of a
  * 64-bit integer has no exponent. */
 struct cell {
-    const char *bytes; /* the cell's text; it points into the SQL value, or into the field `number` */
+    const char *bytes; /* the cell's text; it points into the SQL value, NUMBER or DIGITS */
     size_t n;
     bool is_text, is_number, is_integer;
     bool is_literal; /* true if the text stands for a blob or an infinity, which JSON lacks */
     char number[CELL_NUMBER_MAX];
+    struct buf digits; /* of a blob. It starts zeroed, and the owner closes it */
 };
 
 void cell_of_json(struct cell *c, const json_t *v, const char *null_text);
-/* Formats the SQL value V as text in the cell C. Returns false for a blob, an infinity, or a text that is not
- * UTF-8. */
+/* Formats the SQL value V as text in the cell C. Returns false for a NaN, or a text that is not UTF-8. */
 bool cell_of_value(struct cell *c, const struct value *v, const char *null_text);
 
 #endif

@@ -431,6 +431,9 @@ static int print_rows(FILE *body, const json_t *result, const struct sql_format 
         rv = table_print(&r.table, to, e);
     }
     table_close(&r.table);
+    for (size_t k = 0; k < r.count; k++) {
+        buf_close(&r.cell[k].digits);
+    }
     free(r.cell);
     free(r.is_typed);
     return rv;

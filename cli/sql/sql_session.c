@@ -503,7 +503,7 @@ static void put_target(const struct sql_session *s, const struct nature *nature,
 
     snprintf(to, TARGET_MAX, "/db/%s?level=%s%s%s%s%s%s", reads ? "query" : "request", s->level,
              s->transaction || is_implicit_transaction(nature) ? "&transaction" : "",
-             s->format.times ? "&timings" : "", s->dry ? "&dry_run" : "", s->json ? "" : "&exact&packed",
+             s->format.times ? "&timings" : "", s->dry ? "&dry_run" : "", s->json ? "" : "&exact&packed=all",
              exports ? "&export" : "");
 }
 
@@ -589,7 +589,7 @@ static int print_items(const struct sql_session *s, const struct nature *nature,
                        struct error *e)
 {
     const struct result_json_options options = {
-        .timings = s->format.times, .exact = !s->json, .packed = !s->json};
+        .timings = s->format.times, .exact = !s->json, .packed = !s->json, .packs_all = true};
     struct buf answer = {.max = SIZE_MAX};
     struct json j;
 

@@ -284,16 +284,15 @@ static void put_associative(struct json *j, struct table *t, struct cursor *rows
     js_end_array(j);
 }
 
-/* True if the row at ROW can be sent as base64 (option `packed`): it has no blob, infinity or invalid UTF-8.
- * Advances ROW past the row. */
-static bool can_pack(const struct table *t, struct cursor *row)
+/* True if the row at ROW can be sent as base64 (option `packed`). Advances ROW past the row. */
+static bool can_pack(const struct table *t, struct cursor *row, bool packs_all)
 {
     bool can = true;
 
     for (uint32_t i = 0; i < t->count; i++) {
         struct value v = value_get(row);
 
-        can = can && v.type != VALUE_BLOB && (v.type != VALUE_REAL || isfinite(v.real)) &&
+        can = can && (packs_all || (v.type != VALUE_BLOB && (v.type != VALUE_REAL || isfinite(v.real)))) &&
               (v.type != VALUE_TEXT || is_text(&v.bytes));
     }
     return can && !row->bad;
@@ -315,7 +314,7 @@ static void put_row(struct json *j, struct table *t, struct cursor *row,
 {
     struct cursor behind = *row;
 
-    if (options->packed && can_pack(t, &behind)) {
+    if (options->packed && can_pack(t, &behind, options->packs_all)) {
         buf_put_bytes(&t->packed, row->p, (size_t)(behind.p - row->p));
         *row = behind;
         if (t->packed.len >= PACKED_BYTES) {

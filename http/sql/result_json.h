@@ -16,7 +16,8 @@
  * type.
  *
  * With `packed` an element of "values" can be a string in place of a row: base64 of whole rows, each value as
- * value_put() writes it. Such rows have no blob, no infinity, and only valid UTF-8. */
+ * value_put() writes it. Such rows have only valid UTF-8, and no blob or infinity unless `packs_all` is set.
+ */
 #ifndef QUORATE_HTTP_SQL_RESULT_JSON_H
 #define QUORATE_HTTP_SQL_RESULT_JSON_H
 
@@ -25,7 +26,7 @@
 #include "storage/command/result.h"
 
 struct result_json_options {
-    bool timings, associative, blob_array, exact, packed;
+    bool timings, associative, blob_array, exact, packed, packs_all;
     struct overflow *overflow; /* temporary files for rows and JSON too large for memory; may be NULL */
     /* If not NULL, receives the error of the first failed SQL statement. An error that is already stored here
      * is not overwritten. */

@@ -180,6 +180,7 @@ static struct sql_exchange *new_exchange(struct api *api, struct http_request *r
         s->options.blob_array = params_flag(r, "blob_array");
         s->options.exact = params_flag(r, "exact");
         s->options.packed = params_flag(r, "packed");
+        s->options.packs_all = s->options.packed && strcmp(http_param(r, "packed"), "all") == 0;
         s->options.failed = &s->failed;
         s->x.render = render;
         s->x.finish = sql_api_finish;

@@ -10,10 +10,11 @@
 static const char *text_of(struct value v)
 {
     static char text[CELL_NUMBER_MAX + 1];
-    struct cell c;
+    struct cell c = {};
 
     assert_true(cell_of_value(&c, &v, "NULL"));
     snprintf(text, sizeof text, "%.*s", (int)c.n, c.bytes);
+    buf_close(&c.digits);
     return text;
 }
 
@@ -63,11 +64,16 @@ TEST_CASE(reals_with_exponents_keep_their_values_in_json)
     json_decref(reals);
 }
 
+TEST_CASE(a_blob_and_an_infinity_are_written_as_in_json)
+{
+    assert_string_equal(text_of((struct value){.type = VALUE_BLOB, .bytes = cursor_of("\0a", 2)}), "x'0061'");
+    assert_string_equal(REAL(-INFINITY), "-Infinity");
+}
+
 TEST_CASE(values_that_a_node_never_packs_are_refused)
 {
     struct cell c;
 
-    assert_false(cell_of_value(&c, &(struct value){.type = VALUE_REAL, .real = INFINITY}, ""));
-    assert_false(cell_of_value(&c, &(struct value){.type = VALUE_BLOB, .bytes = cursor_of("a", 1)}, ""));
+    assert_false(cell_of_value(&c, &(struct value){.type = VALUE_REAL, .real = NAN}, ""));
     assert_false(cell_of_value(&c, &(struct value){.type = VALUE_TEXT, .bytes = cursor_of("\xff", 1)}, ""));
 }
