@@ -39,6 +39,10 @@ class FaultyProxy(Proxy):
         super().__init__(node)
 
     def relay(self, request: Request, reply: Callable[[bytes], object]) -> bool:
+        if "?writer=" in request.path or ".read.wanted?" in request.path:  # Threads of `quorate run` keep these waiting; they belong to no call.
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                reply(self.forward(request))
+            return False
         with self.network.carrying() as (fault, name), contextlib.suppress(OSError, http.client.HTTPException):  # The node or the client has gone.
             if name in ("lose_request", "no_requests"):
                 return False
