@@ -4,6 +4,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "cli/records/csv.h"
 #include "cli/records/numeral.h"
 
 enum affinity affinity_of(const char *type)
@@ -176,6 +177,36 @@ enum affinity_fit affinity_convert(enum affinity affinity, bool restores_types, 
         restore_type(value);
     }
     return affinity == AFFINITY_BLOB && value->type == INSERT_TEXT ? FIT_AS_TEXT : FIT_EXACT;
+}
+
+void affinity_match_keys(enum stored_keys stored, struct insert_value *value)
+{
+    struct numeral n;
+
+    if (stored == STORED_TEXTS && (value->type == INSERT_INTEGER || value->type == INSERT_REAL)) {
+        value->type = INSERT_TEXT;
+    }
+    if ((stored & STORED_NUMBERS) == 0 || value->type != INSERT_TEXT) {
+        return;
+    }
+    const struct column_cell x = trimmed(value);
+    if (!numeral_read(x.p, x.len, value->facts->decimal, &n) || n.is_word || n.is_padded || n.sign == '+' ||
+        numeral_is_doubtful(&n) || !(n.is_integer || numeral_is_exact(&n))) {
+        return;
+    }
+    /* An export marks a text that looks like a number, and for spreadsheets also a long integer. */
+    if (stored == STORED_NUMBERS || !value->is_text || (n.is_integer && n.whole > CSV_SPREADSHEET_DIGITS)) {
+        set_number(value, &n);
+    }
+}
+
+bool affinity_doubts_points(enum affinity affinity, const struct column_facts *facts)
+{
+    if (facts->thousands == NULL || affinity == AFFINITY_TEXT) {
+        return false;
+    }
+    return affinity == AFFINITY_INTEGER ||
+           (facts->has_likely_comma && (affinity >= AFFINITY_OTHER || facts->kind == COLUMN_REAL));
 }
 
 bool affinity_may_refuse(enum affinity affinity, const struct column_facts *facts)

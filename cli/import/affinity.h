@@ -29,6 +29,14 @@ enum affinity affinity_of(const char *type);
 /* Converts VALUE for a column. With RESTORES_TYPES, a column without a type gets each bare number of an
  * export as a number, even if other values are texts. */
 enum affinity_fit affinity_convert(enum affinity affinity, bool restores_types, struct insert_value *value);
+/* The types that a key column without a type has stored. */
+enum stored_keys { STORED_NUMBERS = 1, STORED_TEXTS = 2 };
+/* Gives the key VALUE from a CSV file the type of the STORED keys, since 12 would not find the row of '12'.
+ */
+void affinity_match_keys(enum stored_keys stored, struct insert_value *value);
+/* True if a column would store a number of a CSV column with these FACTS in which a point may mark thousands.
+ */
+bool affinity_doubts_points(enum affinity affinity, const struct column_facts *facts);
 /* False if no value of a CSV column with these FACTS can be refused. */
 bool affinity_may_refuse(enum affinity affinity, const struct column_facts *facts);
 

@@ -23,6 +23,24 @@ void destination_close(struct destination *t)
 /* The columns of PRAGMA table_xinfo, and the value of its last one for a virtual table's hidden column. */
 enum { INFO_NAME = 1, INFO_TYPE, INFO_NOT_NULL, INFO_DEFAULT, INFO_KEY, INFO_HIDDEN, HIDDEN_VIRTUAL = 1 };
 
+/* Numbers sort before texts, so an index finds both types. */
+int destination_read_keys(struct destination *t, const char *table, unsigned column, struct error *e)
+{
+    const char *name = t->fields.columns[column];
+    json_t *types;
+
+    if (t->fields.affinities[column] != AFFINITY_NONE) {
+        return 0;
+    }
+    TRY(import_statement(t->im, &types, e,
+                         "SELECT EXISTS (SELECT 1 FROM %w WHERE %w < '') * %d + "
+                         "EXISTS (SELECT 1 FROM %w WHERE %w >= '' AND %w < x'') * %d",
+                         table, name, (int64_t)STORED_NUMBERS, table, name, name, (int64_t)STORED_TEXTS));
+    t->fields.stored_keys[column] = (enum stored_keys)import_integer_at(import_result_row(types, 0), 0);
+    json_decref(types);
+    return 0;
+}
+
 int destination_take_column(struct destination *t, const char *table, const json_t *row, struct error *e)
 {
     const char *type = import_text_at(row, INFO_TYPE), *fallback = import_text_at(row, INFO_DEFAULT);
@@ -49,7 +67,7 @@ int destination_take_column(struct destination *t, const char *table, const json
         f->affinities[column] = import_result_row(strict, 0) != NULL ? AFFINITY_NONE : AFFINITY_OTHER;
         json_decref(strict);
     }
-    return 0;
+    return f->is_key[column] ? destination_read_keys(t, table, column, e) : 0;
 }
 
 /* Records the destination table's existing columns in t->fields. ROWS is the result of PRAGMA table_xinfo. */
@@ -91,6 +109,8 @@ int destination_read(struct destination *t, const struct records *from, struct e
     } else if (rv == 0 && t->key != NULL && f->is_generated[reserved]) {
         rv = error_set(e, Q_INVALID, "column %s of table %s is generated: give another --key", t->key,
                        t->im->table);
+    } else if (rv == 0 && t->key != NULL && t->existing > 0 && !f->is_key[reserved]) {
+        rv = destination_read_keys(t, t->im->table, (unsigned)reserved, e);
     }
     if (rv != 0) {
         return rv;
@@ -163,6 +183,9 @@ int destination_check_values(struct destination *t, struct records *from, const 
     const struct record *known = &from->columns;
     uint64_t records;
 
+    for (unsigned i = 0; known->values != NULL && i < known->count; i++) {
+        TRY(fields_check_column(&t->fields, column_of[i], known->values[i].facts, e));
+    }
     for (unsigned i = 0; known->values != NULL && !t->im->skip_bad && i < known->count; i++) {
         if (affinity_may_refuse(t->fields.affinities[column_of[i]], known->values[i].facts)) {
             return survey_records(t, from, column_of, NULL, NULL, &records, e);

@@ -26,6 +26,9 @@ void destination_close(struct destination *t);
  * column of a virtual table. */
 [[nodiscard]] int destination_take_column(struct destination *t, const char *table, const json_t *row,
                                           struct error *e);
+/* Asks which types the key COLUMN of TABLE has stored, unless it declares one. */
+[[nodiscard]] int destination_read_keys(struct destination *t, const char *table, unsigned column,
+                                        struct error *e);
 /* Replaces T's column list with the table's columns in the cluster. If the table does not exist, the list
  * gets the first column to create: the key, or else _line, which numbers the rows. Omits _line if the input
  * FROM already has the maximum number of columns. */

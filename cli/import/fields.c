@@ -36,8 +36,7 @@ int fields_add_column(struct fields *f, const char *name, const char *type, stru
     return 0;
 }
 
-/* A key keeps the type that the file gives its whole column, as in the import that created the table, since
- * 12 would not find the row of '12'. */
+/* A key has the type of the stored keys instead, or else the type that the file gives its whole column. */
 static bool restores_types(const struct fields *f, unsigned column)
 {
     return f->is_old[column] && !f->is_key[column] && (int)column != f->reserved;
@@ -47,7 +46,8 @@ static bool restores_types(const struct fields *f, unsigned column)
 static void tell_of_type(struct fields *f, unsigned column, const struct column_facts *facts)
 {
     enum affinity affinity = f->affinities[column];
-    bool is_text = facts->kind == COLUMN_TEXT, applies = affinity != AFFINITY_TEXT;
+    bool is_text = facts->kind == COLUMN_TEXT,
+         applies = affinity != AFFINITY_TEXT && f->stored_keys[column] == 0;
 
     if (f->is_old[column] && affinity == AFFINITY_NONE) {
         is_text = is_text && !(restores_types(f, column) && facts->has_bare_numbers && facts->has_numerals);
@@ -103,6 +103,14 @@ static int refuse_value(const struct fields *f, unsigned column, uint64_t line,
                         is_whole ? "integer" : "real");
 }
 
+int fields_check_column(const struct fields *f, unsigned column, const struct column_facts *facts,
+                        struct error *e)
+{
+    bool is_doubted = !f->is_generated[column] && affinity_doubts_points(f->affinities[column], facts);
+
+    return is_doubted ? column_facts_ask_decimal(facts, f->columns[column], e) : 0;
+}
+
 int fields_convert(struct fields *f, unsigned column, uint64_t line, struct insert_value *value,
                    struct error *e)
 {
@@ -111,9 +119,13 @@ int fields_convert(struct fields *f, unsigned column, uint64_t line, struct inse
     if (!f->has_begun[column] && f->is_generated[column]) {
         progress_note("column %s is generated, so the file's values for it are left out", f->columns[column]);
     } else if (!f->has_begun[column] && value->facts != NULL) {
+        TRY(fields_check_column(f, column, value->facts, e));
         tell_of_type(f, column, value->facts);
     }
     f->has_begun[column] = true;
+    if (f->stored_keys[column] != 0 && value->facts != NULL && !value->facts->is_given) {
+        affinity_match_keys(f->stored_keys[column], value);
+    }
     enum affinity_fit fit = f->is_generated[column]
                                 ? FIT_EXACT
                                 : affinity_convert(f->affinities[column], restores_types(f, column), value);

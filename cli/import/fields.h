@@ -21,6 +21,7 @@ struct fields {
     bool is_generated[INSERT_COLUMNS_MAX], is_key[INSERT_COLUMNS_MAX];
     bool needs_value[INSERT_COLUMNS_MAX]; /* For each table column, true if it is NOT NULL or in the key. */
     bool is_old[INSERT_COLUMNS_MAX];      /* For each table column, true if it existed before this import. */
+    enum stored_keys stored_keys[INSERT_COLUMNS_MAX]; /* 0 unless the column is a key without a type */
     /* For each table column, true once it has had a value, and once a value has not fitted its type. */
     bool has_begun[INSERT_COLUMNS_MAX], has_misfit[INSERT_COLUMNS_MAX];
     unsigned notes; /* the number of notes on inferred types */
@@ -41,6 +42,9 @@ void fields_close(struct fields *f);
 
 /* Adds a column with its declared TYPE. Errors: Q_TOO_BIG beyond FIELDS_COLUMNS_MAX columns. */
 [[nodiscard]] int fields_add_column(struct fields *f, const char *name, const char *type, struct error *e);
+/* Errors: Q_INVALID if the numbers of a CSV column with these FACTS have two readings for COLUMN. */
+[[nodiscard]] int fields_check_column(const struct fields *f, unsigned column,
+                                      const struct column_facts *facts, struct error *e);
 /* Converts VALUE, from line LINE, to what COLUMN stores (affinity.h), and prints the notes on that column
  * once. Errors: Q_INVALID if the value would change, or may mean another. */
 [[nodiscard]] int fields_convert(struct fields *f, unsigned column, uint64_t line, struct insert_value *value,

@@ -316,6 +316,19 @@ static int check_record(void *ctx, const struct record *record, struct error *e)
     return key_of(r, &key, e);
 }
 
+static int check_spelling(void *ctx, const struct record *record, struct error *e)
+{
+    struct rows *r = ctx;
+    struct fields *f = &r->table.fields;
+    struct insert_value key = *fields_value_of(record, r->key);
+    struct error refusal; /* it is reported when the row is checked or imported */
+
+    if (fields_convert(f, (unsigned)f->reserved, record->line, &key, &refusal) != 0) {
+        return 0;
+    }
+    return key_forms_check_spelling(&r->forms, &key, record->line, r->key, e);
+}
+
 /* Collects the file's columns. A pipe can be read only once, so its columns are added as they appear. */
 static int survey(struct rows *r, struct error *e)
 {
@@ -330,9 +343,14 @@ static int survey(struct rows *r, struct error *e)
     for (unsigned i = 0; i < r->from->columns.count; i++) {
         column_of[i] = (unsigned)fields_column(&r->table.fields, r->from->columns.names[i]);
     }
-    return destination_check_values(&r->table, r->from, column_of, e);
+    TRY(destination_check_values(&r->table, r->from, column_of, e));
+    const struct record *known = &r->from->columns;
+    const struct insert_value *key = known->values != NULL ? fields_value_of(known, r->key) : NULL;
+    if (key == NULL || !key->facts->has_spellings || key->facts->is_given) {
+        return 0;
+    }
+    return destination_survey(&r->table, r->from, check_spelling, r, &records, e);
 }
-
 /* Checks the records in advance, so that a bad one fails before anything is written. Used when the import
  * fills a key-value namespace and no table. Does nothing for a pipe, which cannot be read twice, or if the
  * reader already knows the columns, as for CSV. */

@@ -1,6 +1,7 @@
 #include "cli/import/key_forms.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <xxhash.h>
 
 #include "cli/common/memory.h"
@@ -110,6 +111,36 @@ int key_forms_check(struct key_forms *k, const struct record *record, const char
     if (k->keys.count < (form == k->first ? FORMS_KEPT : 2 * FORMS_KEPT)) {
         seen_add(&k->keys, &key, sizeof key);
         seen_add(&k->with_forms, &with_form, sizeof with_form);
+    }
+    return 0;
+}
+
+int key_forms_check_spelling(struct key_forms *k, const struct insert_value *key, uint64_t line,
+                             const char *name, struct error *e)
+{
+    char shown[QUOTING_EXCERPT_MAX], word[QUOTING_WORD_MAX];
+
+    if (key->type != INSERT_INTEGER && key->type != INSERT_REAL) {
+        return 0;
+    }
+    /* SQLite takes 250.0 for the key 250. */
+    bool is_whole = key->type == INSERT_REAL && fabs(key->real) < 0x1p63 && key->real == trunc(key->real);
+    int64_t whole = is_whole ? (int64_t)key->real : key->integer;
+    uint64_t number = is_whole || key->type == INSERT_INTEGER ? XXH3_64bits(&whole, sizeof whole)
+                                                              : XXH3_64bits(&key->real, sizeof key->real);
+    uint64_t spelled = XXH3_64bits_withSeed(key->text, key->len, number);
+
+    if (seen_has(&k->keys, &number, sizeof number) && !seen_has(&k->with_forms, &spelled, sizeof spelled)) {
+        return error_set(
+            e, Q_INVALID,
+            "line %" PRIu64 " has the key %s, and an earlier line has the same number in another "
+            "spelling, so nothing was imported: give --type %s=text to keep both, or --type %s=real "
+            "if one replaces the other",
+            line, quoting_excerpt(key->text, key->len, shown), quoting_for_shell(name, word), word);
+    }
+    if (k->keys.count < (size_t)2 * FORMS_KEPT) {
+        seen_add(&k->keys, &number, sizeof number);
+        seen_add(&k->with_forms, &spelled, sizeof spelled);
     }
     return 0;
 }

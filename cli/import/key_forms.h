@@ -1,8 +1,9 @@
-/* key_forms: handles MongoDB keys that their text alone does not identify.
+/* key_forms: handles keys that their text alone does not identify.
  *
  * Release 0.2 wrote dates in other forms (mongo.h). A table or namespace with such keys must keep these forms
  * in its keys, or each document would be imported a second time. Also, values that differ in MongoDB, such as
- * an $oid and a string with the same digits, may become the same key here. */
+ * an $oid and a string with the same digits, may become the same key here, and so may 1.4 and 1.40 of a CSV
+ * file. */
 #ifndef QUORATE_CLI_IMPORT_KEY_FORMS_H
 #define QUORATE_CLI_IMPORT_KEY_FORMS_H
 
@@ -40,5 +41,9 @@ void key_forms_close(struct key_forms *k);
  * it. */
 [[nodiscard]] int key_forms_check(struct key_forms *k, const struct record *record, const char *name,
                                   bool as_text, struct error *e);
+/* Returns Q_INVALID if KEY, which comes from line LINE of a CSV file, is a number that an earlier line spells
+ * in another way. NAME is its column. The same limit applies. */
+[[nodiscard]] int key_forms_check_spelling(struct key_forms *k, const struct insert_value *key, uint64_t line,
+                                           const char *name, struct error *e);
 
 #endif

@@ -180,6 +180,11 @@ static int read_table(struct table *x, const char *key, struct error *e)
     }
     if (key != NULL) {
         TRY(add_named_keys(x, key, e));
+        for (unsigned i = 0; i < x->target.key_count; i++) {
+            if (x->keys[i] < x->cluster.existing && !x->cluster.fields.is_key[x->keys[i]]) {
+                TRY(destination_read_keys(&x->cluster, t->name, x->keys[i], e));
+            }
+        }
         return t->is_new ? 0 : check_unique(x, e);
     }
     if (t->key_count > 0) {

@@ -9,7 +9,6 @@
 #include "cli/common/memory.h"
 #include "cli/common/progress.h"
 #include "cli/records/numeral.h"
-#include "cli/records/quoting.h"
 
 enum {
     PHONE_DIGITS = 7,
@@ -33,7 +32,8 @@ enum trait {
     PLUS,      /* The value has a plus sign, as in +5. */
     FRACTION,  /* The value has a decimal point, or an exponent that clearly makes it a number. */
     ROUNDED,   /* The value's last digit changes if it is stored as a double. */
-    QUOTED,    /* The value is a number or empty, in quotes that mark it as text. */
+    QUOTED,    /* The value is a number, in quotes that mark it as text. */
+    EMPTY,     /* The value is empty, in such quotes. */
     ZERO,      /* The value has a trailing zero, as in 1.50. */
     VERSION,   /* The value looks like a version, such as 1.10 in a column that also has 1.1. */
     THOUSANDS, /* The point in the value may separate thousands, as in 1.234. */
@@ -43,6 +43,7 @@ enum trait {
     FINITE,
     NEGATIVE,
     DECIMALS_VARY,
+    NO_THOUSANDS, /* The value is a number whose point cannot separate thousands. */
     NO_PLUS,
     NO_VERSION,
     NO_BLOB,
@@ -58,18 +59,13 @@ enum trait {
 /* The traits of a number that an export never writes without quotes. */
 #define OWN_SPELLING (BIT(PADDED) | BIT(TOO_LONG) | BIT(DOUBTFUL) | BIT(PLUS) | BIT(ZERO))
 
-struct example {
-    uint64_t line;
-    char text[QUOTING_EXCERPT_MAX];
-};
-
 struct column_type {
     const char *name;
     struct column_facts facts;
     /* The property of the values, such as leading zeros, that made the column's inferred type text. */
     enum trait reason;
     unsigned traits;
-    struct example first[EXAMPLES];
+    struct column_example first[EXAMPLES];
     uint64_t numbers, words;
     double sum, last;   /* the sum of the numbers, and the last of them */
     uint64_t last_line; /* the line of the last value */
@@ -131,12 +127,24 @@ static bool is_any_number(struct column_cell x)
     return (numeral_read(x.p, x.len, '.', &n) || numeral_read(x.p, x.len, ',', &n)) && !n.is_word;
 }
 
+static bool is_uuid(struct column_cell x)
+{
+    static const char form[] = "00000000-0000-0000-0000-000000000000";
+    bool is = x.len == strlen(form);
+
+    for (uint32_t i = 0; is && i < x.len; i++) {
+        is = form[i] == '-' ? x.p[i] == '-' : isxdigit((unsigned char)x.p[i]);
+    }
+    return is;
+}
+
+/* True for a URL, an email address or a UUID. */
 static bool is_address(struct column_cell x)
 {
     const char *at = memchr(x.p, '@', x.len);
 
     return memchr(x.p, ' ', x.len) == NULL &&
-           (memmem(x.p, x.len, "://", 3) != NULL ||
+           (is_uuid(x) || memmem(x.p, x.len, "://", 3) != NULL ||
             (at != NULL && at > x.p && memchr(at, '.', x.len - (size_t)(at - x.p)) != NULL));
 }
 
@@ -269,7 +277,7 @@ static unsigned learn_number(struct column_type *c, struct column_cell x, const 
         if (thousands) {
             traits |= BIT(THOUSANDS);
         } else {
-            traits |= c->facts.decimal == ',' ? BIT(NO_POINT) : BIT(NO_COMMA);
+            traits |= BIT(NO_THOUSANDS) | (c->facts.decimal == ',' ? BIT(NO_POINT) : BIT(NO_COMMA));
         }
         traits |= c->decimals != 0 && c->decimals != n->decimals ? BIT(DECIMALS_VARY) : 0;
         traits |= learn_version(c, x, n);
@@ -331,7 +339,7 @@ void column_type_learn(struct column_type *c, struct column_cell x, uint64_t lin
         traits |= BIT(NO_BOOLEAN);
     }
     if (x.is_text || (x.is_quoted && x.len == 0)) {
-        traits |= x.is_text ? BIT(MARKED) : BIT(QUOTED);
+        traits |= x.is_text ? BIT(MARKED) : BIT(EMPTY);
     } else if (!x.is_blank && c->words - c->amounts <= c->numbers + SURELY_TEXT) {
         c->last_line = line;
         /* A number in quotes says nothing about how the bare numbers of its column are written. */
@@ -411,10 +419,18 @@ static enum trait reason_for_text(const struct column_type *c)
     return NO_REASON;
 }
 
-void column_type_decide(struct column_type *c, const char *name)
+void column_type_decide(struct column_type *c, const char *name, bool has_nulls)
 {
     c->name = name;
     c->reason = reason_for_text(c);
+    /* Some programs write a missing number as "". */
+    if (c->reason == NO_REASON && column_type_has(c, EMPTY) && (has_nulls || c->numbers == 0)) {
+        c->reason = EMPTY;
+    }
+    c->facts.has_spellings = column_type_has(c, REAL) || column_type_has(c, PLUS) || c->facts.decimal != 0;
+    if (!c->facts.is_given && column_type_has(c, THOUSANDS) && !column_type_has(c, NO_THOUSANDS)) {
+        c->facts.thousands = &c->first[THOUSANDS];
+    }
     c->facts.has_numerals = c->facts.has_numerals || c->numbers > 0;
     c->facts.is_boolean = !column_type_has(c, NO_BOOLEAN) && c->words > 0;
     if (c->reason != NO_REASON && (c->traits & OWN_SPELLING) != 0) {
@@ -453,17 +469,13 @@ bool column_type_has_total(const struct column_type *c, uint64_t line)
     return c->numbers > 2 && c->last_line == line && fabs(c->sum - 2 * c->last) < 1e-6 * fabs(c->last);
 }
 
-int column_type_check_thousands(const struct column_type *c, struct error *e)
+int column_facts_ask_decimal(const struct column_facts *facts, const char *name, struct error *e)
 {
-    if (c->facts.is_given || c->facts.kind != COLUMN_REAL || !column_type_has(c, THOUSANDS) ||
-        column_type_has(c, NO_COMMA)) {
-        return 0;
-    }
     return error_set(e, Q_INVALID,
                      "line %" PRIu64
                      " has \"%s\" in column %s, which is ambiguous, so nothing was imported: give --decimal "
                      ", if the point marks thousands, or --decimal . if it marks decimals",
-                     c->first[THOUSANDS].line, c->first[THOUSANDS].text, c->name);
+                     facts->thousands->line, facts->thousands->text, name);
 }
 
 int column_type_decimal(const struct column_type *c)
@@ -547,7 +559,7 @@ struct line {
 
 static void column_type_begin(const struct line *l, enum trait trait)
 {
-    const struct example *x = &l->c->first[trait];
+    const struct column_example *x = &l->c->first[trait];
 
     fprintf(l->to, "line %" PRIu64 " has \"%s\"", x->line, x->text);
 }
@@ -620,11 +632,15 @@ static void explain_words(const struct line *l)
 
 static void explain_text(const struct line *l)
 {
-    static const char *const why[EXAMPLES] = {
-        [PADDED] = "with a leading zero",        [TOO_LONG] = "which no number holds exactly",
-        [DOUBTFUL] = "which may be a code",      [PHONE] = "which may be a phone number",
-        [PLUS] = "which may be a dialling code", [VERSION] = "which may be a version",
-        [FRACTION] = "which may be a version",   [QUOTED] = "in quotes"};
+    static const char *const why[EXAMPLES] = {[PADDED] = "with a leading zero",
+                                              [TOO_LONG] = "which no number holds exactly",
+                                              [DOUBTFUL] = "which may be a code",
+                                              [PHONE] = "which may be a phone number",
+                                              [PLUS] = "which may be a dialling code",
+                                              [VERSION] = "which may be a version",
+                                              [FRACTION] = "which may be a version",
+                                              [QUOTED] = "in quotes",
+                                              [EMPTY] = "in quotes"};
     const struct column_type *c = l->c;
 
     if (c->reason == WORD) {
@@ -657,7 +673,7 @@ static void explain_numbers(const struct line *l)
     }
 }
 
-void column_type_explain(struct column_type *c, const char *again, int likely_decimal)
+void column_type_explain(struct column_type *c, const char *again, int likely_decimal, bool is_export)
 {
     size_t len;
     const struct line l = {.c = c,
@@ -665,6 +681,7 @@ void column_type_explain(struct column_type *c, const char *again, int likely_de
                            .likely_decimal = likely_decimal,
                            .to = memory_or_end(open_memstream(&c->facts.note, &len))};
 
+    c->facts.has_likely_comma = likely_decimal == ',' && !is_export;
     if (!c->facts.is_given && c->facts.kind == COLUMN_TEXT) {
         explain_text(&l);
     } else if (!c->facts.is_given && c->facts.kind != COLUMN_BLOB && c->numbers > 0) {

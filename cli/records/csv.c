@@ -57,10 +57,15 @@ bool csv_formula_at(const char *text, size_t n, size_t at)
 static void drop_guards(struct csv *c, struct csv_field *f)
 {
     char *text = (char *)c->text.data + f->at;
-    size_t n = c->text.len - f->at, len = 0;
+    size_t n = c->text.len - f->at, len = 0, guarded = c->keeps_inner_guards ? 1 : n;
 
+    for (size_t i = 0; c->keeps_inner_guards && i < n; i++) {
+        if (text[i] == c->separator || text[i] == c->quote || text[i] == '\n' || text[i] == '\r') {
+            return;
+        }
+    }
     for (size_t i = 0; i < n; i++) {
-        if (text[i] != '\'' || !csv_formula_at(text, n, i)) {
+        if (i >= guarded || text[i] != '\'' || !csv_formula_at(text, n, i)) {
             text[len++] = text[i];
         }
     }

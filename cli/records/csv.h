@@ -19,6 +19,7 @@
 #include "base/buf.h"
 
 enum { CSV_FIELDS_MAX = 1999, CSV_ROW_MAX = 4 * 1024 * 1024, CSV_NO_SEPARATOR = 256 };
+enum { CSV_SPREADSHEET_DIGITS = 15 }; /* a spreadsheet rounds a longer integer */
 
 struct csv_field {
     uint32_t at, len; /* the field's offset and length in the row's text buffer; a NUL follows the field */
@@ -33,6 +34,8 @@ struct csv {
     int escape;        /* The file's escape character, usually a backslash, or 0 if it has none. */
     bool drops_blanks; /* drop blanks at the start of an unquoted field */
     bool drops_guards; /* drop the apostrophes of csv_formula_at() from quoted fields */
+    /* True if only a first apostrophe is dropped, and only if nothing else in the field needs quotes. */
+    bool keeps_inner_guards;
     bool has_returns;  /* true once a line has ended with CR or CRLF */
     uint64_t line;     /* number of the next line to read, from 1 */
     /* The next fields describe the CSV row that was read last. */

@@ -16,6 +16,7 @@ struct row {
     unsigned extent; /* the position of the row's last field that has text, counted from 1 */
     bool follows_empty, has_figure;
     bool has_stray_quote; /* true if a field has a quote, and begins neither with one nor with =" */
+    bool is_phrase;       /* true if a blank follows one of its separators */
     /* True if the whole row may be one number with a decimal comma, such as 1,5. */
     bool may_be_number;
     char text[QUOTING_EXCERPT_MAX]; /* an excerpt of the row's first field that has text */
@@ -52,6 +53,8 @@ static void describe(const struct csv *c, struct row *row)
         row->has_stray_quote =
             row->has_stray_quote || (!c->fields[i].quoted && c->quote > 0 &&
                                      memchr(x.p, c->quote, x.len) != NULL && strncmp(x.p, "=\"", 2) != 0);
+        row->is_phrase =
+            row->is_phrase || (i > 0 && x.len > 0 && !c->fields[i].quoted && csv_text(c, i)[0] == ' ');
         row->extent = x.len > 0 ? i + 1 : row->extent;
         row->has_figure = row->has_figure || (column_cell_is_figure(x) && (i == 0 || !is_year(x)));
     }
@@ -80,8 +83,9 @@ static bool has_needless_quotes(const struct csv *c, const struct row *row, cons
 {
     for (unsigned i = 0; i < c->count; i++) {
         struct column_cell x = {.p = csv_text(c, i), .len = c->fields[i].len};
-        bool is_name =
-            s->count == 0 ? column_cell_is_figure(x) : i == 0 && strcmp(row->text, s->rows[0].text) == 0;
+        bool is_name = s->count == 0
+                           ? column_cell_is_figure(x) || (c->drops_guards && (i > 0 || c->count == 1))
+                           : i == 0 && strcmp(row->text, s->rows[0].text) == 0;
 
         if (c->fields[i].quoted && !c->fields[i].was_guarded && !is_name &&
             !column_cell_needs_quotes(x, s->count > 0)) {
@@ -194,13 +198,15 @@ static bool has_names(const struct sample *s, unsigned at, unsigned width)
     return !row->has_figure && (above_figures || (row[-1].extent == 1 && width > 2));
 }
 
-/* Names that have a figure or a gap may be a title, such as "Account;123", if a better row follows. */
+/* Names that have a figure or a gap, or that alone have a blank after a separator, may be a title if a better
+ * row follows. Examples are "Account;123" and "Sales, by region". */
 static unsigned find_rival(const struct sample *s, unsigned width)
 {
     const struct row *names = &s->rows[s->names];
+    bool may_be_title = names->has_figure || names->filled < width ||
+                        (names->is_phrase && s->names + 1 < s->count && !names[1].is_phrase);
 
-    for (unsigned i = s->names + 1; (names->has_figure || names->filled < width) && i < s->count / 2 + 1;
-         i++) {
+    for (unsigned i = s->names + 1; may_be_title && i < s->count / 2 + 1; i++) {
         if (s->rows[i].filled >= width && !s->rows[i].has_figure) {
             return is_above_figures(s, i) || (i == s->names + 1 && names->extent * 2 <= width) ? i : 0;
         }

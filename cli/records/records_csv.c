@@ -48,6 +48,7 @@ struct table {
     struct records_csv_options options;
     struct csv_layout layout;
     bool is_export; /* true if the file has the form that `quorate sql --csv` writes */
+    bool has_nulls; /* true if a row has a NULL */
     struct column columns[CSV_FIELDS_MAX];
     unsigned width;       /* the number of columns in the CSV file */
     unsigned named;       /* the number of columns up to the last one that has a name in the header */
@@ -101,8 +102,18 @@ static bool is_null_text(const struct table *t, struct column_cell x)
     return t->options.null_texts[0] != NULL && word_is_any(x.p, x.len, t->options.null_texts);
 }
 
-/* Reads FIELD of the current row, or returns false if it is NULL. Unwraps ="007", which protects a code from
- * a spreadsheet. */
+/* True for ="007", which protects a code from a spreadsheet. */
+static inline bool is_wrapped(struct column_cell x)
+{
+    return x.len >= 3 && x.p[0] == '=' && x.p[1] == '"' && memchr(x.p + 2, '"', x.len - 2) == x.p + x.len - 1;
+}
+
+static struct column_cell unwrap(struct column_cell x)
+{
+    return (struct column_cell){.p = x.p + 2, .len = x.len - 3, .is_text = true};
+}
+
+/* Reads FIELD of the current row, or returns false if it is NULL. */
 static inline bool read_cell(const struct table *t, unsigned field, struct column_cell *ret_cell)
 {
     const struct csv_field *f = &t->csv.fields[field];
@@ -117,11 +128,9 @@ static inline bool read_cell(const struct table *t, unsigned field, struct colum
     }
     if (f->was_guarded) {
         x.is_text = true;
-    } else if (x.len >= 3 && x.p[0] == '=' && x.p[1] == '"' && !is_copy && !(f->quoted && t->is_export) &&
-               memchr(x.p + 2, '"', x.len - 2) == x.p + x.len - 1) {
-        x = (struct column_cell){.p = x.p + 2, .len = x.len - 3, .is_text = true};
-        *ret_cell = x;
-        return x.len > 0;
+    } else if (is_wrapped(x) && !is_copy && !(f->quoted && t->is_export)) {
+        *ret_cell = unwrap(x);
+        return ret_cell->len > 0;
     } else {
         struct column_cell trimmed = column_cell_trim(x);
         x.is_text = is_copy && trimmed.len == 0;
@@ -351,7 +360,7 @@ static int add_column(struct table *t, struct column_cell x, struct error *e)
     }
     c->name = memory_or_end(strdup(name));
     c->title = memory_or_end(strndup(x.p, x.len));
-    c->is_quoted = t->csv.fields[t->width].quoted;
+    c->is_quoted = t->csv.fields[t->width].quoted || x.is_text;
     t->width++;
     return 0;
 }
@@ -374,9 +383,21 @@ static int read_names(struct table *t, struct error *e)
     t->named = rv == 0 ? last_filled(t) : 0;
     for (unsigned i = 0; rv == 0 && i < t->csv.count; i++) {
         x = raw_cell(t, i);
-        rv = add_column(t, column_cell_trim(x), e);
+        rv = add_column(t, is_wrapped(x) && !t->csv.fields[i].quoted ? unwrap(x) : column_cell_trim(x), e);
     }
     return rv;
+}
+
+/* An export for spreadsheets has quotes around the names after the first, or around the only one. A
+ * spreadsheet's own file also has a byte order mark, but its apostrophes belong to the text. */
+static bool has_quoted_names(const struct table *t)
+{
+    bool has = true;
+
+    for (unsigned i = t->named > 1; t->header_line > 0 && i < t->named; i++) {
+        has = has && t->columns[i].is_quoted;
+    }
+    return has;
 }
 
 /* Returns the index of the column that a --type names, or -1. Case is ignored, as in SQL, but an exact match
@@ -430,7 +451,7 @@ static void end_types(struct table *t)
         drop_columns(t, t->width - 1);
     }
     for (unsigned i = 0; i < t->width; i++) {
-        column_type_decide(t->columns[i].type, t->columns[i].name);
+        column_type_decide(t->columns[i].type, t->columns[i].name, t->has_nulls);
         t->names[i] = t->columns[i].name;
         t->types[i] = column_type_declared(t->columns[i].type);
         t->values[i].facts = column_type_facts(t->columns[i].type);
@@ -499,6 +520,8 @@ static void learn_row(struct table *t)
         if (read_cell(t, i, &x)) {
             column_type_learn(c->type, x, t->csv.first_line);
             c->first_line = c->first_line == 0 && !x.is_blank ? t->csv.first_line : c->first_line;
+        } else {
+            t->has_nulls = true;
         }
     }
 }
@@ -598,14 +621,20 @@ static int likely_decimal(const struct table *t)
     return t->csv.separator == ';' ? ',' : '.';
 }
 
-/* Fails if a point may mark thousands, or if the last row is called a total and is one. */
+/* Fails if the last row is called a total and is one, or if a point in an entry's number may mark thousands.
+ * A table's column judges such points itself. */
 static int check_numbers(const struct table *t, struct error *e)
 {
     const struct footer *f = t->sum.line > 0 ? &t->sum : &t->below_gap;
-    bool may_group = !t->is_export && likely_decimal(t) == ',';
+    bool may_group =
+        (!t->options.has_table || t->options.wants_text) && !t->is_export && likely_decimal(t) == ',';
 
     for (const struct column *c = t->columns; c < t->columns + t->width; c++) {
-        TRY(may_group ? column_type_check_thousands(c->type, e) : 0);
+        const struct column_facts *facts = column_type_facts(c->type);
+
+        if (may_group && facts->thousands != NULL && facts->kind == COLUMN_REAL) {
+            return column_facts_ask_decimal(facts, c->name, e);
+        }
         if (f->says_sum && t->options.last_line == 0 && column_type_has_total(c->type, f->line)) {
             return error_set(e, Q_INVALID,
                              "line %" PRIu64 " (\"%s\") is the sum of the rows above it, so nothing was "
@@ -625,7 +654,7 @@ static void tell_of_columns(const struct table *t, const char *again)
 
     for (unsigned i = 0; i < t->width; i++) {
         const struct column *c = &t->columns[i];
-        column_type_explain(c->type, again, decimal);
+        column_type_explain(c->type, again, decimal, t->is_export);
         if (!t->options.has_table) {
             column_facts_tell(t->values[i].facts, c->name, t->types[i][0] != 0, &told);
         }
@@ -707,6 +736,7 @@ static int open_table(struct table *t, struct error *e)
     t->is_export = t->layout.has_exact_quotes && !t->csv.has_returns && !t->options.for_spreadsheets &&
                    (t->csv.separator == ',' || t->layout.width == 1);
     TRY(read_names(t, e));
+    t->csv.keeps_inner_guards = !has_quoted_names(t);
     TRY(begin_types(t, e));
     struct csv_place begin = csv_place(&t->csv);
     TRY(scan(t, e));

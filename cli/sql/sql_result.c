@@ -40,7 +40,7 @@ int sql_mode_parse(const char *name, enum sql_mode *ret_mode, struct error *e)
                      name);
 }
 
-enum { SPREADSHEET_DIGITS = 15, PROGRESS_ROWS = 4096 };
+enum { PROGRESS_ROWS = 4096 };
 
 struct rows {
     const struct sql_format *format;
@@ -105,7 +105,7 @@ static bool put_code(const struct rows *r, const struct cell *c)
     const char *separator = separator_of(r->format);
 
     if (c->is_text ? !spreadsheet_converts(c->bytes, c->n) || has_formula(c)
-                   : !c->is_integer || c->n - (c->bytes[0] == '-') <= SPREADSHEET_DIGITS) {
+                   : !c->is_integer || c->n - (c->bytes[0] == '-') <= CSV_SPREADSHEET_DIGITS) {
         return false;
     }
     bool quoted = memmem(c->bytes, c->n, separator, strlen(separator)) != NULL;
@@ -126,8 +126,9 @@ static bool needs_quotes(const struct rows *r, const struct cell *c)
     if (!c->is_text) {
         return !c->is_number && strpbrk(c->bytes, "\",\r\n") != NULL;
     }
-    if (r->is_heading) {
-        return column_cell_needs_quotes(x, false) || column_cell_is_figure(x);
+    if (r->is_heading) { /* these quotes tell import that the file's apostrophes guard formulas */
+        return (r->format->mode == SQL_MODE_SPREADSHEET && (c > r->cell || r->count == 1)) ||
+               column_cell_needs_quotes(x, false) || column_cell_is_figure(x);
     }
     if (c == r->cell && r->count > 1) {
         const json_t *name = json_array_get(r->columns, 0);
