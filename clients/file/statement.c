@@ -30,6 +30,21 @@ bool statement_is_running(const struct vfs_host *host, sqlite3 *db, const char *
     return false;
 }
 
+bool statement_seeks_wal(const struct vfs_host *host, sqlite3 *db)
+{
+    bool lists = false, checkpoints = false;
+
+    for (sqlite3_stmt *s = host->next_stmt(db, NULL); s != NULL; s = host->next_stmt(db, s)) {
+        const char *sql = host->stmt_busy(s) ? host->sql(s) : NULL;
+
+        if (sql != NULL && strncasecmp(first_word(sql), "PRAGMA", strlen("PRAGMA")) == 0) {
+            lists = lists || strcmp(sql, "PRAGMA table_list") == 0;
+            checkpoints = checkpoints || strcasestr(sql, "wal_checkpoint") != NULL;
+        }
+    }
+    return lists && checkpoints;
+}
+
 bool statement_any_is_running(const struct vfs_host *host, sqlite3 *db)
 {
     sqlite3_stmt *s = host->next_stmt(db, NULL);

@@ -323,6 +323,11 @@ static int file_lock(sqlite3_file *f, int level)
     if (level >= SQLITE_LOCK_RESERVED && check_not_aborted(c, &e) != 0) {
         return fail(c, &e, SQLITE_IOERR_LOCK);
     }
+    /* That statement would leave a transaction open on each later database, whose checkpoint then fails.
+     * SQLite ignores its error. */
+    if (begins && c->expects_wal && c->db != NULL && statement_seeks_wal(&c->host->sqlite, *c->db)) {
+        return SQLITE_LOCKED;
+    }
     notice_exclusive(c);
     if (begins) {
         c->has_reported = false;

@@ -115,6 +115,8 @@ compare("at first", lambda path: responses(path, "", ["PRAGMA journal_mode = WAL
 for pragma, in sqlite3.connect(":memory:").execute("PRAGMA pragma_list").fetchall():
     if pragma != "data_version":
         compare_pragma(pragma)
+for first in "CREATE TEMP TABLE x(a)", "PRAGMA quick_check", "ATTACH ':memory:' AS m":
+    compare(f"after {first!r}", lambda path: responses(path, "", ["PRAGMA journal_mode", first, *["PRAGMA wal_checkpoint(TRUNCATE)", "SELECT * FROM p"] * 2]))
 compare("data_version", data_version_changes)
 compare("file control", controls)
 compare("a statement that runs later", stepped_later)
