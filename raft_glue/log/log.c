@@ -14,6 +14,7 @@
 #include "raft_glue/log/segment_pool.h"
 
 enum { GROUP_BYTES_MAX = 1 << 20, MARK_SLOTS = 2, MARK_DELAY_US = 50 * 1000 };
+enum { MEMORY_RETRY_US = 10 * 1000, MEMORY_RETRIES_MAX = 3000 };
 /* The bytes of a segment with one entry, without its payload and padding. */
 enum { HEADERS_BYTES = ENV_BLOCK + FORMAT_GROUP_BYTES + FORMAT_RECORD_BYTES };
 
@@ -68,6 +69,8 @@ struct log {
     bool truncated;        /* true if the next group must record a truncation at NEXT */
     struct format_mark at; /* the position after the last durable group */
     uint64_t writes, written_bytes;
+    struct env_timer *retry; /* runs while the next group has no memory */
+    unsigned retries;        /* in a row */
 
     uint64_t durable;  /* highest index that is durable */
     uint64_t reported; /* highest index that was reported as durable */
@@ -88,6 +91,7 @@ static uint64_t whole_blocks(uint64_t bytes)
 static void free_log(struct log *l)
 {
     env_timer_free(l->env, l->mark.timer);
+    env_timer_free(l->env, l->retry);
     env_close(l->env, l->mark.file);
     free(l->mark.block);
     segment_pool_close(&l->pool);
@@ -295,6 +299,7 @@ void log_close(struct log *l)
     }
     l->pool.stopped = true;
     env_timer_stop(l->env, l->mark.timer);
+    env_timer_stop(l->env, l->retry);
     if (!has_io_in_progress(l) || env_is_gone(l)) {
         free_log(l);
     }
@@ -470,6 +475,27 @@ static struct group *find_free_group(struct log *l)
     return NULL;
 }
 
+static void retry_flush(void *owner)
+{
+    struct log *l = CAST(struct log, owner, LOG_MAGIC);
+
+    l->retries++;
+    log_flush(l);
+}
+
+/* Clients free their memory when their requests end, so the entries wait as for a slow disk. */
+static void wait_for_memory(struct log *l, uint64_t bytes)
+{
+    struct error e;
+
+    if (l->retries < MEMORY_RETRIES_MAX) {
+        env_timer_start(l->env, l->retry, env_now_us(l->env) + MEMORY_RETRY_US);
+        return;
+    }
+    error_set(&e, Q_NOMEM, "out of memory for a write of %" PRIu64 " bytes to the log", bytes);
+    log_fail(l, &e);
+}
+
 void log_flush(struct log *l)
 {
     struct group *g;
@@ -478,11 +504,10 @@ void log_flush(struct log *l)
     while (!l->pool.stopped && (l->next <= l->table.last || l->truncated) &&
            (g = find_free_group(l)) != NULL && find_room(l, &records, &bytes)) {
         if (!reserve_group_buffer(g, bytes)) {
-            struct error e;
-            error_set(&e, Q_NOMEM, "out of memory for a write of %" PRIu64 " bytes to the log", bytes);
-            log_fail(l, &e);
+            wait_for_memory(l, bytes);
             return;
         }
+        l->retries = 0;
         encode_group(l, g, records, bytes);
         submit_group(l, g, bytes);
     }
@@ -591,6 +616,7 @@ static int new_log(const struct log_config *config, struct log **ret_log, struct
         l->groups[i].log = l;
     }
     l->mark.timer = env_timer_new(l->env, mark_timer_fired, l);
+    l->retry = env_timer_new(l->env, retry_flush, l);
     *ret_log = l;
     return 0;
 }

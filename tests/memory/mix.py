@@ -217,8 +217,6 @@ def mix(nodes: Nodes, cap: Cap, seed: int, probes: int, waits_for_idle: bool) ->
     """Plays the mix of SEED while another client makes PROBES small writes."""
     draw = random.Random(seed)
     mib = draw.choice([100, 100, 160, 256])
-    if cap is by_ulimit:  # a smaller one is in docs/known-problems.md
-        mib = 256
     tables = draw.choice([1, mib, 2 * mib])
     options = ["--small"] if draw.random() < 0.25 else []
     kinds = [kind for kind in draw.sample(KINDS, draw.randint(4, len(KINDS))) for _ in range(draw.randint(1, 5))]
