@@ -22,6 +22,8 @@
 #include "raft_glue/member/vote_delay.h"
 #include "raft_glue/member/voters.h"
 
+enum { OUT_KEPT_BYTES = 2 * 1024 * 1024 }; /* a larger buffer of a message is freed */
+
 enum {
     CONSENSUS_MAGIC = 0x51c0de01,
     CONSENSUS_DIR_MAX = 4096,
@@ -153,7 +155,6 @@ static void send(struct consensus *c, const struct raft_message *message)
 
     assert(!has_failed(c)); /* the message may depend on a save that failed */
     assert(!c->removed);
-    buf_clear(&c->out);
     buf_put_u8(&c->out, ENVELOPE_CORE);
     int rv = message_encode(message, c->files.log, &c->out, &e);
     if (rv != 0) {
@@ -162,6 +163,7 @@ static void send(struct consensus *c, const struct raft_message *message)
         metric_add(&c->counters[C_MESSAGES_SENT], 1);
         c->config.send(c->config.ctx, message->server_id, c->out.data, c->out.len);
     }
+    buf_clear_keeping(&c->out, OUT_KEPT_BYTES);
 }
 
 static void request_fetch(struct consensus *c, const struct driver_fetch *fetch)

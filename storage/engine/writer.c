@@ -1844,5 +1844,6 @@ int writer_try(struct writer *w, const struct trial_limits *limits, const void *
     if (limits->results != NULL) {
         buf_put_bytes(limits->results, w->result.data, w->result.len);
     }
+    buf_clear_keeping(&w->result, RESULT_KEPT_BYTES);
     return 0;
 }
