@@ -36,8 +36,8 @@ struct csv {
     bool drops_guards; /* drop the apostrophes of csv_formula_at() from quoted fields */
     /* True if only a first apostrophe is dropped, and only if nothing else in the field needs quotes. */
     bool keeps_inner_guards;
-    bool has_returns;  /* true once a line has ended with CR or CRLF */
-    uint64_t line;     /* number of the next line to read, from 1 */
+    bool has_returns; /* true once a line has ended with CR or CRLF */
+    uint64_t line;    /* number of the next line to read, from 1 */
     /* The next fields describe the CSV row that was read last. */
     uint64_t first_line;
     size_t bytes; /* The number of bytes that the current row occupies in the file. */
