@@ -35,4 +35,5 @@ set_property(TEST
     node_library_caller_reads node_library_host_test node_library_statements_test raft_glue_log_crash_test storage_load_test
     storage_pages_test storage_private_connection_test storage_queues_test storage_stores_test storage_temp_files_test
     storage_large_writes_test storage_text_functions_test storage_speculative_state_test storage_speculative_random_test
+    cluster_clock_test cluster_copy_test cluster_divergence_test cluster_preference_test snapshots_claims_test storage_expansion_test
     APPEND PROPERTY LABELS heavy)
