@@ -99,7 +99,7 @@ static int take_line(struct deb822 *d, size_t n, uint64_t number, struct error *
         n--;
     }
     buf_put_bytes(&d->bytes, line, n);
-    buf_put_u8(&d->bytes, '\n');
+    buf_put_u8(&d->bytes, '\n'); /* NOLINT(clang-analyzer-unix.Malloc): D owns the line */
     if (d->bytes.failed != Q_OK) {
         char what[64];
         snprintf(what, sizeof what, "the stanza that begins in line %" PRIu64, d->first_line);

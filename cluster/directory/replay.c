@@ -105,7 +105,7 @@ void replay_free(struct replayer *r)
 /* True if the database at INDEX lacks an entry that the cluster had. */
 static bool has_left_out(const struct replayer *r, uint64_t index)
 {
-    return r->next_left > 0 && r->left->entry[0].index <= index;
+    return r->left != NULL && r->next_left > 0 && r->left->entry[0].index <= index;
 }
 
 int replay_compare(struct replayer *r, const struct batch *batch, struct error *e)

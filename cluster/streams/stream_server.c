@@ -99,6 +99,7 @@ static void forget_answer(struct served *served)
 
 static void forget_large_answers(struct stream_server *s)
 {
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a freed answer has left the list */
     LIST_EACH_SAFE (&s->answered, link) {
         if (s->answer_bytes <= IDLE_BYTES || memory_budget_fits(MEMORY_BEGIN, 0)) {
             break;

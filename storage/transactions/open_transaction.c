@@ -831,6 +831,7 @@ static int run_own_write(struct open_transaction *t, const struct step *step, st
     t->statement_ns = store_now_ns(t->limits.config);
     TRY(run_write(t, &item, step, &result, e));
     t->is_interrupted = t->limits.is_late;
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): only the item of a read gets tables */
     return is_stopped(t) || t->limits.is_late ? 0 : record_item(t, &item, step, &use, &result, e);
 }
 
