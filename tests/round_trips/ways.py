@@ -142,6 +142,14 @@ class Trip:
         circles = {table: {other for other in tables - {table} if other in ancestors[table] and table in ancestors[other]} for table in tables}
         return any(table in self.refused_tables(tables - circles[table]) for table in tables)
 
+    def parents_first(self, tables: list[str]) -> list[list[str]]:
+        """Groups the tables that refer to each other."""
+        groups: dict[frozenset[str], list[str]] = {}
+        with closing(sqlite3.connect(self.path)) as db:
+            for table in tables:
+                groups.setdefault(frozenset(name for name, in db.execute(ANCESTORS, [table])), []).append(table)
+        return [groups[ancestors] for ancestors in sorted(groups, key=len)]
+
     def encoding(self) -> str:
         with closing(sqlite3.connect(self.path)) as db:
             return str(db.execute("PRAGMA encoding").fetchone()[0])
@@ -256,9 +264,9 @@ class Trip:
 
     def way_restore_tables(self, step: Step) -> Content:
         self.start()
-        plain = [[part.name] for part in self.source if part.aspect == "columns" and "apart" in step.words]
-        rest = [name for name in self.tables if [name] not in plain]
-        for tables in filter(None, [*plain, rest]):
+        plain = [part.name for part in self.source if part.aspect == "columns" and "apart" in step.words]
+        rest = [name for name in self.tables if name not in plain]
+        for tables in filter(None, [*self.parents_first(plain), rest]):
             self.restore_tables(tables)
         if self.tables and "twice" in step.words:
             self.restore_tables(self.tables, "--replace")

@@ -61,9 +61,12 @@ async function run({ call, statements: given, mode }) {
   return {};
 }
 
+// On a file, a failed commit() leaves its statement running, so that a later DROP INDEX finds the table locked.
+const commitFile = () => transaction?.executeMultiple("COMMIT").finally(() => transaction.close());
+
 // After an error of the cluster the program keeps its transaction, so that it can repeat the commit.
 async function end(call) {
-  const answer = (await transaction?.[call]().catch(answerTo)) ?? {};
+  const answer = (await (settings.file && call === "commit" ? commitFile() : transaction?.[call]())?.catch(answerTo)) ?? {};
   if (call === "rollback" || !answer.outcome) transaction = undefined;
   return answer;
 }
