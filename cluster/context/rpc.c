@@ -11,6 +11,7 @@
 #include "storage/engine/store.h"
 
 enum { RPC_MAGIC = 0x51c0de04, REQUEST_MAX = 64 * 1024 * 1024, REPLY_EXTRA = 1024 /* besides the result */ };
+enum { BODY_KEPT_BYTES = 1024 * 1024 }; /* a larger buffer is freed once its frame is sent */
 
 static_assert(STORE_CALL_RESULT_MAX + REPLY_EXTRA <= PEERS_FRAME_MAX, "a call's result fits into a reply");
 
@@ -87,7 +88,6 @@ struct rpc_head rpc_get_head(struct cursor *c)
 static void begin_request(struct rpc *rpc, enum rpc_kind kind)
 {
     rpc->last.number++;
-    buf_clear(&rpc->body);
     buf_put_u8(&rpc->body, kind);
     rpc_put_head(&rpc->body, rpc->last);
 }
@@ -96,8 +96,10 @@ static void begin_request(struct rpc *rpc, enum rpc_kind kind)
 static bool send_request(struct rpc *rpc, uint64_t to, const void *p, size_t n)
 {
     buf_put_bytes(&rpc->body, p, n);
-    return rpc->body.failed == Q_OK &&
-           context_send(rpc->context, to, PEERS_BULK, FRAME_QUESTION, rpc->body.data, rpc->body.len);
+    bool is_sent = rpc->body.failed == Q_OK &&
+                   context_send(rpc->context, to, PEERS_BULK, FRAME_QUESTION, rpc->body.data, rpc->body.len);
+    buf_clear_keeping(&rpc->body, BODY_KEPT_BYTES);
+    return is_sent;
 }
 
 static bool send_call(struct rpc *rpc, uint64_t to, enum rpc_kind kind, const void *body, size_t n,
@@ -343,7 +345,6 @@ static bool send_reply(struct rpc *rpc, const struct rpc_request *request, const
 {
     const struct error *error = &reply->error;
 
-    buf_clear(&rpc->body);
     rpc_put_head(&rpc->body, (struct rpc_head){request->session, request->number});
     buf_put_u16(&rpc->body, (uint16_t)error->code);
     buf_put_blob(&rpc->body, error->text, error->code == Q_OK ? 0 : strnlen(error->text, sizeof error->text));
@@ -351,8 +352,11 @@ static bool send_reply(struct rpc *rpc, const struct rpc_request *request, const
     if (error->code == Q_OK) {
         buf_put_bytes(&rpc->body, reply->result, reply->len);
     }
-    return rpc->body.failed == Q_OK && rpc->body.len <= rpc->reply_max &&
-           context_send(rpc->context, request->from, PEERS_BULK, FRAME_ANSWER, rpc->body.data, rpc->body.len);
+    bool is_sent =
+        rpc->body.failed == Q_OK && rpc->body.len <= rpc->reply_max &&
+        context_send(rpc->context, request->from, PEERS_BULK, FRAME_ANSWER, rpc->body.data, rpc->body.len);
+    buf_clear_keeping(&rpc->body, BODY_KEPT_BYTES);
+    return is_sent;
 }
 
 static void free_request(struct rpc_request *request)

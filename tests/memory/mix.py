@@ -243,4 +243,4 @@ def mix(nodes: Nodes, cap: Cap, seed: int, probes: int, waits_for_idle: bool) ->
         assert "error" not in leader.post("/db/execute?timeout=50s", [["REPLACE INTO big VALUES (5, ?)", "x" * 8_000_000]]).json["results"][0]
         print("peaks in MiB:", *(node.peak_memory() // MIB for node in nodes), dict(sorted(counts.items())), flush=True)
         if waits_for_idle:
-            wait_idle(nodes, idle, IDLE_SLACK_MIB + mib // 16 + 4 * 8)  # The two caches are full, and a leader keeps up to four buffers of the largest entry.
+            wait_idle(nodes, idle, IDLE_SLACK_MIB + mib // 16 + 8)  # the two caches are full, and the log's has the last entry
