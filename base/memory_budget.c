@@ -228,6 +228,13 @@ bool memory_budget_can_write(uint64_t n)
     return total == 0 || is_below_ceiling(MEMORY_WRITE, more);
 }
 
+bool memory_budget_can_append(uint64_t n)
+{
+    measure_heap((int64_t)n);
+    /* The rest is for stacks, and for the kernel's buffers. */
+    return total == 0 || counted + heap.uncounted + (int64_t)n <= total - total / 16;
+}
+
 uint64_t memory_budget_shortages(enum memory_use least)
 {
     uint64_t count = 0;

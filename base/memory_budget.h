@@ -46,6 +46,8 @@ bool memory_budget_fits(enum memory_use use, uint64_t n);
 bool memory_budget_admits(size_t held, size_t n);
 /* True if a write of N bytes would fit, were no other write running. */
 bool memory_budget_can_write(uint64_t n);
+/* True if N more bytes fit, with the share of the log. It measures the heap, so it is for large entries. */
+bool memory_budget_can_append(uint64_t n);
 /* Counts the times that something of use LEAST, or of a more urgent one, did not fit. */
 uint64_t memory_budget_shortages(enum memory_use least);
 /* Sets E to the error for a request that did not fit. Returns Q_NOMEM. */

@@ -5,10 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory_budget.h"
 #include "base/object.h"
 #include "storage/command/refusals.h"
 
 enum { PAYLOAD_KEPT_BYTES = 1024 * 1024 };
+enum { ENTRY_COPIES = 5 }; /* for the cache, the disk, a message, and the queues of two followers */
 enum { BATCHER_MAGIC = 0x51c0de02, MS = 1000000 };
 
 enum counter {
@@ -661,12 +663,15 @@ static bool runs_at_end_of_log(const struct batcher *b)
            b->running->index == consensus_last(consensus) + 1;
 }
 
-/* The log cannot refuse an entry for lack of memory. So a large one is refused before, unless its copies for
- * the cache and the disk can be allocated now. */
+/* The log cannot refuse an entry for lack of memory. So a large one is refused before, unless its copies fit
+ * into the budget, and the first two can be allocated now. */
 static bool has_memory_for_log(size_t bytes)
 {
     if (bytes <= PAYLOAD_KEPT_BYTES) {
         return true;
+    }
+    if (!memory_budget_can_append((uint64_t)ENTRY_COPIES * bytes)) {
+        return false;
     }
     void *volatile cached = malloc(bytes), *volatile written = malloc(bytes);
     bool has_both = cached != NULL && written != NULL;

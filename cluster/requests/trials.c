@@ -756,6 +756,8 @@ static void run_done(struct env_work *work)
     } else if (c != NULL) {
         settle_trial(t, c, &run->trial);
     }
+    buf_close(&run->bytes);
+    buf_close(&run->results);
     run->on_thread = false;
     trials_poll(t);
 }
