@@ -21,7 +21,7 @@
 #include "node/node.h"
 #include "node/options/options.h"
 #include "node/quorate.h"
-#include "node/version.h"
+#include "node/report/version.h"
 #include "storage/sqlite/spare_blocks.h"
 
 enum {

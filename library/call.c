@@ -15,7 +15,7 @@
 #include "cluster/vacuum/vacuum.h"
 #include "env/env_thread.h"
 #include "env/thread_state.h"
-#include "node/encryption.h"
+#include "node/credentials/encryption.h"
 #include "storage/command/check_statement.h"
 #include "storage/sql/expansion.h"
 

@@ -96,8 +96,8 @@ bool call_is_left(const struct call *call);
 struct vacuum_view;
 [[nodiscard]] int call_vacuum(struct quorate *node, uint64_t wait_ms, struct vacuum_view *ret_view,
                               struct error *e);
-/* Rotates the data key of this node (node/encryption.h). Errors: those of the rotation; Q_CONFLICT if the
- * node has no key; Q_TIMEOUT after WAIT_MS, but the rotation continues. */
+/* Rotates the data key of this node (node/credentials/encryption.h). Errors: those of the rotation;
+ * Q_CONFLICT if the node has no key; Q_TIMEOUT after WAIT_MS, but the rotation continues. */
 [[nodiscard]] int call_rotate_key(struct quorate *node, uint64_t wait_ms, struct error *e);
 /* Waits until the node is ready. Errors: Q_TIMEOUT, Q_CLOSED. */
 [[nodiscard]] int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e);

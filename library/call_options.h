@@ -2,7 +2,7 @@
 #ifndef QUORATE_LIBRARY_CALL_OPTIONS_H
 #define QUORATE_LIBRARY_CALL_OPTIONS_H
 
-#include "node/call_limits.h"
+#include "node/host/call_limits.h"
 #include "node/quorate.h"
 
 /* Copies the timeout, cancel flag and idempotency key from OPTIONS (may be NULL) to RET_LIMITS. If OPTIONS

@@ -11,7 +11,7 @@
 #include "library/descriptions.h"
 #include "library/library.h"
 #include "library/repeat.h"
-#include "node/public_error.h"
+#include "node/host/public_error.h"
 #include "storage/command/unknown_outcome.h"
 #include "storage/execute/stream_run.h"
 #include "storage/statement/sql_text.h"

@@ -7,7 +7,7 @@
 #include "cluster/replica/replica_snapshots.h"
 #include "library/export.h"
 #include "library/library.h"
-#include "node/encryption.h"
+#include "node/credentials/encryption.h"
 #include "snapshots/in_place.h"
 
 /* How long the node keeps the snapshot after the last copied chunk. */

@@ -9,9 +9,9 @@
 #include "cluster/replica/replica_dump.h"
 #include "library/export.h"
 #include "library/library.h"
-#include "node/caller_files.h"
-#include "node/encryption.h"
-#include "node/output_path.h"
+#include "node/credentials/encryption.h"
+#include "node/host/caller_files.h"
+#include "node/host/output_path.h"
 
 enum { PIECE_BYTES = 1024 * 1024, TABLES_MAX = 4096 };
 

@@ -5,7 +5,7 @@
 #ifndef QUORATE_LIBRARY_ROWS_H
 #define QUORATE_LIBRARY_ROWS_H
 
-#include "node/caller_files.h"
+#include "node/host/caller_files.h"
 #include "storage/command/result.h"
 #include "storage/command/result_spill.h"
 #include "storage/sqlite/sqlite_text.h"

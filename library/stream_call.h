@@ -5,7 +5,7 @@
 #define QUORATE_LIBRARY_STREAM_CALL_H
 
 #include "library/call.h"
-#include "node/caller_files.h"
+#include "node/host/caller_files.h"
 #include "storage/command/stream.h"
 
 struct stream_call_order {

@@ -5,7 +5,7 @@
 
 #include "base/buf.h"
 #include "cluster/requests/request.h"
-#include "node/call_limits.h"
+#include "node/host/call_limits.h"
 #include "node/node.h"
 
 struct call_result {

@@ -5,9 +5,9 @@
 
 #include "cluster/replica/replica.h"
 #include "env/loop_queue.h"
-#include "node/last_start.h"
-#include "node/log_lines.h"
 #include "node/options/options.h"
+#include "node/report/last_start.h"
+#include "node/report/log_lines.h"
 
 struct caller_files;
 struct quorate;

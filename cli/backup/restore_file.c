@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 
 #include "cli/common/files.h"
-#include "node/output_path.h"
+#include "node/host/output_path.h"
 
 int restore_file_check(const char *path, struct error *e)
 {

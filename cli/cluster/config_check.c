@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "http/access/accounts.h"
-#include "node/certificates.h"
+#include "node/credentials/certificates.h"
 #include "node/options/settings.h"
 #include "node/options/small.h"
 

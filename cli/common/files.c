@@ -15,7 +15,7 @@
 #include "cli/common/args.h"
 #include "cli/common/cleanup.h"
 #include "cli/common/memory.h"
-#include "node/output_path.h"
+#include "node/host/output_path.h"
 
 enum { DIRS_OPEN = 8, COPY_BYTES = 256 * 1024 };
 

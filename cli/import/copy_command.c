@@ -19,7 +19,7 @@
 #include "cli/net/transfer.h"
 #include "cli/records/text_input.h"
 #include "cli/sql/sql_result.h"
-#include "node/output_path.h"
+#include "node/host/output_path.h"
 #include "storage/command/statement_error.h"
 #include "storage/statement/token.h"
 #include "storage/stores/store_tables.h"

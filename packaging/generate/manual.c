@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/options/options.h"
-#include "node/version.h"
+#include "node/report/version.h"
 
 /* ---- text in roff ---- */
 

@@ -17,9 +17,9 @@
 #include "http/access/accounts.h"
 #include "http/api/routes.h"
 #include "http/conditions/conditions.h"
-#include "node/log_events.h"
 #include "node/options/options.h"
 #include "node/quorate.h"
+#include "node/report/log_events.h"
 #include "tests/reference/tables.h"
 
 json_t *must(json_t *made, const char *what)

@@ -1,5 +1,5 @@
 /* The certificates of the HTTP port. The clock is a simulated one, the files are real. */
-#include "node/certificates.h"
+#include "node/credentials/certificates.h"
 
 #include "env/tls_certificate.h"
 #include "tests/lib/sim.h"

@@ -1,5 +1,5 @@
 /* What a node remembers of what happened. */
-#include "node/events.h"
+#include "node/report/events.h"
 
 #include "base/json.h"
 #include "tests/lib/sim.h"

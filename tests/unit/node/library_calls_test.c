@@ -1,5 +1,5 @@
 /* Options of one call, the rows of quorate_execute(), and the codes of statements that fail. */
-#include "node/public_error.h"
+#include "node/host/public_error.h"
 #include "tests/unit/node/embedded.h"
 
 #define INSERT "INSERT INTO t VALUES (1)"

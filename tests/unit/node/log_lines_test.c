@@ -1,11 +1,11 @@
 /* What is written of lines that come again and again. */
-#include "node/log_lines.h"
+#include "node/report/log_lines.h"
 
 #include <pthread.h>
 #include <semaphore.h>
 
-#include "node/events.h"
-#include "node/log_events.h"
+#include "node/report/events.h"
+#include "node/report/log_events.h"
 #include "tests/unit/test.h"
 
 enum { MINUTE = LOG_LINES_EVERY_MS };

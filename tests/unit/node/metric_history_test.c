@@ -1,5 +1,5 @@
 /* The last hour of a node's rates. */
-#include "node/metric_history.h"
+#include "node/report/metric_history.h"
 
 #include "base/json.h"
 #include "base/whole_file.h"

@@ -1,5 +1,5 @@
 /* Files that are read again while a node runs. The clock is a simulated one, the files are real. */
-#include "node/reload.h"
+#include "node/credentials/reload.h"
 
 #include "tests/lib/sim.h"
 #include "tests/unit/node/scratch.h"

@@ -1,5 +1,5 @@
 /* Which changes of a directory make it a copy. */
-#include "node/stamp.h"
+#include "node/watch/stamp.h"
 
 #include <fcntl.h>
 #include <limits.h>

@@ -1,0 +1,23 @@
+#include "node/host/call_limits.h"
+
+static thread_local struct call_limits limits;
+
+struct call_limits *call_limits(void)
+{
+    return &limits;
+}
+
+bool call_is_cancelled(void)
+{
+    return limits.cancel != NULL && __atomic_load_n(limits.cancel, __ATOMIC_ACQUIRE) != 0;
+}
+
+struct timespec call_next_wakeup(uint64_t deadline_ms)
+{
+    uint64_t at = limits.cancel != NULL ? clock_ms() + CALL_LOOK_MS : deadline_ms;
+
+    at = at < deadline_ms ? at : deadline_ms;
+    /* Limit the seconds so that they fit a time_t of 32 bits. */
+    at = at < INT32_MAX * UINT64_C(1000) ? at : INT32_MAX * UINT64_C(1000);
+    return (struct timespec){.tv_sec = (time_t)(at / 1000), .tv_nsec = (long)(at % 1000 * 1000000)};
+}

@@ -1,0 +1,111 @@
+#include "node/host/public_error.h"
+
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/shorten.h"
+#include "node/options/options.h"
+
+enum { NUMBER_AT = ERROR_TEXT_MAX - 8, REASON_AT = NUMBER_AT - 1 };
+
+static_assert(sizeof((struct quorate_error *)NULL)->text == ERROR_TEXT_MAX, "the text has the room");
+static_assert((int)QUORATE_CONDITION_FAILED == REASON_CONDITION_FAILED, "one number for each reason");
+static_assert((int)QUORATE_CONSTRAINT == REASON_CONSTRAINT, "one number for each reason");
+static_assert((int)QUORATE_CANCELLED >= REASONS_PUBLIC && (int)QUORATE_FORKED < REASON_ERRNO,
+              "the reasons of the library have numbers of their own");
+
+static bool is_of_library(int reason)
+{
+    return reason >= QUORATE_CANCELLED && reason <= QUORATE_FORKED;
+}
+
+const char *public_error_name(int reason)
+{
+    static const char *const names[] = {"cancelled",      "queue_full",  "in_callback",
+                                        "limit_exceeded", "node_failed", "forked"};
+
+    static_assert(sizeof names / sizeof names[0] == QUORATE_FORKED - QUORATE_CANCELLED + 1,
+                  "each has a name");
+    return is_of_library(reason) ? names[reason - QUORATE_CANCELLED] : error_name(reason);
+}
+
+static bool begins_with(const char *text, const char *start)
+{
+    return strncmp(text, start, strlen(start)) == 0;
+}
+
+static bool begins_with_option(const char *text)
+{
+    size_t n = strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-");
+
+    for (enum option i = 0; i < OPTION_COUNT; i++) {
+        if (strlen(options_name(i)) == n && begins_with(text, options_name(i))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Replaces the N bytes at offset AT of TEXT with WITH. Shortens the result to fit ERROR_TEXT_MAX. */
+static void replace_words(char *text, size_t at, size_t n, const char *with)
+{
+    char was[ERROR_TEXT_MAX];
+
+    memcpy(was, text, strlen(text) + 1);
+    shorten_printf(text, ERROR_TEXT_MAX, "%.*s%s%s", (int)at, was, with, was + at + n);
+}
+
+void public_error_name_options(char *text)
+{
+    bool in_command = false;
+
+    for (size_t i = 0; text[i] != '\0'; i++) {
+        const char *p = text + i;
+        bool begins_word = i == 0 || p[-1] == ' ' || p[-1] == '(';
+
+        if (begins_word && (begins_with(p, "quorate ") || begins_with(p, "quorated --"))) {
+            in_command = true;
+        } else if (strchr(",;.", *p) != NULL && p[1] == ' ') {
+            in_command = false;
+        } else if (begins_word && !in_command && begins_with(p, "--") && begins_with_option(p + 2)) {
+            replace_words(text, i, 2, "option ");
+        }
+    }
+}
+
+/* Rewrites the advice in E for users of the library. The leader does not know which interface a request came
+ * from, so its advice is for the command line and HTTP. */
+static void fit_advice(struct error *e)
+{
+    const char *timeout = e->reason == QUORATE_LIMIT_EXCEEDED ? strstr(e->text, "--timeout ") : NULL;
+
+    if (timeout != NULL) {
+        replace_words(e->text, (size_t)(timeout - e->text), strlen(timeout),
+                      "timeout_ms in the options of the call, or the option request-timeout");
+    } else if (e->code == Q_NO_SPACE) {
+        public_error_name_options(e->text);
+    }
+}
+
+void public_error_put(struct quorate_error *to, const struct error *from)
+{
+    bool own = is_of_library(from->reason) && from->code != Q_UNKNOWN;
+    struct error e = *from;
+
+    fit_advice(&e);
+    *to = (struct quorate_error){.code = (enum quorate_code)e.code};
+    shorten_printf(to->text, REASON_AT, "%s", e.text);
+    to->text[REASON_AT] = (char)(own ? e.reason : error_reason(&e));
+    put_le64((uint8_t *)to->text + NUMBER_AT, own ? e.number : error_number(&e));
+}
+
+int public_error_reason(const struct quorate_error *error)
+{
+    return error->code != QUORATE_OK && error->text[REASON_AT] != 0 ? error->text[REASON_AT]
+                                                                    : (int)error->code;
+}
+
+uint64_t public_error_number(const struct quorate_error *error)
+{
+    return error->code != QUORATE_OK ? get_le64((const uint8_t *)error->text + NUMBER_AT) : 0;
+}

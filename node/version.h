@@ -1,7 +1,0 @@
-/* version: the release number of this build. */
-#ifndef QUORATE_NODE_VERSION_H
-#define QUORATE_NODE_VERSION_H
-
-#define QUORATE_VERSION "0.6.0"
-
-#endif
