@@ -4,11 +4,12 @@
 
 #include "base/shorten.h"
 #include "base/word.h"
-#include "cli/common/command.h"
-#include "cli/common/progress.h"
 #include "cli/local/local_cluster.h"
 #include "cli/net/answer.h"
 #include "cli/net/credentials.h"
+#include "cli/terminal/command.h"
+#include "cli/terminal/progress.h"
+#include "env/variable.h"
 
 /* The command tables, in the order of --help. Commands with the same first word are adjacent. */
 static const struct command *const tables[] = {
@@ -36,7 +37,7 @@ static const char default_endpoint[] = "http://127.0.0.1:4001";
 
 int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, struct error *e)
 {
-    const char *set = args_variable("QUORATE_ENDPOINT");
+    const char *set = variable_get("QUORATE_ENDPOINT");
     struct endpoints list = {0};
 
     for (unsigned i = 0; i < a->endpoint_count; i++) {

@@ -8,14 +8,14 @@
 #include <unistd.h>
 
 #include "base/spelling.h"
-#include "cli/common/command.h"
 #include "cli/common/input.h"
 #include "cli/common/local_files.h"
-#include "cli/common/progress.h"
 #include "cli/net/client.h"
 #include "cli/net/credentials.h"
 #include "cli/net/databases.h"
 #include "cli/net/trust.h"
+#include "cli/terminal/command.h"
+#include "cli/terminal/progress.h"
 #include "env/descriptors.h"
 #include "env/output.h"
 

@@ -11,10 +11,10 @@
 #include "base/object.h"
 #include "cli/backup/place.h"
 #include "cli/common/clock.h"
-#include "cli/common/command.h"
 #include "cli/common/files.h"
 #include "cli/common/memory.h"
 #include "cli/net/answer.h"
+#include "cli/terminal/command.h"
 
 /* ---- the command `quorate key new` ---- */
 

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "cli/common/args.h"
+#include "cli/terminal/args.h"
 #include "cluster/directory/replay.h"
 
 #define LEFT_OUT_OPTION                                                                                      \

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cli/common/progress.h"
+#include "cli/terminal/progress.h"
 
 static void on_progress(void *ctx, const char *verb, uint64_t chunks_done, uint64_t chunks_all)
 {

@@ -8,7 +8,7 @@
 #define QUORATE_CLI_BACKUP_RESTORE_H
 
 #include "backup/restore_database.h"
-#include "cli/common/progress.h"
+#include "cli/terminal/progress.h"
 #include "cluster/transport/peers.h"
 #include "env/crypt/crypt_dir.h"
 

@@ -10,8 +10,8 @@
 #define QUORATE_CLI_BACKUP_TIME_OPTION_H
 
 #include "backup/time_text.h"
-#include "cli/common/args.h"
 #include "cli/common/clock.h"
+#include "cli/terminal/args.h"
 
 /* Parses TEXT, and sets *RET_MS to its Unix time, which is above 0. *RET_HAS_ZONE is true if TEXT means the
  * same in every time zone. Errors: Q_INVALID. */

@@ -10,13 +10,13 @@
 #include "cli/backup/left_out.h"
 #include "cli/cluster/peer_probe.h"
 #include "cli/common/clock.h"
-#include "cli/common/command.h"
 #include "cli/common/files.h"
 #include "cli/common/memory.h"
-#include "cli/common/node_directory.h"
-#include "cli/common/progress.h"
-#include "cli/common/table.h"
 #include "cli/net/answer.h"
+#include "cli/terminal/command.h"
+#include "cli/terminal/node_directory.h"
+#include "cli/terminal/progress.h"
+#include "cli/terminal/table.h"
 #include "cluster/directory/recovery.h"
 
 enum {

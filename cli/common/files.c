@@ -12,9 +12,9 @@
 
 #include "base/object.h"
 #include "base/word.h"
-#include "cli/common/args.h"
 #include "cli/common/cleanup.h"
 #include "cli/common/memory.h"
+#include "env/variable.h"
 #include "node/host/output_path.h"
 
 enum { DIRS_OPEN = 8, COPY_BYTES = 256 * 1024 };
@@ -147,8 +147,7 @@ static int make_scratch_in(const char *parent, char ret_dir[PATH_MAX], struct er
 int files_scratch_make(char ret_dir[PATH_MAX], struct error *e)
 {
     /* Prefer /var/tmp, because /tmp is often kept in memory. */
-    const char *usual = access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp",
-               *chosen = args_variable("TMPDIR");
+    const char *usual = access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp", *chosen = variable_get("TMPDIR");
 
     return make_scratch_in(chosen != NULL ? chosen : usual, ret_dir, e);
 }
@@ -173,7 +172,7 @@ FILE *files_temporary_in(const char *dir)
 
 FILE *files_temporary(void)
 {
-    const char *const dirs[] = {args_variable("TMPDIR"), "/var/tmp", "/tmp"};
+    const char *const dirs[] = {variable_get("TMPDIR"), "/var/tmp", "/tmp"};
     FILE *file = NULL;
 
     for (size_t i = 0; i < sizeof dirs / sizeof dirs[0] && file == NULL; i++) {

@@ -8,10 +8,10 @@
 #include <unistd.h>
 
 #include "base/utf8.h"
-#include "cli/common/command.h"
-#include "cli/common/table.h"
 #include "cli/net/answer.h"
 #include "cli/net/transfer.h"
+#include "cli/terminal/command.h"
+#include "cli/terminal/table.h"
 
 enum { TARGET_MAX = 8 * 1024, ANSWER_MAX = 64 * 1024, LINE_MAX_BYTES = 300, LIST_PAGE = 1000 };
 

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "cli/common/command.h"
 #include "cli/common/json_text.h"
 #include "cli/net/answer.h"
+#include "cli/terminal/command.h"
 
 enum { TARGET_MAX = 64 * 1024, WAIT_MS = 20000, AT_ONCE = 1000 };
 

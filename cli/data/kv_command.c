@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/common/command.h"
 #include "cli/common/input.h"
 #include "cli/net/answer.h"
+#include "cli/terminal/command.h"
 
 enum { VALUE_MAX = 1 << 30, TARGET_MAX = 64 * 1024, NOT_MODIFIED = 304 };
 

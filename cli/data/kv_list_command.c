@@ -4,11 +4,11 @@
 
 #include "base/base64.h"
 #include "cli/common/clock.h"
-#include "cli/common/command.h"
 #include "cli/common/json_outline.h"
-#include "cli/common/table.h"
 #include "cli/import/loader.h"
 #include "cli/net/answer.h"
+#include "cli/terminal/command.h"
+#include "cli/terminal/table.h"
 
 enum {
     VALUE_MAX = 1 << 30,

@@ -7,8 +7,8 @@
 
 #include "cli/common/clock.h"
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
 #include "cli/net/answer.h"
+#include "cli/terminal/progress.h"
 
 enum { FILL_BYTES = 256 * 1024, TOLD_BYTES = 16 * 1024 * 1024, PAUSE_MS = 100 };
 

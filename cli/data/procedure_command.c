@@ -5,9 +5,9 @@
 #include <strings.h>
 
 #include "cli/common/clock.h"
-#include "cli/common/command.h"
 #include "cli/common/text_reader.h"
 #include "cli/net/answer.h"
+#include "cli/terminal/command.h"
 #include "env/text_file.h"
 
 enum { TARGET_MAX = 64 * 1024, BODY_MAX = 64 * 1024 * 1024 };

@@ -11,9 +11,9 @@
 #include "cli/backup/place.h"
 #include "cli/common/clock.h"
 #include "cli/common/local_files.h"
-#include "cli/common/progress.h"
 #include "cli/data/log_filler.h"
 #include "cli/net/answer.h"
+#include "cli/terminal/progress.h"
 
 enum { PROBE_MS = 10000, LOOK_MS = 100 };
 

@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "cli/backup/place.h"
-#include "cli/common/command.h"
-#include "cli/common/progress.h"
 #include "cli/data/purge.h"
 #include "cli/file/file_store.h"
 #include "cli/net/answer.h"
+#include "cli/terminal/command.h"
+#include "cli/terminal/progress.h"
 
 static const struct args_option add_options[] = {
     COMMAND_QUIET,

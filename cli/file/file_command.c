@@ -1,6 +1,5 @@
 /* `quorate file ...`: manages the SQLite databases that the cluster stores for `quorate run`. */
 #include "cli/backup/restore_command.h"
-#include "cli/common/command.h"
 #include "cli/file/file_export.h"
 #include "cli/file/file_import.h"
 #include "cli/file/file_link.h"
@@ -8,6 +7,7 @@
 #include "cli/file/file_store.h"
 #include "cli/file/run_command.h"
 #include "cli/net/answer.h"
+#include "cli/terminal/command.h"
 #include "clients/file/calls.h"
 
 static int check_name(const struct args *a, struct error *e)

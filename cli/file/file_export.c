@@ -3,11 +3,11 @@
 #include <errno.h>
 
 #include "cli/backup/restore_file.h"
-#include "cli/common/progress.h"
 #include "cli/file/file_link.h"
 #include "cli/file/file_origin.h"
 #include "cli/file/file_source.h"
 #include "cli/file/file_store.h"
+#include "cli/terminal/progress.h"
 
 /* LINK describes the link at PATH, or is NULL if PATH is new. */
 static int write_file(const struct file_source *s, const char *path, const struct stat *link, struct error *e)

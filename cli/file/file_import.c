@@ -5,10 +5,10 @@
 #include "base/object.h"
 #include "cli/common/clock.h"
 #include "cli/common/input.h"
-#include "cli/common/progress.h"
 #include "cli/file/file_origin.h"
 #include "cli/file/file_store.h"
 #include "cli/file/file_users.h"
+#include "cli/terminal/progress.h"
 #include "clients/file/vfs_host.h"
 
 enum { BUSY_MS = 10000, BUSY_PAUSE_MS = 50 };

@@ -4,11 +4,11 @@
 
 #include "cli/backup/restore_command.h"
 #include "cli/common/clock.h"
-#include "cli/common/command.h"
-#include "cli/common/progress.h"
 #include "cli/file/file_source.h"
 #include "cli/file/file_store.h"
 #include "cli/file/run_command.h"
+#include "cli/terminal/command.h"
+#include "cli/terminal/progress.h"
 
 enum {
     FENCES_MAX = 20, /* a connection that opens the file can win the lease after a fence */

@@ -6,7 +6,7 @@
 #ifndef QUORATE_CLI_FILE_FILE_RESTORE_H
 #define QUORATE_CLI_FILE_FILE_RESTORE_H
 
-#include "cli/common/args.h"
+#include "cli/terminal/args.h"
 
 struct env;
 

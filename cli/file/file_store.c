@@ -2,8 +2,8 @@
 
 #include "cli/common/clock.h"
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
 #include "cli/net/answer.h"
+#include "cli/terminal/progress.h"
 #include "clients/file/pages.h"
 #include "stores/file_list.h"
 

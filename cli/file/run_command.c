@@ -7,11 +7,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cli/common/command.h"
 #include "cli/common/memory.h"
 #include "cli/net/credentials.h"
 #include "cli/net/trust.h"
+#include "cli/terminal/command.h"
 #include "clients/file/login.h"
+#include "env/variable.h"
 
 __attribute__((format(printf, 2, 3))) static void set_variable(const char *name, const char *format, ...)
 {
@@ -100,7 +101,7 @@ static bool name_script(const char *variable, const char *flag, const char *libr
  * the library, so that other implementations of Ruby do not get it. */
 static void preload_scripts(const char *library)
 {
-    const char *before = args_variable("NODE_OPTIONS");
+    const char *before = variable_get("NODE_OPTIONS");
 
     if (name_script("QUORATE_FILE_NODE_OPTION", "--require ", library, "preload.cjs")) {
         set_variable("NODE_OPTIONS", "%s %s", getenv("QUORATE_FILE_NODE_OPTION"),
@@ -111,7 +112,7 @@ static void preload_scripts(const char *library)
 
 static int run_program(const struct args *a, struct error *e)
 {
-    const char *before = args_variable("LD_PRELOAD");
+    const char *before = variable_get("LD_PRELOAD");
     struct endpoints endpoints;
     char library[PATH_MAX];
 

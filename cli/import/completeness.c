@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/common/command.h"
 #include "cli/import/sqlite_records.h"
 #include "cli/net/answer.h"
+#include "cli/terminal/command.h"
 #include "storage/sql/schema_list.h"
 #include "storage/stores/inventory.h"
 #include "storage/transfer/dump.h"

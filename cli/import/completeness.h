@@ -3,7 +3,7 @@
 #ifndef QUORATE_CLI_IMPORT_COMPLETENESS_H
 #define QUORATE_CLI_IMPORT_COMPLETENESS_H
 
-#include "cli/common/args.h"
+#include "cli/terminal/args.h"
 
 /* Returns the tables that --table names in an SQLite file, or NULL for all: without the option, or with '*'.
  */

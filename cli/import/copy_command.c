@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/common/command.h"
 #include "cli/common/files.h"
 #include "cli/common/input.h"
 #include "cli/common/memory.h"
@@ -19,6 +18,7 @@
 #include "cli/net/transfer.h"
 #include "cli/records/text_input.h"
 #include "cli/sql/sql_result.h"
+#include "cli/terminal/command.h"
 #include "node/host/output_path.h"
 #include "storage/command/statement_error.h"
 #include "storage/statement/token.h"

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "cli/common/args.h"
+#include "cli/terminal/args.h"
 #include "storage/transfer/dump.h"
 
 /* import_sql() and import_sqlite() each run as one transaction. The parsed command line A must have the

@@ -11,12 +11,12 @@
 
 #include <jansson.h>
 
-#include "cli/common/progress.h"
 #include "cli/import/fields.h"
 #include "cli/import/loader.h"
 #include "cli/net/client.h"
 #include "cli/records/insert.h"
 #include "cli/records/records.h"
+#include "cli/terminal/progress.h"
 
 #define IMPORT_LINE_COLUMN "_line"
 

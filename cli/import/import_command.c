@@ -10,7 +10,6 @@
 
 #include "base/utf8.h"
 #include "cli/common/clock.h"
-#include "cli/common/command.h"
 #include "cli/common/memory.h"
 #include "cli/import/completeness.h"
 #include "cli/import/copy_command.h"
@@ -20,6 +19,7 @@
 #include "cli/net/answer.h"
 #include "cli/net/cluster_view.h"
 #include "cli/records/records_options.h"
+#include "cli/terminal/command.h"
 #include "storage/transfer/stored_columns.h"
 
 enum { DEPTH = 8, JOBS_PER_PLACE = 4, ATTEMPT_MS = 1500, NODE_MS = 10000 };

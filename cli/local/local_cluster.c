@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "base/shorten.h"
-#include "cli/common/command.h"
 #include "cli/common/files.h"
 #include "cli/local/process.h"
 #include "cli/net/answer.h"
@@ -23,6 +22,7 @@
 #include "cli/net/node_words.h"
 #include "cli/net/trust.h"
 #include "cli/setup/setup_files.h"
+#include "cli/terminal/command.h"
 #include "env/text_file.h"
 
 #define LAST_CLUSTER ".quorate_local"

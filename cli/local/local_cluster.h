@@ -23,8 +23,8 @@
 
 #include <limits.h>
 
-#include "cli/common/args.h"
 #include "cli/net/client.h"
+#include "cli/terminal/args.h"
 
 enum {
     LOCAL_FIRST_MAX = 9,  /* the maximum number of nodes in a new cluster */

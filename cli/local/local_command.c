@@ -12,10 +12,7 @@
 #include "base/shorten.h"
 #include "cli/backup/place.h"
 #include "cli/common/clock.h"
-#include "cli/common/command.h"
 #include "cli/common/files.h"
-#include "cli/common/progress.h"
-#include "cli/common/table.h"
 #include "cli/local/local_cluster.h"
 #include "cli/local/process.h"
 #include "cli/net/answer.h"
@@ -24,6 +21,9 @@
 #include "cli/net/databases.h"
 #include "cli/net/work_limit.h"
 #include "cli/setup/setup_files.h"
+#include "cli/terminal/command.h"
+#include "cli/terminal/progress.h"
+#include "cli/terminal/table.h"
 #include "env/text_file.h"
 
 #define DIR_OPTIONS                                                                                          \

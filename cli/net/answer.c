@@ -6,7 +6,7 @@
 
 #include "cli/common/clock.h"
 #include "cli/common/json_text.h"
-#include "cli/common/table.h"
+#include "cli/terminal/table.h"
 
 enum { TARGET_MAX = 64 * 1024 };
 

@@ -4,8 +4,8 @@
 
 #include <jansson.h>
 
-#include "cli/common/args.h"
 #include "cli/net/client.h"
+#include "cli/terminal/args.h"
 #include "stores/json_tree.h"
 
 struct table;

@@ -30,9 +30,9 @@
 #include <stdio.h>
 
 #include "base/buf.h"
-#include "cli/common/progress.h"
 #include "cli/net/endpoints.h"
 #include "cli/net/silence.h"
+#include "cli/terminal/progress.h"
 
 struct client {
     struct endpoints endpoints; /* the nodes' URLs; read-only for callers */

@@ -13,6 +13,7 @@
 #include "cli/common/memory.h"
 #include "clients/file/login.h"
 #include "env/text_file.h"
+#include "env/variable.h"
 
 enum { INTERRUPT = 3 /* Ctrl-C, read as a byte while ISIG is off */ };
 
@@ -183,8 +184,8 @@ int credentials_ask(const char *prompt, bool twice, char ret_text[CREDENTIALS_TE
 
 static int take_user(const struct args *a, const char *name, struct error *e)
 {
-    const char *file = args_text(a, "password-file"), *set = args_variable("QUORATE_PASSWORD");
-    const char *owner = args_variable("QUORATE_USER");
+    const char *file = args_text(a, "password-file"), *set = variable_get("QUORATE_PASSWORD");
+    const char *owner = variable_get("QUORATE_USER");
     bool is_other = set != NULL && owner != NULL && strcmp(owner, name) != 0;
     char password[CREDENTIALS_TEXT_MAX], prompt[CREDENTIALS_TEXT_MAX + 20];
     int rv = 0;
@@ -227,7 +228,7 @@ int credentials_take(const struct args *a, struct error *e)
     if (user != NULL) {
         return take_user(a, user, e);
     }
-    if (args_text(a, "password-file") != NULL && args_variable("QUORATE_USER") == NULL) {
+    if (args_text(a, "password-file") != NULL && variable_get("QUORATE_USER") == NULL) {
         return error_set(e, Q_INVALID, "--password-file needs --user NAME");
     }
     for (unsigned i = 0; i < a->endpoint_count; i++) {
@@ -236,13 +237,13 @@ int credentials_take(const struct args *a, struct error *e)
             return 0;
         }
     }
-    if (args_variable("QUORATE_TOKEN") != NULL) {
-        return set_token(args_variable("QUORATE_TOKEN"), "QUORATE_TOKEN", e);
+    if (variable_get("QUORATE_TOKEN") != NULL) {
+        return set_token(variable_get("QUORATE_TOKEN"), "QUORATE_TOKEN", e);
     }
-    if (args_variable("QUORATE_USER") != NULL) {
-        return take_user(a, args_variable("QUORATE_USER"), e);
+    if (variable_get("QUORATE_USER") != NULL) {
+        return take_user(a, variable_get("QUORATE_USER"), e);
     }
-    const char *urls = args_variable("QUORATE_ENDPOINT");
+    const char *urls = variable_get("QUORATE_ENDPOINT");
     const char *inherited = urls == NULL || strchr(urls, '@') == NULL ? login_receive() : NULL;
     if (inherited != NULL) {
         free(credentials_replace(memory_or_end(strdup(inherited))));

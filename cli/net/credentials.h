@@ -9,7 +9,7 @@
 #ifndef QUORATE_CLI_NET_CREDENTIALS_H
 #define QUORATE_CLI_NET_CREDENTIALS_H
 
-#include "cli/common/args.h"
+#include "cli/terminal/args.h"
 
 /* The size in bytes of a buffer for a user name, a password or a token. */
 enum { CREDENTIALS_TEXT_MAX = 512 };

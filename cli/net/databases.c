@@ -8,10 +8,11 @@
 #include <unistd.h>
 
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
 #include "cli/net/credentials.h"
 #include "cli/net/trust.h"
+#include "cli/terminal/progress.h"
 #include "env/text_file.h"
+#include "env/variable.h"
 
 enum { FILE_PATH_MAX = PATH_MAX + NAME_MAX + 32, URLS_MAX = ENDPOINTS_MAX * ENDPOINT_MAX };
 
@@ -135,7 +136,7 @@ static bool find_named(const char *dir, const struct endpoints *others, char ret
 
 static bool find_directory(char dir[PATH_MAX])
 {
-    const char *set = args_variable("QUORATE_DIRECTORY"), *home = args_variable("HOME");
+    const char *set = variable_get("QUORATE_DIRECTORY"), *home = variable_get("HOME");
     char path[FILE_PATH_MAX];
 
     if (set != NULL) {
@@ -147,7 +148,7 @@ static bool find_directory(char dir[PATH_MAX])
 /* Fails if QUORATE_ENDPOINT is set and names no node in DIR: the command would reach an unrelated cluster. */
 static int check_directory(const char *dir, struct error *e)
 {
-    const char *set = args_variable("QUORATE_ENDPOINT");
+    const char *set = variable_get("QUORATE_ENDPOINT");
     struct endpoints given = {0};
     char name[DATABASE_NAME_MAX + 1];
 
@@ -173,7 +174,7 @@ bool databases_read(const char *name, const char *file, char ret_line[DATABASE_C
 
 bool databases_of_shell(const struct args *a, char ret_name[DATABASE_NAME_MAX + 1])
 {
-    const char *set = args_variable("QUORATE_ENDPOINT");
+    const char *set = variable_get("QUORATE_ENDPOINT");
     struct endpoints given = {0};
     char dir[PATH_MAX];
 
@@ -207,17 +208,17 @@ static bool is_key_in(const char *dir, const char *file)
  * credentials_take(). */
 static bool has_other_login(const struct args *a)
 {
-    const char *user = args_text(a, "user"), *urls = args_variable("QUORATE_ENDPOINT");
+    const char *user = args_text(a, "user"), *urls = variable_get("QUORATE_ENDPOINT");
 
-    if (args_given(a, "token-file") || (user == NULL && args_variable("QUORATE_TOKEN") != NULL)) {
+    if (args_given(a, "token-file") || (user == NULL && variable_get("QUORATE_TOKEN") != NULL)) {
         return true;
     }
-    user = user != NULL ? user : args_variable("QUORATE_USER");
+    user = user != NULL ? user : variable_get("QUORATE_USER");
     if (user != NULL) {
         return strcmp(user, "admin") != 0;
     }
     return (urls != NULL && strchr(urls, '@') != NULL) || args_given(a, "cert") ||
-           args_variable("QUORATE_CERT") != NULL;
+           variable_get("QUORATE_CERT") != NULL;
 }
 
 static int set_variables(const char *dir, const char *name, bool as_admin, struct error *e)
@@ -240,7 +241,7 @@ static int set_variables(const char *dir, const char *name, bool as_admin, struc
     }
     if (access(path_of(dir, name, "backup.key", path), F_OK) == 0) {
         set_variable("QUORATE_BACKUP_KEY_FILE", path);
-    } else if (is_key_in(dir, args_variable("QUORATE_BACKUP_KEY_FILE"))) {
+    } else if (is_key_in(dir, variable_get("QUORATE_BACKUP_KEY_FILE"))) {
         set_variable("QUORATE_BACKUP_KEY_FILE", NULL);
     }
     return 0;

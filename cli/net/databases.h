@@ -14,8 +14,8 @@
 #include <dirent.h>
 #include <limits.h>
 
-#include "cli/common/args.h"
 #include "cli/net/client.h"
+#include "cli/terminal/args.h"
 
 #define DATABASE_DEFAULT "default"
 /* This file in a database's folder lists the URLs of its nodes, separated by commas. */

@@ -9,8 +9,8 @@
 
 #include <stdint.h>
 
-#include "cli/common/progress.h"
 #include "cli/net/endpoints.h"
+#include "cli/terminal/progress.h"
 
 /* How long the client waits for an unresponsive node if it can send the request to another node. */
 enum { SILENCE_BRIEF_MS = 2000 };

@@ -11,11 +11,11 @@
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
 #include "cli/net/client.h"
 #include "cli/net/credentials.h"
 #include "cli/net/silence.h"
 #include "cli/net/trust.h"
+#include "cli/terminal/progress.h"
 
 enum { STATUS_OK = 200, LOSSES_MAX = 3, ANSWER_MAX = 65536, TARGET_MAX = 8192 };
 

@@ -8,7 +8,7 @@
 #ifndef QUORATE_CLI_NET_TRUST_H
 #define QUORATE_CLI_NET_TRUST_H
 
-#include "cli/common/args.h"
+#include "cli/terminal/args.h"
 
 struct tls_context;
 

@@ -4,8 +4,8 @@
 #ifndef QUORATE_CLI_NET_WORK_LIMIT_H
 #define QUORATE_CLI_NET_WORK_LIMIT_H
 
-#include "cli/common/args.h"
 #include "cli/net/cluster_view.h"
+#include "cli/terminal/args.h"
 
 struct work_limit {
     uint64_t ms;

@@ -7,8 +7,8 @@
 
 #include "base/text.h"
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
 #include "cli/records/numeral.h"
+#include "cli/terminal/progress.h"
 
 enum {
     PHONE_DIGITS = 7,

@@ -9,10 +9,10 @@
 #include "base/json.h"
 #include "base/json_scan.h"
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
 #include "cli/records/mongo.h"
 #include "cli/records/numeral.h"
 #include "cli/records/quoting.h"
+#include "cli/terminal/progress.h"
 
 #define ID_FIELD "doc_id"
 

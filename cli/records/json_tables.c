@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "cli/common/json_stream.h"
-#include "cli/common/progress.h"
 #include "cli/records/quoting.h"
+#include "cli/terminal/progress.h"
 
 enum { NAME_MAX_BYTES = 200, LIST_MAX = 200 };
 

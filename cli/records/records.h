@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <sys/types.h>
 
-#include "cli/common/progress.h"
 #include "cli/records/column_type.h"
 #include "cli/records/insert.h"
+#include "cli/terminal/progress.h"
 
 enum { RECORD_MAX_BYTES = 4 * 1024 * 1024, RECORDS_NULLS_MAX = 16 };
 

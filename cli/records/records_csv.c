@@ -12,10 +12,10 @@
 #include "base/word.h"
 #include "cli/common/json_text.h"
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
 #include "cli/records/column_type.h"
 #include "cli/records/csv_layout.h"
 #include "cli/records/records.h"
+#include "cli/terminal/progress.h"
 
 enum { NAME_MAX_BYTES = 1000 };
 

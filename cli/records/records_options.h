@@ -3,9 +3,9 @@
 #ifndef QUORATE_CLI_RECORDS_RECORDS_OPTIONS_H
 #define QUORATE_CLI_RECORDS_RECORDS_OPTIONS_H
 
-#include "cli/common/args.h"
 #include "cli/records/records.h"
 #include "cli/records/text_input.h"
+#include "cli/terminal/args.h"
 
 /* The options that say how to parse a file, as initializers of struct args_option. An option whose help
  * begins with "CSV:" or "JSON:" is valid only for that format. */

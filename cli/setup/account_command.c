@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/common/command.h"
 #include "cli/common/files.h"
 #include "cli/net/credentials.h"
 #include "cli/setup/setup_files.h"
+#include "cli/terminal/command.h"
 #include "http/access/accounts.h"
 
 static int run_hash(const struct args *a, struct error *e)

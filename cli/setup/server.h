@@ -4,7 +4,7 @@
 #ifndef QUORATE_CLI_SETUP_SERVER_H
 #define QUORATE_CLI_SETUP_SERVER_H
 
-#include "cli/common/args.h"
+#include "cli/terminal/args.h"
 
 /* Installs Quorate from the unpacked release archive that contains this program. Keeps existing files, except
  * the systemd units and symlinks from an earlier call. Starts and stops no node.

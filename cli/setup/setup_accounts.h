@@ -7,8 +7,8 @@
 #ifndef QUORATE_CLI_SETUP_SETUP_ACCOUNTS_H
 #define QUORATE_CLI_SETUP_SETUP_ACCOUNTS_H
 
-#include "cli/common/args.h"
 #include "cli/setup/setup_files.h"
+#include "cli/terminal/args.h"
 
 /* Applies --renew, --revoke or --remove to the account NAME of --account. Without these options, adds it with
  * setup_add_account(). Errors: also Q_CONFLICT if the account does not allow the change. */

@@ -11,13 +11,13 @@
 #include "cli/backup/place.h"
 #include "cli/backup/time_option.h"
 #include "cli/common/clock.h"
-#include "cli/common/command.h"
 #include "cli/common/files.h"
 #include "cli/common/memory.h"
-#include "cli/common/table.h"
 #include "cli/net/answer.h"
 #include "cli/setup/server.h"
 #include "cli/setup/steps.h"
+#include "cli/terminal/command.h"
+#include "cli/terminal/table.h"
 
 #define USAGE "DIR NAME[=HOST] ..."
 

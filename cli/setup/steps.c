@@ -10,8 +10,8 @@
 #include "backup/backup_place.h"
 #include "backup/s3/credentials.h"
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
 #include "cli/setup/shell.h"
+#include "cli/terminal/progress.h"
 #include "cluster/directory/restoring.h"
 #include "env/crypt/master_key.h"
 

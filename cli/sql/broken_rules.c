@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
 #include "cli/net/answer.h"
+#include "cli/terminal/progress.h"
 #include "storage/command/statement_error.h"
 
 enum { TIMEOUT_MS = 5000 };

@@ -2,10 +2,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/common/command.h"
 #include "cli/common/text_reader.h"
 #include "cli/net/interrupt.h"
 #include "cli/sql/sql_dots.h"
+#include "cli/terminal/command.h"
 #include "storage/command/statement_error.h"
 
 static const struct args_option options[] = {

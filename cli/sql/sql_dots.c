@@ -10,12 +10,12 @@
 
 #include "base/object.h"
 #include "base/spelling.h"
-#include "cli/common/command.h"
 #include "cli/common/files.h"
 #include "cli/common/json_text.h"
 #include "cli/common/memory.h"
 #include "cli/common/text_reader.h"
 #include "cli/net/transfer.h"
+#include "cli/terminal/command.h"
 #include "env/output.h"
 #include "storage/statement/sql_text.h"
 #include "storage/transfer/script.h"

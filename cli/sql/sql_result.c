@@ -8,13 +8,13 @@
 #include "base/base64.h"
 #include "cli/common/json_outline.h"
 #include "cli/common/memory.h"
-#include "cli/common/progress.h"
-#include "cli/common/table.h"
 #include "cli/net/node_words.h"
 #include "cli/records/column_type.h"
 #include "cli/records/csv.h"
 #include "cli/sql/cell.h"
 #include "cli/sql/spreadsheet.h"
+#include "cli/terminal/progress.h"
+#include "cli/terminal/table.h"
 #include "storage/command/statement_error.h"
 
 /* ---- rows ---- */

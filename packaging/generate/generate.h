@@ -5,8 +5,8 @@
 
 #include <stdio.h>
 
-#include "cli/common/args.h"
-#include "cli/common/command.h"
+#include "cli/terminal/args.h"
+#include "cli/terminal/command.h"
 
 /* quorated(8), quorated.ini(5) included, and quorate(1). DATE is shown as it is. */
 void manual_quorated(FILE *to, const char *date);

@@ -22,10 +22,10 @@
 #include "base/buf.h"
 #include "base/rng.h"
 #include "cli/bench/latencies.h"
-#include "cli/common/args.h"
 #include "cli/common/clock.h"
 #include "cli/local/process.h"
 #include "cli/net/endpoints.h"
+#include "cli/terminal/args.h"
 
 enum {
     PIDS_MAX = 16,

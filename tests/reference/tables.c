@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/common/command.h"
 #include "cli/net/client.h"
 #include "cli/net/trust.h"
+#include "cli/terminal/command.h"
 #include "env/tls_certificate.h"
 #include "http/access/accounts.h"
 #include "http/api/routes.h"

@@ -1,4 +1,4 @@
-#include "cli/common/args.h"
+#include "cli/terminal/args.h"
 #include "tests/unit/test.h"
 
 static const struct args_option options[] = {

@@ -1,4 +1,4 @@
-#include "cli/common/progress.h"
+#include "cli/terminal/progress.h"
 #include "tests/unit/test.h"
 
 TEST_CASE(a_bar_and_a_line_show_share_rate_and_what_is_left)

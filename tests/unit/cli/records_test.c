@@ -4,10 +4,10 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "cli/common/progress.h"
 #include "cli/records/csv.h"
 #include "cli/records/numeral.h"
 #include "cli/records/text_input.h"
+#include "cli/terminal/progress.h"
 #include "tests/unit/node/scratch.h"
 
 static const struct records_csv_options plain = {.header = -1};

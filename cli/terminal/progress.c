@@ -1,4 +1,4 @@
-#include "cli/common/progress.h"
+#include "cli/terminal/progress.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -8,8 +8,8 @@
  * "10s", "2m", "1h", "7d" or seconds ("1.5"); sizes take K, M and G.
  *
  * No value is silently dropped: only ARGS_TEXTS and ARGS_LIST may be repeated with a different value. */
-#ifndef QUORATE_CLI_COMMON_ARGS_H
-#define QUORATE_CLI_COMMON_ARGS_H
+#ifndef QUORATE_CLI_TERMINAL_ARGS_H
+#define QUORATE_CLI_TERMINAL_ARGS_H
 
 #include <stdint.h>
 #include <stdio.h>
@@ -82,9 +82,7 @@ const char *args_value(const struct args *a, const char *name, unsigned i);
 /* Returns Q_INVALID if the repeatable option NAME was given with two different values. */
 [[nodiscard]] int args_check_one(const struct args *a, const char *name, struct error *e);
 
-/* Returns the environment variable NAME, or NULL if it is unset or empty. */
-const char *args_variable(const char *name);
-/* Returns the option NAME if it is given, and otherwise args_variable(VARIABLE). */
+/* Returns the option NAME if it is given, and otherwise variable_get(VARIABLE). */
 const char *args_text_or_variable(const struct args *a, const char *name, const char *variable);
 
 /* If ARGV begins with a common option, returns how many arguments that option occupies, and otherwise 0. */

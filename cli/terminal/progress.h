@@ -1,6 +1,6 @@
 /* progress: shows the progress of a long operation: a bar on a terminal, and plain lines elsewhere. */
-#ifndef QUORATE_CLI_COMMON_PROGRESS_H
-#define QUORATE_CLI_COMMON_PROGRESS_H
+#ifndef QUORATE_CLI_TERMINAL_PROGRESS_H
+#define QUORATE_CLI_TERMINAL_PROGRESS_H
 
 #include <stdint.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "cli/common/table.h"
+#include "cli/terminal/table.h"
 
 #include <assert.h>
 #include <errno.h>

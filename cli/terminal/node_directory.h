@@ -1,9 +1,9 @@
 /* node_directory: opens the directory of a stopped node, plain or encrypted, with the key that the command
  * line or the environment names. */
-#ifndef QUORATE_CLI_COMMON_NODE_DIRECTORY_H
-#define QUORATE_CLI_COMMON_NODE_DIRECTORY_H
+#ifndef QUORATE_CLI_TERMINAL_NODE_DIRECTORY_H
+#define QUORATE_CLI_TERMINAL_NODE_DIRECTORY_H
 
-#include "cli/common/args.h"
+#include "cli/terminal/args.h"
 #include "env/crypt/crypt_dir.h"
 
 /* The option --key-file, which a command needs if it calls node_directory_open(). */

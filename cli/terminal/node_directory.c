@@ -1,6 +1,7 @@
-#include "cli/common/node_directory.h"
+#include "cli/terminal/node_directory.h"
 
 #include "backup/sealed/sealed_backups.h"
+#include "env/variable.h"
 
 static int open_with(const struct master_key_source *source, struct crypt_dir_config config,
                      struct crypt_dir *ret_dir, struct error *e)
@@ -23,9 +24,9 @@ int node_directory_open(const struct args *a, struct env *env, const char *dir, 
                         struct crypt_dir *ret_dir, struct error *e)
 {
     const struct crypt_dir_config config = {.env = env, .dir = dir, .use = use};
-    struct master_key_source source = {.file = args_variable("QUORATE_KEY_FILE"),
-                                       .text = args_variable("QUORATE_KEY"),
-                                       .command = args_variable("QUORATE_KEY_COMMAND")};
+    struct master_key_source source = {.file = variable_get("QUORATE_KEY_FILE"),
+                                       .text = variable_get("QUORATE_KEY"),
+                                       .command = variable_get("QUORATE_KEY_COMMAND")};
     int rv = Q_DENIED;
 
     TRY(directory_refuse_backups(env, dir, e));

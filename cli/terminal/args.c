@@ -1,4 +1,4 @@
-#include "cli/common/args.h"
+#include "cli/terminal/args.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -8,6 +8,7 @@
 
 #include "base/spelling.h"
 #include "cli/common/memory.h"
+#include "env/variable.h"
 
 static const struct args_option common[] = {
     {"endpoint", ARGS_TEXTS, "URL",
@@ -363,15 +364,9 @@ int args_check_one(const struct args *a, const char *name, struct error *e)
     return 0;
 }
 
-const char *args_variable(const char *name)
-{
-    const char *value = getenv(name);
-    return value != NULL && value[0] != '\0' ? value : NULL;
-}
-
 const char *args_text_or_variable(const struct args *a, const char *name, const char *variable)
 {
-    return args_given(a, name) ? args_text(a, name) : args_variable(variable);
+    return args_given(a, name) ? args_text(a, name) : variable_get(variable);
 }
 
 int args_common(int argc, char *const *argv)

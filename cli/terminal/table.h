@@ -3,8 +3,8 @@
  * Control characters are printed as escapes, so that a value can neither break the table nor control the
  * terminal. A column's width is counted in characters, not bytes. A large table is buffered in a temporary
  * file. */
-#ifndef QUORATE_CLI_COMMON_TABLE_H
-#define QUORATE_CLI_COMMON_TABLE_H
+#ifndef QUORATE_CLI_TERMINAL_TABLE_H
+#define QUORATE_CLI_TERMINAL_TABLE_H
 
 #include <stddef.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /* command: describes a subcommand of `quorate` (name, options, function), and declares the helpers that
  * commands share. cli/commands.c has the table of all commands. */
-#ifndef QUORATE_CLI_COMMON_COMMAND_H
-#define QUORATE_CLI_COMMON_COMMAND_H
+#ifndef QUORATE_CLI_TERMINAL_COMMAND_H
+#define QUORATE_CLI_TERMINAL_COMMAND_H
 
-#include "cli/common/args.h"
+#include "cli/terminal/args.h"
 
 /* Special results of a command's function. It may also return 0, or an error code, which makes the process
  * exit with 1. */
