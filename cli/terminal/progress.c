@@ -162,3 +162,36 @@ void progress_end(struct progress *p)
         p->shown = false;
     }
 }
+
+/* The work that progress_reporter() shows. Its stream is NULL while there is none. */
+static struct progress reported;
+
+static void on_note(struct reporter *, const char *text)
+{
+    progress_end(&reported);
+    progress_note("%s", text);
+}
+
+static void on_step(struct reporter *, const struct reporter_step *step)
+{
+    if (step == NULL) {
+        progress_end(&reported);
+        reported = (struct progress){};
+    } else if (step->stage != NULL) {
+        progress_follow(&reported, step->stage, step->bytes, step->bytes_total);
+    } else {
+        if (reported.to == NULL || reported.facts.stage[0] != '\0') {
+            progress_begin(&reported, NULL, NULL);
+        }
+        reported.facts.unit = step->unit;
+        reported.facts.done = step->done;
+        progress_step(&reported, step->units, step->bytes, step->bytes_total);
+    }
+}
+
+struct reporter *progress_reporter(void)
+{
+    static struct reporter reporter = {.note = on_note, .step = on_step};
+
+    return &reporter;
+}

@@ -5,6 +5,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "base/reporter.h"
+
 enum { PROGRESS_LINE_MAX = 200, PROGRESS_BAR_WIDTH = 30, PROGRESS_WAIT_MS = 2000, PROGRESS_STAGE_MAX = 48 };
 
 struct progress_facts {
@@ -68,5 +70,8 @@ void progress_step(struct progress *p, uint64_t units, uint64_t bytes, uint64_t 
 void progress_follow(struct progress *p, const char *stage, uint64_t bytes, uint64_t bytes_total);
 /* Erases the bar, so that other output starts on an empty line. */
 void progress_end(struct progress *p);
+
+/* Returns the reporter that shows a library's notes and progress on standard error. */
+struct reporter *progress_reporter(void);
 
 #endif

@@ -1,0 +1,30 @@
+/* reporter: how a library tells its user about long work without printing. The command line shows it on
+ * standard error; a test collects it. Each function accepts NULL as R, and then does nothing.
+ * Threads: that of the library's caller. */
+#ifndef QUORATE_BASE_REPORTER_H
+#define QUORATE_BASE_REPORTER_H
+
+#include <stdint.h>
+
+/* How far the work is. Work has either a unit or a stage. */
+struct reporter_step {
+    const char *unit;  /* what UNITS counts, such as "chunks" */
+    const char *done;  /* what has happened to them, such as "copied" */
+    const char *stage; /* for work that is measured only in bytes, such as "sending" */
+    uint64_t units, bytes;
+    uint64_t bytes_total; /* 0 if it is unknown */
+};
+
+struct reporter {
+    void (*note)(struct reporter *r, const char *text);
+    /* STEP is NULL when the work is over. */
+    void (*step)(struct reporter *r, const struct reporter_step *step);
+};
+
+/* Reports one line of information, without a line break. */
+[[gnu::format(printf, 2, 3)]] void reporter_note(struct reporter *r, const char *format, ...);
+/* The first step starts the clock for rates. So does the first one after reporter_end(). */
+void reporter_step(struct reporter *r, struct reporter_step step);
+void reporter_end(struct reporter *r);
+
+#endif
