@@ -1,7 +1,7 @@
 set(library libquorate-file.so)
 quorate_folder(clients EXCEPT file/entry.c file/intercept.c LINKS quorate_base PRIVATE quorate_backup quorate_stores Threads::Threads)
 # The library takes SQLite's header, and never its code.
-target_include_directories(quorate_clients PUBLIC $<TARGET_PROPERTY:PkgConfig::SQLITE,INTERFACE_INCLUDE_DIRECTORIES>)
+target_include_directories(quorate_clients PUBLIC $<TARGET_PROPERTY:quorate_sqlite,INTERFACE_INCLUDE_DIRECTORIES>)
 target_include_directories(quorate_clients SYSTEM PUBLIC ${CURL_INCLUDE_DIRS})
 target_compile_definitions(quorate_clients PUBLIC QUORATE_FILE_LIBRARY="${library}")
 

@@ -104,7 +104,7 @@ function(quorate_test_helpers executable)
             target_include_directories(${helper} PRIVATE ${PROJECT_SOURCE_DIR})
             target_compile_definitions(${helper} PRIVATE _GNU_SOURCE)
             target_link_libraries(${helper} PRIVATE quorate_warnings
-                PkgConfig::CMOCKA PkgConfig::JANSSON PkgConfig::RAFT PkgConfig::SQLITE PkgConfig::SSL PkgConfig::UV)
+                PkgConfig::CMOCKA PkgConfig::JANSSON PkgConfig::RAFT quorate_sqlite PkgConfig::SSL PkgConfig::UV)
         endif()
         target_sources(${executable} PRIVATE $<TARGET_OBJECTS:${helper}>)
     endforeach()

@@ -1,13 +1,10 @@
-# Which SQLite there is inside (docs/internals/sqlite.md). Each is linked as PkgConfig::SQLITE. One that is built in is the target
-# quorate_sqlite, and no other part of the process sees its functions.
+# Builds the pinned SQLite (docs/internals/sqlite.md) as the target quorate_sqlite. No other part of the process sees its functions.
 
 include(${CMAKE_CURRENT_LIST_DIR}/QuoratePinned.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/QuorateSqlitePin.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/QuorateSqliteSource.cmake)
 
-set(QUORATE_SQLITE auto CACHE STRING "system: link the system's SQLite; pinned: build ${QUORATE_SQLITE_PIN} in; auto: the pinned one if its source can be had")
 set(QUORATE_SQLITE_SOURCE "" CACHE PATH "Folder with the source of the pinned SQLite (default: from the environment, or it is downloaded)")
-set(QUORATE_SQLITE_AMALGAMATION "" CACHE PATH "Folder of another sqlite3.c and sqlite3.h to build in")
 
 # What decides results is as Debian has it.
 set(sqlite_options
@@ -16,35 +13,6 @@ set(sqlite_options
     SQLITE_ENABLE_MATH_FUNCTIONS SQLITE_ENABLE_PREUPDATE_HOOK SQLITE_ENABLE_RTREE SQLITE_ENABLE_STMTVTAB
     SQLITE_LIKE_DOESNT_MATCH_BLOBS SQLITE_MAX_DEFAULT_PAGE_SIZE=32768 SQLITE_MAX_SCHEMA_RETRY=25 SQLITE_MAX_VARIABLE_NUMBER=250000
     SQLITE_SECURE_DELETE SQLITE_SOUNDEX SQLITE_TEMP_STORE=1 SQLITE_THREADSAFE=1 SQLITE_USE_URI=1 HAVE_ISNAN=1 HAVE_USLEEP=1)
-
-function(sqlite_use_amalgamation folder)
-    get_filename_component(sqlite ${folder} ABSOLUTE)
-    foreach(file sqlite3.c sqlite3.h)
-        if(NOT EXISTS ${sqlite}/${file})
-            message(FATAL_ERROR "QUORATE_SQLITE_AMALGAMATION: there is no ${sqlite}/${file}; "
-                "download \"amalgamation\" from https://www.sqlite.org/download.html")
-        endif()
-    endforeach()
-    file(STRINGS ${sqlite}/sqlite3.h version REGEX "^#define SQLITE_VERSION_NUMBER ")
-    string(REGEX REPLACE "[^0-9]" "" version "${version}")
-    if(version LESS 3040000)
-        message(FATAL_ERROR "QUORATE_SQLITE_AMALGAMATION: ${sqlite} is older than SQLite 3.40")
-    endif()
-    # With these, members with Debian's SQLite of the same version can work together with this build (storage/sql/build.h).
-    list(APPEND sqlite_options SQLITE_ENABLE_SESSION SQLITE_ENABLE_UNLOCK_NOTIFY SQLITE_OMIT_LOOKASIDE)
-    # UPDATE ... LIMIT needs a parser that was made for it: most sqlite3.c have none.
-    file(STRINGS ${sqlite}/sqlite3.c limited REGEX "^#define SQLITE_UDL_CAPABLE_PARSER" LIMIT_COUNT 1)
-    if(limited)
-        list(APPEND sqlite_options SQLITE_ENABLE_UPDATE_DELETE_LIMIT)
-    endif()
-    add_library(quorate_sqlite STATIC ${sqlite}/sqlite3.c)
-    set_target_properties(quorate_sqlite PROPERTIES C_VISIBILITY_PRESET hidden)
-    set_property(TARGET quorate_sqlite PROPERTY C_STANDARD) # SQLite's own build names none
-    target_include_directories(quorate_sqlite PUBLIC ${sqlite})
-    target_compile_definitions(quorate_sqlite PRIVATE ${sqlite_options})
-    target_compile_options(quorate_sqlite PRIVATE -w)
-    message(STATUS "SQLite is built from ${sqlite}/sqlite3.c")
-endfunction()
 
 # sqlite_apply(PATCH): changes the variable `source`. The old lines of each hunk must occur exactly once. Line numbers are ignored.
 function(sqlite_apply patch)
@@ -94,38 +62,19 @@ function(sqlite_use_pinned folder)
     sqlite_patch(${folder} source)
     # A fused multiply-add would round reals differently on arm64 than on x86-64.
     pinned_library(sqlite ${folder} SOURCES ${source} FLAGS -ffp-contract=off -fstack-protector-strong -w ${sqlite_options})
-    set_target_properties(quorate_sqlite PROPERTIES INTERFACE_INCLUDE_DIRECTORIES ${folder} INTERFACE_COMPILE_DEFINITIONS QUORATE_PINNED_SQLITE)
+    set_target_properties(quorate_sqlite PROPERTIES INTERFACE_INCLUDE_DIRECTORIES ${folder})
+    target_link_libraries(quorate_sqlite INTERFACE Threads::Threads ${CMAKE_DL_LIBS} m)
 endfunction()
 
-if(NOT QUORATE_SQLITE MATCHES "^(auto|pinned|system)$")
-    message(FATAL_ERROR "QUORATE_SQLITE is \"${QUORATE_SQLITE}\" (known: auto, pinned, system)")
-elseif(QUORATE_SQLITE_AMALGAMATION)
-    sqlite_use_amalgamation(${QUORATE_SQLITE_AMALGAMATION})
-elseif(NOT QUORATE_SQLITE STREQUAL system)
-    pinned_cache(sqlite-${QUORATE_SQLITE_PIN} sqlite_folder)
-    sqlite_provide(${sqlite_folder})
-    if(NOT problem)
-        sqlite_use_pinned(${sqlite_folder})
-        set(pinned_sqlite_header ${sqlite_folder}/sqlite3.h)
-    elseif(QUORATE_SQLITE STREQUAL pinned)
-        message(FATAL_ERROR "SQLite ${QUORATE_SQLITE_PIN} cannot be built in: ${problem}. "
-            "Put ${sqlite_site_file} into a folder, and name that in QUORATE_SQLITE_SOURCE")
-    else()
-        message(NOTICE "This build uses the system's SQLite, not ${QUORATE_SQLITE_PIN}: ${problem}")
-    endif()
+# Who asks for another SQLite must not get this one unnoticed: the nodes' data may have to switch.
+if(QUORATE_SQLITE STREQUAL system OR QUORATE_SQLITE_AMALGAMATION)
+    message(FATAL_ERROR "Quorate builds only with SQLite ${QUORATE_SQLITE_PIN}. Configure with --fresh, and without QUORATE_SQLITE and "
+        "QUORATE_SQLITE_AMALGAMATION. For nodes of such a build, see docs/run/upgrade.md")
 endif()
-if(TARGET quorate_sqlite)
-    target_link_libraries(quorate_sqlite INTERFACE Threads::Threads ${CMAKE_DL_LIBS} m)
-    add_library(PkgConfig::SQLITE ALIAS quorate_sqlite)
-else()
-    pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3>=3.40)
+pinned_cache(sqlite-${QUORATE_SQLITE_PIN} sqlite_folder)
+sqlite_provide(${sqlite_folder})
+if(problem)
+    message(FATAL_ERROR "SQLite ${QUORATE_SQLITE_PIN} cannot be built in: ${problem}. "
+        "Put ${sqlite_site}/${sqlite_site_file} into a folder, and name that in QUORATE_SQLITE_SOURCE")
 endif()
-
-# For the summary of scripts/test.
-if(pinned_sqlite_header)
-    set(QUORATE_SQLITE_USED pinned CACHE INTERNAL "")
-elseif(QUORATE_SQLITE_AMALGAMATION)
-    set(QUORATE_SQLITE_USED ${QUORATE_SQLITE_AMALGAMATION}/sqlite3.c CACHE INTERNAL "")
-else()
-    set(QUORATE_SQLITE_USED "the system's ${SQLITE_VERSION}" CACHE INTERNAL "")
-endif()
+sqlite_use_pinned(${sqlite_folder})

@@ -17,12 +17,10 @@ set_target_properties(libquorate PROPERTIES LINK_DEPENDS ${PROJECT_SOURCE_DIR}/p
 
 # The same as an archive: one object whose other names are local, so that a program may use them, too.
 set(parts quorate_node quorate_http quorate_backup quorate_stores quorate_env quorate_cluster quorate_raft_glue
-    quorate_snapshots quorate_storage quorate_base)
-foreach(built_in quorate_sqlite quorate_raft)
-    if(TARGET ${built_in})
-        list(APPEND parts ${built_in})
-    endif()
-endforeach()
+    quorate_snapshots quorate_storage quorate_base quorate_sqlite)
+if(TARGET quorate_raft)
+    list(APPEND parts quorate_raft)
+endif()
 set(archive ${PROJECT_BINARY_DIR}/lib/libquorate.a)
 list(TRANSFORM parts REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE part_files)
 add_custom_command(OUTPUT ${archive}
@@ -38,7 +36,7 @@ add_library(quorate_static INTERFACE)
 add_dependencies(quorate_static quorate_archive)
 target_include_directories(quorate_static INTERFACE ${public})
 get_target_property(parser quorate_http_parser INTERFACE_LINK_LIBRARIES)
-target_link_libraries(quorate_static INTERFACE ${archive} ${SQLITE_LINK_LIBRARIES} ${RAFT_LINK_LIBRARIES}
+target_link_libraries(quorate_static INTERFACE ${archive} ${RAFT_LINK_LIBRARIES}
     ${UV_LINK_LIBRARIES} ${URING_LINK_LIBRARIES} ${LZ4_LINK_LIBRARIES} ${XXHASH_LINK_LIBRARIES} ${PCRE2_LINK_LIBRARIES} ${SSL_LINK_LIBRARIES}
     ${CRYPTO_LINK_LIBRARIES} ${SODIUM_LINK_LIBRARIES} ${XCRYPT_LINK_LIBRARIES} ${ZLIB_LINK_LIBRARIES} ${JANSSON_LINK_LIBRARIES} ${parser} Threads::Threads m)
 

@@ -1101,7 +1101,6 @@ static int open_env(struct quorate *node, struct error *e)
         .tls = ENV_UV_TLS,
         .descriptors_kept = PROCESS_WATCH_DESCRIPTORS_KEPT,
     };
-    TRY(build_check_threads(e));
     TRY(env_uv_new(&config, &node->env, e));
     disk_calls_watch(&env_uv_disk(node->env)->calls, node->settings.replica.dir);
     node->tick = env_timer_new(env_uv_env(node->env), on_tick, node);

@@ -204,8 +204,7 @@ struct quorate;
  *
  * After an error nothing runs, and the call may be repeated. QUORATE_INVALID: options are missing or
  * contradict each other. QUORATE_CONFLICT: another node uses the directory or the peer port.
- * QUORATE_MISMATCH: the directory belongs to another cluster or version, or the program exports its own copy
- * of SQLite (hide the symbols sqlite3*). */
+ * QUORATE_MISMATCH: the directory belongs to another cluster or version. */
 int quorate_start(const struct quorate_options *options, struct quorate **ret_node,
                   struct quorate_error *error);
 /* Transfers leadership, makes everything durable, ends the threads and frees NODE. Pending calls of other

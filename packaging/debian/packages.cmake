@@ -50,7 +50,7 @@ set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 string(REGEX MATCH "llhttp|http_parser" parser "${QUORATE_PC_PRIVATE}")
 string(REPLACE _ - parser ${parser})
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libquorate0 (= ${CPACK_DEBIAN_PACKAGE_VERSION}), libcrypt-dev, libjansson-dev, lib${parser}-dev, \
-liblz4-dev, libpcre2-dev, libsodium-dev, libsqlite3-dev, libssl-dev, liburing-dev, libuv1-dev, libxxhash-dev, zlib1g-dev")
+liblz4-dev, libpcre2-dev, libsodium-dev, libssl-dev, liburing-dev, libuv1-dev, libxxhash-dev, zlib1g-dev")
 set(CPACK_DEBIAN_DEV_DESCRIPTION "replicated SQLite database inside a program (development files)
 Quorate keeps one SQLite database identical on several machines through a Raft
 log. This package has the header, the static library, and the files by which
@@ -60,12 +60,10 @@ if(NOT TARGET quorate_raft)
     string(APPEND CPACK_DEBIAN_DEV_PACKAGE_DEPENDS ", libraft-dev (>= ${QUORATE_RAFT_PIN})")
 endif()
 
-# With an SQLite built in, no file links the system's. They load it for the databases and log entries of earlier releases.
-if(TARGET quorate_sqlite)
-    string(APPEND CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS ", libsqlite3-0")
-    set(CPACK_DEBIAN_CLIENT_PACKAGE_DEPENDS libsqlite3-0)
-    set(CPACK_DEBIAN_LIBRARY_PACKAGE_DEPENDS libsqlite3-0)
-endif()
+# No file links the system's SQLite. They load it for the databases and log entries of earlier releases.
+string(APPEND CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS ", libsqlite3-0")
+set(CPACK_DEBIAN_CLIENT_PACKAGE_DEPENDS libsqlite3-0)
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_DEPENDS libsqlite3-0)
 
 string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
 configure_file(debian/changelog.in changelog @ONLY)

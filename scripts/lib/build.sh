@@ -27,7 +27,7 @@ configure_preset() {
         echo "Configuring build/$1 from scratch, because its compiler is too old"
         fresh=(--fresh)
     fi
-    (set -o pipefail && cmake --preset "$1" "${fresh[@]}" ${cmake_option:+"$cmake_option"} 2>&1 | tee "$log" | sed -nuE "s/^-- (.* of (SQLite|libraft) [0-9])/\1/p; /^This build uses the system's SQLite/p") ||
+    (set -o pipefail && cmake --preset "$1" "${fresh[@]}" ${cmake_option:+"$cmake_option"} 2>&1 | tee "$log" | sed -nuE "s/^-- (.* of (SQLite|libraft) [0-9])/\1/p") ||
         { status=1 && cat "$log" >&2; }
     rm -f "$log"
     return $status

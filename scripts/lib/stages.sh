@@ -12,7 +12,7 @@ test_ldflags=${LDFLAGS:-$test_ldflags}
 # Less freed memory waits before it is used again: a tenth of the time went into fresh pages.
 export ASAN_OPTIONS=quarantine_size_mb=32
 
-stage_rows=() failures=() causes=() skips=() notes=() passed_count=0 skipped_count=0
+stage_rows=() failures=() causes=() skips=() passed_count=0 skipped_count=0
 
 # stage NAME COMMAND...: runs the command, and records its time and verdict. It counts as one test, unless it calls run_ctest.
 # `set -e` does not act inside the command.
@@ -71,13 +71,6 @@ refuse_skips() {
     done < <(comm -23 <(printf '%s\n' "${skips[@]}" | sed '/^$/d' | sort -u) <(printf '%s\n' "${expected[@]}" | sort -u))
 }
 
-# note_sqlite BUILD: the summary says so if that build has another SQLite than the one that ships.
-note_sqlite() {
-    local used
-    used=$(sed -n 's/^QUORATE_SQLITE_USED:INTERNAL=//p' "$1/CMakeCache.txt" 2>/dev/null) || return 0
-    [[ $used == '' || $used == pinned ]] || notes+=("The tests of $1 did not run on the pinned SQLite, but on $used.")
-}
-
 # fixed_addresses: prints the command that starts a program with ThreadSanitizer. It needs a memory layout that kernels with more than 28
 # random bits give it only by chance, unless they are told not to randomize. Containers may forbid that: the status is 77 then.
 fixed_addresses() {
@@ -99,6 +92,6 @@ summary() {
     printf '%s\n' "${stage_rows[@]}"
     list "Skipped:" "${skips[@]}"
     list "FAILED:" "${failures[@]}"
-    printf '%s\n' '' "${notes[@]}" "$passed_count passed, ${#failures[@]} failed, $skipped_count skipped"
+    printf '%s\n' '' "$passed_count passed, ${#failures[@]} failed, $skipped_count skipped"
     [ ${#failures[@]} -eq 0 ]
 }

@@ -109,7 +109,7 @@ unsigned sqlite_choice_count(enum which_sqlite current, const struct store_posit
     struct error ignored; /* the writer reports a bad batch */
     struct batch batch;
 
-    if (current == LINKED_SQLITE && (!sqlite_choice_is_open(at) || build_pinned() == 0)) {
+    if (current == LINKED_SQLITE && !sqlite_choice_is_open(at)) {
         return count;
     }
     for (unsigned i = 0; i < count; i++) {

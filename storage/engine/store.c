@@ -196,7 +196,6 @@ void store_position(struct store *s, struct store_position *ret_position)
 
 static int check_config(const struct store_config *config, struct error *e)
 {
-    TRY(build_check_linked(e));
     if (config->readers < 1 || config->readers > STORE_READERS_MAX) {
         return error_set(e, Q_INVALID, "a store has 1 to %d readers, not %u", STORE_READERS_MAX,
                          config->readers);
@@ -353,7 +352,7 @@ static bool use_speculative_state(struct store *s)
     struct speculative_state *speculative = NULL;
     struct error ignored; /* the ordinary writer meets the same failure, or does without */
 
-    if (s->speculative == NULL && build_pinned() != 0 && store_sqlite(s) == LINKED_SQLITE &&
+    if (s->speculative == NULL && store_sqlite(s) == LINKED_SQLITE &&
         speculative_state_new(&s->config, &s->place, &s->shared, &s->position, &speculative, &ignored) == 0) {
         keep_wal(s);
         close_writers(s);

@@ -170,11 +170,6 @@ static void put_text(struct buf *b, const char *text)
     buf_put_blob(b, text, text != NULL ? strlen(text) : 0);
 }
 
-/* Missing if SQLite was built without SQLITE_ENABLE_COLUMN_METADATA. */
-#ifndef QUORATE_PINNED_SQLITE
-extern const char *sqlite3_column_table_name(sqlite3_stmt *, int) __attribute__((weak));
-#endif
-
 /* Appends the name of column I as TABLE.NAME, or as NAME if the column does not come from a table. */
 static void put_qualified(struct buf *b, sqlite3_stmt *statement, int i)
 {

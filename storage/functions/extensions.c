@@ -125,13 +125,12 @@ int extensions_hide(sqlite3 *db, bool for_reads, struct error *e)
     return rc == SQLITE_OK ? 0 : sql_error(db, rc, "hiding the functions of extensions", e);
 }
 
-/* Such an extension would crash with the pinned SQLite. It is refused with the system's, too, so that an
- * upgrade stops at its first node. SQLite also tries the name with ".so". */
+/* Such an extension would crash with the built-in SQLite. SQLite also tries the name with ".so". */
 static int check_file(const char *name, size_t n, struct error *e)
 {
     char file[PATH_MAX];
 
-    for (int attempt = 0; build_pinned() != 0 && attempt < 2; attempt++) {
+    for (int attempt = 0; attempt < 2; attempt++) {
         snprintf(file, sizeof file, "%.*s%s", (int)n, name, attempt > 0 ? ".so" : "");
         if (extension_copy_calls_directly(file)) {
             return error_set(e, Q_INVALID,

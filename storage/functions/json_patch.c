@@ -297,8 +297,7 @@ static int attach(sqlite3 *db, const char *name, struct patcher kind, struct err
 /* On the system's SQLite, earlier releases have read JSONB as text, and JSON5 as JSON. */
 int json_patch_attach(sqlite3 *db, bool unescapes, struct error *e)
 {
-    struct patcher kind = {.unescapes = unescapes,
-                           .takes_jsonb = build_pinned() != 0 && dispatch_current() == LINKED_SQLITE};
+    struct patcher kind = {.unescapes = unescapes, .takes_jsonb = dispatch_current() == LINKED_SQLITE};
 
     TRY(attach(db, "json_patch", kind, e));
     kind.gives_jsonb = true;

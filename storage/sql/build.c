@@ -1,7 +1,5 @@
 #include "storage/sql/build.h"
 
-#include <dlfcn.h>
-#include <link.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,8 +54,7 @@ bool build_names_architecture(const char *text)
 /* No client's statement reaches sqlite_dbpage of the pinned SQLite (pristine.h), and 0.4.0 lacks it. */
 static bool is_hidden(const char *option)
 {
-    return build_pinned() != 0 && dispatch_current() == LINKED_SQLITE &&
-           strcmp(option, "ENABLE_DBPAGE_VTAB") == 0;
+    return dispatch_current() == LINKED_SQLITE && strcmp(option, "ENABLE_DBPAGE_VTAB") == 0;
 }
 
 int build_text(char ret_text[BUILD_TEXT_MAX], uint8_t command_version, struct error *e)
@@ -98,11 +95,7 @@ const char *build_sqlite(enum which_sqlite which)
 
 uint8_t build_pinned(void)
 {
-#ifdef QUORATE_PINNED_SQLITE
     return SQLITE_VERSION_NUMBER / 1000 % 1000;
-#else
-    return 0;
-#endif
 }
 
 static bool has_word(const char *text, const char *word, size_t n)
@@ -250,7 +243,7 @@ int build_check(const char *text, enum which_sqlite *ret_which, struct error *e)
     struct error absent, other;
     int rv = text[0] != '\0' ? compare_with(LINKED_SQLITE, text, e) : 0;
 
-    if (rv == Q_MISMATCH && build_pinned() != 0 && build_load(&absent) == 0) {
+    if (rv == Q_MISMATCH && build_load(&absent) == 0) {
         int loaded_rv = compare_with(LOADED_SQLITE, text, &other);
 
         if (loaded_rv != Q_MISMATCH || is_loaded_closer(build_id_of(text).number)) {
@@ -264,47 +257,7 @@ int build_check(const char *text, enum which_sqlite *ret_which, struct error *e)
     return rv;
 }
 
-/* Returns the program or library that contains FUNCTION, or NULL if unknown. A program that takes the address
- * of a library's function has an undefined symbol of its own for it. */
-static const void *object_of(void (*function)(void))
-{
-    ElfW(Sym) *symbol = NULL;
-    Dl_info info;
-
-    return dladdr1((void *)function, &info, (void **)&symbol, RTLD_DL_SYMENT) != 0 &&
-                   (symbol == NULL || symbol->st_shndx != SHN_UNDEF)
-               ? info.dli_fbase
-               : NULL;
-}
-
-/* True if SQLite's functions come from one library. Checks some that every copy has, and all that a copy may
- * lack. */
-static bool is_one_copy(void)
-{
-#define ADDRESS(function) ((void (*)(void))(function))
-    void (*const functions[])(void) = {
-        ADDRESS(sqlite3_open_v2),           ADDRESS(sqlite3_libversion_number),
-        ADDRESS(sqlite3_compileoption_get), ADDRESS(sqlite3_compileoption_used),
-        ADDRESS(sqlite3_column_decltype),   ADDRESS(sqlite3_preupdate_hook),
-        ADDRESS(sqlite3_preupdate_old),     ADDRESS(sqlite3_progress_handler),
-        ADDRESS(sqlite3_set_authorizer),    ADDRESS(sqlite3_trace_v2),
-        ADDRESS(sqlite3_wal_hook),
-    };
-#undef ADDRESS
-    const void *first = NULL;
-
-    for (size_t i = 0; i < sizeof functions / sizeof functions[0]; i++) {
-        const void *object = object_of(functions[i]);
-
-        if (first != NULL && object != NULL && object != first) {
-            return false;
-        }
-        first = first != NULL ? first : object;
-    }
-    return true;
-}
-
-int build_check_threads(struct error *e)
+static int check_threads(struct error *e)
 {
     sqlite3_mutex *a = sqlite3_mutex_alloc(SQLITE_MUTEX_FAST), *b = sqlite3_mutex_alloc(SQLITE_MUTEX_FAST);
     bool real = a != b; /* without threads, all mutexes are the same object */
@@ -318,36 +271,25 @@ int build_check_threads(struct error *e)
                            "uses it on several threads");
 }
 
-int build_check_linked(struct error *e)
+static int check_loaded(struct error *e)
 {
-#define CURE "; build quorate with -DQUORATE_SQLITE=pinned to give it a copy of its own"
-    char why[100] = "";
-
-    if (sqlite3_compileoption_used("ENABLE_PREUPDATE_HOOK") == 0) {
-        snprintf(why, sizeof why, "was compiled without SQLITE_ENABLE_PREUPDATE_HOOK");
-    } else if (sqlite3_threadsafe() == 0) {
-        snprintf(why, sizeof why, "was compiled with SQLITE_THREADSAFE=0");
-    } else if (sqlite3_libversion_number() < OLDEST) {
-        shorten_printf(why, sizeof why, "is %s, and 3.40 is needed", sqlite3_libversion());
+    if (sqlite3_threadsafe() == 0) {
+        return error_set(e, Q_MISMATCH, "the system's SQLite was compiled with SQLITE_THREADSAFE=0");
     }
-    if (why[0] != '\0') {
-        return error_set(e, Q_MISMATCH, "the SQLite in this program %s" CURE, why);
+    if (sqlite3_libversion_number() < OLDEST) {
+        return error_set(e, Q_MISMATCH, "the system's SQLite is %s, and 3.40 is needed",
+                         sqlite3_libversion());
     }
-    return is_one_copy() ? 0
-                         : error_set(e, Q_MISMATCH,
-                                     "this program has two copies of SQLite, and each would be called "
-                                     "with the other's objects" CURE
-                                     ", or hide the symbols sqlite3* of the program (docs/use/embedding.md)");
-#undef CURE
+    return 0;
 }
 
 int build_load(struct error *e)
 {
     TRY(dispatch_load(e));
     WITH_SQLITE(LOADED_SQLITE);
-    TRY(build_check_linked(e));
+    TRY(check_loaded(e));
     memory_watch_install();
-    return build_check_threads(e);
+    return check_threads(e);
 }
 
 /* Repaired in 3.51.3, and in 3.44.6 and 3.50.7 of the older branches. */

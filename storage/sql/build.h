@@ -36,7 +36,7 @@ const char *build_advice(const char *recorded);
 /* Loads the system's SQLite beside the pinned one. Errors: those of dispatch_load(); Q_MISMATCH storage
  * cannot work with it. */
 [[nodiscard]] int build_load(struct error *e);
-/* Returns 53 if the pinned SQLite 3.53 is built in, and 0 if no pinned one is. */
+/* Returns the minor version of the built-in SQLite: 53 for 3.53. */
 uint8_t build_pinned(void);
 
 /* A compact form of the text. Builds with equal ids give equal results. */
@@ -56,14 +56,6 @@ const char *build_own_architecture(void);
 const char *build_other_architecture(struct build_id other, struct build_id own);
 /* As strcmp(): the older version comes first. */
 int build_id_compare(struct build_id a, struct build_id b);
-
-/* Checks that storage can work with the SQLite in this process. If a program has its own copy of SQLite, the
- * linker gives its libraries the functions of that copy, and takes missing functions from another copy. Each
- * copy then receives the other's objects. The text of Q_MISMATCH names the problem, and how to fix the
- * build. */
-[[nodiscard]] int build_check_linked(struct error *e);
-/* Checks that the program allows several threads to use SQLite, as a node does. Errors: Q_MISMATCH. */
-[[nodiscard]] int build_check_threads(struct error *e);
 
 /* Returns SQLite's version, such as "3.40.1". */
 const char *build_sqlite(enum which_sqlite which);

@@ -1,15 +1,13 @@
 #include "storage/sqlite/dispatch.h"
 
-#include <assert.h>
 #include <dlfcn.h>
+#include <link.h>
 #include <pthread.h>
 #include <stddef.h>
 #include <string.h>
 
 #define DISPATCH_DIRECT /* here, the names of SQLite's functions mean the linked ones */
 #include <sqlite3.h>
-
-#ifdef QUORATE_PINNED_SQLITE
 
 #define LIBRARY  "libsqlite3.so.0"
 #define OPTIONAL "sqlite3_column_table_name" /* its caller does without it */
@@ -34,6 +32,19 @@ static void *find_loaded(const char *name)
     return found != NULL || library == NULL ? found : dlsym(library, name);
 }
 
+/* Returns the program or library that contains FUNCTION, or NULL if unknown. A program that takes the address
+ * of a library's function has an undefined symbol of its own for it. */
+static const void *object_of(const void *function)
+{
+    ElfW(Sym) *symbol = NULL;
+    Dl_info info;
+
+    return dladdr1(function, &info, (void **)&symbol, RTLD_DL_SYMENT) != 0 &&
+                   (symbol == NULL || symbol->st_shndx != SHN_UNDEF)
+               ? info.dli_fbase
+               : NULL;
+}
+
 static void load(void)
 {
 #define PLACE(name) {#name, offsetof(struct dispatch_table, name)},
@@ -42,6 +53,7 @@ static void load(void)
         size_t offset;
     } places[] = {DISPATCH_FUNCTIONS(PLACE)};
 #undef PLACE
+    const void *first = NULL;
 
     library = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
     if (library == NULL) {
@@ -56,6 +68,14 @@ static void load(void)
             }
             return;
         }
+        const void *object = function != NULL ? object_of(function) : NULL;
+        if (first != NULL && object != NULL && object != first) { /* each would get the other's objects */
+            error_set(
+                &load_error, Q_NOT_FOUND,
+                "this program has two copies of SQLite: hide its symbols sqlite3* (docs/use/embedding.md)");
+            return;
+        }
+        first = first != NULL ? first : object;
         memcpy((char *)&loaded + places[i].offset, (const void *)&function, sizeof function);
     }
     load_error.code = Q_OK;
@@ -82,46 +102,13 @@ enum which_sqlite dispatch_select(enum which_sqlite which)
     return before;
 }
 
-static void *find_symbol(const char *name)
-{
-    return dispatch_current() == LOADED_SQLITE ? find_loaded(name) : NULL;
-}
-
-#define SOURCE_ID dispatch_table->sqlite3_sourceid()
-
-#else
-
-int dispatch_load(struct error *e)
-{
-    return error_set(e, Q_NOT_FOUND, "this build has only one SQLite");
-}
-
-enum which_sqlite dispatch_current(void)
-{
-    return LINKED_SQLITE;
-}
-
-enum which_sqlite dispatch_select(enum which_sqlite which)
-{
-    assert(which == LINKED_SQLITE);
-    return LINKED_SQLITE;
-}
-
-static void *find_symbol(const char *name)
-{
-    return dlsym(RTLD_DEFAULT, name);
-}
-
-#define SOURCE_ID sqlite3_sourceid()
-
-#endif
-
 /* The process may have further copies of SQLite. */
 void *dispatch_find(const char *name)
 {
-    void *found = find_symbol(name);
+    void *found = dispatch_current() == LOADED_SQLITE ? find_loaded(name) : NULL;
     Dl_info theirs, ours;
-    bool is_ours = found != NULL && dladdr(found, &theirs) != 0 && dladdr(SOURCE_ID, &ours) != 0 &&
+    bool is_ours = found != NULL && dladdr(found, &theirs) != 0 &&
+                   dladdr(dispatch_table->sqlite3_sourceid(), &ours) != 0 &&
                    theirs.dli_fbase == ours.dli_fbase;
 
     return is_ours ? found : NULL;

@@ -1,9 +1,8 @@
 /* dispatch: selects the SQLite that the calls of this folder reach, for each thread.
  *
- * A build with the pinned SQLite can also load the system's, which has written the databases and log entries
- * of earlier releases (docs/internals/decisions/0046-two-sqlites.md). In such a build, <sqlite3.h> turns each
- * call of storage/ into a call through a table (dispatch_table.h). Other folders reach only the linked
- * SQLite.
+ * Beside the built-in SQLite, a process can load the system's, which has written the databases and log
+ * entries of earlier releases (docs/internals/decisions/0046-two-sqlites.md). So <sqlite3.h> turns each call
+ * of storage/ into a call through a table (dispatch_table.h). Other folders reach only the linked SQLite.
  *
  * An object of one SQLite must never reach the other. So the owner of a connection remembers its SQLite, and
  * selects it around each use. Outside of those uses, a thread has the linked SQLite.
@@ -15,13 +14,13 @@
 #include "base/error.h"
 
 enum which_sqlite {
-    LINKED_SQLITE, /* the built-in one; in a build without one, the system's */
-    LOADED_SQLITE, /* the system's, beside the pinned one */
+    LINKED_SQLITE, /* the built-in one */
+    LOADED_SQLITE, /* the system's */
     SQLITES,
 };
 
 /* Loads the system's SQLite, once, for the rest of the process. Errors: Q_NOT_FOUND there is none, it lacks a
- * function, or this build does not have the pinned SQLite. */
+ * function, or the program exports a part of another copy. */
 [[nodiscard]] int dispatch_load(struct error *e);
 
 enum which_sqlite dispatch_current(void);

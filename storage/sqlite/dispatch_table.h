@@ -1,5 +1,5 @@
 /* dispatch_table: the functions of SQLite that storage/ calls, as a table for dispatch.h. A call of another
- * function does not compile in a build with the pinned SQLite: add it here. Each must be in SQLite 3.40.
+ * function does not compile: add it here. Each must be in SQLite 3.40.
  *
  * Only the <sqlite3.h> that storage/CMakeLists.txt makes includes this file, after SQLite's own header. */
 #ifndef QUORATE_STORAGE_SQLITE_DISPATCH_TABLE_H

@@ -29,9 +29,7 @@ static struct copy *copies;
 
 void extension_copy_expect_host(void)
 {
-#ifdef QUORATE_OWN_SQLITE /* otherwise the host has the same SQLite */
     atomic_store(&has_host, true);
-#endif
 }
 
 bool extension_copy_is_needed(void)

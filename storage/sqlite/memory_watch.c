@@ -118,12 +118,11 @@ static void install(void)
                                        .pAppData = a};
 
         sqlite3_config(SQLITE_CONFIG_MALLOC, &counted);
-#ifdef QUORATE_OWN_SQLITE /* no host needs the statistics, which take a mutex for each allocation */
+        /* No host needs the statistics, which take a mutex for each allocation. */
         if (is_linked) {
             sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
             page_cache_install();
         }
-#endif
     }
     sqlite3_initialize();
     void *probe = sqlite3_malloc(1);

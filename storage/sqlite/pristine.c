@@ -72,13 +72,11 @@ static void reset_options(sqlite3 *db)
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
         sqlite3_db_config(db, options[i].option, options[i].value, NULL); /* fails only if it is unknown */
     }
-#ifdef QUORATE_PINNED_SQLITE
     /* A real as text keeps the digits that it had before 3.53. Any other SQLite keeps its own default, with
      * which earlier releases have written. Its compile options tell it from the pinned one (build.h). */
     if (dispatch_current() == LINKED_SQLITE) {
         sqlite3_db_config(db, SQLITE_DBCONFIG_FP_DIGITS, 15, NULL);
     }
-#endif
     sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DDL, !never && !sqlite3_compileoption_used("DQS=1"), NULL);
     sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, !never && !sqlite3_compileoption_used("DQS=2"), NULL);
     for (int limit = SQLITE_LIMIT_LENGTH; limit < SQLITE_LIMIT_WORKER_THREADS; limit++) {
@@ -111,13 +109,11 @@ int pristine_reset(sqlite3 *db)
     return rc == SQLITE_OK ? sqlite3_exec(db, pragmas, NULL, NULL, NULL) : rc;
 }
 
-static int hide_pages(UNUSED sqlite3 *db)
+static int hide_pages(sqlite3 *db)
 {
-#ifdef QUORATE_PINNED_SQLITE
     if (dispatch_current() == LINKED_SQLITE) {
         return sqlite3_create_module_v2(db, "sqlite_dbpage", NULL, NULL, NULL);
     }
-#endif
     return SQLITE_OK;
 }
 

@@ -10,7 +10,7 @@ target_compile_options(alloc_world PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/
 target_link_libraries(alloc_world PUBLIC quorate_node PkgConfig::CMOCKA PRIVATE quorate_warnings)
 
 quorate_test(alloc_test LABEL unit COST 400 SOURCES alloc_test.c failing.c
-    LINKS alloc_world PkgConfig::SQLITE PkgConfig::RAFT PkgConfig::CRYPTO)
+    LINKS alloc_world quorate_sqlite PkgConfig::RAFT PkgConfig::CRYPTO)
 set_source_files_properties(alloc_test.c PROPERTIES COMPILE_OPTIONS "-include;${CMAKE_CURRENT_SOURCE_DIR}/outside.h")
 target_link_options(alloc_test PRIVATE
     -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=strdup,--wrap=posix_memalign)
@@ -19,7 +19,7 @@ set_tests_properties(alloc_all PROPERTIES TIMEOUT 3600)
 
 foreach(name load write)
     quorate_test(alloc_${name}_test LABEL unit SOURCES ${name}_test.c failing.c
-        LINKS storage_kit PkgConfig::SQLITE PkgConfig::RAFT PkgConfig::CRYPTO)
+        LINKS storage_kit quorate_sqlite PkgConfig::RAFT PkgConfig::CRYPTO)
     target_link_options(alloc_${name}_test PRIVATE
         -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=strdup,--wrap=posix_memalign)
     quorate_nightly_test(alloc_${name}_all ${CMAKE_COMMAND} -E env ALLOC_STEP=1 $<TARGET_FILE:alloc_${name}_test>)

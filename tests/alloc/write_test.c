@@ -222,9 +222,6 @@ static void try_all(void **state)
     struct scene *s = &scene;
     unsigned round = 0;
 
-    if (build_pinned() == 0) {
-        skip(); /* it needs cmake/sqlite_patches/preupdate_out_of_memory.patch */
-    }
     s->times = way->times;
     kit_open_file(&s->tried);
     kit_open_file(&s->oracle);

@@ -32,7 +32,7 @@ has_sqlite() {
         grep -qx VERSION_CODENAME=bookworm /etc/os-release &&
             python3 -c 'import ctypes, sys; sys.exit(ctypes.CDLL("libsqlite3.so.0").sqlite3_libversion_number() != 3040001)'
     else
-        has_pinned_sqlite && grep -qxF "set(QUORATE_SQLITE_PIN $1)" "$SOURCE/cmake/QuorateSqlitePin.cmake"
+        grep -qxF "set(QUORATE_SQLITE_PIN $1)" "$SOURCE/cmake/QuorateSqlitePin.cmake"
     fi
 }
 

@@ -13,12 +13,10 @@ quorate_short(install_ported_example)
 add_test(NAME install_subproject
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/subproject ${PROJECT_SOURCE_DIR} ${CMAKE_C_COMPILER})
 set_tests_properties(install_subproject PROPERTIES LABELS api COST 600)
-add_test(NAME install_amalgamation
-    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/amalgamation ${PROJECT_SOURCE_DIR} ${CMAKE_C_COMPILER})
 add_test(NAME install_pinned_sqlite
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pinned_sqlite ${PROJECT_SOURCE_DIR} ${CMAKE_C_COMPILER})
 add_test(NAME install_pinned_raft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pinned_raft ${PROJECT_SOURCE_DIR} ${CMAKE_C_COMPILER})
-set_tests_properties(install_amalgamation install_pinned_raft install_pinned_sqlite PROPERTIES LABELS api)
+set_tests_properties(install_pinned_raft install_pinned_sqlite PROPERTIES LABELS api)
 add_test(NAME install_manual_pages
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual_pages ${PROJECT_BINARY_DIR}/packaging/generate $<TARGET_FILE_DIR:quorate>)
 set_tests_properties(install_manual_pages PROPERTIES LABELS api)

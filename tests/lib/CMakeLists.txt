@@ -5,7 +5,7 @@ add_library(quorate_testlib STATIC
     sim_tree.c sim_vfs.c sim_vfs_lock.c sim_wire.c)
 target_include_directories(quorate_testlib PUBLIC ${CMAKE_SOURCE_DIR})
 target_compile_definitions(quorate_testlib PRIVATE _GNU_SOURCE)
-target_link_libraries(quorate_testlib PUBLIC quorate_base PRIVATE PkgConfig::SQLITE quorate_warnings)
+target_link_libraries(quorate_testlib PUBLIC quorate_base PRIVATE quorate_sqlite quorate_warnings)
 
 # Each program of a build with ThreadSanitizer links this (cmake/QuorateBuild.cmake).
 add_library(visible_close OBJECT EXCLUDE_FROM_ALL visible_close.c)

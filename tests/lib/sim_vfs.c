@@ -397,14 +397,13 @@ static int vfs_last_error(sqlite3_vfs *vfs, int n, char *ret_text)
 static void seed_sqlite(int seed)
 {
     sqlite3_test_control(SQLITE_TESTCTRL_PRNG_SEED, seed, (sqlite3 *)NULL);
-#ifdef QUORATE_PINNED_SQLITE /* old entries run on the system's SQLite */
+    /* Old entries run on the system's SQLite. */
     void *library = dlopen("libsqlite3.so.0", RTLD_NOW | RTLD_NODELETE);
     typeof(sqlite3_test_control) *control = library != NULL ? dlsym(library, "sqlite3_test_control") : NULL;
 
     if (control != NULL) {
         control(SQLITE_TESTCTRL_PRNG_SEED, seed, (sqlite3 *)NULL);
     }
-#endif
 }
 
 struct sim_vfs *sim_vfs_new(struct sim_node *node)

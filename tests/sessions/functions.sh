@@ -59,10 +59,6 @@ off_by() { WRONG_CLOCK_S=$1 LD_PRELOAD=$PROGRAMS/wrong_clock.so ASAN_OPTIONS=$AS
 # needs PROGRAM: skips the session on a machine without this program.
 needs() { command -v "$1" >/dev/null || { echo "needs $1"; return 77; }; }
 
-has_pinned_sqlite() { [[ $(ldd "$PROGRAMS/quorated") != *libsqlite3* ]]; }
-# needs_pinned_sqlite: skips the session in a build with the system's SQLite.
-needs_pinned_sqlite() { has_pinned_sqlite || { echo "needs the pinned SQLite"; return 77; }; }
-
 # release COMMIT: sets $OLD to the folder with quorate and quorated of a release, which tests/upgrade builds. Skips the session without them.
 release() {
     OLD=$(realpath -m "$PROGRAMS/../releases/${1:0:7}/bin")

@@ -19,7 +19,7 @@ add_executable(quorate-sim
 target_include_directories(quorate-sim PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(quorate-sim PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate-sim PRIVATE quorate_group quorate_judges quorate_node quorate_warnings PkgConfig::RAFT
-    PkgConfig::SQLITE)
+    quorate_sqlite)
 # A stored failure names the commit that the program was built from.
 set(commit_header ${CMAKE_CURRENT_BINARY_DIR}/commit/sim_commit.h)
 add_custom_target(sim_commit BYPRODUCTS ${commit_header}

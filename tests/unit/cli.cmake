@@ -9,7 +9,7 @@ quorate_test(cli_loader_test LABEL unit SOURCES cli/loader_test.c cli/fake_node.
 quorate_test(cli_sql_stream_test LABEL unit SOURCES cli/sql_stream_test.c cli/fake_node.c LINKS quorate_cli PkgConfig::JANSSON Threads::Threads)
 quorate_test(cli_wire_test LABEL unit SOURCES cli/wire_test.c cli/fake_node.c LINKS quorate_cli Threads::Threads ${CMAKE_DL_LIBS})
 quorate_test(cli_restore_race_test LABEL unit SOURCES cli/restore_race_test.c
-    LINKS quorate_cli quorate_cluster PkgConfig::SQLITE)
+    LINKS quorate_cli quorate_cluster quorate_sqlite)
 quorate_test(cli_restore_database_test LABEL unit SOURCES cli/restore_database_test.c snapshots/take.c
     LINKS quorate_cli quorate_node quorate_cluster storage_kit)
 quorate_test(cli_backup_log_text_test LABEL unit SOURCES cli/backup_log_text_test.c LINKS quorate_cli storage_kit)

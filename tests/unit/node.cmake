@@ -77,9 +77,6 @@ foreach(test library library_end library_inherit library_life library_threads)
     set_tests_properties(node_${test}_caller_reads PROPERTIES LABELS "unit;threads" ENVIRONMENT EMBEDDED_CALLER_READS=1)
 endforeach()
 quorate_test(node_host_sqlite_test LABEL unit SOURCES node/host_sqlite_test.c node/embedded.c LINKS libquorate)
-if(TARGET quorate_sqlite)
-    target_compile_definitions(node_host_sqlite_test PRIVATE QUORATE_OWN_SQLITE)
-endif()
 # The public headers need nothing but themselves, and compile as C99 and C++11.
 add_test(NAME node_header_c COMMAND ${CMAKE_C_COMPILER} -std=c99 -pedantic-errors -Wall -Wextra -Werror -fsyntax-only
     -x c -I${PROJECT_BINARY_DIR}/include -include quorate.h -include quorate_sqlite3.h /dev/null)

@@ -14,7 +14,7 @@ endforeach()
 quorate_test(raft_glue_read_index_test LABEL unit SOURCES raft_glue/read_index_test.c LINKS quorate_raft_glue)
 quorate_test(raft_glue_applier_test LABEL unit
     SOURCES raft_glue/applier_test.c raft_glue/fake_consensus.c storage/faulty_vfs.c
-    LINKS quorate_raft_glue quorate_testlib PkgConfig::SQLITE)
+    LINKS quorate_raft_glue quorate_testlib quorate_sqlite)
 quorate_test(raft_glue_batcher_test LABEL unit
     SOURCES raft_glue/batcher_test.c raft_glue/fake_consensus.c LINKS quorate_raft_glue quorate_testlib)
 foreach(test consensus consensus_life consensus_open consensus_seed)

@@ -10,10 +10,6 @@ list(JOIN earlier | any_earlier)
 set(needs_last_release "release ${last}" PARENT_SCOPE)
 set(needs_earlier_release "release (${any_earlier})|old_release" PARENT_SCOPE)
 
-if(QUORATE_SQLITE_AMALGAMATION)
-    return() # members with different versions of SQLite do not work together
-endif()
-
 # The releases ask pkg-config for libraft, and find this file.
 file(REMOVE ${PROJECT_BINARY_DIR}/releases/raft.pc)
 if(TARGET quorate_raft)
@@ -32,9 +28,6 @@ foreach(commit ${commits})
         ENVIRONMENT_MODIFICATION PKG_CONFIG_PATH=path_list_prepend:${PROJECT_BINARY_DIR}/releases)
     if(release STREQUAL last)
         set_tests_properties(upgrade_build_${release} PROPERTIES FIXTURES_SETUP last_release)
-        if(QUORATE_SQLITE STREQUAL system) # all members need the same SQLite
-            set_tests_properties(upgrade_build_${release} PROPERTIES ENVIRONMENT RELEASE_SQLITE=system)
-        endif()
     else()
         set_tests_properties(upgrade_build_${release} PROPERTIES FIXTURES_SETUP releases)
         quorate_move_to_nightly(upgrade_build_${release})

@@ -4,11 +4,11 @@
 COMPUTED="json_array(0.1 + 0.2) || ' ' || quote(0.1 + 0.2) || ' ' || round(2.675, 2) || ' ' || (SELECT quote(sum(column1)) FROM (VALUES (0.1), (0.2), (0.3)))"
 declare -A computed_by=([pinned]='[0.30000000000000004] 0.30000000000000004 2.67 0.6')
 
-# two_sqlites: skips the session unless this build has the pinned SQLite, and the system's gives other rows.
+# two_sqlites: skips the session unless the system's SQLite gives other rows than the pinned one.
 two_sqlites() {
     needs sqlite3 && computed_by[system]=$(sqlite3 :memory: "SELECT $COMPUTED") || return
-    if ! has_pinned_sqlite || [[ ${computed_by[system]} == "${computed_by[pinned]}"* ]]; then
-        echo "needs the pinned SQLite, and an older one in the system"
+    if [[ ${computed_by[system]} == "${computed_by[pinned]}"* ]]; then
+        echo "needs an older SQLite in the system"
         return 77
     fi
 }

@@ -424,9 +424,6 @@ SCENE(entries_that_no_digest_confirms_need_the_sqlite_of_the_cluster)
 
 SCENE(entries_that_were_archived_after_the_change_to_the_pinned_sqlite_are_restored)
 {
-    if (build_pinned() == 0) {
-        skip();
-    }
     s->sqlite = NULL;
     s->omits_digests = true;
     archive_up_to(s, 12);

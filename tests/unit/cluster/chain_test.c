@@ -276,7 +276,6 @@ static void stall_followers(bool stalls)
 CLUSTER_TEST(all_later_transactions_fail_with_a_refused_commit_and_the_next_one_succeeds,
              set_up_one_in_flight)
 {
-    cluster_needs_speculative_state();
     add_trigger_to_queue();
     begin_both("INSERT INTO u VALUES (4)", "BEGIN; " ADD);
     queue_up(c, "BEGIN; INSERT INTO u VALUES (5); COMMIT");

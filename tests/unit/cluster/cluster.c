@@ -373,13 +373,6 @@ static bool settled(void)
     return true;
 }
 
-void cluster_needs_speculative_state(void)
-{
-    if (build_pinned() == 0) {
-        skip();
-    }
-}
-
 struct group_node *cluster_settled(void)
 {
     CLUSTER_UNTIL(settled());

@@ -99,7 +99,4 @@ void cluster_forget_said(void);
 /* Reads the whole content of NODE. */
 struct replica_check cluster_check(struct group_node *node);
 
-/* Skips the test in a build with the system's SQLite, whose leader runs one entry at a time. */
-void cluster_needs_speculative_state(void);
-
 #endif

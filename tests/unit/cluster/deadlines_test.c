@@ -47,7 +47,6 @@ CLUSTER_TEST(a_write_on_its_way_is_unknown, set_up)
 
 CLUSTER_TEST(a_write_that_waits_behind_others_was_not_done, set_up)
 {
-    cluster_needs_speculative_state();
     struct group_node *leader = start();
 
     cluster_cut(leader, true);

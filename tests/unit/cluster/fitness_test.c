@@ -53,7 +53,6 @@ static void write_for_ms(struct group_node *node, uint64_t ms)
 
 CLUSTER_TEST(a_leader_whose_disk_hangs_hands_over_within_five_seconds_and_says_why, set_up)
 {
-    cluster_needs_speculative_state();
     struct group_node *sick = cluster_leader(), *other = cluster_follower(0);
 
     set_disk(sick, HANGS);

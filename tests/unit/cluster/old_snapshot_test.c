@@ -41,7 +41,7 @@ static struct group_node *install_old_snapshot(void)
 {
     struct error e;
 
-    if (build_pinned() != 0 && build_load(&e) != 0) {
+    if (build_load(&e) != 0) {
         skip();
     }
     stage = FIRST_RELEASE;

@@ -120,7 +120,7 @@ static void make_old_data(void)
 {
     struct error e;
 
-    if (build_pinned() != 0 && build_load(&e) != 0) {
+    if (build_load(&e) != 0) {
         skip();
     }
     old_entries = ALL_LEADERS_ARE_OLD;
@@ -316,9 +316,6 @@ CLUSTER_TEST(a_follower_takes_over_from_a_leader_of_the_previous_release_that_ke
 
 CLUSTER_TEST(an_idle_cluster_changes_to_the_pinned_sqlite_and_no_node_counts_as_different_meanwhile, set_up)
 {
-    if (build_pinned() == 0) {
-        skip();
-    }
     make_old_data();
 
     cluster_boot();
@@ -332,9 +329,6 @@ CLUSTER_TEST(an_idle_cluster_changes_to_the_pinned_sqlite_and_no_node_counts_as_
 
 CLUSTER_TEST(a_member_with_another_pinned_sqlite_keeps_all_on_the_systems, set_up)
 {
-    if (build_pinned() == 0) {
-        skip();
-    }
     make_old_data();
     options[3].has_later_sqlite = true;
 

@@ -253,7 +253,6 @@ CLUSTER_TEST(a_node_whose_database_was_removed_answers_when_it_has_applied_its_l
 
 CLUSTER_TEST(a_rebuilt_node_does_not_wait_for_entries_that_were_never_committed, snapshot_set_up)
 {
-    cluster_needs_speculative_state();
     snapshot_start(3);
     struct group_node *node = cluster_leader();
     cluster_cut(node, true);

@@ -31,21 +31,28 @@ TEST_CASE(the_id_of_a_build_tells_another_architecture_from_other_options)
 static void configure(int threads)
 {
     const sqlite3_mutex_methods anew = {NULL};
+    void *found = dispatch_find("sqlite3_shutdown");
+    int (*shut_down)(void);
 
-    assert_int_equal(sqlite3_shutdown(), SQLITE_OK);
+    memcpy((void *)&shut_down, (const void *)&found, sizeof found);
+    assert_int_equal(shut_down(), SQLITE_OK);
     assert_int_equal(sqlite3_config(SQLITE_CONFIG_MUTEX, &anew), SQLITE_OK);
     assert_int_equal(sqlite3_config(threads), SQLITE_OK);
 }
 
-TEST_CASE(a_node_needs_an_sqlite_for_several_threads)
+TEST_CASE(the_systems_sqlite_must_allow_several_threads)
 {
     struct error e;
 
+    if (dispatch_load(&e) != 0) {
+        skip();
+    }
+    WITH_SQLITE(LOADED_SQLITE);
     configure(SQLITE_CONFIG_SINGLETHREAD);
-    assert_int_equal(build_check_threads(&e), Q_MISMATCH);
+    assert_int_equal(build_load(&e), Q_MISMATCH);
     assert_says(e.text, "SQLITE_CONFIG_SINGLETHREAD");
     configure(SQLITE_CONFIG_SERIALIZED);
-    assert_int_equal(build_check_threads(&e), 0);
+    assert_int_equal(build_load(&e), 0);
 }
 
 TEST_CASE(what_differs_is_named)

@@ -106,12 +106,10 @@ KIT_TEST(a_resolved_orphan_hides_no_new_one_later_in_a_list, open_family)
                           "INSERT INTO child VALUES (99)",
                           "INSERT INTO child VALUES (3); INSERT INTO parent VALUES (3)"),
                   "write 0/0; write 2/1; error FOREIGN KEY constraint failed; write 3/1");
-    if (build_pinned() != 0) { /* an older SQLite cannot reset this count */
-        expect_answer(k,
-                      EXECUTE("INSERT INTO late VALUES (1); INSERT INTO parent VALUES (1)",
-                              "INSERT INTO late VALUES (99)"),
-                      "write 1/1; error FOREIGN KEY...");
-    }
+    expect_answer(
+        k,
+        EXECUTE("INSERT INTO late VALUES (1); INSERT INTO parent VALUES (1)", "INSERT INTO late VALUES (99)"),
+        "write 1/1; error FOREIGN KEY...");
 }
 
 KIT_TEST(a_resolved_orphan_hides_none_in_the_next_entry_on_the_systems_sqlite, open_older_family)

@@ -2,6 +2,7 @@
  * The shapes are those in which SQLite's preupdate hook may show another value than the one that is stored.
  */
 #include "base/rng.h"
+#include "storage/sql/build.h"
 #include "tests/unit/storage/hashed.h"
 
 enum { TABLES = 60, STATEMENTS = 40, COLUMNS_MAX = 5 };
@@ -183,13 +184,18 @@ HASHED_TEST(the_large_default_of_an_added_real_column_is_counted_as_select_shows
         "DELETE FROM m WHERE a = 2");
 }
 
-/* Content that was written by the first release. */
-HASHED_TEST(the_first_entry_of_newer_rules_counts_such_tables_anew)
+/* Content that was written by the first release, on the system's SQLite. */
+TEST_CASE(the_first_entry_of_newer_rules_counts_such_tables_anew)
 {
+    struct hashed hashed = {}, *h = &hashed;
+    struct buf wrong = {.max = SIZE_MAX};
     struct error e;
-    struct buf wrong;
 
-    buf_init(&wrong, SIZE_MAX);
+    if (build_load(&e) != 0 || build_id_of(build_sqlite(LOADED_SQLITE)).number >= 3047) {
+        skip(); /* a later SQLite shows the id as it is */
+    }
+    WITH_SQLITE(LOADED_SQLITE);
+    hashed_open(h);
     digest_free(h->digest);
     assert_int_equal(digest_new(h->db, NULL, 0, &h->digest, &e), Q_OK);
     for (unsigned i = 0; i < 3; i++) {
@@ -198,9 +204,6 @@ HASHED_TEST(the_first_entry_of_newer_rules_counts_such_tables_anew)
             "INSERT INTO m VALUES(1790000000000000001, 9.5)", "UPDATE m SET price = 8.5"};
         plain_run(h->db, sql[i]);
         assert_int_equal(digest_follow(h->digest, &e), Q_OK);
-    }
-    if (sqlite3_libversion_number() >= 3047000 && digest_verify(h->digest, h->db, &e) == Q_OK) {
-        skip(); /* this SQLite shows the id as it is */
     }
     assert_int_equal(digest_verify(h->digest, h->db, &e), Q_CORRUPT);
 
@@ -214,4 +217,5 @@ HASHED_TEST(the_first_entry_of_newer_rules_counts_such_tables_anew)
     buf_close(&wrong);
 
     assert_int_equal(digest_verify(h->digest, h->db, &e), Q_OK);
+    hashed_close(h);
 }

@@ -252,9 +252,6 @@ static const char *mixed_rows(unsigned times)
 static void prepare_mixed_rows(struct kit *k)
 {
     need_limited_stack();
-    if (sqlite3_libversion_number() < 3046000) {
-        skip();
-    }
     kit_execute(k, "CREATE TABLE t (x)");
 }
 
@@ -317,9 +314,6 @@ KIT_TEST(older_entries_fail_if_their_triggers_are_too_deep_for_the_stack, kit_op
     make_deep_triggers(k);
     expect_write_low(k, "INSERT INTO plain VALUES (0)", "write 1/1");
     expect_write_low(k, "INSERT INTO t VALUES (0)", "...nested too deep...");
-    if (sqlite3_libversion_number() < 3047000) { /* later versions may have a limit of their own */
-        expect_write(k, "INSERT INTO t VALUES (0)", "write 1/1");
-    }
 }
 
 KIT_TEST(older_entries_fail_if_their_mixed_rows_are_too_deep_for_the_stack, kit_open_file)

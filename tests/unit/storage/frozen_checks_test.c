@@ -71,9 +71,6 @@ static uint64_t apply_all(struct kit *k, uint8_t command_version)
     uint64_t hash = 0;
     struct rng r;
 
-    if (build_pinned() == 0) {
-        skip(); /* the results have SQLite's messages */
-    }
     k->command_version = command_version;
     RUN(k, "CREATE TABLE t (a, b)", "CALL audit.configure('1h')", "CALL job.set('x')",
         "INSERT INTO stored_procedures VALUES ('p', NULL, 'SELECT :x'),"

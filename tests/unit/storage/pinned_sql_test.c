@@ -3,9 +3,6 @@
 
 static void begin_pinned(struct kit *k)
 {
-    if (build_pinned() == 0) {
-        skip();
-    }
     RUN(k, "CREATE TABLE t (a, b /* note */, c)", "INSERT INTO t VALUES (1, 2, 3)");
 }
 

@@ -259,7 +259,7 @@ static void a_leader_that_runs_speculatively_equals_a_follower_and_a_node_that_h
         run_seed(seed, COMMAND_VERSION_MAX, &totals);
     }
     assert_true(totals.refused > 0 && totals.with_refusals > 0);
-    assert_true(build_pinned() == 0 || (totals.pending > 0 && totals.discarded > 0 && totals.grouped > 0));
+    assert_true(totals.pending > 0 && totals.discarded > 0 && totals.grouped > 0);
 }
 
 /* Entries of this command version run on the system's SQLite, which has no speculative state. */

@@ -269,10 +269,8 @@ KIT_TEST(a_read_that_fails_while_pages_are_stored_commits_none_of_them, kit_open
 
 SCENE_TEST(no_client_finds_the_table_of_the_page_writer)
 {
-    if (build_pinned() != 0) {
-        expect_write(&s->k, "DELETE FROM sqlite_dbpage", "error no such table: sqlite_dbpage");
-        expect_read(&s->k, "SELECT 1 FROM sqlite_dbpage", "error no such table: sqlite_dbpage");
-    }
+    expect_write(&s->k, "DELETE FROM sqlite_dbpage", "error no such table: sqlite_dbpage");
+    expect_read(&s->k, "SELECT 1 FROM sqlite_dbpage", "error no such table: sqlite_dbpage");
 }
 
 /* ---- limits ---- */
@@ -511,17 +509,9 @@ static const char *long_expression(const char *value, const char *before, const 
     return (const char *)sql.data;
 }
 
-static void need_stop_handler(void)
-{
-#ifndef QUORATE_PINNED_SQLITE
-    skip();
-#endif
-}
-
 /* Its last term would exceed the memory limit. */
 SCENE_TEST(an_expression_without_a_jump_stops_before_its_last_term)
 {
-    need_stop_handler();
     s->limits.write.elapsed_ns = 40 * MS;
     s->limits.write.memory = (uint64_t)8 * MIB;
 
@@ -545,7 +535,6 @@ SCENE_TEST(one_call_with_many_large_arguments_stops_between_them)
         {"'+0.' || printf('%.*c', 100000, '0') || '1 days'", "date('2020-01-01'", ", x", ") IS NULL"},
     };
 
-    need_stop_handler();
     expect_next_write_to_work(s); /* it loads the schema */
     for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
         s->limits = kit_wide_limits();
@@ -572,7 +561,6 @@ SCENE_TEST(work_that_grows_faster_than_its_input_stops_at_the_time_limit)
         "')')",
     };
 
-    need_stop_handler();
     RUN(&s->k, "INSERT INTO f VALUES (replace(printf('%.*c', 60000, 'a'), 'a', 'a ') || 'b')");
     s->limits.write.elapsed_ns = 200 * MS;
     for (size_t i = 0; i < sizeof statements / sizeof statements[0]; i++) {
@@ -585,7 +573,6 @@ SCENE_TEST(work_that_grows_faster_than_its_input_stops_at_the_time_limit)
 /* The rollback reads the first page again. After a change of the schema, that needs a new compilation. */
 SCENE_TEST(a_write_that_stops_in_a_function_is_rolled_back_after_a_change_of_the_schema)
 {
-    need_stop_handler();
     for (unsigned ms = 300; ms < 330; ms++) { /* so that each kind of check finds the time limit once */
         s->limits = kit_wide_limits();
         assert_true(passes(s, "DROP TABLE IF EXISTS wide; CREATE TABLE wide (a)"));
@@ -605,7 +592,6 @@ SCENE_TEST(a_read_times_out_inside_an_expression)
 {
     struct buf sql = {.max = SIZE_MAX};
 
-    need_stop_handler();
     buf_put_text(&sql, "SELECT ");
     for (unsigned i = 0; i < 200; i++) {
         buf_printf(&sql, "length(hex(zeroblob(%u))) + ", 100000 + i);
@@ -675,7 +661,7 @@ SCENE_TEST(a_write_that_is_large_only_by_the_pending_entry_before_it_is_refused)
 
     enum speculative_end end = kit_run_speculatively(&s->k, 1, &s->limits, NULL).end;
 
-    assert_int_equal(end, build_pinned() != 0 ? SPECULATIVE_REFUSED : SPECULATIVE_TOO_EARLY);
+    assert_int_equal(end, SPECULATIVE_REFUSED);
     commit(s);
     expect_read(&s->k, "SELECT id FROM p", "rows id:INTEGER | 2000000");
 }

@@ -28,8 +28,7 @@ static void begin_old(struct kit *k)
 {
     struct error e;
 
-    if (build_pinned() == 0 || build_load(&e) != 0 ||
-        build_id_of(build_sqlite(LOADED_SQLITE)).number >= FIRST_WITH_ALL_DIGITS) {
+    if (build_load(&e) != 0 || build_id_of(build_sqlite(LOADED_SQLITE)).number >= FIRST_WITH_ALL_DIGITS) {
         skip();
     }
     k->config.say = keep_line;

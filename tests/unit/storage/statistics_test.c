@@ -8,12 +8,10 @@
 #define ROWS_BEFORE_Z                                                                                        \
     "rows rowid:INTEGER,tbl,idx,stat | 1,'a \"b',NULL,'3' | 2,'m','m_n','40 4' | 3,'m','m','40 1' | "
 
-/* Newer versions of SQLite write a row for the partial index z_b, which is empty. */
+/* SQLite also writes a row for the partial index z_b, which is empty. */
 static const char *all_rows(void)
 {
-    return sqlite3_libversion_number() < 3046000 ? ROWS_BEFORE_Z "4,'z','sqlite_autoindex_z_1','40 4 1'"
-                                                 : ROWS_BEFORE_Z
-               "4,'z','z_b','0 0' | 5,'z','sqlite_autoindex_z_1','40 4 1'";
+    return ROWS_BEFORE_Z "4,'z','z_b','0 0' | 5,'z','sqlite_autoindex_z_1','40 4 1'";
 }
 
 /* Its tables are made in this order, and the views between them. */

@@ -48,9 +48,6 @@ KIT_TEST(a_parent_that_also_resolves_an_old_orphan_commits, open_with_an_orphan)
 
 KIT_TEST(a_resolved_orphan_hides_no_violation_of_the_next_command, open_with_an_orphan)
 {
-    if (sqlite3_libversion_number() < 3053000) {
-        skip();
-    }
     kit_add(k, TOGETHER("INSERT INTO child VALUES (9)", "INSERT INTO parent VALUES (9)"));
     kit_add(k, EXECUTE("INSERT INTO child VALUES (7)"));
 

@@ -479,9 +479,6 @@ KIT_TEST(an_entry_of_the_first_release_does_what_it_did_there, kit_open_file)
     command_put_statement(&b, "\0", 1, 0);
     expect_answer(k, b, "failed invalid: the SQL text holds a NUL byte");
 
-    if (sqlite3_libversion_number() < 3041000) { /* later versions allow it themselves */
-        expect_write(k, "CREATE TABLE d (j TEXT CHECK (json_valid(j)))", "error unsafe use of json_valid()");
-    }
     expect_write(k, "PRAGMA foreign_keys = ON", "error PRAGMA foreign_keys may be read but not set");
     expect_write(k, "PRAGMA journal_mode", "...is not allowed in what is replicated...");
     expect_write(k, "PRAGMA user_version = 5", "error PRAGMA user_version may be read but not set");
