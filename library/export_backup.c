@@ -2,8 +2,8 @@
  * there. */
 #include <stdlib.h>
 
-#include "backup/backup_place.h"
-#include "backup/owner_env.h"
+#include "backup/place/backup_place.h"
+#include "backup/place/owner_env.h"
 #include "cluster/replica/replica_snapshots.h"
 #include "library/export.h"
 #include "library/library.h"

@@ -1,6 +1,6 @@
 #include "node/feature_list.h"
 
-#include "backup/restore_schedule.h"
+#include "backup/restore/restore_schedule.h"
 #include "cluster/streams/streams.h"
 #include "cluster/vacuum/vacuum.h"
 #include "stores/jobs.h"

@@ -2,7 +2,7 @@
 #ifndef QUORATE_NODE_FEATURE_LIST_H
 #define QUORATE_NODE_FEATURE_LIST_H
 
-#include "backup/backup_roles.h"
+#include "backup/make/backup_roles.h"
 
 /* Attaches all features to the replica R. Call it between replica_open() and replica_start(). Errors:
  * Q_NOMEM. */

@@ -10,8 +10,8 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "backup/backups.h"
-#include "backup/restore_schedule.h"
+#include "backup/make/backups.h"
+#include "backup/restore/restore_schedule.h"
 #include "backup/s3/credentials.h"
 #include "base/log_line.h"
 #include "base/memory_budget.h"

@@ -36,7 +36,7 @@ struct archive_name {
     /* The latest time of a batch in the object, by the clock of the leader that made the batch; 0: it has no
      * batch. It is not the time of the upload. While no client writes, no object is written: the archive then
      * ends at the last write and is still complete. Only a running node can confirm that
-     * (backup/archiver.h). */
+     * (backup/make/archiver.h). */
     uint64_t time_ms;
     uint64_t node; /* id of the writing node; 0: a prune wrote the object */
 };

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "backup/format/backup.h"
-#include "backup/restore_point.h"
+#include "backup/restore/restore_point.h"
 #include "base/object.h"
 #include "cli/backup/place.h"
 #include "cli/backup/pruning.h"

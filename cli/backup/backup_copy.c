@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "backup/owner_env.h"
+#include "backup/place/owner_env.h"
 #include "base/object.h"
 #include "base/pace.h"
 #include "base/shorten.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "backup/format/archive_reader.h"
-#include "backup/restore_point.h"
+#include "backup/restore/restore_point.h"
 #include "base/utf8.h"
 #include "cli/backup/backup_log_text.h"
 #include "cli/backup/place.h"

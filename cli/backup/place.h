@@ -3,7 +3,7 @@
 #ifndef QUORATE_CLI_BACKUP_PLACE_H
 #define QUORATE_CLI_BACKUP_PLACE_H
 
-#include "backup/succession.h"
+#include "backup/restore/succession.h"
 #include "cli/net/cluster_view.h"
 #include "cli/terminal/args.h"
 

@@ -7,7 +7,7 @@
 #ifndef QUORATE_CLI_BACKUP_RESTORE_H
 #define QUORATE_CLI_BACKUP_RESTORE_H
 
-#include "backup/restore_database.h"
+#include "backup/restore/restore_database.h"
 #include "cli/terminal/progress.h"
 #include "cluster/transport/peers.h"
 #include "env/crypt/crypt_dir.h"

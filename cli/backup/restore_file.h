@@ -2,7 +2,7 @@
 #ifndef QUORATE_CLI_BACKUP_RESTORE_FILE_H
 #define QUORATE_CLI_BACKUP_RESTORE_FILE_H
 
-#include "backup/restore_database.h"
+#include "backup/restore/restore_database.h"
 
 /* Checks that PATH can become a new database. Errors: Q_CONFLICT PATH exists, or the WAL or journal of an
  * earlier file of that name does, which SQLite would apply to the new file; Q_INVALID PATH is not a valid

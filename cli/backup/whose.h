@@ -5,7 +5,7 @@
 #ifndef QUORATE_CLI_BACKUP_WHOSE_H
 #define QUORATE_CLI_BACKUP_WHOSE_H
 
-#include "backup/backup_place.h"
+#include "backup/place/backup_place.h"
 #include "cli/net/databases.h"
 
 /* Each command that calls whose_check() or whose_check_cluster() must have this option in its option

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "backup/backup_place.h"
+#include "backup/place/backup_place.h"
 #include "backup/s3/credentials.h"
 #include "cli/common/memory.h"
 #include "cli/setup/shell.h"

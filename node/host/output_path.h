@@ -1,8 +1,8 @@
 /* output_path: decides where a command or the library may write a file for the user, such as a dump.
  *
  * After all symbolic links are followed, the file must be neither a file of a node, nor below a folder that
- * a node uses itself (backup/own_folders.h). Other names in a data directory are allowed: a container may
- * have no other volume.
+ * a node uses itself (backup/place/own_folders.h). Other names in a data directory are allowed: a container
+ * may have no other volume.
  *
  * Threads: any thread; calls block. */
 #ifndef QUORATE_NODE_HOST_OUTPUT_PATH_H

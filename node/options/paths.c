@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "backup/backup_place.h"
+#include "backup/place/backup_place.h"
 #include "backup/s3/credentials.h"
 #include "env/path_advice.h"
 

@@ -7,7 +7,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "backup/backup_place.h"
+#include "backup/place/backup_place.h"
 #include "cluster/directory/members.h"
 #include "cluster/directory/restoring.h"
 #include "env/address.h"

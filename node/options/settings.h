@@ -3,7 +3,7 @@
 #ifndef QUORATE_NODE_OPTIONS_SETTINGS_H
 #define QUORATE_NODE_OPTIONS_SETTINGS_H
 
-#include "backup/backup_roles.h"
+#include "backup/make/backup_roles.h"
 #include "cluster/replica/replica.h"
 #include "node/options/options.h"
 #include "node/options/secret.h"

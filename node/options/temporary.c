@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backup/own_folders.h"
+#include "backup/place/own_folders.h"
 #include "base/word.h"
 
 #define PREFIX    "quorate-temporary-"

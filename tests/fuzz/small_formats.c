@@ -5,7 +5,7 @@
 #include <link.h>
 #include <unistd.h>
 
-#include "backup/restore_result.h"
+#include "backup/restore/restore_result.h"
 #include "base/crc32c.h"
 #include "cluster/attempts/stream_request_body.h"
 #include "cluster/directory/cluster_info.h"

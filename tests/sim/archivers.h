@@ -4,7 +4,7 @@
 #ifndef QUORATE_TESTS_SIM_ARCHIVERS_H
 #define QUORATE_TESTS_SIM_ARCHIVERS_H
 
-#include "backup/backups.h"
+#include "backup/make/backups.h"
 #include "tests/sim/group.h"
 #include "tests/sim/shared_store.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "backup/restore_database.h"
+#include "backup/restore/restore_database.h"
 #include "cluster/directory/seed.h"
 
 #define RESTORED "/node"

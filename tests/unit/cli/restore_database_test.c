@@ -1,6 +1,6 @@
 /* The database of a moment, out of backups and an archived log that the test writes itself. Entry N inserts
  * the number N, and has the time N seconds unless the test sets the clock. */
-#include "backup/restore_database.h"
+#include "backup/restore/restore_database.h"
 
 #include <inttypes.h>
 

@@ -1,9 +1,9 @@
 /* The nodes of a whole cluster archive their log beside their backups, in virtual time: while they are
  * killed, while the directory is away, and while old backups are purged. */
-#include "backup/backup_turn.h"
-#include "backup/backups.h"
 #include "backup/format/archive_reader.h"
 #include "backup/format/backup.h"
+#include "backup/make/backup_turn.h"
+#include "backup/make/backups.h"
 #include "cluster/replica/committed_log.h"
 #include "tests/sim/shared_store.h"
 #include "tests/unit/cluster/cluster.h"

@@ -1,11 +1,11 @@
 /* Backups that a node makes by itself: when, by whom, of what, and what happens when it goes wrong. The
  * replica is a fake one whose database is a file of the simulated disk. */
-#include "backup/backups.h"
+#include "backup/make/backups.h"
 
 #include <jansson.h>
 
-#include "backup/backup_roles.h"
-#include "backup/backup_turn.h"
+#include "backup/make/backup_roles.h"
+#include "backup/make/backup_turn.h"
 #include "cluster/replica/committed_log.h"
 #include "cluster/replica/replica_snapshots.h"
 #include "storage/sqlite/page_vfs.h"
