@@ -5,7 +5,7 @@
 #include "base/base64.h"
 #include "cli/common/clock.h"
 #include "cli/common/json_outline.h"
-#include "cli/import/loader.h"
+#include "cli/import/writing/loader.h"
 #include "cli/net/answer.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/table.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/import/sqlite_records.h"
+#include "cli/import/records/sqlite_records.h"
 #include "cli/net/answer.h"
 #include "cli/terminal/command.h"
 #include "storage/sql/schema_list.h"

@@ -7,9 +7,9 @@
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
 #include "cli/common/memory.h"
+#include "cli/copy/copy_command.h"
 #include "cli/import/completeness.h"
-#include "cli/import/copy_command.h"
-#include "cli/import/sqlite_records.h"
+#include "cli/import/records/sqlite_records.h"
 
 /* One step of a merge: one table, collection or file of the source goes into one table or namespace. */
 struct step {

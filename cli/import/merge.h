@@ -9,8 +9,8 @@
 #ifndef QUORATE_CLI_IMPORT_MERGE_H
 #define QUORATE_CLI_IMPORT_MERGE_H
 
-#include "cli/import/comparison.h"
-#include "cli/import/source.h"
+#include "cli/import/merge/merge/comparison.h"
+#include "cli/import/records/source.h"
 
 struct merge_options {
     enum conflict_rule rule;

@@ -93,8 +93,9 @@ function table(columns, rows, valueAt = (row, column) => rows[row][column]) {
 
 /* ---- CSV ---- */
 
-// Where a spreadsheet could begin a formula. It may split a line at another separator than the comma, and then ignores the quotes.
-// These are the places of csv_formula_at() in cli/records/csv.c, so `quorate import` restores the text.
+// Where a spreadsheet could begin a formula. It may split a line at another separator than the comma, and
+// then ignores the quotes. These are the places of csv_formula_at() in cli/import/records/csv.c, so `quorate
+// import` restores the text.
 const FORMULA_STARTS = /(?<=^|[,;|\t\r\n])(?=['" \0]*[-=+@－＝＋＠])|^(?='*[\t\r])|(?<= )(?=['"]*(?:=[^ ]|[-+@][^ ]*[(!]))/g;
 
 // Only text is quoted, and all of it: so it differs from NULL, which is an empty field, and from a blob.

@@ -7,7 +7,7 @@
 #include "storage/statement/token.h"
 #include "storage/stores/stores.h"
 
-/* The tables as cli/import/earlier.c creates them. */
+/* The tables as cli/import/once/earlier.c creates them. */
 static const char imports_sql[] =
     "CREATE TABLE _imports (tbl TEXT COLLATE NOCASE, n INTEGER, records INTEGER, digest TEXT, time TEXT);"
     "CREATE TABLE _import_files (tbl TEXT COLLATE NOCASE, n INTEGER, digest TEXT, time TEXT, owner INTEGER);"

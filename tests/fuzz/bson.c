@@ -1,11 +1,11 @@
-/* bson: files of mongodump, bson_file_to_json() of cli/import/bson_file.h. What it accepts becomes JSON in
- * UTF-8. */
+/* bson: files of mongodump, bson_file_to_json() of cli/import/records/bson_file.h. What it accepts becomes
+ * JSON in UTF-8. */
 #include <string.h>
 #include <sys/mman.h>
 
 #include "base/json.h"
 #include "base/utf8.h"
-#include "cli/import/bson_file.h"
+#include "cli/import/records/bson_file.h"
 #include "tests/fuzz/target.h"
 
 static void run(const uint8_t *p, size_t n)

@@ -1,9 +1,9 @@
-/* deb822: stanzas of a package list, records_deb822_new() of cli/records/records.h. The text of a stanza
- * is read as the same record. */
+/* deb822: stanzas of a package list, records_deb822_new() of cli/import/records/records.h. The text of a
+ * stanza is read as the same record. */
 #include <string.h>
 
 #include "base/utf8.h"
-#include "cli/records/records.h"
+#include "cli/import/records/records.h"
 #include "tests/fuzz/target.h"
 
 enum { STANZAS_MAX = 2000, KEY = 0 };

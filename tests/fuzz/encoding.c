@@ -1,11 +1,11 @@
 /* encoding: a file of any encoding on its way to the formats that are imported,
- * cli/records/text_input.h. */
+ * cli/import/records/text_input.h. */
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/utf8.h"
-#include "cli/records/text_input.h"
+#include "cli/import/records/text_input.h"
 #include "tests/fuzz/target.h"
 
 enum { GROWS_MOST = 4 }; /* a byte of any encoding here is at most so many of UTF-8 */

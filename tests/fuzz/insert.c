@@ -1,11 +1,11 @@
-/* insert: rows on their way from the command line into a command: cli/records/insert.h writes a body, and
- * http/sql/sql_json.h reads it. Every value arrives as it was. */
+/* insert: rows on their way from the command line into a command: cli/import/records/insert.h writes a body,
+ * and http/sql/sql_json.h reads it. Every value arrives as it was. */
 #include <math.h>
 #include <string.h>
 
 #include "base/hex.h"
 #include "base/utf8.h"
-#include "cli/records/insert.h"
+#include "cli/import/records/insert.h"
 #include "http/sql/sql_json.h"
 #include "tests/fuzz/target.h"
 

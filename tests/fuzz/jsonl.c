@@ -1,11 +1,12 @@
-/* jsonl: files of JSON and CSV on their way into the cluster, import_records() of cli/import/import.h,
- * with the rest of import.h replaced by this file: an SQLite database in memory takes the cluster's place. */
+/* jsonl: files of JSON and CSV on their way into the cluster, import_records() of
+ * cli/import/writing/import.h, with the rest of import.h replaced by this file: an SQLite database in memory
+ * takes the cluster's place. */
 #include <jansson.h>
 #include <sqlite3.h>
 #include <string.h>
 
 #include "base/utf8.h"
-#include "cli/import/import.h"
+#include "cli/import/writing/import.h"
 #include "tests/fuzz/target.h"
 
 static sqlite3 *db;

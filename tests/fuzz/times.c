@@ -1,7 +1,7 @@
 /* times: the schedules of next_time(), the durations of ms(), and the dates of unix_ms() and of imports
- * (cli/records/moment.h). A schedule skips none of its times, and the two readers of dates agree. */
+ * (cli/import/records/moment.h). A schedule skips none of its times, and the two readers of dates agree. */
 #include "base/object.h"
-#include "cli/records/moment.h"
+#include "cli/import/records/moment.h"
 #include "storage/functions/determinism.h"
 #include "tests/fuzz/target.h"
 

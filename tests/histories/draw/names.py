@@ -11,7 +11,7 @@ SOURCE = Path(__file__).resolve().parents[3]
 STORES: dict[str, set[str]] = {
     "storage/stores/blob.sql": set(), "storage/stores/task.sql": set(), "storage/stores/usage.sql": set(), "clients/file/store.sql": set(),
     "storage/stores/queue.sql": {"stores"}, "storage/stores/log.sql": {"follow"}, "storage/stores/changes.sql": {"follow"},
-    "storage/stores/job.sql": {"jobs", "rules"}, "cli/import/earlier.c": {"imports"}}
+    "storage/stores/job.sql": {"jobs", "rules"}, "cli/import/once/earlier.c": {"imports"}}
 CREATE = re.compile(r"CREATE (?:UNIQUE )?(TABLE|VIEW|INDEX|TRIGGER) (?:IF NOT EXISTS )?(\w+)")
 # The tables in which a virtual table keeps its rows, and the second column of those whose first one is id.
 SHADOWS = {"fts5": ("search", ("config", "content", "data", "docsize", "idx")), "rtree": ("boxes", ("node", "parent", "rowid"))}

@@ -1,7 +1,7 @@
-/* Debian's package lists, records_deb822_new() of cli/records/records.h. */
+/* Debian's package lists, records_deb822_new() of cli/import/records/records.h. */
 #include <jansson.h>
 
-#include "cli/records/records.h"
+#include "cli/import/records/records.h"
 #include "tests/unit/test.h"
 
 /* What is read; a test opens it. */

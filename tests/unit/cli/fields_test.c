@@ -1,4 +1,4 @@
-#include "cli/import/fields.h"
+#include "cli/import/writing/fields.h"
 
 #include "tests/unit/test.h"
 

@@ -1,4 +1,4 @@
-#include "cli/import/history.h"
+#include "cli/import/once/history.h"
 
 #include "tests/unit/test.h"
 

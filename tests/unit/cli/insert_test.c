@@ -1,4 +1,4 @@
-#include "cli/records/insert.h"
+#include "cli/import/records/insert.h"
 
 #include <jansson.h>
 

@@ -1,4 +1,4 @@
-#include "cli/import/loader.h"
+#include "cli/import/writing/loader.h"
 
 #include "cli/common/clock.h"
 #include "tests/unit/cli/fake_node.h"

@@ -1,4 +1,4 @@
-#include "cli/records/moment.h"
+#include "cli/import/records/moment.h"
 
 #include "tests/unit/test.h"
 

@@ -1,12 +1,12 @@
-/* Files of rows as people have them, cli/records/records.h and text_input.h. */
-#include "cli/records/records.h"
+/* Files of rows as people have them, cli/import/records/records.h and text_input.h. */
+#include "cli/import/records/records.h"
 
 #include <math.h>
 #include <stdlib.h>
 
-#include "cli/records/csv.h"
-#include "cli/records/numeral.h"
-#include "cli/records/text_input.h"
+#include "cli/import/records/csv.h"
+#include "cli/import/records/numeral.h"
+#include "cli/import/records/text_input.h"
 #include "cli/terminal/progress.h"
 #include "tests/unit/node/scratch.h"
 

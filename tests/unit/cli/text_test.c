@@ -1,6 +1,6 @@
 /* The small codecs: endpoints, percent, and the set of what was seen. */
+#include "cli/import/records/seen.h"
 #include "cli/net/endpoints.h"
-#include "cli/records/seen.h"
 #include "tests/unit/test.h"
 
 TEST_CASE(endpoints_are_made_uniform)

@@ -1,0 +1,81 @@
+#include "cli/import/records/records.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/stat.h>
+
+#include "cli/common/files.h"
+#include "cli/common/input.h"
+
+enum { PROGRESS_ROWS = 4096 };
+
+const struct insert_value *record_former_value(const struct record *record, unsigned i)
+{
+    const struct insert_value *now = &record->values[i];
+    const struct insert_value *then = record->former != NULL ? &record->former->values[i] : now;
+
+    return then != now && now->type == INSERT_TEXT &&
+                   (then->len != now->len || memcmp(then->text, now->text, now->len) != 0)
+               ? then
+               : NULL;
+}
+
+void records_free(struct records *r)
+{
+    if (r == NULL) {
+        return;
+    }
+    if (r->owns_from) {
+        fclose(r->from);
+    }
+    r->free(r);
+}
+
+int records_next(struct records *r, struct record *ret_record, bool *ret_end, struct error *e)
+{
+    r->before = r->place;
+    r->before.at = ftello(r->from);
+    return r->next(r, ret_record, ret_end, e);
+}
+
+int records_keep(struct records *r, struct error *e)
+{
+    if (ftello(r->from) >= 0) {
+        return 0;
+    }
+    FILE *kept = files_temporary();
+    if (kept == NULL) {
+        return error_errno(e, errno, "creating a temporary file for the input");
+    }
+    if (!input_copy(r->from, kept, NULL) || fseeko(kept, 0, SEEK_SET) != 0) {
+        int rv = error_errno(e, errno, "copying the input to a temporary file");
+        fclose(kept);
+        return rv;
+    }
+    r->from = kept;
+    r->owns_from = true;
+    return 0;
+}
+
+int records_return(struct records *r, const struct records_place *place, struct error *e)
+{
+    if (fseeko(r->from, place->at, SEEK_SET) != 0) {
+        return error_errno(e, errno, "reading the input again");
+    }
+    r->place = *place;
+    return 0;
+}
+
+void records_show_progress(const struct records *r, struct progress *progress, uint64_t rows)
+{
+    struct stat st;
+
+    if (rows % PROGRESS_ROWS == 0 && fstat(fileno(r->from), &st) == 0) {
+        progress_step(progress, rows, (uint64_t)ftello(r->from), (uint64_t)st.st_size);
+    }
+}
+
+int records_read_error(uint64_t line, struct error *e)
+{
+    return error_errno(e, errno, "reading the input behind line %" PRIu64, line);
+}
