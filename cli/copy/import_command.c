@@ -13,7 +13,7 @@
 #include "cli/common/memory.h"
 #include "cli/copy/copy_command.h"
 #include "cli/import/completeness.h"
-#include "cli/import/merge.h"
+#include "cli/import/merge/merge.h"
 #include "cli/import/records/records_options.h"
 #include "cli/import/records/sqlite_records.h"
 #include "cli/import/writing/import.h"

@@ -8,8 +8,8 @@
  * unquoted fields, as databases write them, \n \r \t \b \f \v \0 mean the same as in C, and \N alone is NULL.
  * In a file with escapes and no quoting, only escapes change the text of a field, and an empty field is the
  * empty text. */
-#ifndef QUORATE_CLI_IMPORT_RECORDS_RECORDS_CSV_H
-#define QUORATE_CLI_IMPORT_RECORDS_RECORDS_CSV_H
+#ifndef QUORATE_CLI_IMPORT_RECORDS_CSV_H
+#define QUORATE_CLI_IMPORT_RECORDS_CSV_H
 
 #include <stddef.h>
 #include <stdint.h>

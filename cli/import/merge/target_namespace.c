@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/common/memory.h"
-#include "cli/import/merge/merge/target.h"
+#include "cli/import/merge/target.h"
 #include "cli/import/writing/key_forms.h"
 #include "storage/command/command.h"
 

@@ -3,8 +3,8 @@
  * A merge reads the records three times: survey() validates them, put_given() adds them to a SELECT that
  * compares them with the stored rows, and write() stores them. The comparison runs in SQL on a node, so the
  * types and collations of the table's columns apply. */
-#ifndef QUORATE_CLI_IMPORT_MERGE_MERGE_TARGET_H
-#define QUORATE_CLI_IMPORT_MERGE_MERGE_TARGET_H
+#ifndef QUORATE_CLI_IMPORT_MERGE_TARGET_H
+#define QUORATE_CLI_IMPORT_MERGE_TARGET_H
 
 #include "cli/import/writing/import.h"
 #include "cli/import/writing/value_rows.h"

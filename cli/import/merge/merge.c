@@ -1,4 +1,4 @@
-#include "cli/import/merge.h"
+#include "cli/import/merge/merge.h"
 
 #include <errno.h>
 #include <inttypes.h>

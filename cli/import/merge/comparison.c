@@ -1,10 +1,10 @@
-#include "cli/import/merge/merge/comparison.h"
+#include "cli/import/merge/comparison.h"
 
 #include <inttypes.h>
 #include <string.h>
 
 #include "cli/common/memory.h"
-#include "cli/import/merge/merge/digest_set.h"
+#include "cli/import/merge/digest_set.h"
 #include "cli/import/records/moment.h"
 #include "cli/import/records/quoting.h"
 

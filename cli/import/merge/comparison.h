@@ -1,10 +1,10 @@
 /* comparison: compares the records of a file with a target, key by key, and decides what a merge writes. It
  * changes nothing in the cluster. Memory is constant: keys and decisions are in temporary files. */
-#ifndef QUORATE_CLI_IMPORT_MERGE_MERGE_COMPARISON_H
-#define QUORATE_CLI_IMPORT_MERGE_MERGE_COMPARISON_H
+#ifndef QUORATE_CLI_IMPORT_MERGE_COMPARISON_H
+#define QUORATE_CLI_IMPORT_MERGE_COMPARISON_H
 
 #include "cli/import/merge/differences.h"
-#include "cli/import/merge/merge/target.h"
+#include "cli/import/merge/target.h"
 
 /* The rule for a key that has different values in the file and in the cluster. */
 enum conflict_rule { CONFLICT_FAIL, CONFLICT_KEEP, CONFLICT_REPLACE, CONFLICT_NEWER };

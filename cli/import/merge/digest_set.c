@@ -1,4 +1,4 @@
-#include "cli/import/merge/merge/digest_set.h"
+#include "cli/import/merge/digest_set.h"
 
 #include <errno.h>
 #include <string.h>

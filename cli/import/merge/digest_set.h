@@ -1,7 +1,7 @@
 /* digest_set: a set of texts of any size in constant memory: a hash table of their 128-bit digests in a
  * temporary file. Errors of all functions: Q_IO, Q_NO_SPACE. */
-#ifndef QUORATE_CLI_IMPORT_MERGE_MERGE_DIGEST_SET_H
-#define QUORATE_CLI_IMPORT_MERGE_MERGE_DIGEST_SET_H
+#ifndef QUORATE_CLI_IMPORT_MERGE_DIGEST_SET_H
+#define QUORATE_CLI_IMPORT_MERGE_DIGEST_SET_H
 
 #include <stdio.h>
 

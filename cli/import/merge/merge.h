@@ -6,10 +6,10 @@
  *     for each target table or namespace:  write what was decided, unless the row has changed since
  *
  * So a merge can be repeated, and an error anywhere in the input prevents all writes. It never deletes. */
-#ifndef QUORATE_CLI_IMPORT_MERGE_H
-#define QUORATE_CLI_IMPORT_MERGE_H
+#ifndef QUORATE_CLI_IMPORT_MERGE_MERGE_H
+#define QUORATE_CLI_IMPORT_MERGE_MERGE_H
 
-#include "cli/import/merge/merge/comparison.h"
+#include "cli/import/merge/comparison.h"
 #include "cli/import/records/source.h"
 
 struct merge_options {

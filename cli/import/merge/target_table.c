@@ -9,7 +9,7 @@
 
 #include "cli/common/json_text.h"
 #include "cli/common/memory.h"
-#include "cli/import/merge/merge/target.h"
+#include "cli/import/merge/target.h"
 #include "cli/import/writing/destination.h"
 #include "cli/import/writing/key_forms.h"
 #include "storage/statement/sql_text.h"
