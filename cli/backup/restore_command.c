@@ -14,10 +14,10 @@
 
 #include "cli/backup/restore.h"
 #include "cli/backup/restore_file.h"
-#include "cli/backup/restore_table.h"
 #include "cli/backup/time_option.h"
 #include "cli/common/files.h"
 #include "cli/common/memory.h"
+#include "cli/import/tables/restore_table.h"
 #include "cli/net/answer.h"
 #include "cli/net/credentials.h"
 #include "cli/net/trust.h"

@@ -1,9 +1,9 @@
-/* definition: cli/backup/table_definition.h. Each table and index that SQLite accepts is also accepted under
- * another name, with the same columns, and with the foreign keys that should stay. The input is the text
- * after CREATE TABLE, a zero, and the text after CREATE INDEX. */
+/* definition: cli/import/tables/table_definition.h. Each table and index that SQLite accepts is also accepted
+ * under another name, with the same columns, and with the foreign keys that should stay. The input is the
+ * text after CREATE TABLE, a zero, and the text after CREATE INDEX. */
 #include "storage/statement/definition.h"
 #include "base/object.h"
-#include "cli/backup/table_definition.h"
+#include "cli/import/tables/table_definition.h"
 #include "tests/fuzz/target.h"
 
 /* ?2 is true if only the foreign keys from the table to itself count. */

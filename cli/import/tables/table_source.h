@@ -1,7 +1,7 @@
 /* table_source: reads the schema and the rows of one table of an SQLite file. No process may write to the
  * file meanwhile. The module creates no file beside it. */
-#ifndef QUORATE_CLI_BACKUP_TABLE_SOURCE_H
-#define QUORATE_CLI_BACKUP_TABLE_SOURCE_H
+#ifndef QUORATE_CLI_IMPORT_TABLES_TABLE_SOURCE_H
+#define QUORATE_CLI_IMPORT_TABLES_TABLE_SOURCE_H
 
 #include "storage/sql/authorizer.h"
 #include "storage/sql/schema_list.h"

@@ -1,4 +1,4 @@
-#include "cli/backup/full_text.h"
+#include "cli/import/tables/full_text.h"
 
 #include <stdlib.h>
 #include <string.h>

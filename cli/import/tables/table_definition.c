@@ -1,4 +1,4 @@
-#include "cli/backup/table_definition.h"
+#include "cli/import/tables/table_definition.h"
 
 #include <ctype.h>
 

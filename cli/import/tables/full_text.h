@@ -1,7 +1,7 @@
 /* full_text: searches the CREATE statements of a schema for the full text tables that depend on a given
  * table. */
-#ifndef QUORATE_CLI_BACKUP_FULL_TEXT_H
-#define QUORATE_CLI_BACKUP_FULL_TEXT_H
+#ifndef QUORATE_CLI_IMPORT_TABLES_FULL_TEXT_H
+#define QUORATE_CLI_IMPORT_TABLES_FULL_TEXT_H
 
 #include <jansson.h>
 

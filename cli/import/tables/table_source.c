@@ -1,4 +1,4 @@
-#include "cli/backup/table_source.h"
+#include "cli/import/tables/table_source.h"
 
 #include <stdlib.h>
 

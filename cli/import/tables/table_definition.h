@@ -1,6 +1,6 @@
 /* table_definition: rewrites the CREATE statement of a table, an index or a trigger with other names. */
-#ifndef QUORATE_CLI_BACKUP_TABLE_DEFINITION_H
-#define QUORATE_CLI_BACKUP_TABLE_DEFINITION_H
+#ifndef QUORATE_CLI_IMPORT_TABLES_TABLE_DEFINITION_H
+#define QUORATE_CLI_IMPORT_TABLES_TABLE_DEFINITION_H
 
 #include "storage/sql/schema_list.h"
 

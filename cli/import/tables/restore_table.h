@@ -9,8 +9,8 @@
  *     or a missing table. The last transaction creates the table, copies the rows and builds the indexes.
  *
  * Calls block. */
-#ifndef QUORATE_CLI_BACKUP_RESTORE_TABLE_H
-#define QUORATE_CLI_BACKUP_RESTORE_TABLE_H
+#ifndef QUORATE_CLI_IMPORT_TABLES_RESTORE_TABLE_H
+#define QUORATE_CLI_IMPORT_TABLES_RESTORE_TABLE_H
 
 #include "cli/net/client.h"
 

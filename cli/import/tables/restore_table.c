@@ -1,15 +1,15 @@
-#include "cli/backup/restore_table.h"
+#include "cli/import/tables/restore_table.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/utf8.h"
-#include "cli/backup/full_text.h"
-#include "cli/backup/table_definition.h"
-#include "cli/backup/table_source.h"
 #include "cli/common/memory.h"
 #include "cli/import/records/insert.h"
+#include "cli/import/tables/full_text.h"
+#include "cli/import/tables/table_definition.h"
+#include "cli/import/tables/table_source.h"
 #include "cli/net/answer.h"
 #include "cli/sql/sql_result.h"
 #include "cli/terminal/progress.h"
