@@ -5,10 +5,10 @@
 #include "base/shorten.h"
 #include "base/word.h"
 #include "cli/local/local_cluster.h"
-#include "cli/net/answer.h"
-#include "cli/net/credentials.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/answer.h"
+#include "clients/c/credentials.h"
 #include "env/variable.h"
 
 /* The command tables, in the order of --help. Commands with the same first word are adjacent. */

@@ -15,11 +15,11 @@
 #include "cli/backup/time_option.h"
 #include "cli/backup/whose.h"
 #include "cli/common/clock.h"
-#include "cli/common/memory.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
+#include "clients/c/answer.h"
+#include "clients/c/memory.h"
 
 /* Returns the creation time of the backup ENTRY. If the node's clock was evidently wrong, returns the time of
  * the last write that the backup contains instead. */

@@ -12,10 +12,10 @@
 #include "cli/backup/place.h"
 #include "cli/backup/pruning.h"
 #include "cli/common/clock.h"
-#include "cli/net/answer.h"
-#include "cli/net/cluster_view.h"
-#include "cli/net/wire.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/answer.h"
+#include "clients/c/cluster_view.h"
+#include "clients/c/wire.h"
 
 enum {
     /* A follower that lags by more log entries than this is not chosen as the backup's source. */

@@ -5,8 +5,8 @@
 
 #include "backup/format/backup.h"
 #include "cli/backup/whose.h"
-#include "cli/net/work_limit.h"
 #include "cli/terminal/args.h"
+#include "clients/c/work_limit.h"
 
 struct backup_copy {
     /* The parsed command line. The command must define PLACE_OPTIONS and PLACE_PLAIN_OPTION. */

@@ -12,9 +12,9 @@
 #include "cli/backup/place.h"
 #include "cli/backup/time_option.h"
 #include "cli/backup/whose.h"
-#include "cli/common/memory.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/memory.h"
 
 enum {
     SHOWN_BYTES = 200, /* Without --full, the listing shows at most this many bytes of each statement. */

@@ -8,7 +8,7 @@
 
 #include "base/shorten.h"
 #include "cli/common/json_text.h"
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 #include "storage/command/batch.h"
 #include "storage/command/command.h"
 

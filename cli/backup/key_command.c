@@ -12,9 +12,9 @@
 #include "cli/backup/place.h"
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
-#include "cli/common/memory.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/command.h"
+#include "clients/c/answer.h"
+#include "clients/c/memory.h"
 
 /* ---- the command `quorate key new` ---- */
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "cli/backup/backup_log_text.h"
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 
 enum { SHOWN_BYTES = 300 };
 

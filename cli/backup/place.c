@@ -9,7 +9,7 @@
 
 #include "cli/backup/whose.h"
 #include "cli/common/clock.h"
-#include "cli/net/answer.h"
+#include "clients/c/answer.h"
 
 static bool is_set(const char *text)
 {

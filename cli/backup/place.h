@@ -4,8 +4,8 @@
 #define QUORATE_CLI_BACKUP_PLACE_H
 
 #include "backup/restore/succession.h"
-#include "cli/net/cluster_view.h"
 #include "cli/terminal/args.h"
+#include "clients/c/cluster_view.h"
 
 /* Each command that calls place_open() must have these options in its option table. */
 #define PLACE_OPTIONS                                                                                        \

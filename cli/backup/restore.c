@@ -14,7 +14,7 @@
 #include "base/whole_file.h"
 #include "cli/common/files.h"
 #include "cli/common/input.h"
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 #include "cluster/directory/restoring.h"
 #include "cluster/directory/seed.h"
 #include "env/crypt/file_header.h"

@@ -7,8 +7,8 @@
 #include <strings.h>
 #include <time.h>
 
-#include "cli/common/memory.h"
 #include "cli/import/records/moment.h"
+#include "clients/c/memory.h"
 
 enum { TEXT_MAX = 80, DATE_BYTES = sizeof "2026-03-05" - 1, DAY_MS = 86400 * 1000 };
 

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/shorten.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/answer.h"
 
 void whose_of(const struct manifest *m, struct whose *ret_whose)
 {

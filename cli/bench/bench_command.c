@@ -8,13 +8,13 @@
 #include "base/rng.h"
 #include "base/shorten.h"
 #include "cli/common/clock.h"
-#include "cli/common/memory.h"
 #include "cli/local/local_cluster.h"
 #include "cli/local/process.h"
-#include "cli/net/cluster_view.h"
-#include "cli/net/wire.h"
 #include "cli/sql/sql_result.h"
 #include "cli/terminal/command.h"
+#include "clients/c/cluster_view.h"
+#include "clients/c/memory.h"
+#include "clients/c/wire.h"
 
 enum { PAUSE_US = 20 * 1000, POLL_MS = 20, TARGET_MAX = 512, FILL_ERRORS_MAX = 1000, VALUES = 64 };
 /* The longest namespace name that nodes accept. A request path with it fits into TARGET_MAX bytes. */

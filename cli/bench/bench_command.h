@@ -4,7 +4,7 @@
 #define QUORATE_CLI_BENCH_BENCH_COMMAND_H
 
 #include "cli/bench/latencies.h"
-#include "cli/net/endpoints.h"
+#include "clients/c/endpoints.h"
 
 enum { BENCH_PIDS_MAX = 64 };
 

@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "base/shorten.h"
-#include "cli/common/memory.h"
-#include "cli/net/answer.h"
-#include "cli/net/credentials.h"
-#include "cli/net/node_words.h"
-#include "cli/net/trust.h"
+#include "clients/c/answer.h"
+#include "clients/c/credentials.h"
+#include "clients/c/memory.h"
+#include "clients/c/node_words.h"
+#include "clients/c/trust.h"
 #include "http/conditions/cluster_conditions.h"
 #include "http/conditions/node_conditions.h"
 

@@ -11,10 +11,10 @@
 #include "cli/cluster/doctor_machine.h"
 #include "cli/cluster/peer_probe.h"
 #include "cli/common/clock.h"
-#include "cli/common/memory.h"
-#include "cli/net/answer.h"
-#include "cli/net/cluster_view.h"
 #include "cli/terminal/command.h"
+#include "clients/c/answer.h"
+#include "clients/c/cluster_view.h"
+#include "clients/c/memory.h"
 #include "http/conditions/conditions.h"
 
 struct doctor {

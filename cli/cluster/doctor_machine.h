@@ -4,7 +4,7 @@
 #define QUORATE_CLI_CLUSTER_DOCTOR_MACHINE_H
 
 #include "cli/cluster/doctor_report.h"
-#include "cli/net/endpoints.h"
+#include "clients/c/endpoints.h"
 
 /* Adds the options in the configuration file at PATH to MACHINE. */
 [[nodiscard]] int doctor_machine_read(const char *path, json_t *machine, struct error *e);

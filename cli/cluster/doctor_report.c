@@ -6,8 +6,8 @@
 
 #include "backup/time_text.h"
 #include "base/shorten.h"
-#include "cli/common/memory.h"
-#include "cli/net/answer.h"
+#include "clients/c/answer.h"
+#include "clients/c/memory.h"
 
 /* For each check: its name for scripts, why it matters, and the default advice. The table of conditions
  * (conditions.h) names further checks, which find only conditions. */

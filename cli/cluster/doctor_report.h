@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "cli/net/databases.h"
+#include "clients/c/databases.h"
 #include "http/conditions/conditions.h"
 
 enum { DOCTOR_FINDINGS_MAX = 128, DOCTOR_WHAT_MAX = 2 * ERROR_TEXT_MAX + 100, DOCTOR_FIX_MAX = 400 };

@@ -4,11 +4,11 @@
 
 #include "backup/time_text.h"
 #include "cli/common/clock.h"
-#include "cli/common/memory.h"
-#include "cli/net/answer.h"
-#include "cli/net/cluster_view.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/answer.h"
+#include "clients/c/cluster_view.h"
+#include "clients/c/memory.h"
 #include "env/output.h"
 
 enum { TARGET_MAX = 64, LOOK_MS = 1000 };

@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "cli/common/clock.h"
-#include "cli/net/answer.h"
-#include "cli/net/cluster_view.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
+#include "clients/c/answer.h"
+#include "clients/c/cluster_view.h"
 
 enum { LOOK_MS = 200 };
 

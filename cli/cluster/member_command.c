@@ -7,11 +7,11 @@
 #include "base/shorten.h"
 #include "base/word.h"
 #include "cli/common/clock.h"
-#include "cli/net/answer.h"
-#include "cli/net/work_limit.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
+#include "clients/c/answer.h"
+#include "clients/c/work_limit.h"
 
 enum { ADDRESS_MAX = 256, TARGET_MAX = 128, LOOK_EVERY_MS = 200, SAY_EVERY_MS = 1000, PROGRESS_MAX = 480 };
 

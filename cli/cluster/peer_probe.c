@@ -10,7 +10,7 @@
 
 #include "base/shorten.h"
 #include "cli/common/clock.h"
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 #include "cluster/transport/handshake.h"
 #include "env/address.h"
 

@@ -11,12 +11,12 @@
 #include "cli/cluster/peer_probe.h"
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
-#include "cli/common/memory.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/node_directory.h"
 #include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
+#include "clients/c/answer.h"
+#include "clients/c/memory.h"
 #include "cluster/directory/recovery.h"
 
 enum {

@@ -5,11 +5,11 @@
 #include <unistd.h>
 
 #include "cli/common/clock.h"
-#include "cli/net/answer.h"
-#include "cli/net/cluster_view.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
+#include "clients/c/answer.h"
+#include "clients/c/cluster_view.h"
 
 enum { LOOK_MS = 200, NODES_MAX = 64 };
 

@@ -13,7 +13,7 @@
 #include "base/object.h"
 #include "base/word.h"
 #include "cli/common/cleanup.h"
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 #include "env/variable.h"
 #include "node/host/output_path.h"
 

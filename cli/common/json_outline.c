@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/json_scan.h"
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 
 enum { NAME_BYTES = 64 };
 

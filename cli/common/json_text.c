@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/json_scan.h"
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 
 void json_text_real(double v, char to[JSON_TEXT_REAL_MAX])
 {

@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/common/files.h"
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 
 enum { PART_BYTES = 64 * 1024, CHARACTER_MAX = 4 };
 

@@ -10,16 +10,16 @@
 
 #include "base/utf8.h"
 #include "cli/common/clock.h"
-#include "cli/common/memory.h"
 #include "cli/copy/copy_command.h"
 #include "cli/import/completeness.h"
 #include "cli/import/merge/merge.h"
 #include "cli/import/records/records_options.h"
 #include "cli/import/records/sqlite_records.h"
 #include "cli/import/writing/import.h"
-#include "cli/net/answer.h"
-#include "cli/net/cluster_view.h"
 #include "cli/terminal/command.h"
+#include "clients/c/answer.h"
+#include "clients/c/cluster_view.h"
+#include "clients/c/memory.h"
 #include "storage/transfer/stored_columns.h"
 
 enum { DEPTH = 8, JOBS_PER_PLACE = 4, ATTEMPT_MS = 1500, NODE_MS = 10000 };

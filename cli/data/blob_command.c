@@ -8,10 +8,10 @@
 #include <unistd.h>
 
 #include "base/utf8.h"
-#include "cli/net/answer.h"
-#include "cli/net/transfer.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/table.h"
+#include "clients/c/answer.h"
+#include "clients/c/transfer.h"
 
 enum { TARGET_MAX = 8 * 1024, ANSWER_MAX = 64 * 1024, LINE_MAX_BYTES = 300, LIST_PAGE = 1000 };
 

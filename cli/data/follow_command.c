@@ -7,8 +7,8 @@
 #include <sys/wait.h>
 
 #include "cli/common/json_text.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/command.h"
+#include "clients/c/answer.h"
 
 enum { TARGET_MAX = 64 * 1024, WAIT_MS = 20000, AT_ONCE = 1000 };
 

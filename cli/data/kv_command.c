@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "cli/common/input.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/command.h"
+#include "clients/c/answer.h"
 
 enum { VALUE_MAX = 1 << 30, TARGET_MAX = 64 * 1024, NOT_MODIFIED = 304 };
 

@@ -6,9 +6,9 @@
 #include "cli/common/clock.h"
 #include "cli/common/json_outline.h"
 #include "cli/import/writing/loader.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/table.h"
+#include "clients/c/answer.h"
 
 enum {
     VALUE_MAX = 1 << 30,

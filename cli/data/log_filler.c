@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "cli/common/clock.h"
-#include "cli/common/memory.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/answer.h"
+#include "clients/c/memory.h"
 
 enum { FILL_BYTES = 256 * 1024, TOLD_BYTES = 16 * 1024 * 1024, PAUSE_MS = 100 };
 

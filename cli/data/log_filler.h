@@ -4,7 +4,7 @@
 #ifndef QUORATE_CLI_DATA_LOG_FILLER_H
 #define QUORATE_CLI_DATA_LOG_FILLER_H
 
-#include "cli/net/cluster_view.h"
+#include "clients/c/cluster_view.h"
 
 /* Wipes the Raft log entries up to INDEX on the nodes of VIEW, which must all have reported their status.
  * Errors: those of the requests, with the node's id; Q_TIMEOUT if a node does not finish within

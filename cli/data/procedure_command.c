@@ -6,8 +6,8 @@
 
 #include "cli/common/clock.h"
 #include "cli/common/text_reader.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/command.h"
+#include "clients/c/answer.h"
 #include "env/text_file.h"
 
 enum { TARGET_MAX = 64 * 1024, BODY_MAX = 64 * 1024 * 1024 };

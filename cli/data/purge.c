@@ -12,8 +12,8 @@
 #include "cli/common/clock.h"
 #include "cli/common/local_files.h"
 #include "cli/data/log_filler.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/answer.h"
 
 enum { PROBE_MS = 10000, LOOK_MS = 100 };
 

@@ -3,8 +3,8 @@
 #ifndef QUORATE_CLI_DATA_PURGE_H
 #define QUORATE_CLI_DATA_PURGE_H
 
-#include "cli/net/client.h"
 #include "cli/terminal/args.h"
+#include "clients/c/client.h"
 
 /* Checks that each directory of --backups and --purge-backups can be read. Errors: as backup_open() and
  * cluster_view_fetch(). */

@@ -8,9 +8,9 @@
 #include "cli/backup/place.h"
 #include "cli/data/purge.h"
 #include "cli/file/file_store.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/answer.h"
 
 static const struct args_option add_options[] = {
     COMMAND_QUIET,

@@ -6,8 +6,8 @@
 #include "cli/file/file_restore.h"
 #include "cli/file/file_store.h"
 #include "cli/file/run_command.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/command.h"
+#include "clients/c/answer.h"
 #include "clients/file/calls.h"
 
 static int check_name(const struct args *a, struct error *e)

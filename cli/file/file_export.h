@@ -4,7 +4,7 @@
 #ifndef QUORATE_CLI_FILE_FILE_EXPORT_H
 #define QUORATE_CLI_FILE_FILE_EXPORT_H
 
-#include "cli/net/client.h"
+#include "clients/c/client.h"
 
 struct file_export {
     struct client *client;

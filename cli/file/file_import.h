@@ -3,7 +3,7 @@
 #ifndef QUORATE_CLI_FILE_FILE_IMPORT_H
 #define QUORATE_CLI_FILE_FILE_IMPORT_H
 
-#include "cli/net/client.h"
+#include "clients/c/client.h"
 
 /* Copies each of the COUNT databases of PATHS to the file of NAMES, which all differ. RET_BYTES gets their
  * sizes. After Q_UNKNOWN all may have been imported; after other errors none is. Errors: Q_INVALID if a path

@@ -6,7 +6,7 @@
 #include <limits.h>
 #include <sys/stat.h>
 
-#include "cli/net/client.h"
+#include "clients/c/client.h"
 
 /* Makes PATH a link to the cluster's SQLite file NAME, and creates that file if needed. PATH may already be a
  * link to NAME, even one that was copied, moved, or written by an older release; or an empty file. Errors:

@@ -1,9 +1,9 @@
 #include "cli/file/file_store.h"
 
 #include "cli/common/clock.h"
-#include "cli/common/memory.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/answer.h"
+#include "clients/c/memory.h"
 #include "clients/file/pages.h"
 #include "stores/file_list.h"
 

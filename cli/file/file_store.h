@@ -4,7 +4,7 @@
 #ifndef QUORATE_CLI_FILE_FILE_STORE_H
 #define QUORATE_CLI_FILE_FILE_STORE_H
 
-#include "cli/net/client.h"
+#include "clients/c/client.h"
 
 struct pages_state;
 

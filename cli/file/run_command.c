@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cli/common/memory.h"
-#include "cli/net/credentials.h"
-#include "cli/net/trust.h"
 #include "cli/terminal/command.h"
+#include "clients/c/credentials.h"
+#include "clients/c/memory.h"
+#include "clients/c/trust.h"
 #include "clients/file/login.h"
 #include "env/variable.h"
 

@@ -5,8 +5,8 @@
 
 #include <limits.h>
 
-#include "cli/net/endpoints.h"
 #include "cli/terminal/args.h"
+#include "clients/c/endpoints.h"
 
 /* Passes this command's endpoints, login, certificates and timeout to the library of clients/file, in this
  * process and its children. No secret stays in the environment. */

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "cli/import/records/sqlite_records.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/command.h"
+#include "clients/c/answer.h"
 #include "storage/sql/schema_list.h"
 #include "storage/stores/inventory.h"
 #include "storage/transfer/dump.h"

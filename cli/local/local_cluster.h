@@ -23,8 +23,8 @@
 
 #include <limits.h>
 
-#include "cli/net/client.h"
 #include "cli/terminal/args.h"
+#include "clients/c/client.h"
 
 enum {
     LOCAL_FIRST_MAX = 9,  /* the maximum number of nodes in a new cluster */

@@ -13,8 +13,8 @@
 
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
-#include "cli/common/memory.h"
-#include "cli/net/credentials.h"
+#include "clients/c/credentials.h"
+#include "clients/c/memory.h"
 
 enum { STAT_MAX = 1024, CMDLINE_MAX = 64 * 1024 };
 

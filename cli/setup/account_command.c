@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "cli/common/files.h"
-#include "cli/net/credentials.h"
 #include "cli/setup/setup_files.h"
 #include "cli/terminal/command.h"
+#include "clients/c/credentials.h"
 #include "http/access/accounts.h"
 
 static int run_hash(const struct args *a, struct error *e)

@@ -9,8 +9,8 @@
 
 #include "base/shorten.h"
 #include "cli/common/files.h"
-#include "cli/net/answer.h"
 #include "cli/setup/setup.h"
+#include "clients/c/answer.h"
 #include "env/path_advice.h"
 #include "env/text_file.h"
 

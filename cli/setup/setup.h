@@ -18,8 +18,8 @@
 #ifndef QUORATE_CLI_SETUP_SETUP_H
 #define QUORATE_CLI_SETUP_SETUP_H
 
-#include "cli/net/databases.h"
 #include "cli/setup/setup_files.h"
+#include "clients/c/databases.h"
 #include "node/options/options.h"
 
 #define SETUP_ETC   "/etc/quorate"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 #include "http/access/accounts.h"
 
 /* One account of accounts.json while it is changed. */

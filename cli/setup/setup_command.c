@@ -12,12 +12,12 @@
 #include "cli/backup/time_option.h"
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
-#include "cli/common/memory.h"
-#include "cli/net/answer.h"
 #include "cli/setup/server.h"
 #include "cli/setup/steps.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/table.h"
+#include "clients/c/answer.h"
+#include "clients/c/memory.h"
 
 #define USAGE "DIR NAME[=HOST] ..."
 

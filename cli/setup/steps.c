@@ -9,9 +9,9 @@
 
 #include "backup/place/backup_place.h"
 #include "backup/s3/credentials.h"
-#include "cli/common/memory.h"
 #include "cli/setup/shell.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/memory.h"
 #include "cluster/directory/restoring.h"
 #include "env/crypt/master_key.h"
 

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "cli/common/memory.h"
-#include "cli/net/answer.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/answer.h"
+#include "clients/c/memory.h"
 #include "storage/command/statement_error.h"
 
 enum { TIMEOUT_MS = 5000 };

@@ -7,8 +7,8 @@
 #include "base/json.h"
 #include "base/utf8.h"
 #include "cli/common/json_text.h"
-#include "cli/common/memory.h"
 #include "cli/import/records/insert.h"
+#include "clients/c/memory.h"
 
 static void set_text(struct cell *c, const char *p, size_t n, bool is_text)
 {

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 
 struct pager {
     const char *command;

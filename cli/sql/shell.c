@@ -12,9 +12,9 @@
 #include "base/shorten.h"
 #include "base/spelling.h"
 #include "cli/common/files.h"
-#include "cli/common/memory.h"
-#include "cli/net/node_words.h"
 #include "cli/sql/sql_dots.h"
+#include "clients/c/memory.h"
+#include "clients/c/node_words.h"
 #include "storage/statement/sql_text.h"
 
 /* ---- completion ---- */

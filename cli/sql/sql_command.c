@@ -2,8 +2,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/access/interrupt.h"
 #include "cli/common/text_reader.h"
-#include "cli/net/interrupt.h"
 #include "cli/sql/sql_dots.h"
 #include "cli/terminal/command.h"
 #include "storage/command/statement_error.h"

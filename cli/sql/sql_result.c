@@ -7,14 +7,14 @@
 
 #include "base/base64.h"
 #include "cli/common/json_outline.h"
-#include "cli/common/memory.h"
 #include "cli/import/records/column_type.h"
 #include "cli/import/records/csv.h"
-#include "cli/net/node_words.h"
 #include "cli/sql/cell.h"
 #include "cli/sql/spreadsheet.h"
 #include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
+#include "clients/c/memory.h"
+#include "clients/c/node_words.h"
 #include "storage/command/statement_error.h"
 
 /* ---- rows ---- */

@@ -4,9 +4,9 @@
 
 #include <stdio.h>
 
-#include "cli/net/client.h"
 #include "cli/sql/sql_result.h"
 #include "cli/sql/sql_stream.h"
+#include "clients/c/client.h"
 
 /* The splitter finds the ends of SQL statements in a text that may still be incomplete. */
 

@@ -6,7 +6,7 @@
 #ifndef QUORATE_CLI_SQL_SQL_STREAM_H
 #define QUORATE_CLI_SQL_SQL_STREAM_H
 
-#include "cli/net/client.h"
+#include "clients/c/client.h"
 
 enum sql_phase { SQL_AUTOCOMMIT, SQL_OPEN, SQL_FAILED };
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/spelling.h"
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 #include "env/variable.h"
 
 static const struct args_option common[] = {

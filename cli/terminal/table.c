@@ -7,7 +7,7 @@
 
 #include "base/shorten.h"
 #include "cli/common/files.h"
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 
 enum { TABLE_TEXT_MAX = 1 << 30, TABLE_MEMORY_MAX = 4 << 20, TABLE_GAP = 2, TABLE_CELL_MAX = 512 };
 

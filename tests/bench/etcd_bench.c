@@ -24,8 +24,8 @@
 #include "cli/bench/latencies.h"
 #include "cli/common/clock.h"
 #include "cli/local/process.h"
-#include "cli/net/endpoints.h"
 #include "cli/terminal/args.h"
+#include "clients/c/endpoints.h"
 
 enum {
     PIDS_MAX = 16,

@@ -1,9 +1,9 @@
 /* answer: what a node (or whatever else listens there) answers to the command line: HTTP
- * (cli/net/reply.h) and the JSON of /db/request (cli/sql/sql_result.h). */
+ * (clients/c/reply.h) and the JSON of /db/request (cli/sql/sql_result.h). */
 #include <string.h>
 
-#include "cli/net/reply.h"
 #include "cli/sql/sql_result.h"
+#include "clients/c/reply.h"
 #include "tests/fuzz/target.h"
 
 /* The answers of a stream, one after the other. */

@@ -4,7 +4,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/net/reply.h"
+#include "clients/c/reply.h"
 #include "tests/fuzz/fake_uv.h"
 #include "tests/fuzz/http_node.h"
 #include "tests/fuzz/target.h"

@@ -6,7 +6,7 @@
 #include "base/base64.h"
 #include "base/json.h"
 #include "base/utf8.h"
-#include "cli/net/endpoints.h"
+#include "clients/c/endpoints.h"
 #include "env/address.h"
 #include "http/api/params.h"
 #include "http/server/query.h"

@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cli/common/memory.h"
 #include "cli/import/merge/digest_set.h"
 #include "cli/import/records/moment.h"
 #include "cli/import/records/quoting.h"
+#include "clients/c/memory.h"
 
 enum { SHOWN_EVERY = 4096 }; /* The number of records compared between two updates of the progress display. */
 

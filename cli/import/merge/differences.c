@@ -6,7 +6,7 @@
 
 #include "cli/common/files.h"
 #include "cli/common/input.h"
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 
 static const struct {
     const char *name, *words;

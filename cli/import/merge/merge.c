@@ -6,10 +6,10 @@
 
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
-#include "cli/common/memory.h"
 #include "cli/copy/copy_command.h"
 #include "cli/import/completeness.h"
 #include "cli/import/records/sqlite_records.h"
+#include "clients/c/memory.h"
 
 /* One step of a merge: one table, collection or file of the source goes into one table or namespace. */
 struct step {

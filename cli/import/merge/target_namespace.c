@@ -4,9 +4,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cli/common/memory.h"
 #include "cli/import/merge/target.h"
 #include "cli/import/writing/key_forms.h"
+#include "clients/c/memory.h"
 #include "storage/command/command.h"
 
 struct entries {

@@ -8,10 +8,10 @@
 #include <string.h>
 
 #include "cli/common/json_text.h"
-#include "cli/common/memory.h"
 #include "cli/import/merge/target.h"
 #include "cli/import/writing/destination.h"
 #include "cli/import/writing/key_forms.h"
+#include "clients/c/memory.h"
 #include "storage/statement/sql_text.h"
 
 enum {

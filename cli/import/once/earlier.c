@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 
 /* The number of records compared between two updates of the progress display. */
 enum { COMPARED_SHOWN = 4096 };

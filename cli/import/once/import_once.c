@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "base/shorten.h"
-#include "cli/common/memory.h"
 #include "cli/import/once/resume.h"
+#include "clients/c/memory.h"
 
 enum {
     BATCH_ROWS = 4000,

@@ -13,9 +13,9 @@
 #include "base/json.h"
 #include "base/utf8.h"
 #include "cli/common/json_text.h"
-#include "cli/common/memory.h"
 #include "cli/import/records/mongo.h"
 #include "cli/import/records/records.h"
+#include "clients/c/memory.h"
 
 enum {
     LENGTH_BYTES = 4,

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "cli/common/memory.h"
 #include "cli/import/records/numeral.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/memory.h"
 
 enum {
     PHONE_DIGITS = 7,

@@ -8,11 +8,11 @@
 
 #include "base/json.h"
 #include "base/json_scan.h"
-#include "cli/common/memory.h"
 #include "cli/import/records/mongo.h"
 #include "cli/import/records/numeral.h"
 #include "cli/import/records/quoting.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/memory.h"
 
 #define ID_FIELD "doc_id"
 

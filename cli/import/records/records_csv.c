@@ -11,11 +11,11 @@
 #include "base/text.h"
 #include "base/word.h"
 #include "cli/common/json_text.h"
-#include "cli/common/memory.h"
 #include "cli/import/records/column_type.h"
 #include "cli/import/records/csv_layout.h"
 #include "cli/import/records/records.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/memory.h"
 
 enum { NAME_MAX_BYTES = 1000 };
 

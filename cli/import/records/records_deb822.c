@@ -12,9 +12,9 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "cli/common/memory.h"
 #include "cli/import/records/records.h"
 #include "cli/import/records/seen.h"
+#include "clients/c/memory.h"
 
 enum { FIELDS_MAX = 1000, KEY_MAX = 8192 };
 

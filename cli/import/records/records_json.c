@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "cli/common/json_stream.h"
-#include "cli/common/memory.h"
 #include "cli/import/records/json_fields.h"
 #include "cli/import/records/json_tables.h"
 #include "cli/import/records/quoting.h"
 #include "cli/import/records/records.h"
+#include "clients/c/memory.h"
 
 struct objects {
     /* This member must be first, because the reader's callbacks cast its pointer to the enclosing struct. */

@@ -2,7 +2,7 @@
 
 #include <xxhash.h>
 
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 
 enum { SEEN_FIRST = 1024 };
 

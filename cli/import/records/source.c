@@ -13,9 +13,9 @@
 #include "cli/common/files.h"
 #include "cli/common/input.h"
 #include "cli/common/json_stream.h"
-#include "cli/common/memory.h"
 #include "cli/import/records/bson_file.h"
 #include "cli/import/records/sqlite_records.h"
+#include "clients/c/memory.h"
 #include "storage/sql/schema_list.h"
 
 static const char *const bson_endings[] = {".bson", ".bson.gz"};

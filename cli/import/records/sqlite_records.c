@@ -6,7 +6,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 #include "storage/command/command.h"
 #include "storage/integrity/page_scan.h"
 #include "storage/sql/schema_list.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 #include "storage/statement/definition.h"
 
 const char *object_text(const json_t *object, enum object_column column)

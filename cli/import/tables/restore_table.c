@@ -5,14 +5,14 @@
 #include <stdlib.h>
 
 #include "base/utf8.h"
-#include "cli/common/memory.h"
 #include "cli/import/records/insert.h"
 #include "cli/import/tables/full_text.h"
 #include "cli/import/tables/table_definition.h"
 #include "cli/import/tables/table_source.h"
-#include "cli/net/answer.h"
 #include "cli/sql/sql_result.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/answer.h"
+#include "clients/c/memory.h"
 #include "storage/command/command.h"
 #include "storage/command/foreign_keys_default.h"
 #include "storage/command/statement_error.h"

@@ -12,7 +12,7 @@
 #ifndef QUORATE_CLI_IMPORT_TABLES_RESTORE_TABLE_H
 #define QUORATE_CLI_IMPORT_TABLES_RESTORE_TABLE_H
 
-#include "cli/net/client.h"
+#include "clients/c/client.h"
 
 struct restore_table {
     struct client *client;

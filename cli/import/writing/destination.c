@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 #include "storage/sql/own_tables.h"
 #include "storage/statement/sql_text.h"
 

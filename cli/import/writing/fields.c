@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cli/common/memory.h"
 #include "cli/import/records/quoting.h"
+#include "clients/c/memory.h"
 
 enum { SUFFIX_MAX = 16, INTEGER_DIGITS = 19 };
 

@@ -5,8 +5,8 @@
 
 #include "cli/common/clock.h"
 #include "cli/common/json_outline.h"
-#include "cli/net/answer.h"
-#include "cli/net/cluster_view.h"
+#include "clients/c/answer.h"
+#include "clients/c/cluster_view.h"
 #include "storage/command/command.h"
 #include "storage/command/statement_error.h"
 

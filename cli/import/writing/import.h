@@ -15,8 +15,8 @@
 #include "cli/import/records/records.h"
 #include "cli/import/writing/fields.h"
 #include "cli/import/writing/loader.h"
-#include "cli/net/client.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/client.h"
 
 #define IMPORT_LINE_COLUMN "_line"
 

@@ -11,9 +11,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cli/common/memory.h"
 #include "cli/import/writing/destination.h"
 #include "cli/import/writing/key_forms.h"
+#include "clients/c/memory.h"
 
 enum { SEEN_MAX = 1 << 19 };
 

@@ -4,8 +4,8 @@
 #include <math.h>
 #include <xxhash.h>
 
-#include "cli/common/memory.h"
 #include "cli/import/records/quoting.h"
+#include "clients/c/memory.h"
 
 enum { FORMS_KEPT = 1 << 19 };
 

@@ -5,8 +5,8 @@
 
 #include "base/shorten.h"
 #include "cli/common/clock.h"
-#include "cli/common/memory.h"
-#include "cli/net/wire.h"
+#include "clients/c/memory.h"
+#include "clients/c/wire.h"
 #include "storage/command/statement_error.h"
 
 enum {

@@ -19,7 +19,7 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "cli/import/writing/row_batch.h"
-#include "cli/net/endpoints.h"
+#include "clients/c/endpoints.h"
 
 struct loader;
 

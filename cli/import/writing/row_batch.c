@@ -1,6 +1,6 @@
 #include "cli/import/writing/row_batch.h"
 
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 
 enum { RUNS_IN_ORDER = 16 };
 

@@ -4,7 +4,7 @@
 #include "cli/cluster/doctor_cluster.h"
 #include "cli/cluster/doctor_machine.h"
 #include "cli/cluster/peer_probe.h"
-#include "cli/net/trust.h"
+#include "clients/c/trust.h"
 #include "tests/unit/node/scratch.h"
 
 enum { NODES = 3, NOW_MS = 2000000000, DAY_MS = 86400000 };

@@ -1,4 +1,4 @@
-#include "cli/net/reply.h"
+#include "clients/c/reply.h"
 #include "tests/unit/test.h"
 
 /* What the last parse() found. */

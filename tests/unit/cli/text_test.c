@@ -1,6 +1,6 @@
 /* The small codecs: endpoints, percent, and the set of what was seen. */
 #include "cli/import/records/seen.h"
-#include "cli/net/endpoints.h"
+#include "clients/c/endpoints.h"
 #include "tests/unit/test.h"
 
 TEST_CASE(endpoints_are_made_uniform)

@@ -1,5 +1,5 @@
 /* How wire finds the address of an endpoint, and waits for a slow answer. loader_test.c has the rest. */
-#include "cli/net/wire.h"
+#include "clients/c/wire.h"
 
 #include <dlfcn.h>
 #include <netdb.h>

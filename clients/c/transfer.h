@@ -3,14 +3,14 @@
  * If a node is unreachable, answers 503, dies or stops responding (silence.h), the transfer moves to the next
  * endpoint, even midway. But an upload that was sent completely may have taken effect, so it is retried only
  * if the caller has set the field REPEATS. */
-#ifndef QUORATE_CLI_NET_TRANSFER_H
-#define QUORATE_CLI_NET_TRANSFER_H
+#ifndef QUORATE_CLIENTS_C_TRANSFER_H
+#define QUORATE_CLIENTS_C_TRANSFER_H
 
 #include <stdint.h>
 #include <stdio.h>
 
 #include "base/buf.h"
-#include "cli/net/endpoints.h"
+#include "clients/c/endpoints.h"
 
 enum { TRANSFER_HEADERS_MAX = 4, TRANSFER_TAIL_BYTES = 256 };
 

@@ -1,10 +1,10 @@
-#include "cli/net/work_limit.h"
+#include "clients/c/work_limit.h"
 
 #include <inttypes.h>
 #include <string.h>
 
 #include "cli/common/clock.h"
-#include "cli/net/answer.h"
+#include "clients/c/answer.h"
 
 enum { LOOKS = 10 };
 

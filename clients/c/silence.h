@@ -4,13 +4,13 @@
  *
  * The process remembers the nodes that were silent, so that a command's next request starts at another
  * node. */
-#ifndef QUORATE_CLI_NET_SILENCE_H
-#define QUORATE_CLI_NET_SILENCE_H
+#ifndef QUORATE_CLIENTS_C_SILENCE_H
+#define QUORATE_CLIENTS_C_SILENCE_H
 
 #include <stdint.h>
 
-#include "cli/net/endpoints.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/endpoints.h"
 
 /* How long the client waits for an unresponsive node if it can send the request to another node. */
 enum { SILENCE_BRIEF_MS = 2000 };

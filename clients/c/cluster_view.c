@@ -1,4 +1,4 @@
-#include "cli/net/cluster_view.h"
+#include "clients/c/cluster_view.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/shorten.h"
-#include "cli/net/answer.h"
-#include "cli/net/trust.h"
+#include "clients/c/answer.h"
+#include "clients/c/trust.h"
 
 /* Returns VIEW's entry for the node ID, and adds it if needed. ID 0 stands for an unknown node, and always
  * gets a new entry. Returns NULL if VIEW is full. */

@@ -1,4 +1,4 @@
-#include "cli/net/silence.h"
+#include "clients/c/silence.h"
 
 #include <curl/curl.h>
 #include <inttypes.h>
@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "cli/common/clock.h"
-#include "cli/common/memory.h"
-#include "cli/net/trust.h"
+#include "clients/c/memory.h"
+#include "clients/c/trust.h"
 
 enum {
     /* The time without traffic before the node is first probed. It is just under one second, because an idle

@@ -1,4 +1,4 @@
-#include "cli/net/credentials.h"
+#include "clients/c/credentials.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -10,7 +10,7 @@
 
 #include "base/base64.h"
 #include "base/shorten.h"
-#include "cli/common/memory.h"
+#include "clients/c/memory.h"
 #include "clients/file/login.h"
 #include "env/text_file.h"
 #include "env/variable.h"

@@ -1,7 +1,7 @@
 /* memory: exits with a message if a small allocation fails. Data whose size the user controls, such as a file
  * or an answer, is in a buf (base/buf.h) instead, and the command returns the buf's errors. */
-#ifndef QUORATE_CLI_COMMON_MEMORY_H
-#define QUORATE_CLI_COMMON_MEMORY_H
+#ifndef QUORATE_CLIENTS_C_MEMORY_H
+#define QUORATE_CLIENTS_C_MEMORY_H
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,11 +1,11 @@
 /* answer: fetches and reads the JSON answers of nodes, and prints them as tables or, with --json, as JSON. */
-#ifndef QUORATE_CLI_NET_ANSWER_H
-#define QUORATE_CLI_NET_ANSWER_H
+#ifndef QUORATE_CLIENTS_C_ANSWER_H
+#define QUORATE_CLIENTS_C_ANSWER_H
 
 #include <jansson.h>
 
-#include "cli/net/client.h"
 #include "cli/terminal/args.h"
+#include "clients/c/client.h"
 #include "stores/json_tree.h"
 
 struct table;

@@ -1,4 +1,4 @@
-#include "cli/net/endpoints.h"
+#include "clients/c/endpoints.h"
 
 #include <curl/curl.h>
 #include <stdio.h>
@@ -6,8 +6,8 @@
 
 #include "base/shorten.h"
 #include "base/word.h"
-#include "cli/common/memory.h"
-#include "cli/net/credentials.h"
+#include "clients/c/credentials.h"
+#include "clients/c/memory.h"
 #include "env/address.h"
 
 #define SCHEME "http://"

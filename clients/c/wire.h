@@ -4,11 +4,11 @@
  * The first request opens a connection. After a failure the connection reopens to the next endpoint. Opening
  * resolves the host name, which may block, and tries its addresses in turn. Answers come in the order of the
  * connection's requests. Memory is allocated only until the buffers have grown to fit the requests. */
-#ifndef QUORATE_CLI_NET_WIRE_H
-#define QUORATE_CLI_NET_WIRE_H
+#ifndef QUORATE_CLIENTS_C_WIRE_H
+#define QUORATE_CLIENTS_C_WIRE_H
 
-#include "cli/net/endpoints.h"
-#include "cli/net/reply.h"
+#include "clients/c/endpoints.h"
+#include "clients/c/reply.h"
 
 struct wire;
 

@@ -1,12 +1,12 @@
 /* cluster_view: asks each node in turn for its /status, and merges the answers into one view of the
  * cluster. */
-#ifndef QUORATE_CLI_NET_CLUSTER_VIEW_H
-#define QUORATE_CLI_NET_CLUSTER_VIEW_H
+#ifndef QUORATE_CLIENTS_C_CLUSTER_VIEW_H
+#define QUORATE_CLIENTS_C_CLUSTER_VIEW_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cli/net/client.h"
+#include "clients/c/client.h"
 
 enum { CLUSTER_VIEW_MAX = 32, CLUSTER_VIEW_PROBE_MS = 1500 };
 

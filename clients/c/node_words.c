@@ -1,4 +1,4 @@
-#include "cli/net/node_words.h"
+#include "clients/c/node_words.h"
 
 #include <string.h>
 

@@ -1,10 +1,10 @@
 /* interrupt: lets Ctrl-C cancel a request instead of killing the process, so that a command can roll back its
  * transaction and say what has become of its write. Outside of a request, and the second time, Ctrl-C kills.
  */
-#ifndef QUORATE_CLI_NET_INTERRUPT_H
-#define QUORATE_CLI_NET_INTERRUPT_H
+#ifndef QUORATE_CLI_ACCESS_INTERRUPT_H
+#define QUORATE_CLI_ACCESS_INTERRUPT_H
 
-#include "cli/net/client.h"
+#include "clients/c/client.h"
 
 /* Makes Ctrl-C cancel the running request of CLIENT, which must stay valid until interrupt_end(). Does
  * nothing if SIGINT is ignored. */

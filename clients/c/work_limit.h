@@ -1,11 +1,11 @@
 /* work_limit: how long a command waits for work whose duration grows with the database. A limit that the user
  * has set counts from the beginning. A default counts from the last time at which the nodes were seen to do
  * the work, so it ends only a wait for nodes that hang or are blocked. */
-#ifndef QUORATE_CLI_NET_WORK_LIMIT_H
-#define QUORATE_CLI_NET_WORK_LIMIT_H
+#ifndef QUORATE_CLIENTS_C_WORK_LIMIT_H
+#define QUORATE_CLIENTS_C_WORK_LIMIT_H
 
-#include "cli/net/cluster_view.h"
 #include "cli/terminal/args.h"
+#include "clients/c/cluster_view.h"
 
 struct work_limit {
     uint64_t ms;

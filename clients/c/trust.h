@@ -5,8 +5,8 @@
  *     --cert and --cert-key, else QUORATE_CERT and QUORATE_CERT_KEY, else none
  *
  * A redirect from https to http is never followed. */
-#ifndef QUORATE_CLI_NET_TRUST_H
-#define QUORATE_CLI_NET_TRUST_H
+#ifndef QUORATE_CLIENTS_C_TRUST_H
+#define QUORATE_CLIENTS_C_TRUST_H
 
 #include "cli/terminal/args.h"
 

@@ -1,7 +1,7 @@
 /* endpoints: a short list of the HTTP addresses of nodes, each "http://host:port" or "https://host:port"
  * without a trailing slash. */
-#ifndef QUORATE_CLI_NET_ENDPOINTS_H
-#define QUORATE_CLI_NET_ENDPOINTS_H
+#ifndef QUORATE_CLIENTS_C_ENDPOINTS_H
+#define QUORATE_CLIENTS_C_ENDPOINTS_H
 
 #include "base/buf.h"
 

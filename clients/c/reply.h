@@ -2,8 +2,8 @@
  * for clients that keep many connections busy, and does no I/O.
  *
  * Answers must say their length (Content-Length), as those of quorated do; a chunked one is refused. */
-#ifndef QUORATE_CLI_NET_REPLY_H
-#define QUORATE_CLI_NET_REPLY_H
+#ifndef QUORATE_CLIENTS_C_REPLY_H
+#define QUORATE_CLIENTS_C_REPLY_H
 
 #include <stddef.h>
 #include <stdint.h>

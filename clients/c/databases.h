@@ -8,14 +8,14 @@
  * The directory is QUORATE_DIRECTORY, or else the one in which `quorate local` last started a non-default
  * database (stored in HOME/.quorate_databases). It is used only if QUORATE_ENDPOINT is unset or names one of
  * its nodes. */
-#ifndef QUORATE_CLI_NET_DATABASES_H
-#define QUORATE_CLI_NET_DATABASES_H
+#ifndef QUORATE_CLIENTS_C_DATABASES_H
+#define QUORATE_CLIENTS_C_DATABASES_H
 
 #include <dirent.h>
 #include <limits.h>
 
-#include "cli/net/client.h"
 #include "cli/terminal/args.h"
+#include "clients/c/client.h"
 
 #define DATABASE_DEFAULT "default"
 /* This file in a database's folder lists the URLs of its nodes, separated by commas. */

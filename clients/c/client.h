@@ -22,17 +22,17 @@
  * runs out after an attempt with an unknown outcome. A read ends with Q_TIMEOUT or Q_NO_LEADER instead. If
  * too few voters answer to elect a leader, and no endpoint sees a majority, the client gives up after two
  * seconds. */
-#ifndef QUORATE_CLI_NET_CLIENT_H
-#define QUORATE_CLI_NET_CLIENT_H
+#ifndef QUORATE_CLIENTS_C_CLIENT_H
+#define QUORATE_CLIENTS_C_CLIENT_H
 
 #include <jansson.h>
 #include <signal.h>
 #include <stdio.h>
 
 #include "base/buf.h"
-#include "cli/net/endpoints.h"
-#include "cli/net/silence.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/endpoints.h"
+#include "clients/c/silence.h"
 
 struct client {
     struct endpoints endpoints; /* the nodes' URLs; read-only for callers */

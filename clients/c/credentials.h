@@ -6,8 +6,8 @@
  *
  * A user's password comes from --password-file, QUORATE_PASSWORD, or a prompt at the terminal. If
  * QUORATE_USER is set, QUORATE_PASSWORD applies only to that user. */
-#ifndef QUORATE_CLI_NET_CREDENTIALS_H
-#define QUORATE_CLI_NET_CREDENTIALS_H
+#ifndef QUORATE_CLIENTS_C_CREDENTIALS_H
+#define QUORATE_CLIENTS_C_CREDENTIALS_H
 
 #include "cli/terminal/args.h"
 

@@ -1,4 +1,4 @@
-#include "cli/net/wire.h"
+#include "clients/c/wire.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -14,9 +14,9 @@
 #include "base/buf.h"
 #include "base/shorten.h"
 #include "cli/common/clock.h"
-#include "cli/common/memory.h"
-#include "cli/net/credentials.h"
-#include "cli/net/trust.h"
+#include "clients/c/credentials.h"
+#include "clients/c/memory.h"
+#include "clients/c/trust.h"
 #include "env/tls.h"
 
 enum {

@@ -1,4 +1,4 @@
-#include "cli/net/databases.h"
+#include "clients/c/databases.h"
 
 #include <fnmatch.h>
 #include <inttypes.h>
@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/common/memory.h"
-#include "cli/net/credentials.h"
-#include "cli/net/trust.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/credentials.h"
+#include "clients/c/memory.h"
+#include "clients/c/trust.h"
 #include "env/text_file.h"
 #include "env/variable.h"
 

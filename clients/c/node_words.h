@@ -1,7 +1,7 @@
 /* node_words: searches the messages of nodes for known phrases; no other module of the command line may. It
  * is for messages that carry no reason code (docs/internals/decisions/0025-reasons.md). */
-#ifndef QUORATE_CLI_NET_NODE_WORDS_H
-#define QUORATE_CLI_NET_NODE_WORDS_H
+#ifndef QUORATE_CLIENTS_C_NODE_WORDS_H
+#define QUORATE_CLIENTS_C_NODE_WORDS_H
 
 #include <stddef.h>
 

@@ -1,4 +1,4 @@
-#include "cli/net/transfer.h"
+#include "clients/c/transfer.h"
 
 #include <curl/curl.h>
 #include <errno.h>
@@ -10,12 +10,12 @@
 #include "base/object.h"
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
-#include "cli/common/memory.h"
-#include "cli/net/client.h"
-#include "cli/net/credentials.h"
-#include "cli/net/silence.h"
-#include "cli/net/trust.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/client.h"
+#include "clients/c/credentials.h"
+#include "clients/c/memory.h"
+#include "clients/c/silence.h"
+#include "clients/c/trust.h"
 
 enum { STATUS_OK = 200, LOSSES_MAX = 3, ANSWER_MAX = 65536, TARGET_MAX = 8192 };
 

@@ -1,4 +1,4 @@
-#include "cli/net/trust.h"
+#include "clients/c/trust.h"
 
 #include <curl/curl.h>
 #include <errno.h>
@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "cli/common/input.h"
-#include "cli/net/endpoints.h"
+#include "clients/c/endpoints.h"
 #include "env/system_cas.h"
 #include "env/tls.h"
 

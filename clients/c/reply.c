@@ -1,4 +1,4 @@
-#include "cli/net/reply.h"
+#include "clients/c/reply.h"
 
 #include <stdlib.h>
 #include <string.h>

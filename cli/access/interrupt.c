@@ -1,4 +1,4 @@
-#include "cli/net/interrupt.h"
+#include "cli/access/interrupt.h"
 
 static struct client *caught;
 static volatile sig_atomic_t is_interrupted;

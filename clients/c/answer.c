@@ -1,4 +1,4 @@
-#include "cli/net/answer.h"
+#include "clients/c/answer.h"
 
 #include <stdarg.h>
 #include <stdlib.h>

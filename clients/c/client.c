@@ -1,4 +1,4 @@
-#include "cli/net/client.h"
+#include "clients/c/client.h"
 
 #include <curl/curl.h>
 #include <errno.h>
@@ -10,10 +10,10 @@
 #include "base/shorten.h"
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
-#include "cli/common/memory.h"
-#include "cli/net/credentials.h"
-#include "cli/net/trust.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/credentials.h"
+#include "clients/c/memory.h"
+#include "clients/c/trust.h"
 #include "storage/command/command.h"
 #include "storage/command/unknown_outcome.h"
 #include "stores/json_tree.h"
