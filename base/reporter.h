@@ -6,13 +6,17 @@
 
 #include <stdint.h>
 
-/* How far the work is. Work has either a unit or a stage. */
+enum { REPORTER_WAIT_MS = 2000 }; /* a shorter wait is not worth a report */
+
+/* How far the work is. Work has a unit or a stage, or it waits for a response. */
 struct reporter_step {
     const char *unit;  /* what UNITS counts, such as "chunks" */
     const char *done;  /* what has happened to them, such as "copied" */
     const char *stage; /* for work that is measured only in bytes, such as "sending" */
     uint64_t units, bytes;
     uint64_t bytes_total; /* 0 if it is unknown */
+    uint64_t waited_ms;   /* how long a request has had no response, or 0 */
+    bool is_running;      /* a node says that it works on that request */
 };
 
 struct reporter {

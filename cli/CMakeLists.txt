@@ -1,7 +1,7 @@
 quorate_folder(cli
     EXCEPT main.c
-    LINKS quorate_base
-    PRIVATE quorate_clients quorate_backup quorate_cluster quorate_snapshots quorate_node quorate_http quorate_env PkgConfig::UV PkgConfig::CURL PkgConfig::JANSSON PkgConfig::EDIT PkgConfig::BSON PkgConfig::ZLIB PkgConfig::CRYPTO quorate_sqlite PkgConfig::SODIUM PkgConfig::XXHASH m)
+    LINKS quorate_base quorate_clients
+    PRIVATE quorate_backup quorate_cluster quorate_snapshots quorate_node quorate_http quorate_env PkgConfig::UV PkgConfig::CURL PkgConfig::JANSSON PkgConfig::EDIT PkgConfig::BSON PkgConfig::ZLIB PkgConfig::CRYPTO quorate_sqlite PkgConfig::SODIUM PkgConfig::XXHASH m)
 
 add_executable(quorate main.c)
 add_dependencies(quorate quorate_file)

@@ -4,10 +4,10 @@
 
 #include "base/shorten.h"
 #include "base/word.h"
+#include "cli/access/answer_print.h"
 #include "cli/local/local_cluster.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
-#include "clients/c/answer.h"
 #include "clients/c/credentials.h"
 #include "env/variable.h"
 
@@ -65,6 +65,7 @@ int command_client(const struct args *a, struct client **ret_client, struct erro
 
     TRY(command_endpoints(a, &list, e));
     TRY(client_new(&list, (uint64_t)args_number(a, "timeout"), ret_client, e));
+    (*ret_client)->reporter = progress_request_reporter();
     if (!args_given(a, "timeout")) {
         (*ret_client)->hasty = (*ret_client)->patient = true;
     }

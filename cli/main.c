@@ -8,13 +8,12 @@
 #include <unistd.h>
 
 #include "base/spelling.h"
+#include "cli/access/access.h"
 #include "cli/common/input.h"
 #include "cli/common/local_files.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
 #include "clients/c/client.h"
-#include "clients/c/credentials.h"
-#include "clients/c/databases.h"
 #include "clients/c/trust.h"
 #include "env/descriptors.h"
 #include "env/output.h"

@@ -10,6 +10,7 @@
 #include "backup/format/backup.h"
 #include "backup/restore/restore_point.h"
 #include "base/object.h"
+#include "cli/access/answer_print.h"
 #include "cli/backup/place.h"
 #include "cli/backup/pruning.h"
 #include "cli/backup/time_option.h"
@@ -18,7 +19,6 @@
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
-#include "clients/c/answer.h"
 #include "clients/c/memory.h"
 
 /* Returns the creation time of the backup ENTRY. If the node's clock was evidently wrong, returns the time of

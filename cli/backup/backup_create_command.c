@@ -1,11 +1,12 @@
 /* backup create and backup purge: make a new backup of the running cluster. */
 #include <inttypes.h>
 
+#include "cli/access/access.h"
+#include "cli/access/answer_print.h"
 #include "cli/backup/backup_copy.h"
 #include "cli/backup/place.h"
 #include "cli/common/local_files.h"
 #include "cli/terminal/command.h"
-#include "clients/c/answer.h"
 
 #define RATE_OPTION                                                                                          \
     {"rate", ARGS_SIZE, "BYTES", "0", 0, INT64_C(1) << 40, "copy at most so many bytes a second; 0: no limit"}

@@ -9,11 +9,11 @@
 #include "backup/sealed/backup_keys.h"
 #include "backup/sealed/sealed_backups.h"
 #include "base/object.h"
+#include "cli/access/answer_print.h"
 #include "cli/backup/place.h"
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
 #include "cli/terminal/command.h"
-#include "clients/c/answer.h"
 #include "clients/c/memory.h"
 
 /* ---- the command `quorate key new` ---- */

@@ -12,6 +12,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "cli/access/access.h"
+#include "cli/access/answer_print.h"
 #include "cli/backup/restore.h"
 #include "cli/backup/restore_file.h"
 #include "cli/backup/time_option.h"
@@ -20,8 +22,6 @@
 #include "cli/terminal/command.h"
 #include "cli/terminal/node_directory.h"
 #include "cli/terminal/progress.h"
-#include "clients/c/answer.h"
-#include "clients/c/credentials.h"
 #include "clients/c/memory.h"
 #include "clients/c/trust.h"
 #include "cluster/directory/members.h"

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/shorten.h"
+#include "cli/access/access.h"
 #include "cli/terminal/progress.h"
 #include "clients/c/answer.h"
 

@@ -6,6 +6,7 @@
 #define QUORATE_CLI_BACKUP_WHOSE_H
 
 #include "backup/place/backup_place.h"
+#include "cli/terminal/args.h"
 #include "clients/c/databases.h"
 
 /* Each command that calls whose_check() or whose_check_cluster() must have this option in its option

@@ -13,12 +13,12 @@
 #include "base/shorten.h"
 #include "cli/cluster/config_check.h"
 #include "cli/common/clock.h"
-#include "cli/common/files.h"
 #include "clients/c/answer.h"
 #include "clients/c/memory.h"
 #include "env/address.h"
 #include "env/crypt/master_key.h"
 #include "env/ini.h"
+#include "env/temporary_file.h"
 #include "env/text_file.h"
 
 enum {
@@ -149,7 +149,7 @@ static uint64_t sync_us(const char *dir)
 {
     static const uint8_t block[ENV_BLOCK];
     uint64_t took[SYNCS];
-    FILE *file = files_temporary_in(dir);
+    FILE *file = temporary_file_in(dir);
     bool ok = file != NULL;
 
     for (unsigned i = 0; ok && i < SYNCS; i++) {

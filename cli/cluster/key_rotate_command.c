@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/access/answer_print.h"
 #include "cli/common/clock.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
-#include "clients/c/answer.h"
 #include "clients/c/cluster_view.h"
 
 enum { LOOK_MS = 200 };

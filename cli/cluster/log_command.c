@@ -2,9 +2,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "cli/access/answer_print.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/node_directory.h"
-#include "clients/c/answer.h"
 #include "raft_glue/repair/offline.h"
 
 static const struct args_option options[] = {

@@ -6,12 +6,12 @@
 
 #include "base/shorten.h"
 #include "base/word.h"
+#include "cli/access/access.h"
+#include "cli/access/answer_print.h"
 #include "cli/common/clock.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
-#include "clients/c/answer.h"
-#include "clients/c/work_limit.h"
 
 enum { ADDRESS_MAX = 256, TARGET_MAX = 128, LOOK_EVERY_MS = 200, SAY_EVERY_MS = 1000, PROGRESS_MAX = 480 };
 
@@ -216,7 +216,7 @@ static int wait_done(const struct args *a, struct client *client, const struct m
                              index, (double)(limit.is_default ? clock_ms() - begin : limit.ms) / 1000, now);
         }
         if (clock_ms() - said_ms >= SAY_EVERY_MS && strcmp(now, said) != 0) {
-            progress_end(&shown->progress);
+            reporter_end(shown->reporter);
             progress_note("%s ...", now);
             shorten_printf(said, sizeof said, "%s", now);
             said_ms = clock_ms();
@@ -242,10 +242,10 @@ static int change(const struct args *a, struct client *client, const struct memb
     uint64_t index = answer_number(root, "index");
     json_decref(root);
     if (!args_flag(a, "no-wait") && (w->gone != 0 || w->settled != 0)) {
-        struct work_transfer shown = {.look_ms = 0};
+        struct work_transfer shown = {.reporter = progress_reporter()};
 
         int rv = wait_done(a, client, w, index, &shown, &outlook, e);
-        progress_end(&shown.progress);
+        reporter_end(shown.reporter);
         TRY(rv);
     }
     if (args_flag(a, "json")) {

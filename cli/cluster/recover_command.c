@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/access/answer_print.h"
 #include "cli/backup/left_out.h"
 #include "cli/cluster/peer_probe.h"
 #include "cli/common/clock.h"
@@ -15,7 +16,6 @@
 #include "cli/terminal/node_directory.h"
 #include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
-#include "clients/c/answer.h"
 #include "clients/c/memory.h"
 #include "cluster/directory/recovery.h"
 

@@ -4,11 +4,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/access/answer_print.h"
 #include "cli/common/clock.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
-#include "clients/c/answer.h"
 #include "clients/c/cluster_view.h"
 
 enum { LOOK_MS = 200, NODES_MAX = 64 };

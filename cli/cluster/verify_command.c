@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/shorten.h"
+#include "cli/access/answer_print.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/table.h"
-#include "clients/c/answer.h"
 #include "clients/c/work_limit.h"
 
 enum { DIGEST_SHOWN = 12, HANG_MS = 10 * 60 * 1000, JUDGE_MS = 10000, WHY_MAX = ERROR_TEXT_MAX + 160 };

@@ -2,8 +2,8 @@
 #include <inttypes.h>
 
 #include "base/word.h"
+#include "cli/access/answer_print.h"
 #include "cli/terminal/command.h"
-#include "clients/c/answer.h"
 
 static int end_write(const struct args *a, struct client *client, struct error *e)
 {

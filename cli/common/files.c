@@ -7,7 +7,6 @@
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/object.h"
@@ -155,30 +154,6 @@ int files_scratch_make(char ret_dir[PATH_MAX], struct error *e)
 void files_scratch_delete(void)
 {
     cleanup_end();
-}
-
-FILE *files_temporary_in(const char *dir)
-{
-    char path[PATH_MAX];
-    int fd = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, FILES_PRIVATE);
-
-    /* Some file systems, such as NFS, have no O_TMPFILE. */
-    if (fd < 0 && snprintf(path, sizeof path, "%s/quorate-XXXXXX", dir) < (int)sizeof path &&
-        (fd = mkostemp(path, O_CLOEXEC)) >= 0) {
-        unlink(path);
-    }
-    return stream_of(fd, "w+b");
-}
-
-FILE *files_temporary(void)
-{
-    const char *const dirs[] = {variable_get("TMPDIR"), "/var/tmp", "/tmp"};
-    FILE *file = NULL;
-
-    for (size_t i = 0; i < sizeof dirs / sizeof dirs[0] && file == NULL; i++) {
-        file = dirs[i] != NULL ? files_temporary_in(dirs[i]) : NULL;
-    }
-    return file != NULL ? file : stream_of(memfd_create("quorate", MFD_CLOEXEC), "w+b");
 }
 
 /* ---- writing a file ---- */

@@ -74,13 +74,8 @@ bool files_resize(FILE *file, uint64_t bytes);
 [[nodiscard]] int files_copy_database(struct env *from_env, const char *from, struct env *to_env,
                                       const char *to, struct error *e);
 
-/* ---- temporary files ---- */
+/* ---- a scratch folder ---- */
 
-/* Creates a file without a name in TMPDIR, /var/tmp or /tmp, or in memory if none of them is writable. On
- * failure, returns NULL with errno set. */
-FILE *files_temporary(void);
-/* The same in DIR only. */
-FILE *files_temporary_in(const char *dir);
 /* Makes a private folder in TMPDIR, /var/tmp or /tmp. It is deleted when the process ends, even by SIGKILL.
  */
 [[nodiscard]] int files_scratch_make(char ret_dir[PATH_MAX], struct error *e);

@@ -10,8 +10,8 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/common/files.h"
 #include "clients/c/memory.h"
+#include "env/temporary_file.h"
 
 enum { PART_BYTES = 64 * 1024, CHARACTER_MAX = 4 };
 
@@ -178,7 +178,7 @@ static int start_regular(struct text_reader *r, struct error *e)
     bool copies = d->encoding != NULL;
     struct stat st;
 
-    r->from = copies ? files_temporary() : fdopen(fcntl(d->fd, F_DUPFD_CLOEXEC, 0), "rb");
+    r->from = copies ? temporary_file() : fdopen(fcntl(d->fd, F_DUPFD_CLOEXEC, 0), "rb");
     for (size_t n = 1; r->from != NULL && !d->is_binary && n > 0 && !ferror(r->from); d->text.p += n) {
         TRY(decode(d, e));
         n = cursor_left(&d->text);

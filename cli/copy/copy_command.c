@@ -11,14 +11,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/common/files.h"
+#include "cli/access/download.h"
 #include "cli/common/input.h"
 #include "cli/import/records/text_input.h"
 #include "cli/sql/sql_result.h"
 #include "cli/terminal/command.h"
+#include "cli/terminal/progress.h"
 #include "clients/c/answer.h"
 #include "clients/c/memory.h"
-#include "clients/c/transfer.h"
+#include "env/temporary_file.h"
 #include "node/host/output_path.h"
 #include "storage/command/statement_error.h"
 #include "storage/statement/token.h"
@@ -55,6 +56,7 @@ static int config_of(const struct args *a, const char *target, struct endpoints 
                      struct transfer_config *ret_config, struct error *e)
 {
     *ret_config = (struct transfer_config){
+        .reporter = progress_request_reporter(),
         .endpoints = endpoints,
         .target = target,
         .file = strcmp(a->words[0], "-") == 0 ? "standard output" : a->words[0],
@@ -172,7 +174,7 @@ static int run_dump(const struct args *a, struct error *e)
 /* Copies FROM, which may be a pipe, to a temporary file, so that it can be sent again. */
 static int keep(FILE *from, const char *path, FILE **ret_kept, uint64_t *ret_bytes, struct error *e)
 {
-    FILE *kept = files_temporary();
+    FILE *kept = temporary_file();
     int rv = 0;
 
     if (kept == NULL || !input_copy(from, kept, ret_bytes) || fflush(kept) != 0) {
@@ -585,7 +587,7 @@ int import_sqlite(const struct args *a, const char *path, const char *tables,
                   struct dump_file_facts *ret_facts, uint64_t *ret_bytes, struct error *e)
 {
     TRY(input_check_alone(path, e));
-    struct dump_out out = {.put = copy_put, .ctx = files_temporary()};
+    struct dump_out out = {.put = copy_put, .ctx = temporary_file()};
     if (out.ctx == NULL) {
         return error_errno(e, errno, "creating a temporary file");
     }

@@ -17,6 +17,7 @@
 #include "cli/import/records/sqlite_records.h"
 #include "cli/import/writing/import.h"
 #include "cli/terminal/command.h"
+#include "cli/terminal/progress.h"
 #include "clients/c/answer.h"
 #include "clients/c/cluster_view.h"
 #include "clients/c/memory.h"

@@ -8,10 +8,11 @@
 #include <unistd.h>
 
 #include "base/utf8.h"
+#include "cli/access/download.h"
 #include "cli/terminal/command.h"
+#include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
 #include "clients/c/answer.h"
-#include "clients/c/transfer.h"
 
 enum { TARGET_MAX = 8 * 1024, ANSWER_MAX = 64 * 1024, LINE_MAX_BYTES = 300, LIST_PAGE = 1000 };
 
@@ -34,6 +35,7 @@ static int open_transfer(const struct args *a, const char *file, struct endpoint
     percent_add(target, "/v1/blobs/", a->words[0]);
     buf_put_u8(target, 0);
     *ret_config = (struct transfer_config){
+        .reporter = progress_request_reporter(),
         .endpoints = endpoints,
         .target = (const char *)target->data,
         .file = file,

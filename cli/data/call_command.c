@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/access/answer_print.h"
 #include "cli/access/interrupt.h"
 #include "cli/common/input.h"
 #include "cli/common/json_text.h"
 #include "cli/terminal/command.h"
-#include "clients/c/answer.h"
 
 enum { TARGET_MAX = 64 * 1024 };
 

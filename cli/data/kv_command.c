@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/access/answer_print.h"
 #include "cli/common/input.h"
 #include "cli/terminal/command.h"
-#include "clients/c/answer.h"
 
 enum { VALUE_MAX = 1 << 30, TARGET_MAX = 64 * 1024, NOT_MODIFIED = 304 };
 

@@ -3,12 +3,12 @@
 #include <stdio.h>
 
 #include "base/base64.h"
+#include "cli/access/answer_print.h"
 #include "cli/common/clock.h"
 #include "cli/common/json_outline.h"
 #include "cli/import/writing/loader.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/table.h"
-#include "clients/c/answer.h"
 
 enum {
     VALUE_MAX = 1 << 30,

@@ -4,10 +4,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "cli/access/answer_print.h"
 #include "cli/common/clock.h"
 #include "cli/common/text_reader.h"
 #include "cli/terminal/command.h"
-#include "clients/c/answer.h"
 #include "env/text_file.h"
 
 enum { TARGET_MAX = 64 * 1024, BODY_MAX = 64 * 1024 * 1024 };

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "backup/format/archive.h"
+#include "cli/access/access.h"
 #include "cli/backup/backup_copy.h"
 #include "cli/backup/place.h"
 #include "cli/common/clock.h"

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/access/answer_print.h"
 #include "cli/backup/place.h"
 #include "cli/data/purge.h"
 #include "cli/file/file_store.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
-#include "clients/c/answer.h"
 
 static const struct args_option add_options[] = {
     COMMAND_QUIET,

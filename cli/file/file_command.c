@@ -1,4 +1,5 @@
 /* `quorate file ...`: manages the SQLite databases that the cluster stores for `quorate run`. */
+#include "cli/access/answer_print.h"
 #include "cli/backup/restore_command.h"
 #include "cli/file/file_export.h"
 #include "cli/file/file_import.h"
@@ -7,7 +8,6 @@
 #include "cli/file/file_store.h"
 #include "cli/file/run_command.h"
 #include "cli/terminal/command.h"
-#include "clients/c/answer.h"
 #include "clients/file/calls.h"
 
 static int check_name(const struct args *a, struct error *e)

@@ -10,6 +10,8 @@
 
 #include "base/object.h"
 #include "base/shorten.h"
+#include "cli/access/access.h"
+#include "cli/access/answer_print.h"
 #include "cli/backup/place.h"
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
@@ -19,11 +21,7 @@
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
-#include "clients/c/answer.h"
 #include "clients/c/cluster_view.h"
-#include "clients/c/credentials.h"
-#include "clients/c/databases.h"
-#include "clients/c/work_limit.h"
 #include "env/text_file.h"
 
 #define DIR_OPTIONS                                                                                          \
@@ -272,7 +270,7 @@ static int poll_ready(struct local_cluster *c, struct work_limit limit, struct w
                              (double)limit.ms / 1000, why[0] != 0 ? ": " : "", why, n->log);
         }
         if (clock_ms() - begin > SAY_AFTER_MS && strcmp(said, why) != 0) {
-            progress_end(&shown->progress);
+            reporter_end(shown->reporter);
             fprintf(stderr, "waiting for node %u to be ready%s%s ...\n", n->id, why[0] != 0 ? ": " : "", why);
             shorten_printf(said, sizeof said, "%s", why);
         }
@@ -284,10 +282,10 @@ static int poll_ready(struct local_cluster *c, struct work_limit limit, struct w
 
 static int wait_ready(struct local_cluster *c, struct work_limit limit, struct error *e)
 {
-    struct work_transfer shown = {.look_ms = 0};
+    struct work_transfer shown = {.reporter = progress_reporter()};
     int rv = poll_ready(c, limit, &shown, e);
 
-    progress_end(&shown.progress);
+    reporter_end(shown.reporter);
     return rv;
 }
 

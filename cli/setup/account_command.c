@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/access/access.h"
 #include "cli/common/files.h"
 #include "cli/setup/setup_files.h"
 #include "cli/terminal/command.h"
-#include "clients/c/credentials.h"
 #include "http/access/accounts.h"
 
 static int run_hash(const struct args *a, struct error *e)

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "base/shorten.h"
+#include "cli/access/answer_print.h"
 #include "cli/common/files.h"
 #include "cli/setup/setup.h"
-#include "clients/c/answer.h"
 #include "env/path_advice.h"
 #include "env/text_file.h"
 

@@ -8,6 +8,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "cli/access/access.h"
+#include "cli/access/answer_print.h"
 #include "cli/backup/place.h"
 #include "cli/backup/time_option.h"
 #include "cli/common/clock.h"
@@ -16,7 +18,6 @@
 #include "cli/setup/steps.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/table.h"
-#include "clients/c/answer.h"
 #include "clients/c/memory.h"
 
 #define USAGE "DIR NAME[=HOST] ..."

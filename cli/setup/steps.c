@@ -10,6 +10,7 @@
 #include "backup/place/backup_place.h"
 #include "backup/s3/credentials.h"
 #include "cli/setup/shell.h"
+#include "cli/terminal/args.h"
 #include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 #include "cluster/directory/restoring.h"

@@ -10,12 +10,12 @@
 
 #include "base/object.h"
 #include "base/spelling.h"
+#include "cli/access/download.h"
 #include "cli/common/files.h"
 #include "cli/common/json_text.h"
 #include "cli/common/text_reader.h"
 #include "cli/terminal/command.h"
 #include "clients/c/memory.h"
-#include "clients/c/transfer.h"
 #include "env/output.h"
 #include "storage/statement/sql_text.h"
 #include "storage/transfer/script.h"

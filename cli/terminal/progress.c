@@ -7,7 +7,13 @@
 
 #include "cli/common/clock.h"
 
-enum { BAR_EVERY_US = 100 * 1000, LINE_EVERY_MS = 3000, PART_MAX = 48, WAIT_NOTE_MAX_MS = 60000 };
+enum {
+    BAR_EVERY_US = 100 * 1000,
+    LINE_EVERY_MS = 3000,
+    PART_MAX = 48,
+    WAIT_REDRAW_MS = 200,
+    WAIT_NOTE_MAX_MS = 60000
+};
 
 static bool quiet;
 
@@ -31,17 +37,6 @@ void progress_note(const char *format, ...)
         vfprintf(stderr, format, args);
         fputc('\n', stderr);
         va_end(args);
-    }
-}
-
-void progress_note_wait(struct progress_wait *w)
-{
-    uint64_t waited_ms = clock_ms() - w->begun_ms;
-    uint64_t interval_ms = 4 * w->noted_ms < WAIT_NOTE_MAX_MS ? 4 * w->noted_ms : WAIT_NOTE_MAX_MS;
-
-    if (waited_ms >= PROGRESS_WAIT_MS && waited_ms >= w->noted_ms + interval_ms) {
-        w->noted_ms = waited_ms;
-        progress_note("waiting for the answer (%" PRIu64 " s)", waited_ms / 1000);
     }
 }
 
@@ -163,35 +158,70 @@ void progress_end(struct progress *p)
     }
 }
 
-/* The work that progress_reporter() shows. Its stream is NULL while there is none. */
-static struct progress reported;
+/* ---- the reporters ---- */
 
-static void on_note(struct reporter *, const char *text)
+struct display {
+    struct reporter reporter;
+    struct progress work; /* its stream is NULL while there is none */
+    uint64_t noted_ms;    /* the length of the current wait when it was last shown, or 0 */
+};
+
+static void on_note(struct reporter *r, const char *text)
 {
-    progress_end(&reported);
+    progress_end(&((struct display *)r)->work);
     progress_note("%s", text);
 }
 
-static void on_step(struct reporter *, const struct reporter_step *step)
+/* Redraws one line on a terminal. Elsewhere, prints lines at growing intervals of at most a minute. */
+static void show_wait(struct display *d, uint64_t waited_ms, bool is_running)
 {
-    if (step == NULL) {
-        progress_end(&reported);
-        reported = (struct progress){};
-    } else if (step->stage != NULL) {
-        progress_follow(&reported, step->stage, step->bytes, step->bytes_total);
-    } else {
-        if (reported.to == NULL || reported.facts.stage[0] != '\0') {
-            progress_begin(&reported, NULL, NULL);
+    uint64_t noted_ms = waited_ms >= d->noted_ms ? d->noted_ms : 0;
+    uint64_t interval_ms = 4 * noted_ms < WAIT_NOTE_MAX_MS ? 4 * noted_ms : WAIT_NOTE_MAX_MS;
+
+    if (progress_is_shown(NULL)) {
+        if (waited_ms >= noted_ms + WAIT_REDRAW_MS) {
+            d->noted_ms = waited_ms;
+            d->work.to = stderr;
+            d->work.shown = true;
+            fprintf(stderr, "\r\033[Kwaiting for the answer (%" PRIu64 " s)", waited_ms / 1000);
         }
-        reported.facts.unit = step->unit;
-        reported.facts.done = step->done;
-        progress_step(&reported, step->units, step->bytes, step->bytes_total);
+    } else if (is_running && waited_ms >= noted_ms + interval_ms) {
+        d->noted_ms = waited_ms;
+        progress_note("waiting for the answer (%" PRIu64 " s)", waited_ms / 1000);
+    }
+}
+
+static void on_step(struct reporter *r, const struct reporter_step *step)
+{
+    struct display *d = (struct display *)r;
+
+    if (step == NULL) {
+        progress_end(&d->work);
+        *d = (struct display){.reporter = *r};
+    } else if (step->waited_ms > 0) {
+        show_wait(d, step->waited_ms, step->is_running);
+    } else if (step->stage != NULL) {
+        progress_follow(&d->work, step->stage, step->bytes, step->bytes_total);
+    } else {
+        if (d->work.begun_us == 0 || d->work.facts.stage[0] != '\0') {
+            progress_begin(&d->work, NULL, NULL);
+        }
+        d->work.facts.unit = step->unit;
+        d->work.facts.done = step->done;
+        progress_step(&d->work, step->units, step->bytes, step->bytes_total);
     }
 }
 
 struct reporter *progress_reporter(void)
 {
-    static struct reporter reporter = {.note = on_note, .step = on_step};
+    static struct display display = {.reporter = {.note = on_note, .step = on_step}};
 
-    return &reporter;
+    return &display.reporter;
+}
+
+struct reporter *progress_request_reporter(void)
+{
+    static struct display display = {.reporter = {.note = on_note, .step = on_step}};
+
+    return &display.reporter;
 }

@@ -7,7 +7,7 @@
 
 #include "base/reporter.h"
 
-enum { PROGRESS_LINE_MAX = 200, PROGRESS_BAR_WIDTH = 30, PROGRESS_WAIT_MS = 2000, PROGRESS_STAGE_MAX = 48 };
+enum { PROGRESS_LINE_MAX = 200, PROGRESS_BAR_WIDTH = 30, PROGRESS_STAGE_MAX = 48 };
 
 struct progress_facts {
     uint64_t rows;        /* the number of rows done so far; in an import, those the cluster acknowledged */
@@ -47,16 +47,6 @@ bool progress_is_shown(FILE *beside);
 /* Prints an informational line on standard error, after the program's name. */
 void progress_note(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* Tracks the notes that are printed during a long statement if standard error is not a terminal. The caller
- * sets begun_ms and zeroes the rest. */
-struct progress_wait {
-    uint64_t begun_ms, noted_ms;
-};
-
-/* Prints "waiting for the answer" after PROGRESS_WAIT_MS, and then after growing intervals of at most a
- * minute. */
-void progress_note_wait(struct progress_wait *w);
-
 /* Initializes the progress display P. If BAR is true, it draws a bar ten times a second; otherwise it prints
  * a line every EVERY_MS. */
 void progress_init(struct progress *p, FILE *to, bool bar, uint64_t every_ms, uint64_t now_us);
@@ -73,5 +63,7 @@ void progress_end(struct progress *p);
 
 /* Returns the reporter that shows a library's notes and progress on standard error. */
 struct reporter *progress_reporter(void);
+/* Returns a second one, for single requests, which may run during that work. */
+struct reporter *progress_request_reporter(void);
 
 #endif

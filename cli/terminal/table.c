@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/shorten.h"
-#include "cli/common/files.h"
 #include "clients/c/memory.h"
+#include "env/temporary_file.h"
 
 enum { TABLE_TEXT_MAX = 1 << 30, TABLE_MEMORY_MAX = 4 << 20, TABLE_GAP = 2, TABLE_CELL_MAX = 512 };
 
@@ -68,7 +68,7 @@ void table_add_bytes(struct table *t, const void *p, size_t n)
     buf_put_u8(&t->text, 0);
     t->cells++;
     if (t->text.len > TABLE_MEMORY_MAX && t->text.failed == Q_OK &&
-        (t->file != NULL || (t->file = files_temporary()) != NULL)) {
+        (t->file != NULL || (t->file = temporary_file()) != NULL)) {
         /* table_print() detects and reports an error of this write later. */
         fwrite(t->text.data, 1, t->text.len, t->file);
         buf_clear(&t->text);

@@ -1,14 +1,11 @@
-/* answer: fetches and reads the JSON answers of nodes, and prints them as tables or, with --json, as JSON. */
+/* answer: fetches and reads the JSON answers of nodes. */
 #ifndef QUORATE_CLIENTS_C_ANSWER_H
 #define QUORATE_CLIENTS_C_ANSWER_H
 
 #include <jansson.h>
 
-#include "cli/terminal/args.h"
 #include "clients/c/client.h"
 #include "stores/json_tree.h"
-
-struct table;
 
 /* Parses the body of RESPONSE. The caller releases the result. Returns NULL if the body is not JSON. */
 json_t *answer_read(const struct client_response *response);
@@ -35,21 +32,5 @@ json_t *answer_read(const struct client_response *response);
 void answer_copy(const json_t *object, const char *key, char *to, size_t max);
 /* Returns the entry with this ID from the array "members" of OBJECT, borrowed, or NULL. */
 const json_t *answer_find_member(const json_t *object, uint64_t id);
-
-/* Prints ROOT as one line on standard output, and releases it. Returns 0. */
-int answer_print(json_t *root);
-/* Prints ROOT if --json is given, and otherwise the sentence FORMAT. Releases ROOT. Returns 0. */
-int answer_tell(const struct args *a, json_t *root, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-/* Prints ROOT if --json is given, and otherwise T. Releases ROOT, and closes T. Errors: as table_end(). */
-[[nodiscard]] int answer_tell_table(const struct args *a, json_t *root, struct table *t, struct error *e);
-/* Prints ROWS, an array of objects with the same keys, as a table. TIME, unless NULL, names a column of Unix
- * milliseconds to print as dates. A null is printed as NULL_TEXT. Errors: as table_end(). */
-[[nodiscard]] int answer_print_rows(const json_t *rows, const char *time, const char *null_text,
-                                    struct error *e);
-/* Prints the JSON response ROOT if --json is given, and otherwise prints the array under its key MEMBER as a
- * table. Releases ROOT. */
-[[nodiscard]] int answer_print_member(const struct args *a, json_t *root, const char *member,
-                                      const char *time, const char *null_text, struct error *e);
 
 #endif

@@ -8,12 +8,11 @@
 
 #include "base/object.h"
 #include "base/shorten.h"
-#include "cli/common/clock.h"
-#include "cli/common/files.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/credentials.h"
 #include "clients/c/memory.h"
 #include "clients/c/trust.h"
+#include "env/clock.h"
+#include "env/temporary_file.h"
 #include "storage/command/command.h"
 #include "storage/command/unknown_outcome.h"
 #include "stores/json_tree.h"
@@ -54,7 +53,6 @@ enum {
     RESTARTS_MAX = 3,
     /* A node lets a blocked write wait at least this long, even if the request has a shorter timeout. */
     NODE_LEAST_MS = 1000,
-    SHOW_MS = 200,
 };
 
 int client_new(const struct endpoints *endpoints, uint64_t timeout_ms, struct client **ret_client,
@@ -139,7 +137,7 @@ FILE *client_response_file(struct client_response *response)
 static bool put_to_file(struct client_response *response, const void *p, size_t n)
 {
     errno = 0;
-    response->file = response->file != NULL ? response->file : files_temporary();
+    response->file = response->file != NULL ? response->file : temporary_file();
     if (response->file == NULL || (n > 0 && fwrite(p, 1, n, response->file) != n) ||
         fflush(response->file) != 0) {
         response->file_failed = errno != 0 ? errno : EIO;
@@ -277,21 +275,24 @@ static json_t *inquire(struct client *c, const char *endpoint, const char *targe
 
 /* ---- during an attempt ---- */
 
-static void show_progress(struct client *c, curl_off_t all, curl_off_t received)
+static bool is_plain_statement(const struct client_request *request)
 {
-    if (c->notes_wait && received == 0 && c->silence.running_ms != 0) {
-        progress_note_wait(&c->wait);
-    }
+    return request->long_write || (request->statement && request->timeout_ms == 0 && request->wait_ms == 0);
+}
+
+static void show_progress(struct client *c, uint64_t all, uint64_t received)
+{
+    bool is_statement = is_plain_statement(c->request);
+    uint64_t waited_ms = clock_ms() - c->begun_ms;
+
     if (c->request->large && received > MEMORY_MAX) {
-        progress_follow(&c->progress, "receiving", (uint64_t)received, (uint64_t)all);
-        return;
+        silence_report(&c->silence,
+                       (struct reporter_step){.stage = "receiving", .bytes = received, .bytes_total = all});
+    } else if ((c->request->large || is_statement) && waited_ms >= REPORTER_WAIT_MS) {
+        bool is_running = is_statement && received == 0 && c->silence.running_ms != 0;
+
+        silence_report(&c->silence, (struct reporter_step){.waited_ms = waited_ms, .is_running = is_running});
     }
-    if (c->shown_ms == 0 || clock_ms() < c->shown_ms) {
-        return;
-    }
-    c->shown_ms = clock_ms() + SHOW_MS;
-    c->shown = true;
-    fprintf(stderr, "\r\033[Kwaiting for the answer (%" PRIu64 " s)", (clock_ms() - c->wait.begun_ms) / 1000);
 }
 
 /* Returns the deadline, counted from the last time that a node reported the request as running; 0 if none
@@ -307,7 +308,7 @@ static int on_waiting(void *ctx, curl_off_t all_down, curl_off_t down, curl_off_
 {
     struct client *c = ctx;
 
-    show_progress(c, all_down, down);
+    show_progress(c, (uint64_t)all_down, (uint64_t)down);
     if (is_cancelled(c) || (c->request->gives_up != NULL && c->request->gives_up(c->request->ctx)) ||
         (c->silence.patience_ms != 0 && silence_lasts(&c->silence, (uint64_t)up, (uint64_t)down))) {
         return 1;
@@ -332,11 +333,6 @@ static bool is_patient_read(const struct client *c, const struct client_request 
 {
     return c->patient && request->large && request->timeout_ms == 0 && request->wait_ms == 0 &&
            only_reads(request);
-}
-
-static bool is_plain_statement(const struct client_request *request)
-{
-    return request->long_write || (request->statement && request->timeout_ms == 0 && request->wait_ms == 0);
 }
 
 static bool is_patient_statement(const struct client *c, const struct client_request *request)
@@ -367,18 +363,6 @@ static bool was_resent(const struct client *c, CURLcode code)
 
     curl_easy_getinfo(c->curl, CURLINFO_REDIRECT_COUNT, &redirects);
     return c->sends > redirects + last_began;
-}
-
-static void begin_progress(struct client *c, const struct client_request *request)
-{
-    bool at_terminal = (request->large || is_plain_statement(request)) && progress_is_shown(NULL);
-
-    c->wait = (struct progress_wait){.begun_ms = clock_ms()};
-    c->notes_wait = is_plain_statement(request) && !at_terminal;
-    c->shown_ms = at_terminal ? clock_ms() + PROGRESS_WAIT_MS : 0;
-    c->shown = false;
-    c->progress = (struct progress){.to = NULL};
-    c->silence.progress = &c->progress;
 }
 
 /* Sends the prepared request. A request that is safe to retry gives up early on an unresponsive node, to
@@ -412,7 +396,8 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
         curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, 0L);
     }
     c->request = request;
-    begin_progress(c, request);
+    c->begun_ms = clock_ms();
+    c->silence.reporter = c->reporter;
     silence_begin(&c->silence, c->curl);
     curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_waiting);
@@ -421,10 +406,9 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
     curl_easy_setopt(c->curl, CURLOPT_PREREQDATA, c);
     c->sends = 0;
     CURLcode code = curl_easy_perform(c->curl);
-    progress_end(&c->progress);
+    silence_end_report(&c->silence);
     code = c->is_late ? CURLE_OPERATION_TIMEDOUT : code;
     c->resent = c->resent || was_resent(c, code);
-    fputs(c->shown ? "\r\033[K" : "", stderr);
     return code;
 }
 

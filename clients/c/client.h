@@ -30,7 +30,6 @@
 #include <stdio.h>
 
 #include "base/buf.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/endpoints.h"
 #include "clients/c/silence.h"
 
@@ -47,6 +46,8 @@ struct client {
      * search for a node and each wait for rows. One marked `statement` may take as long as a node reports it
      * as running. */
     bool patient;
+    /* Optional. It is told about a long wait for a statement, the work of a node, and a large download. */
+    struct reporter *reporter;
     /* The error reason code (header X-Quorate-Reason) of the last response. Callers only read it. */
     int reason;
     /* True while client_call() is running. A signal handler may read this flag, but not change it. */
@@ -55,15 +56,7 @@ struct client {
     void *curl;
     struct silence silence;
     const struct client_request *request; /* the HTTP request that is being sent or awaited now */
-    /* The time at which to redraw "waiting for the answer" on the terminal; 0 if it is not displayed. */
-    uint64_t shown_ms;
-    bool shown;
-    /* The progress display for the node's work on a request, and for the download of a large response. */
-    struct progress progress;
-    /* The state for telling the user, on stderr, that a slow request has no answer yet. */
-    struct progress_wait wait;
-    /* True if a long wait for a response is reported in plain lines, because stderr is not a terminal. */
-    bool notes_wait;
+    uint64_t begun_ms;                    /* when that request was sent */
     /* When to abort the current attempt, unless a node reports the request as running. If 0, libcurl's own
      * timeout applies. */
     uint64_t late_ms;

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/terminal/progress.h"
 #include "clients/c/credentials.h"
 #include "clients/c/memory.h"
 #include "clients/c/trust.h"
@@ -15,13 +14,6 @@
 #include "env/variable.h"
 
 enum { FILE_PATH_MAX = PATH_MAX + NAME_MAX + 32, URLS_MAX = ENDPOINTS_MAX * ENDPOINT_MAX };
-
-const char *databases_chosen(const struct args *a)
-{
-    const char *name = args_text(a, "database");
-
-    return name != NULL && strcmp(name, DATABASE_DEFAULT) != 0 ? name : NULL;
-}
 
 int databases_check_name(const char *name, struct error *e)
 {
@@ -172,14 +164,14 @@ bool databases_read(const char *name, const char *file, char ret_line[DATABASE_C
            text_file_line(path_of(dir, name, file, path), ret_line, DATABASE_CLUSTER_MAX);
 }
 
-bool databases_of_shell(const struct args *a, char ret_name[DATABASE_NAME_MAX + 1])
+bool databases_of_environment(char ret_name[DATABASE_NAME_MAX + 1])
 {
     const char *set = variable_get("QUORATE_ENDPOINT");
     struct endpoints given = {0};
     char dir[PATH_MAX];
 
-    return a->endpoint_count == 0 && set != NULL && find_directory(dir) &&
-           endpoints_add(&given, set, NULL) == 0 && find_named(dir, &given, ret_name);
+    return set != NULL && find_directory(dir) && endpoints_add(&given, set, NULL) == 0 &&
+           find_named(dir, &given, ret_name);
 }
 
 /* ---- connecting to a database ---- */
@@ -202,23 +194,6 @@ static bool is_key_in(const char *dir, const char *file)
     }
     const char *rest = key + strlen(top);
     return strcmp(rest, "/backup.key") == 0 || fnmatch("/@*/backup.key", rest, FNM_PATHNAME) == 0;
-}
-
-/* True if the options or the environment select a login other than admin. The order is that of
- * credentials_take(). */
-static bool has_other_login(const struct args *a)
-{
-    const char *user = args_text(a, "user"), *urls = variable_get("QUORATE_ENDPOINT");
-
-    if (args_given(a, "token-file") || (user == NULL && variable_get("QUORATE_TOKEN") != NULL)) {
-        return true;
-    }
-    user = user != NULL ? user : variable_get("QUORATE_USER");
-    if (user != NULL) {
-        return strcmp(user, "admin") != 0;
-    }
-    return (urls != NULL && strchr(urls, '@') != NULL) || args_given(a, "cert") ||
-           variable_get("QUORATE_CERT") != NULL;
 }
 
 static int set_variables(const char *dir, const char *name, bool as_admin, struct error *e)
@@ -247,21 +222,18 @@ static int set_variables(const char *dir, const char *name, bool as_admin, struc
     return 0;
 }
 
-int databases_take(const struct args *a, struct error *e)
+int databases_select(const char *name, bool as_admin, struct error *e)
 {
     char dir[PATH_MAX];
 
-    if (!args_given(a, "database")) {
-        return 0;
-    }
-    TRY(databases_check_name(databases_chosen(a), e));
+    TRY(databases_check_name(name, e));
     if (!find_directory(dir)) {
         return error_set(e, Q_NOT_FOUND,
                          "--database needs the directory of quorate setup or quorate local: run . "
                          "DIR/admin/env, or set QUORATE_DIRECTORY");
     }
     TRY(check_directory(dir, e));
-    return set_variables(dir, databases_chosen(a), !has_other_login(a), e);
+    return set_variables(dir, name, as_admin, e);
 }
 
 /* Switches all later requests of this process to the login and the CA of the database NAME. */
@@ -279,7 +251,7 @@ static int log_in(const char *dir, const char *name, struct error *e)
     return trust_use(path_of(dir, name, "ca.pem", path), e);
 }
 
-static int connect_to(const struct args *a, const char *dir, const char *name, struct client **ret_client,
+static int connect_to(const char *dir, const char *name, uint64_t timeout_ms, struct client **ret_client,
                       struct error *e)
 {
     struct endpoints list = {0};
@@ -290,37 +262,37 @@ static int connect_to(const struct args *a, const char *dir, const char *name, s
     }
     TRY(endpoints_add(&list, urls, e));
     TRY(log_in(dir, name, e));
-    return client_new(&list, (uint64_t)args_number(a, "timeout"), ret_client, e);
+    return client_new(&list, timeout_ms, ret_client, e);
 }
 
-int databases_visit(const struct args *a, const struct client *client,
-                    int (*visit)(void *ctx, const char *name, struct client *client, struct error *e),
-                    void *ctx, struct error *e)
+int databases_each(const struct client *client,
+                   int (*visit)(void *ctx, const char *name, struct client *client, struct error *e),
+                   void *ctx, struct error *e)
 {
     struct database_folders folders;
-    struct progress progress;
+    struct reporter_step step = {.unit = "databases", .done = "asked"};
     char dir[PATH_MAX];
     int rv = 0;
 
-    if (args_given(a, "database") || a->endpoint_count > 0 || args_given(a, "user") ||
-        args_given(a, "token-file") || !find_directory(dir) || !has_one_of(dir, NULL, &client->endpoints)) {
+    if (!find_directory(dir) || !has_one_of(dir, NULL, &client->endpoints)) {
         return 0;
     }
     char *login = credentials_replace(NULL);
     databases_scan(dir, false, &folders);
-    progress_begin(&progress, "databases", "asked");
+    reporter_step(client->reporter, step);
     for (unsigned i = 0; rv == 0 && i < folders.count; i++) {
         const char *name = folders.entry[i]->d_name + 1;
         struct client *own = NULL;
 
-        rv = connect_to(a, dir, name, &own, e);
+        rv = connect_to(dir, name, client->timeout_ms, &own, e);
         if (own != NULL) {
             rv = visit(ctx, name, own, e);
-            progress_step(&progress, progress.facts.rows + 1, 0, 0);
+            step.units++;
+            reporter_step(client->reporter, step);
         }
         client_free(own);
     }
-    progress_end(&progress);
+    reporter_end(client->reporter);
     if (rv == 0 && folders.count > 0) {
         rv = log_in(dir, NULL, e); /* Switch back to the CA certificate of the default database. */
     }

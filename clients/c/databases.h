@@ -14,7 +14,6 @@
 #include <dirent.h>
 #include <limits.h>
 
-#include "cli/terminal/args.h"
 #include "clients/c/client.h"
 
 #define DATABASE_DEFAULT "default"
@@ -37,8 +36,6 @@ enum {
     DATABASE_HEADROOM_MIB = 256,
 };
 
-/* Returns the value of --database, or NULL if the option is missing or is DATABASE_DEFAULT. */
-const char *databases_chosen(const struct args *a);
 /* Returns Q_INVALID unless NAME is a valid database name or NULL. */
 [[nodiscard]] int databases_check_name(const char *name, struct error *e);
 
@@ -60,22 +57,20 @@ void databases_close(struct database_folders *folders);
 
 /* Reads the first line of FILE in the folder of the database NAME. Returns false if there is none. */
 bool databases_read(const char *name, const char *file, char ret_line[DATABASE_CLUSTER_MAX]);
-/* True if the environment selects a database other than the default: QUORATE_ENDPOINT points to its nodes,
- * and --endpoint is not given. RET_NAME then gets the database's name. */
-bool databases_of_shell(const struct args *a, char ret_name[DATABASE_NAME_MAX + 1]);
+/* True if QUORATE_ENDPOINT points to the nodes of a database other than the default. RET_NAME then gets the
+ * database's name. */
+bool databases_of_environment(char ret_name[DATABASE_NAME_MAX + 1]);
 
-/* If --database is given, points this process's environment variables at that database, as sourcing its
- * script admin/env would, but keeps a login other than admin. Call it before the variables are read. Errors:
- * Q_INVALID, Q_NOT_FOUND. */
-[[nodiscard]] int databases_take(const struct args *a, struct error *e);
+/* Points this process's environment variables at the database NAME (NULL: the default), as sourcing its
+ * script admin/env would. The login changes only if AS_ADMIN. Errors: Q_INVALID, Q_NOT_FOUND. */
+[[nodiscard]] int databases_select(const char *name, bool as_admin, struct error *e);
 
 /* Calls VISIT for each non-default database that was set up beside CLIENT's database, with a client that is
- * logged in to it, and shows the progress. Does nothing if the command line A names a database, endpoint or
- * login, or if CLIENT is not for the default database. Errors: those of VISIT, and those from reading a
- * database's folder. */
-[[nodiscard]] int databases_visit(const struct args *a, const struct client *client,
-                                  int (*visit)(void *ctx, const char *name, struct client *client,
-                                               struct error *e),
-                                  void *ctx, struct error *e);
+ * logged in to it, and reports the progress. Does nothing if CLIENT is not for the default database. Errors:
+ * those of VISIT, and those from reading a database's folder. */
+[[nodiscard]] int databases_each(const struct client *client,
+                                 int (*visit)(void *ctx, const char *name, struct client *client,
+                                              struct error *e),
+                                 void *ctx, struct error *e);
 
 #endif

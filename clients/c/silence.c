@@ -3,12 +3,13 @@
 #include <curl/curl.h>
 #include <inttypes.h>
 #include <sodium.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/common/clock.h"
 #include "clients/c/memory.h"
 #include "clients/c/trust.h"
+#include "env/clock.h"
 
 enum {
     /* The time without traffic before the node is first probed. It is just under one second, because an idle
@@ -54,6 +55,18 @@ void silence_close(struct silence *s)
 {
     curl_easy_cleanup(s->question);
     s->question = NULL;
+}
+
+void silence_report(struct silence *s, struct reporter_step step)
+{
+    s->has_reported = true;
+    reporter_step(s->reporter, step);
+}
+
+void silence_end_report(struct silence *s)
+{
+    reporter_end(s->has_reported ? s->reporter : NULL);
+    s->has_reported = false;
 }
 
 /* Returns the length of the scheme, host and port at the start of URL. */
@@ -111,7 +124,7 @@ static CURLcode silence_ask(struct silence *s, const char *url, uint64_t timeout
 
 /* Shows the user the progress that the node reported to the last liveness probe, in the header
  * "Quorate-Progress: BYTES/TOTAL STAGE". Returns false if that header is missing or invalid. */
-static bool show_stage(const struct silence *s)
+static bool show_stage(struct silence *s)
 {
     const char *header = curl_answer_header(s->question, "Quorate-Progress");
     char *at;
@@ -123,7 +136,7 @@ static bool show_stage(const struct silence *s)
     if (at[0] != ' ' || at[1] == '\0' || at[strspn(at, " abcdefghijklmnopqrstuvwxyz0123456789")] != '\0') {
         return false;
     }
-    progress_follow(s->progress, at + 1, bytes, total);
+    silence_report(s, (struct reporter_step){.stage = at + 1, .bytes = bytes, .bytes_total = total});
     return true;
 }
 
@@ -160,7 +173,7 @@ bool silence_lasts(struct silence *s, uint64_t sent, uint64_t received)
     bool stalled = received > 0 && now - s->moved_ms >= s->stall_ms;
     bool last = !s->stays && now + SILENCE_BRIEF_MS >= until_ms;
     if (!stalled && silence_ask(s, url, question_ms, &finding) == CURLE_OK) {
-        s->has_progress = s->progress != NULL && show_stage(s);
+        s->has_progress = show_stage(s);
         return take_finding(s, finding);
     }
     if (stalled || last) {

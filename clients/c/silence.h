@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-#include "cli/terminal/progress.h"
+#include "base/reporter.h"
 #include "clients/c/endpoints.h"
 
 /* How long the client waits for an unresponsive node if it can send the request to another node. */
@@ -33,8 +33,9 @@ struct silence {
     uint64_t moved_ms;
     /* True if the answer to the last liveness probe included the request's progress. Callers only read it. */
     bool has_progress;
-    struct progress *progress; /* The caller may set this field to have the request's progress displayed. */
+    struct reporter *reporter; /* The caller may set this field to have the request's progress reported. */
     /* The remaining fields are private to this module. */
+    bool has_reported;
     char header[sizeof "Quorate-Attempt: 123456789abcdef"];
     /* The number of consecutive probes for which the node did not know the watched request. */
     unsigned misses;
@@ -51,6 +52,9 @@ char *silence_name_attempt(struct silence *s);
  * request is watched. */
 void silence_begin(struct silence *s, void *curl);
 void silence_close(struct silence *s);
+void silence_report(struct silence *s, struct reporter_step step);
+/* Calls reporter_end() if a step was reported, so that a short request leaves its caller's progress alone. */
+void silence_end_report(struct silence *s);
 /* True if the request should be abandoned. Call it from libcurl's progress callback, with the bytes SENT and
  * RECEIVED so far. Blocks for at most SILENCE_BRIEF_MS. */
 bool silence_lasts(struct silence *s, uint64_t sent, uint64_t received);

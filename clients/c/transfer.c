@@ -2,20 +2,18 @@
 
 #include <curl/curl.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 #include <xxhash.h>
 
 #include "base/object.h"
-#include "cli/common/clock.h"
-#include "cli/common/files.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/client.h"
 #include "clients/c/credentials.h"
 #include "clients/c/memory.h"
 #include "clients/c/silence.h"
 #include "clients/c/trust.h"
+#include "env/clock.h"
+#include "env/temporary_file.h"
 
 enum { STATUS_OK = 200, LOSSES_MAX = 3, ANSWER_MAX = 65536, TARGET_MAX = 8192 };
 
@@ -43,12 +41,10 @@ struct transfer {
     /* The first element of libcurl's list of request headers. It holds Quorate-Attempt, a random id by which
      * the client can ask whether the request is still running. */
     struct curl_slist attempt;
-    int disk_failed;   /* the errno of a failed read or write of the local file, or 0 */
-    struct buf answer; /* the body of an HTTP error response, or of the response to an upload */
-    bool shows;        /* true if the progress of the upload or download is shown to the user */
-    struct progress progress;
-    /* The state of the notes that tell the user that the request is still waiting. */
-    struct progress_wait wait;
+    int disk_failed;         /* the errno of a failed read or write of the local file, or 0 */
+    struct buf answer;       /* the body of an HTTP error response, or of the response to an upload */
+    bool shows;              /* true if the progress of the upload or download is shown to the user */
+    uint64_t waits_since_ms; /* when the transfer last made progress */
 };
 
 /* Shows the progress of the transfer. ALL is the size of the file, or 0 if it is not known. */
@@ -58,13 +54,15 @@ static void show(struct transfer *t, uint64_t all)
     bool moves = t->from != NULL ? t->sent < t->size : done > 0;
 
     if (moves && done > 0 && t->shows) {
-        progress_follow(&t->progress, t->from != NULL ? "sending" : "receiving", done, all);
+        silence_report(&t->silence, (struct reporter_step){.stage = t->from != NULL ? "sending" : "receiving",
+                                                           .bytes = done,
+                                                           .bytes_total = all});
     }
-    if (moves || t->silence.has_progress || t->wait.begun_ms == 0) {
-        t->wait = (struct progress_wait){.begun_ms = clock_ms()};
-    } else if (t->silence.running_ms != 0) {
-        progress_end(&t->progress);
-        progress_note_wait(&t->wait);
+    if (moves || t->silence.has_progress || t->waits_since_ms == 0) {
+        t->waits_since_ms = clock_ms();
+    } else if (t->silence.running_ms != 0 && clock_ms() - t->waits_since_ms >= REPORTER_WAIT_MS) {
+        silence_report(&t->silence, (struct reporter_step){.waited_ms = clock_ms() - t->waits_since_ms,
+                                                           .is_running = true});
     }
 }
 
@@ -222,7 +220,7 @@ static bool start_over(struct transfer *t)
     silence_begin(&t->silence, t->curl);
     if (t->truncates && t->written > 0) {
         t->written = 0;
-        return fseeko(t->to, 0, SEEK_SET) == 0 && files_resize(t->to, 0);
+        return fseeko(t->to, 0, SEEK_SET) == 0 && ftruncate(fileno(t->to), 0) == 0;
     }
     return t->from == NULL || fseeko(t->from, t->start, SEEK_SET) == 0 || errno == ESPIPE;
 }
@@ -300,7 +298,7 @@ static int transfer_run(struct transfer *t, uint64_t bytes, struct error *e)
     struct curl_slist *headers = NULL;
 
     t->shows = t->to == NULL || !isatty(fileno(t->to));
-    t->silence.progress = &t->progress;
+    t->silence.reporter = config->reporter;
     buf_init(&t->answer, ANSWER_MAX);
     t->curl = memory_or_end(curl_easy_init());
     t->of_written = memory_or_end(XXH3_createState());
@@ -337,7 +335,7 @@ static int transfer_run(struct transfer *t, uint64_t bytes, struct error *e)
     curl_easy_setopt(t->curl, CURLOPT_XFERINFOFUNCTION, on_progress);
     curl_easy_setopt(t->curl, CURLOPT_XFERINFODATA, t);
     int rv = ask_in_turn(t, e);
-    progress_end(&t->progress);
+    silence_end_report(&t->silence);
     curl_slist_free_all(headers);
     XXH3_freeState(t->of_written);
     XXH3_freeState(t->of_received);
@@ -346,8 +344,8 @@ static int transfer_run(struct transfer *t, uint64_t bytes, struct error *e)
     return rv;
 }
 
-static int get(const struct transfer_config *config, FILE *to, bool truncates, uint64_t *ret_bytes,
-               struct error *e)
+int transfer_receive(const struct transfer_config *config, FILE *to, bool truncates, uint64_t *ret_bytes,
+                     struct error *e)
 {
     struct transfer t = {.config = config, .to = to, .truncates = truncates};
     int rv = transfer_run(&t, 0, e);
@@ -362,43 +360,13 @@ static int get(const struct transfer_config *config, FILE *to, bool truncates, u
     return rv;
 }
 
-int transfer_get(const struct transfer_config *config, uint64_t *ret_bytes, struct error *e)
-{
-    FILE *to = fdopen(fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0), "w");
-
-    if (to == NULL) {
-        return error_errno(e, errno, "standard output");
-    }
-    int rv = get(config, to, false, ret_bytes, e);
-    if (fclose(to) != 0 && rv == 0) {
-        return error_errno(e, errno, "writing standard output");
-    }
-    return rv;
-}
-
-bool transfer_names_stdout(const char *path)
-{
-    return strcmp(path, "-") == 0 || strcmp(path, "/dev/stdout") == 0 || strcmp(path, "/dev/fd/1") == 0 ||
-           strcmp(path, "/proc/self/fd/1") == 0;
-}
-
-int transfer_get_file(const struct transfer_config *config, const char *path, uint64_t *ret_bytes,
-                      struct error *e)
-{
-    struct files_draft draft;
-
-    /* The file is readable only by its owner, as a node's database is. */
-    TRY(files_begin(&draft, path, FILES_OUTPUT, FILES_PRIVATE, e));
-    return files_end(&draft, get(config, draft.to, !draft.is_stream, ret_bytes, e), e);
-}
-
 int transfer_send(const struct transfer_config *config, FILE *from, uint64_t bytes, struct buf *ret_answer,
                   struct error *e)
 {
     off_t at = ftello(from);
     struct transfer t = {.config = config, .from = from, .start = bytes == UINT64_MAX && at > 0 ? at : 0};
 
-    if (config->endpoints->count > 1 && at < 0 && (t.kept = files_temporary()) == NULL) {
+    if (config->endpoints->count > 1 && at < 0 && (t.kept = temporary_file()) == NULL) {
         return error_errno(e, errno, "creating a temporary file");
     }
     int rv = transfer_run(&t, bytes, e);

@@ -7,18 +7,29 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/common/input.h"
 #include "clients/c/endpoints.h"
 #include "env/system_cas.h"
+#include "env/text_file.h"
 #include "env/tls.h"
 
 enum { FILE_MAX = 4 * 1024 * 1024 };
 
-/* The paths of the CA file, the client certificate and its key; NULL if not given. They point into the
- * arguments or the environment. */
+/* The paths of the CA file, the client certificate and its key; NULL if not given. */
 static const char *ca_file, *cert_file, *key_file;
 static struct tls_context *context; /* the TLS context of the whole process */
 static thread_local char failure[CURL_ERROR_SIZE];
+
+static int read_file(const char *path, struct buf *to, struct error *e)
+{
+    FILE *file = fopen(path, "rbe");
+
+    if (file == NULL) {
+        return error_errno(e, errno, "%s", path);
+    }
+    int failed = text_file_rest(file, to);
+    fclose(file);
+    return failed == 0 ? 0 : error_errno(e, failed, "reading %s", path);
+}
 
 static int make_context(struct error *e)
 {
@@ -29,7 +40,7 @@ static int make_context(struct error *e)
     for (unsigned i = 0; i < 3; i++) {
         buf_init(&text[i], FILE_MAX);
         if (rv == 0 && files[i] != NULL) {
-            rv = input_read_file(files[i], &text[i], e);
+            rv = read_file(files[i], &text[i], e);
             buf_put_u8(&text[i], 0);
             if (rv == 0) {
                 rv = buf_check(&text[i], files[i], e);
@@ -54,11 +65,11 @@ static int make_context(struct error *e)
     return rv;
 }
 
-int trust_take(const struct args *a, struct error *e)
+int trust_use_files(const char *ca, const char *cert, const char *key, struct error *e)
 {
-    ca_file = args_text_or_variable(a, "ca-cert", "QUORATE_CA_CERT");
-    cert_file = args_text_or_variable(a, "cert", "QUORATE_CERT");
-    key_file = args_text_or_variable(a, "cert-key", "QUORATE_CERT_KEY");
+    ca_file = ca;
+    cert_file = cert;
+    key_file = key;
     if (key_file != NULL && cert_file == NULL) {
         return error_set(e, Q_INVALID, "--cert-key needs --cert, the certificate that it belongs to");
     }

@@ -1,21 +1,18 @@
 /* trust: the https settings for all requests of this process: the CAs that it trusts, and its client
- * certificate. The first source that is present is used:
- *
- *     --ca-cert, else QUORATE_CA_CERT, else the CAs of the operating system
- *     --cert and --cert-key, else QUORATE_CERT and QUORATE_CERT_KEY, else none
- *
- * A redirect from https to http is never followed. */
+ * certificate. A redirect from https to http is never followed. */
 #ifndef QUORATE_CLIENTS_C_TRUST_H
 #define QUORATE_CLIENTS_C_TRUST_H
 
-#include "cli/terminal/args.h"
+#include "base/error.h"
 
 struct tls_context;
 
-/* Reads the certificate files. Call it before the first request. Errors: Q_INVALID, and system errors. */
-[[nodiscard]] int trust_take(const struct args *a, struct error *e);
+/* Reads the files of the CAs, of the client certificate and of its key. Each may be NULL; without CA, those
+ * of the system are trusted. The paths are kept. Call it before the first request. Errors: Q_INVALID, and
+ * system errors. */
+[[nodiscard]] int trust_use_files(const char *ca, const char *cert, const char *key, struct error *e);
 bool trust_shows_certificate(void);
-/* Trusts only the CA certificates in the file CA from now on. Errors: as trust_take(). */
+/* Trusts only the CA certificates in the file CA from now on. Errors: as trust_use_files(). */
 [[nodiscard]] int trust_use(const char *ca, struct error *e);
 /* Returns a borrowed path, or NULL. I is 0 for the CA file, 1 for the client certificate, 2 for its key. */
 const char *trust_file(unsigned i);

@@ -13,10 +13,10 @@
 
 #include "base/buf.h"
 #include "base/shorten.h"
-#include "cli/common/clock.h"
 #include "clients/c/credentials.h"
 #include "clients/c/memory.h"
 #include "clients/c/trust.h"
+#include "env/clock.h"
 #include "env/tls.h"
 
 enum {

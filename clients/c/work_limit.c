@@ -3,15 +3,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cli/common/clock.h"
 #include "clients/c/answer.h"
+#include "env/clock.h"
 
-enum { LOOKS = 10 };
-
-struct work_limit work_limit_of(const struct args *a, const char *name)
-{
-    return (struct work_limit){.ms = (uint64_t)args_number(a, name), .is_default = !args_given(a, name)};
-}
+enum { LOOKS = 10, STAGE_MAX = 48, SHOW_MS = 2000 };
 
 void work_limit_start(struct work_limit *limit)
 {
@@ -92,19 +87,20 @@ bool work_cluster_catches_up(void *endpoints)
     return catches_up || (waits && takes);
 }
 
-/* Displays how much of a snapshot node N has received. Returns false if N is not receiving one. */
-static bool show_receiver(struct progress *p, const struct node_view *n)
+/* Reports how much of a snapshot node N has received. Returns false if N is not receiving one. */
+static bool show_receiver(struct reporter *reporter, const struct node_view *n)
 {
     const json_t *s = json_object_get(n->own, "shipment");
     uint64_t chunks = answer_number(s, "chunks"), bytes = answer_number(s, "bytes");
     uint64_t done = answer_number(s, "chunks_reused") + answer_number(s, "chunks_fetched");
-    char stage[PROGRESS_STAGE_MAX];
+    char stage[STAGE_MAX];
 
     if (!needs_snapshot(n->own) || chunks == 0) {
         return false;
     }
     snprintf(stage, sizeof stage, "node %" PRIu64 " gets a snapshot", n->id);
-    progress_follow(p, stage, bytes / chunks * done, bytes);
+    reporter_step(reporter, (struct reporter_step){
+                                .stage = stage, .bytes = bytes / chunks * done, .bytes_total = bytes});
     return true;
 }
 
@@ -118,9 +114,9 @@ void work_show_transfer(struct work_transfer *t, const struct endpoints *endpoin
     }
     if (t->look_ms != 0) {
         (void)cluster_view_of(endpoints, &view, &ignored);
-        for (unsigned i = 0; i < view.count && !show_receiver(&t->progress, &view.nodes[i]); i++) {
+        for (unsigned i = 0; i < view.count && !show_receiver(t->reporter, &view.nodes[i]); i++) {
         }
         cluster_view_close(&view);
     }
-    t->look_ms = clock_ms() + PROGRESS_WAIT_MS;
+    t->look_ms = clock_ms() + SHOW_MS;
 }

@@ -4,7 +4,6 @@
 #ifndef QUORATE_CLIENTS_C_WORK_LIMIT_H
 #define QUORATE_CLIENTS_C_WORK_LIMIT_H
 
-#include "cli/terminal/args.h"
 #include "clients/c/cluster_view.h"
 
 struct work_limit {
@@ -14,8 +13,6 @@ struct work_limit {
     uint64_t since_ms, looked_ms;
 };
 
-/* Returns the time limit that the command-line option NAME, such as "timeout", specifies. */
-struct work_limit work_limit_of(const struct args *a, const char *name);
 /* Starts the clock of the time limit. A limit may be started again for other work. */
 void work_limit_start(struct work_limit *limit);
 /* Returns how many milliseconds the next request may wait within the command's overall time LIMIT: at least
@@ -35,15 +32,15 @@ bool work_node_catches_up(const json_t *own);
  * taking a snapshot that another node waits for. ENDPOINTS is a struct endpoints. */
 bool work_cluster_catches_up(void *endpoints);
 
-/* The state of the progress display for a node that receives a snapshot. Initialize it with zeros, and end
- * the display with progress_end(). */
+/* The state of the progress display for a node that receives a snapshot. The caller sets REPORTER, zeroes the
+ * rest, and ends the display with reporter_end(). */
 struct work_transfer {
-    struct progress progress;
+    struct reporter *reporter;
     uint64_t look_ms;
 };
 
 /* Shows the progress of a snapshot transfer; call it repeatedly while waiting. It asks the nodes at ENDPOINTS
- * once in PROGRESS_WAIT_MS. */
+ * every two seconds. */
 void work_show_transfer(struct work_transfer *t, const struct endpoints *endpoints);
 
 #endif

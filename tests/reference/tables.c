@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/access/access.h"
 #include "cli/terminal/command.h"
 #include "clients/c/client.h"
-#include "clients/c/trust.h"
 #include "env/tls_certificate.h"
 #include "http/access/accounts.h"
 #include "http/api/routes.h"

@@ -6,6 +6,7 @@
 #include "cli/import/merge/digest_set.h"
 #include "cli/import/records/moment.h"
 #include "cli/import/records/quoting.h"
+#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 enum { SHOWN_EVERY = 4096 }; /* The number of records compared between two updates of the progress display. */

@@ -4,9 +4,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cli/common/files.h"
 #include "cli/common/input.h"
 #include "clients/c/memory.h"
+#include "env/temporary_file.h"
 
 static const struct {
     const char *name, *words;
@@ -57,7 +57,7 @@ int differences_add(struct differences *d, const struct difference_counts *in, e
     if (!d->is_dry_run || in->is_new) {
         return 0;
     }
-    if (is_first && (d->list = files_temporary()) == NULL) {
+    if (is_first && (d->list = temporary_file()) == NULL) {
         return error_errno(e, errno, "creating a temporary file");
     }
     if (d->json) {

@@ -6,10 +6,11 @@
 #include <xxhash.h>
 
 #include "cli/common/files.h"
+#include "env/temporary_file.h"
 
 int digest_set_init(struct digest_set *s, uint64_t most, struct error *e)
 {
-    *s = (struct digest_set){.file = files_temporary(), .slots = 2 * most + 1, .room = most};
+    *s = (struct digest_set){.file = temporary_file(), .slots = 2 * most + 1, .room = most};
     return s->file != NULL && files_resize(s->file, s->slots * sizeof(XXH128_hash_t))
                ? 0
                : error_errno(e, errno, "creating a temporary file");

@@ -5,11 +5,12 @@
 #include <string.h>
 
 #include "cli/common/clock.h"
-#include "cli/common/files.h"
 #include "cli/copy/copy_command.h"
 #include "cli/import/completeness.h"
 #include "cli/import/records/sqlite_records.h"
+#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
+#include "env/temporary_file.h"
 
 /* One step of a merge: one table, collection or file of the source goes into one table or namespace. */
 struct step {
@@ -300,7 +301,7 @@ int merge_run(struct import *im, struct source *source, const struct args *a,
                                  .has_rule = options->rule != CONFLICT_FAIL},
                       .steps = memory_or_end(calloc(most, sizeof *m.steps)),
                       .counts = memory_or_end(calloc(most, sizeof *m.counts)),
-                      .decisions = files_temporary()};
+                      .decisions = temporary_file()};
     int rv = run_merge(&m, e);
 
     *ret_differs = total(&m, ONLY_IN_CLUSTER) + total(&m, ONLY_IN_FILE) + total(&m, DIFFERENT) > 0;

@@ -11,6 +11,7 @@
 #include "cli/import/merge/target.h"
 #include "cli/import/writing/destination.h"
 #include "cli/import/writing/key_forms.h"
+#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 #include "storage/statement/sql_text.h"
 

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 /* The number of records compared between two updates of the progress display. */

@@ -9,6 +9,7 @@
 
 #include "base/shorten.h"
 #include "cli/import/once/resume.h"
+#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 enum {

@@ -1,5 +1,6 @@
 #include "cli/import/once/replace.h"
 
+#include "cli/terminal/progress.h"
 #include <string.h>
 
 /* The approximate number of rows that --replace deletes in one transaction. */

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "cli/import/once/replace.h"
+#include "cli/terminal/progress.h"
 #include "storage/sql/own_tables.h"
 
 static int refuse_conflict(const struct history *h, const struct earlier *one, struct error *e)

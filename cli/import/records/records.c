@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <sys/stat.h>
 
-#include "cli/common/files.h"
 #include "cli/common/input.h"
+#include "env/temporary_file.h"
 
 enum { PROGRESS_ROWS = 4096 };
 
@@ -43,7 +43,7 @@ int records_keep(struct records *r, struct error *e)
     if (ftello(r->from) >= 0) {
         return 0;
     }
-    FILE *kept = files_temporary();
+    FILE *kept = temporary_file();
     if (kept == NULL) {
         return error_errno(e, errno, "creating a temporary file for the input");
     }

@@ -10,12 +10,12 @@
 #include <unistd.h>
 
 #include "base/utf8.h"
-#include "cli/common/files.h"
 #include "cli/common/input.h"
 #include "cli/common/json_stream.h"
 #include "cli/import/records/bson_file.h"
 #include "cli/import/records/sqlite_records.h"
 #include "clients/c/memory.h"
+#include "env/temporary_file.h"
 #include "storage/sql/schema_list.h"
 
 static const char *const bson_endings[] = {".bson", ".bson.gz"};
@@ -168,7 +168,7 @@ static int convert(const struct source *s, FILE *from, FILE *to, struct error *e
     if (fstat(fileno(from), &st) == 0 && S_ISREG(st.st_mode)) {
         return bson_file_to_json(from, s->options->json.is_plain, to, e);
     }
-    FILE *kept = files_temporary();
+    FILE *kept = temporary_file();
     int rv = kept != NULL && input_copy(from, kept, NULL) && fflush(kept) == 0
                  ? bson_file_to_json(kept, s->options->json.is_plain, to, e)
                  : error_errno(e, errno, "copying it to a temporary file");
@@ -186,7 +186,7 @@ static int open_bson(struct source *s, const char *path, struct error *e)
     if (from == NULL) {
         return error_errno(e, errno, "%s", path);
     }
-    FILE *json = files_temporary();
+    FILE *json = temporary_file();
     int rv = json != NULL ? convert(s, from, json, e) : error_errno(e, errno, "creating a temporary file");
     if (!is_stdin) {
         fclose(from);
@@ -290,7 +290,7 @@ static int list_tinydb_tables(struct source *s, struct error *e)
 {
     uint64_t documents = 0;
 
-    s->tinydb = files_temporary();
+    s->tinydb = temporary_file();
     if (s->tinydb == NULL || !input_copy(s->input->text.from, s->tinydb, NULL) ||
         fseeko(s->tinydb, 0, SEEK_SET) != 0) {
         return error_errno(e, errno, "copying %s to a temporary file", s->path);

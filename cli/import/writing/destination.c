@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 #include "storage/sql/own_tables.h"
 #include "storage/statement/sql_text.h"

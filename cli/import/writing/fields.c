@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/import/records/quoting.h"
+#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 enum { SUFFIX_MAX = 16, INTEGER_DIGITS = 19 };

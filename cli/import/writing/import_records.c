@@ -13,6 +13,7 @@
 
 #include "cli/import/writing/destination.h"
 #include "cli/import/writing/key_forms.h"
+#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 enum { SEEN_MAX = 1 << 19 };

@@ -5,6 +5,7 @@
 #include <xxhash.h>
 
 #include "cli/import/records/quoting.h"
+#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 enum { FORMS_KEPT = 1 << 19 };
