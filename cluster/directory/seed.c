@@ -28,18 +28,18 @@ static int check_digest(const struct seed_config *config, struct store *s, struc
 {
     struct store_recount counted = {.wrong = false};
     struct store_position at;
-    int rv = 0;
 
     store_position(s, &at);
     if (config->scan) {
-        rv = store_recount_all(s, &counted, e);
+        TRY(store_edit(s, EDIT_RECOUNT, e));
+        store_last_recount(s, &counted);
     }
     if (config->notes != NULL) {
         config->notes->other_digest =
             config->digest != NULL && memcmp(config->digest, at.digest, sizeof at.digest) != 0;
         memcpy(config->notes->differing, counted.tables, sizeof counted.tables);
     }
-    return rv;
+    return 0;
 }
 
 /* Deletes the members and the history of the old cluster from the store, and makes it durable. */
@@ -48,12 +48,12 @@ static int reset_store(const struct seed_config *config, struct store *s, struct
     uint64_t durable;
 
     TRY(check_digest(config, s, e));
-    TRY(store_leave_cluster(s, e));
+    TRY(store_edit(s, EDIT_LEAVE_CLUSTER, e));
     if (config->forgets_keys) {
-        TRY(store_forget_keys(s, e));
+        TRY(store_edit(s, EDIT_FORGET_KEYS, e));
     }
     if (config->forgets_instructions) {
-        TRY(store_forget_instructions(s, e));
+        TRY(store_edit(s, EDIT_FORGET_INSTRUCTIONS, e));
     }
     return store_checkpoint(s, &durable, e);
 }

@@ -13,6 +13,7 @@
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/disk_watch.h"
 #include "raft_glue/applier.h"
+#include "storage/engine/private_trial.h"
 #include "storage/execute/idempotency.h"
 #include "storage/execute/uninterruptible.h"
 #include "storage/row_ids/row_ids.h"
@@ -676,8 +677,8 @@ static void run_on_thread(struct env_work *work)
 {
     struct trials_run *run = CONTAINER_OF(work, struct trials_run, work);
 
-    run->rv = store_try(run->owner->context->store, &run->limits, run->bytes.data, run->bytes.len,
-                        &run->trial, &run->error);
+    run->rv = private_trial_run(store_transactions(run->owner->context->store), &run->limits, run->bytes.data,
+                                run->bytes.len, &run->trial, &run->error);
 }
 
 /* Responds to a dry run with the result of its trial. */

@@ -156,6 +156,16 @@ struct store_recount {
     uint64_t miscounted_index; /* of the last recount, this or an earlier one, that was ASKED and WRONG */
 };
 
+/* A change of the database outside of the log. */
+enum store_edit {
+    EDIT_RECOUNT, /* recounts all tables: the digest becomes that of the content */
+    /* Deletes the cluster's members and ends its history at the applied index, so that a new cluster can
+     * start with this content. */
+    EDIT_LEAVE_CLUSTER,
+    EDIT_FORGET_KEYS,         /* deletes the foreign key default, so that the option applies */
+    EDIT_FORGET_INSTRUCTIONS, /* the same for the limit of instructions */
+};
+
 /* The limits within which the leader runs a write that is not in the log yet. */
 struct write_limits {
     uint64_t elapsed_ns;     /* how long it may run */

@@ -5,7 +5,7 @@
 #include <xxhash.h>
 
 #include "base/object.h"
-#include "storage/engine/writer.h"
+#include "storage/engine/speculative_run.h"
 #include "storage/row_ids/row_ids.h"
 #include "storage/sqlite/speculative_vfs.h"
 
@@ -27,7 +27,7 @@ struct speculative_state {
     struct page_writer *pages;
     struct speculative_vfs *vfs;
     struct connection_place place; /* on VFS */
-    struct writer *writer;         /* NULL until a run needs it */
+    struct executor executor;      /* closed until a run needs it */
     struct list pending, layers;   /* both oldest first */
 };
 
@@ -47,7 +47,7 @@ static void free_pending(struct pending *p)
     free(p);
 }
 
-/* The writer has noted the row ids of pending entries, but no snapshot has their rows yet. */
+/* The executor has noted the row ids of pending entries, but no snapshot has their rows yet. */
 static void hold_ids_clock(const struct speculative_state *s)
 {
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): an entry leaves the list before it is freed */
@@ -56,18 +56,12 @@ static void hold_ids_clock(const struct speculative_state *s)
     row_ids_hold_clock(s->shared->row_ids, first != NULL ? &first->ids : NULL);
 }
 
-/* Call it when the writer's caches and digest describe a state that was dropped. */
-static void close_writer(struct speculative_state *s)
-{
-    writer_free(s->writer);
-    s->writer = NULL;
-}
-
+/* The executor is closed, because its caches and digest describe a state that is dropped. */
 void speculative_state_drop(struct speculative_state *s, uint64_t index)
 {
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): an entry leaves the list before it is freed */
     while (!list_empty(&s->pending) && pending_of(s->pending.prev)->news.position.index >= index) {
-        close_writer(s);
+        executor_close(&s->executor);
         free_pending(pending_of(s->pending.prev));
         hold_ids_clock(s);
     }
@@ -102,7 +96,7 @@ void speculative_state_free(struct speculative_state *s)
 {
     if (s != NULL) {
         speculative_state_drop(s, 0);
-        close_writer(s);
+        executor_close(&s->executor);
         speculative_vfs_free(s->vfs);
         page_writer_free(s->pages);
         free(s);
@@ -121,20 +115,20 @@ const struct store_position *speculative_state_position(const struct speculative
 
 /* ---- before the entry is appended ---- */
 
-/* Makes P the pending entry for ENTRY, which the writer has just committed to its private WAL. Returns false
- * if memory or disk space is lacking: while a layer is stored, its temporary file and the real WAL both
+/* Makes P the pending entry for ENTRY, which the executor has just committed to its private WAL. Returns
+ * false if memory or disk space is lacking: while a layer is stored, its temporary file and the real WAL both
  * contain its pages. */
 static bool keep(struct speculative_state *s, struct pending *p, const struct store_entry *entry,
                  const struct speculative_limits *limits, const struct write_cost *cost)
 {
-    p->layer = speculative_vfs_seal(s->vfs, writer_connection(s->writer));
+    p->layer = speculative_vfs_seal(s->vfs, s->executor.conn.db);
     if (p->layer == NULL ||
         (p->layer->spilled_bytes > 0 && p->layer->spilled_bytes + cost->bytes > limits->free_bytes)) {
         return false;
     }
     p->payload_bytes = entry->n;
     p->payload = XXH3_128bits(entry->p, entry->n);
-    p->news = *writer_news(s->writer);
+    p->news = s->executor.news;
     p->elapsed_ns = cost->elapsed_ns;
     list_push(&s->pending, &p->link);
     hold_ids_clock(s);
@@ -145,14 +139,14 @@ static int run_pending(struct speculative_state *s, struct pending *p, const str
                        const struct speculative_limits *limits, struct speculative_outcome *outcome,
                        struct error *e)
 {
-    if (s->writer == NULL) {
-        TRY(writer_new_beside(s->config, &s->place, s->shared, WRITER_SPECULATES, &s->writer, e));
+    if (s->executor.conn.db == NULL) {
+        TRY(executor_open(&s->executor, s->config, &s->place, s->shared, CONNECTION_ASIDE, STATE_IGNORES, e));
     }
-    int rv = writer_run_speculatively(s->writer, entry, limits, &p->results, outcome, e);
+    int rv = speculative_run_and_commit(&s->executor, entry, limits, &p->results, outcome, e);
     if (rv == 0 && outcome->end == SPECULATIVE_PASSED && keep(s, p, entry, limits, &outcome->cost)) {
         outcome->end = SPECULATIVE_PENDING;
-    } else if (rv != 0 || outcome->end == SPECULATIVE_PASSED || writer_is_spoiled(s->writer)) {
-        close_writer(s);
+    } else if (rv != 0 || outcome->end == SPECULATIVE_PASSED || s->executor.is_spoiled) {
+        executor_close(&s->executor);
     } else {
         speculative_vfs_drop_open(s->vfs);
     }

@@ -27,7 +27,7 @@ struct speculative_state;
                                         const struct connection_place *place, struct store_shared *shared,
                                         const struct store_position *position,
                                         struct speculative_state **ret_state, struct error *e);
-/* As writer_free() and writer_keep_wal(). */
+/* As write_connection_close() and write_connection_keep_wal(). The first accepts NULL. */
 void speculative_state_free(struct speculative_state *s);
 void speculative_state_keep_wal(struct speculative_state *s);
 

@@ -14,8 +14,8 @@
 #include "base/shorten.h"
 #include "storage/command/instruction_limit.h"
 #include "storage/engine/checkpoint.h"
-#include "storage/engine/private_trial.h"
 #include "storage/engine/reader_pool.h"
+#include "storage/engine/speculative_run.h"
 #include "storage/engine/speculative_state.h"
 #include "storage/engine/sqlite_choice.h"
 #include "storage/engine/writer.h"
@@ -126,17 +126,17 @@ static void publish_position(struct store *s, const struct commit_news *news)
 /* Publishes the last commit of the writer. */
 static void publish_commit(struct store *s)
 {
-    commit_news_publish(writer_news(s->writer), &s->shared);
-    publish_position(s, writer_news(s->writer));
+    commit_news_publish(&s->writer->executor.news, &s->shared);
+    publish_position(s, &s->writer->executor.news);
 }
 
 /* The writer has opened another database, or has another SQLite. */
 static void publish_new_writer(struct store *s)
 {
     atomic_store(&s->shared.sqlite, dispatch_current());
-    commit_news_publish_first(writer_news(s->writer), &s->shared);
+    commit_news_publish_first(&s->writer->executor.news, &s->shared);
     pthread_mutex_lock(&s->position_lock);
-    s->recount = writer_news(s->writer)->recount;
+    s->recount = s->writer->executor.news.recount;
     pthread_mutex_unlock(&s->position_lock);
 }
 
@@ -327,7 +327,7 @@ static void keep_wal(struct store *s)
 {
     WITH_SQLITE(LINKED_SQLITE);
     if (s->writer != NULL) {
-        writer_keep_wal(s->writer);
+        write_connection_keep_wal(&s->writer->executor.conn);
     } else if (s->speculative != NULL) {
         speculative_state_keep_wal(s->speculative);
     }
@@ -342,7 +342,7 @@ static int use_writer(struct store *s, struct error *e)
     }
     keep_wal(s);
     close_writers(s);
-    return writer_new_beside(&s->config, &s->place, &s->shared, WRITER_APPLIES, &s->writer, e);
+    return writer_new(&s->config, &s->place, &s->shared, STATE_IGNORES, &s->writer, e);
 }
 
 /* Replaces the ordinary writer by the speculative state. Returns false if there is none: only the pinned
@@ -383,7 +383,7 @@ static int open_checkpoint(struct store *s, struct error *e)
 {
     const struct connection_place plain = plain_place(s);
 
-    TRY(page_check_wal(&plain, writer_news(s->writer)->position.index, e));
+    TRY(page_check_wal(&plain, s->writer->executor.news.position.index, e));
     TRY(checkpoint_new(&s->place, &s->checkpoint, e));
     return checkpoint_settle(s->checkpoint, e);
 }
@@ -440,7 +440,7 @@ static int open_once(struct store *s, struct error *e)
         close_connections(s);
         return rv;
     }
-    publish_position(s, writer_news(s->writer));
+    publish_position(s, &s->writer->executor.news);
     s->transactions.has_database = true;
     return 0;
 }
@@ -561,7 +561,7 @@ int store_open(const struct store_config *config, struct store **ret_store, stru
         return (int)e->code;
     }
     s->config.keys_by_client = config->keys_by_client && s->position.time_ms == 0;
-    publish_position(s, writer_news(s->writer));
+    publish_position(s, &s->writer->executor.news);
     *ret_store = s;
     return 0;
 }
@@ -697,11 +697,11 @@ static int change_sqlite(struct store *s, uint64_t index, struct error *e)
     if (rv != 0) {
         return error_wrap(e, "changing to SQLite %s before entry %" PRIu64, sqlite3_libversion(), index);
     }
-    writer_keep_wal(s->writer);
+    write_connection_keep_wal(&s->writer->executor.conn);
     writer_free(s->writer);
     s->writer = next;
     publish_new_writer(s);
-    publish_position(s, writer_news(s->writer));
+    publish_position(s, &s->writer->executor.news);
     say_sqlite(s, index, NULL);
     return 0;
 }
@@ -730,7 +730,7 @@ bool store_interrupt_entry(struct store *s)
 static int apply_interruptibly(struct store *s, struct store_entry *entries, unsigned count,
                                struct buf *results, unsigned *ret_applied, struct error *e)
 {
-    set_applying(s, writer_connection(s->writer));
+    set_applying(s, s->writer->executor.conn.db);
     int rv = writer_apply_some(s->writer, entries, count, results, ret_applied, e);
     set_applying(s, NULL);
     if (rv == 0 || !atomic_load(&s->shared.interrupts)) {
@@ -849,12 +849,9 @@ static int run_and_take_back(struct store *s, const struct store_entry *entry,
                              const struct speculative_limits *limits, struct speculative_outcome *ret_outcome,
                              struct error *e)
 {
-    struct buf results = {.max = SIZE_MAX / 2};
-
     TRY(use_writer(s, e));
-    int rv = writer_run_speculatively(s->writer, entry, limits, &results, ret_outcome, e);
-    buf_close(&results);
-    if (writer_is_spoiled(s->writer)) {
+    int rv = speculative_run_and_roll_back(&s->writer->executor, entry, limits, ret_outcome, e);
+    if (s->writer->executor.is_spoiled) {
         keep_wal(s);
         close_writers(s);
     }
@@ -914,12 +911,6 @@ void store_drop_pending(struct store *s, uint64_t index)
         speculative_state_drop(s->speculative, index);
     }
     end_write(s, false, NULL);
-}
-
-int store_try(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
-              struct trial *ret_trial, struct error *e)
-{
-    return private_trial_run(&s->transactions, limits, command, n, ret_trial, e);
 }
 
 struct row_ids *store_row_ids(struct store *s)
@@ -1627,20 +1618,11 @@ int store_reopen(struct store *s, uint64_t bad_pages, bool *ret_checked, struct 
     return rv;
 }
 
-int store_leave_cluster(struct store *s, struct error *e)
+int store_edit(struct store *s, enum store_edit edit, struct error *e)
 {
     TRY(use_writer(s, e));
-    TRY(writer_leave_cluster(s->writer, e));
+    TRY(writer_edit(s->writer, edit, e));
     publish_commit(s);
-    return 0;
-}
-
-int store_recount_all(struct store *s, struct store_recount *ret_recount, struct error *e)
-{
-    TRY(use_writer(s, e));
-    TRY(writer_change_outside_entry(s->writer, NULL, e));
-    publish_commit(s);
-    store_last_recount(s, ret_recount);
     return 0;
 }
 
@@ -1648,21 +1630,8 @@ int store_verify(struct store *s, struct error *e)
 {
     TRY(check_present(s, e));
     TRY(use_writer(s, e));
-    return writer_verify(s->writer, e);
-}
-
-int store_forget_keys(struct store *s, struct error *e)
-{
-    TRY(use_writer(s, e));
-    TRY(writer_forget_keys(s->writer, e));
-    publish_commit(s);
-    return 0;
-}
-
-int store_forget_instructions(struct store *s, struct error *e)
-{
-    TRY(use_writer(s, e));
-    TRY(writer_forget_instructions(s->writer, e));
-    publish_commit(s);
-    return 0;
+    const struct write_connection *c = &s->writer->executor.conn;
+    WITH_SQLITE(c->sqlite);
+    TRY(digest_verify(c->digest, c->db, e));
+    return state_sum_check(c->db, NULL, e);
 }

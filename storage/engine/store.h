@@ -80,10 +80,6 @@ bool store_interrupt_entry(struct store *s);
 /* Frees the pending entries from INDEX on, which will not reach the log. */
 void store_drop_pending(struct store *s, uint64_t index);
 
-/* Runs a command on a private snapshot, as if it were the next entry, and rolls it back. Any thread; entries
- * are applied meanwhile. Errors: Q_CORRUPT a page fails its checksum. Other failures are refusals. */
-[[nodiscard]] int store_try(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
-                            struct trial *ret_trial, struct error *e);
 /* Changes with each change of the schema or of a procedure. */
 uint64_t store_schema_version(const struct store *s);
 /* Returns the foreign key default for the next entry; never KEYS_AS_OPTION. Any thread. */
@@ -109,7 +105,7 @@ uint64_t store_takeover_bytes(const struct store *s);
 /* True if the change to the pinned SQLite has failed, and the schema is the same since. */
 bool store_keeps_sqlite(const struct store *s);
 
-/* For open_transaction_new(). */
+/* For open_transaction_new() and private_trial_run(). */
 struct private_pool *store_transactions(struct store *s);
 /* Estimates the further memory that COUNT open transactions need for their connections. Any thread. */
 uint64_t store_memory_for_transactions(struct store *s, unsigned count);
@@ -235,13 +231,8 @@ bool store_wal_is_full(const struct store *s);
 /* Increases when an entry changes a row of quorate_members, and when the database is replaced. It is 0 until
  * the store has a database. */
 uint64_t store_members_version(const struct store *s);
-/* Deletes the cluster's members and ends its history at the applied index, so that a new cluster can start
- * with this content. No other call may be running. */
-[[nodiscard]] int store_leave_cluster(struct store *s, struct error *e);
-/* Deletes the database's foreign key default, so that the option applies. No other call may be running. */
-[[nodiscard]] int store_forget_keys(struct store *s, struct error *e);
-/* The same for the database's setting of the limit of instructions. */
-[[nodiscard]] int store_forget_instructions(struct store *s, struct error *e);
+/* No other call may be running. */
+[[nodiscard]] int store_edit(struct store *s, enum store_edit edit, struct error *e);
 
 /* How often a page of the file or the WAL failed its checksum since the store was opened. */
 uint64_t store_bad_pages(const struct store *s);
@@ -272,9 +263,6 @@ void store_cancel_scans(struct store *s);
 void store_end_reads(struct store *s);
 
 void store_last_recount(struct store *s, struct store_recount *ret_recount);
-/* Recounts all tables outside of an entry: the digest becomes that of the content. No other call may be
- * running. */
-[[nodiscard]] int store_recount_all(struct store *s, struct store_recount *ret_recount, struct error *e);
 
 /* Recomputes the digest from a full scan; Q_CORRUPT if it differs from the one that is kept, naming the
  * table. */

@@ -2,7 +2,7 @@
 
 static bool is_watching(const struct writer_ids *w)
 {
-    return row_ids_watches(w->ids) && !*w->takes_back;
+    return row_ids_watches(w->ids) && !w->is_muted;
 }
 
 static void on_written(void *ctx, const struct access *write)
@@ -25,10 +25,9 @@ static void on_row(void *ctx, const char *table, int operation, int64_t before, 
     }
 }
 
-void writer_ids_init(struct writer_ids *w, struct row_ids *ids, struct digest *digest, const bool *takes_back)
+void writer_ids_init(struct writer_ids *w, struct row_ids *ids, struct digest *digest)
 {
     w->ids = ids;
-    w->takes_back = takes_back;
     w->tracker.noted = on_written;
     w->tracker.ctx = w;
     digest_watch_rows(digest, on_row, w);

@@ -11,17 +11,17 @@
 
 /* The caller owns the memory, and zeroes it first. */
 struct writer_ids {
+    bool is_muted; /* set by the owner while writes run that are rolled back in any case */
+
     /* Private. */
     struct row_ids *ids;
-    const bool *takes_back;
     struct rw_tracker tracker;
     struct rw_set rw_set;
     bool is_in_command;
 };
 
-/* All three are kept. While *TAKES_BACK is true, nothing is noted. */
-void writer_ids_init(struct writer_ids *w, struct row_ids *ids, struct digest *digest,
-                     const bool *takes_back);
+/* IDS and DIGEST are kept. */
+void writer_ids_init(struct writer_ids *w, struct row_ids *ids, struct digest *digest);
 void writer_ids_close(struct writer_ids *w);
 
 /* As sql_run(), without a timeout. */

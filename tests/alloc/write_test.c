@@ -2,6 +2,7 @@
  * store, which never lacks memory, is the oracle. ALLOC_STEP is as in alloc_test.c. */
 #include <inttypes.h>
 
+#include "storage/engine/private_trial.h"
 #include "storage/sql/build.h"
 #include "storage/transactions/open_transaction.h"
 #include "tests/alloc/failing.h"
@@ -156,11 +157,13 @@ static void try_out(struct scene *s, const char *sql)
     struct error e;
 
     failing_arm(s->nth, s->times);
-    int rv = store_try(s->tried.s, &limits, command.data, command.len, &trial, &e);
+    int rv =
+        private_trial_run(store_transactions(s->tried.s), &limits, command.data, command.len, &trial, &e);
     failing_disarm();
 
     must(rv, &e);
-    must(store_try(s->tried.s, &limits, command.data, command.len, &trial, &e), &e);
+    must(private_trial_run(store_transactions(s->tried.s), &limits, command.data, command.len, &trial, &e),
+         &e);
     assert_int_equal(trial.end, TRIAL_PASSED);
     buf_close(&command);
 }

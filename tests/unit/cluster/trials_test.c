@@ -7,6 +7,7 @@
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/disk_watch.h"
 #include "raft_glue/applier.h"
+#include "storage/engine/private_trial.h"
 #include "storage/row_ids/row_ids.h"
 #include "tests/unit/test.h"
 
@@ -148,9 +149,16 @@ int batcher_cancel(struct batcher *b, struct batcher_command *command, struct er
     return error_set(e, Q_UNKNOWN, "on its way");
 }
 
-int store_try(struct store *s, const struct trial_limits *limits, const void *command, size_t n,
-              struct trial *ret_trial, struct error *e)
+struct private_pool *store_transactions(struct store *s)
 {
+    return (struct private_pool *)s;
+}
+
+int private_trial_run(struct private_pool *pool, const struct trial_limits *limits, const void *command,
+                      size_t n, struct trial *ret_trial, struct error *e)
+{
+    struct store *s = (struct store *)pool;
+
     s->tries++;
     s->limits = *limits;
     *ret_trial = s->next;

@@ -24,12 +24,11 @@ int behind_run_unseen(const char *vfs, const char *path, const char *sql)
 {
     struct store_config config = {.path = path, .vfs = vfs, .readers = 1, .result_max = STORE_RESULT_MIN};
     int changes = behind_run(vfs, path, sql);
-    struct store_recount recount;
     struct store *store;
     struct error e;
 
     must(store_open(&config, &store, &e), &e);
-    must(store_recount_all(store, &recount, &e), &e);
+    must(store_edit(store, EDIT_RECOUNT, &e), &e);
     store_close(store);
     return changes;
 }

@@ -60,11 +60,11 @@ static void make_old(const char *path, const char *vfs, unsigned n, struct store
     struct writer *writer;
     struct error e;
 
-    must(writer_new(&config, &place, &shared, &writer, &e), &e);
+    must(writer_new(&config, &place, &shared, STATE_REFUSES, &writer, &e), &e);
     for (unsigned i = 0; i < n; i++) {
         apply_old(writer, i + 1, history[i]);
     }
-    *ret_position = writer_news(writer)->position;
+    *ret_position = writer->executor.news.position;
     writer_free(writer);
 }
 

@@ -2,6 +2,7 @@
 #include <time.h>
 
 #include "base/stack.h"
+#include "storage/engine/private_trial.h"
 #include "storage/sql/expansion.h"
 #include "tests/unit/storage/kit.h"
 
@@ -473,7 +474,7 @@ KIT_TEST(compiling_ends_when_its_time_is_over, kit_open_file)
     snprintf(write, sizeof write, "INSERT INTO t %s", sql);
     free(sql);
     struct buf b = REQUEST(write);
-    must(store_try(k->s, &limits, b.data, b.len, &trial, &e), &e);
+    must(private_trial_run(store_transactions(k->s), &limits, b.data, b.len, &trial, &e), &e);
     buf_close(&b);
     assert_int_equal(trial.end, TRIAL_REFUSED);
     assert_int_equal(trial.cost.why.code, Q_SQL);

@@ -93,7 +93,7 @@ static void begin_as_restored(struct kit *k, uint8_t command_version)
 {
     struct error e;
 
-    must(store_leave_cluster(k->s, &e), &e);
+    must(store_edit(k->s, EDIT_LEAVE_CLUSTER, &e), &e);
     k->command_version = command_version;
 }
 

@@ -27,7 +27,7 @@ static void begin_history(struct kit *k)
 {
     struct error e;
 
-    must(store_leave_cluster(k->s, &e), &e);
+    must(store_edit(k->s, EDIT_LEAVE_CLUSTER, &e), &e);
     kit_reopen(k);
     k->seed++;
 }

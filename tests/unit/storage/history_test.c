@@ -16,7 +16,7 @@ static void leave_cluster(struct kit *k)
 {
     struct error e;
 
-    must(store_leave_cluster(k->s, &e), &e);
+    must(store_edit(k->s, EDIT_LEAVE_CLUSTER, &e), &e);
     assert_int_equal(kit_position(k).history.since, 0);
     kit_reopen(k);
 }

@@ -1,5 +1,6 @@
 #include "storage/command/instruction_limit.h"
 
+#include "storage/engine/private_trial.h"
 #include "tests/unit/storage/kit.h"
 
 /* About 800,000 instructions. */
@@ -40,7 +41,7 @@ static uint64_t instructions_of(struct kit *k, const char *sql, uint64_t limit, 
     struct buf command = EXECUTE(sql);
     struct error e;
 
-    must(store_try(k->s, &limits, command.data, command.len, ret_trial, &e), &e);
+    must(private_trial_run(store_transactions(k->s), &limits, command.data, command.len, ret_trial, &e), &e);
     buf_close(&command);
     return ret_trial->cost.instructions;
 }
@@ -95,7 +96,7 @@ KIT_TEST(the_setting_replaces_the_option_and_outlasts_a_restart, open_with_optio
     kit_reopen(k);
     assert_int_equal(store_instructions_max(k->s), STORE_INSTRUCTIONS_DEFAULT);
 
-    must(store_forget_instructions(k->s, &e), &e);
+    must(store_edit(k->s, EDIT_FORGET_INSTRUCTIONS, &e), &e);
     assert_int_equal(store_instructions_max(k->s), OPTION);
 }
 

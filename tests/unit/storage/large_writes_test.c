@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "storage/engine/private_trial.h"
 #include "storage/sqlite/journal_vfs.h"
 #include "storage/sqlite/write_quota.h"
 #include "tests/unit/storage/kit.h"
@@ -54,7 +55,7 @@ static struct trial try(struct kit *k, const struct trial_limits *limits, const 
     struct trial trial;
     struct error e;
 
-    must(store_try(k->s, limits, command.data, command.len, &trial, &e), &e);
+    must(private_trial_run(store_transactions(k->s), limits, command.data, command.len, &trial, &e), &e);
     buf_close(&command);
     return trial;
 }

@@ -37,7 +37,8 @@ KIT_TEST(a_check_is_added_unless_sqlite_would_test_it_with_a_function_that_the_n
 KIT_TEST(a_default_cannot_store_the_random_bytes_of_a_locale, kit_open_file)
 {
     struct error e;
-    must(store_leave_cluster(k->s, &e), &e); /* as a new cluster, it has the pinned SQLite with any rules */
+    must(store_edit(k->s, EDIT_LEAVE_CLUSTER, &e),
+         &e); /* as a new cluster, it has the pinned SQLite with any rules */
     k->command_version = COMMAND_VERSION_0;
     begin_pinned(k);
 

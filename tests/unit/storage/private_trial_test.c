@@ -1,6 +1,7 @@
 /* Long writes are tried beside the writer, and some changes of the schema are not run at all. */
 #include <sys/stat.h>
 
+#include "storage/engine/private_trial.h"
 #include "storage/sqlite/memory_watch.h"
 #include "tests/unit/storage/kit.h"
 
@@ -45,7 +46,7 @@ static enum trial_end try(struct scene *s, const char *sql)
     struct error e;
 
     buf_clear(&s->results);
-    if (store_try(s->k.s, &s->limits, b.data, b.len, &s->trial, &e) != 0) {
+    if (private_trial_run(store_transactions(s->k.s), &s->limits, b.data, b.len, &s->trial, &e) != 0) {
         fail_msg("%s: %s", sql, e.text);
     }
     buf_close(&b);

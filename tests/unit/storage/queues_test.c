@@ -3,6 +3,7 @@
 #include <stdarg.h>
 
 #include "base/rng.h"
+#include "storage/engine/private_trial.h"
 #include "tests/unit/storage/kit.h"
 
 enum { SQL_MAX = 1000, HOUR_MS = 3600000 };
@@ -541,7 +542,7 @@ static uint64_t steps_of(struct kit *k, const char *sql)
     struct trial trial;
     struct error e;
 
-    must(store_try(k->s, &limits, command.data, command.len, &trial, &e), &e);
+    must(private_trial_run(store_transactions(k->s), &limits, command.data, command.len, &trial, &e), &e);
     buf_close(&command);
     assert_int_equal(trial.end, TRIAL_PASSED);
     assert_true(trial.cost.instructions > 0);

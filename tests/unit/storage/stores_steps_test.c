@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "storage/command/result.h"
+#include "storage/engine/private_trial.h"
 #include "tests/unit/storage/kit.h"
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
@@ -29,7 +30,8 @@ static uint64_t steps_of(struct kit *k, const char *call)
     struct cursor body;
     struct error e;
 
-    assert_int_equal(store_try(k->s, &limits, command.data, command.len, &trial, &e), 0);
+    assert_int_equal(
+        private_trial_run(store_transactions(k->s), &limits, command.data, command.len, &trial, &e), 0);
     assert_int_equal(trial.end, TRIAL_PASSED);
     assert_int_equal(result_open(results.data, results.len, RESULT_SQL, &body, &e), 0);
     assert_true(result_next_item(&body, &item));

@@ -2,6 +2,7 @@
  * state that FTS5 keeps in a connection. */
 #include <inttypes.h>
 
+#include "storage/engine/private_trial.h"
 #include "storage/transactions/open_transaction.h"
 #include "storage/transactions/private_pool.h"
 #include "tests/unit/storage/kit.h"
@@ -98,7 +99,8 @@ static void dry_run(struct kit *k, struct buf command)
     struct trial trial;
     struct error e;
 
-    assert_int_equal(store_try(k->s, &limits, command.data, command.len, &trial, &e), 0);
+    assert_int_equal(
+        private_trial_run(store_transactions(k->s), &limits, command.data, command.len, &trial, &e), 0);
     assert_int_equal(trial.end, TRIAL_PASSED);
     buf_close(&command);
 }
