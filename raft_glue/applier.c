@@ -300,7 +300,7 @@ static bool add_entry(struct applier *a, struct apply_run *run, uint64_t index)
     if (is_long_run(run) || (index == a->held && holds_back(a, index, a->held_term))) {
         return false;
     }
-    if (consensus_entry(a->config.consensus, index, &entry, &e) != 0) {
+    if (log_get(consensus_parts(a->config.consensus)->files->log, index, &entry, &e) != 0) {
         error_wrap(&e, "entry %" PRIu64 " to be applied", index);
         die(a, &e);
         return false;
@@ -346,7 +346,7 @@ static void submit_run(struct applier *a, struct apply_run *run)
 
 static uint64_t last_wanted(const struct applier *a)
 {
-    uint64_t applicable = consensus_applicable(a->config.consensus);
+    uint64_t applicable = consensus_status(a->config.consensus)->applicable;
 
     applicable = a->paused != 0 && a->paused <= applicable ? a->paused - 1 : applicable;
     return applicable < a->limit ? applicable : a->limit;

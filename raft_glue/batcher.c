@@ -52,6 +52,8 @@ struct batcher_batch {
 struct batcher {
     OBJECT_MAGIC;
     struct batcher_config config;
+    const struct consensus_status *raft;
+    const struct member_files *files;
     struct batcher_conditions conditions;
     const struct store_position *position;
     bool halted;
@@ -213,8 +215,7 @@ static uint64_t gathers_until(struct batcher *b)
 /* True if this node no longer leads the batch's term, so that another leader decides its outcome. */
 static bool is_from_lost_term(const struct batcher *b, const struct batcher_batch *sent)
 {
-    return consensus_role(b->config.consensus) != CONSENSUS_LEADER ||
-           sent->term != consensus_term(b->config.consensus);
+    return b->raft->role != CONSENSUS_LEADER || sent->term != b->raft->term;
 }
 
 static void complete_as_unknown(struct batcher *b, struct batcher_batch *sent, const char *reason)
@@ -272,13 +273,15 @@ int batcher_new(const struct batcher_config *config, struct batcher **ret_batche
     }
     b->magic = BATCHER_MAGIC;
     b->config = *config;
+    b->raft = consensus_status(config->consensus);
+    b->files = consensus_parts(config->consensus)->files;
     list_init(&b->queue);
     list_init(&b->batches);
     memcpy(b->counters, counter_table, sizeof counter_table);
     b->counters[H_LATENCY].histogram = &b->latency;
     b->count_max = BATCH_COMMANDS_MAX;
     buf_init(&b->header.bytes, BATCH_BYTES_MAX);
-    b->entry_max = consensus_entry_max(config->consensus);
+    b->entry_max = b->raft->entry_max;
     buf_init(&b->payload, b->entry_max + sizeof(uint32_t) + REFUSALS_BYTES_MAX);
     buf_init(&b->refusals, SIZE_MAX);
     b->grace_timer = env_timer_new(config->env, on_grace_timer, b);
@@ -339,7 +342,7 @@ int batcher_check(struct batcher *b, const struct batcher_command *command, stru
 {
     uint64_t max = b->entry_max - BATCH_HEADER_MAX - 4;
 
-    if (!consensus_leads(b->config.consensus)) {
+    if (!b->raft->leads) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
     if (is_refused(b, command, e)) {
@@ -422,8 +425,7 @@ int batcher_cancel(struct batcher *b, struct batcher_command *command, struct er
 {
     struct batcher_batch *sent = command->batch;
     bool is_running = sent != NULL &&
-                      (sent == b->running ||
-                       (sent->index <= consensus_commit(b->config.consensus) && !is_from_lost_term(b, sent)));
+                      (sent == b->running || (sent->index <= b->raft->commit && !is_from_lost_term(b, sent)));
     double waited = (double)(env_now_us(b->config.env) - command->since_us) / 1e6;
 
     if (sent == NULL) {
@@ -566,7 +568,6 @@ static void take_commands(struct batcher *b, struct batcher_batch *sent)
 /* Forms one batch, and lets it run. Returns false if that failed. */
 static bool start_run(struct batcher *b)
 {
-    struct consensus *consensus = b->config.consensus;
     uint32_t count = next_batch_size(b);
     struct batcher_batch *sent = malloc(sizeof *sent + count * sizeof(struct batcher_command *));
     struct error e;
@@ -577,8 +578,8 @@ static bool start_run(struct batcher *b)
         return false;
     }
     b->sent_us = env_now_us(b->config.env);
-    *sent = (struct batcher_batch){.index = consensus_last(consensus) + 1,
-                                   .term = consensus_term(consensus),
+    *sent = (struct batcher_batch){.index = log_last(b->files->log) + 1,
+                                   .term = b->raft->term,
                                    .sent_us = b->sent_us,
                                    .is_long = first_queued(b)->is_long,
                                    .count = count};
@@ -657,10 +658,8 @@ void batcher_refuse_running(struct batcher *b, uint32_t position, const struct w
 /* True if the entry that runs can still be appended where it has run. */
 static bool runs_at_end_of_log(const struct batcher *b)
 {
-    const struct consensus *consensus = b->config.consensus;
-
-    return consensus_leads(consensus) && b->running->term == consensus_term(consensus) &&
-           b->running->index == consensus_last(consensus) + 1;
+    return b->raft->leads && b->running->term == b->raft->term &&
+           b->running->index == log_last(b->files->log) + 1;
 }
 
 /* The log cannot refuse an entry for lack of memory. So a large one is refused before, unless its copies fit
@@ -763,7 +762,7 @@ uint64_t batcher_allowed_ms(const struct batcher *b, uint32_t position)
 
 uint64_t batcher_last_index(const struct batcher *b)
 {
-    return b->running != NULL ? b->running->index : consensus_last(b->config.consensus);
+    return b->running != NULL ? b->running->index : log_last(b->files->log);
 }
 
 static unsigned count_own_batches(const struct batcher *b)
@@ -809,12 +808,11 @@ bool batcher_has_long(const struct batcher *b)
  * stored, so it waits for them. */
 static bool head_is_ready(const struct batcher *b)
 {
-    const struct consensus *consensus = b->config.consensus;
-    uint64_t last = consensus_last(consensus);
+    uint64_t last = log_last(b->files->log);
 
     return !b->is_on_thread &&
-           (b->position->index == last || (b->pending_index == last && !first_queued(b)->is_long &&
-                                           b->pending_term == consensus_term(consensus)));
+           (b->position->index == last ||
+            (b->pending_index == last && !first_queued(b)->is_long && b->pending_term == b->raft->term));
 }
 
 /* New conditions may refuse the commands that wait, which the next poll decides. */
@@ -829,7 +827,6 @@ static bool conditions_hold(struct batcher *b)
 
 uint64_t batcher_poll(struct batcher *b)
 {
-    struct consensus *consensus = b->config.consensus;
     struct error e;
 
     if (b->halted) {
@@ -838,14 +835,14 @@ uint64_t batcher_poll(struct batcher *b)
     if (b->running != NULL && !runs_at_end_of_log(b)) {
         batcher_stop_run(b);
     }
-    if (!consensus_leads(consensus)) {
+    if (!b->raft->leads) {
         fail_queue(b, Q_NOT_LEADER, "this node does not lead any more");
     } else if (!list_empty(&b->queue) && (b->has_taken_back || is_refused(b, NULL, &e))) {
         b->has_taken_back = false;
         filter_queue(b, NULL);
     }
-    while (!list_empty(&b->queue) && consensus_leads(consensus) && gathers_until(b) == 0 &&
-           head_is_ready(b) && count_own_batches(b) < b->config.inflight_max && batcher_long_index(b) == 0 &&
+    while (!list_empty(&b->queue) && b->raft->leads && gathers_until(b) == 0 && head_is_ready(b) &&
+           count_own_batches(b) < b->config.inflight_max && batcher_long_index(b) == 0 &&
            conditions_hold(b) && start_run(b)) {
     }
     start_grace_period(b);
@@ -957,7 +954,7 @@ static const char *check_batches(const struct batcher *b)
                 return "batcher: a command knows its batch and its place in it";
             }
         }
-        if (!is_from_lost_term(b, sent) && sent->index > consensus_last(b->config.consensus)) {
+        if (!is_from_lost_term(b, sent) && sent->index > log_last(b->files->log)) {
             return "batcher: a batch of this leader is in its log";
         }
     }

@@ -51,6 +51,12 @@ struct context {
 
     struct members *members;
     struct consensus *consensus;
+    const struct consensus_status *raft; /* its state, and then its parts (struct consensus_parts) */
+    struct member_files *files;
+    struct admission *admission;
+    struct log_recovery *log_recovery;
+    struct compaction *compaction;
+    struct leader_reads *reads;
     struct store *store;
     struct applier *applier;
     struct batcher *batcher;
@@ -103,12 +109,12 @@ bool context_send(const struct context *c, uint64_t to, enum peers_queue queue, 
  * 3. The power fails, and the WAL disappears. The database file is left with some pages of a later state. */
 [[nodiscard]] int context_keep_wal_name(const struct context *c, struct error *e);
 /* Returns the time since the last frame from the leader: 0 on the leader, UINT64_MAX if there was none. It is
- * inline, so that the test of a single module needs neither the real peers nor the real consensus. */
+ * inline, so that the test of a single module does not need the real peers. */
 static inline uint64_t context_leader_contact_us(const struct context *c)
 {
-    uint64_t leader = consensus_leader(c->consensus);
+    uint64_t leader = c->raft->leader;
 
-    if (consensus_role(c->consensus) == CONSENSUS_LEADER) {
+    if (c->raft->role == CONSENSUS_LEADER) {
         return 0;
     }
     uint64_t heard = leader != 0 ? peers_last_received_ms(c->peers, leader) : 0;

@@ -128,7 +128,7 @@ int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size
 
 bool fitness_is_left_behind(const struct fitness *f)
 {
-    uint64_t leader = consensus_leader(f->context->consensus);
+    uint64_t leader = f->context->raft->leader;
 
     return fitness_disk_hangs(f) && leader != 0 && leader != f->context->id;
 }
@@ -143,7 +143,7 @@ static enum consensus_claim own_claim(const struct fitness *f)
     if (f->successor == 0) {
         return CONSENSUS_MAY_LEAD;
     }
-    if (consensus_role(f->context->consensus) == CONSENSUS_LEADER) {
+    if (f->context->raft->role == CONSENSUS_LEADER) {
         return (f->own.reasons & TAKES_NO_WRITES) != 0 ? CONSENSUS_FOLLOWS_ONLY : CONSENSUS_MAY_LEAD;
     }
     return f->leaderless_ms != 0 && has_lasted(f, f->leaderless_ms, LEADERLESS_ELECTIONS)
@@ -209,7 +209,7 @@ void fitness_set_unsafe_guard(struct fitness *f, bool is_unsafe)
 static bool may_transfer_now(const struct fitness *f)
 {
     const struct context *c = f->context;
-    bool writes_wait = (applier_lacks_room(c->applier) || consensus_lacks_room(c->consensus)) &&
+    bool writes_wait = (applier_lacks_room(c->applier) || member_files_lack_room(c->files)) &&
                        env_now_ms(c->env) - f->changed_ms < HANDOVER_WAIT_MS;
 
     return (f->own.reasons & TAKES_NO_WRITES) != 0 || (handover_may_begin(c) && !writes_wait);
@@ -218,7 +218,7 @@ static bool may_transfer_now(const struct fitness *f)
 static void leave_to_successor(struct fitness *f)
 {
     struct context *c = f->context;
-    bool has_tried = f->transfer_term == consensus_term(c->consensus);
+    bool has_tried = f->transfer_term == c->raft->term;
     uint64_t to = f->successor;
     struct error e;
 
@@ -227,12 +227,11 @@ static void leave_to_successor(struct fitness *f)
     }
     /* A transfer needs the whole log on the successor, and a change of members is sent only when it is
      * durable here. */
-    if (has_tried && fitness_disk_hangs(f) &&
-        consensus_durable(c->consensus) < consensus_last(c->consensus)) {
+    if (has_tried && fitness_disk_hangs(f) && log_durable(c->files->log) < log_last(c->files->log)) {
         consensus_step_down(c->consensus);
         return;
     }
-    f->transfer_term = consensus_term(c->consensus);
+    f->transfer_term = c->raft->term;
     f->transfer_ms = env_now_ms(c->env);
     if (consensus_transfer(c->consensus, to, &e) == 0) {
         context_log(c, "transfer to=%" PRIu64 " because=%s", to, words_for(f->own.reasons)->name);
@@ -245,7 +244,7 @@ static void leave_to_successor(struct fitness *f)
 static void judge_lag(struct fitness *f)
 {
     const struct context *c = f->context;
-    uint64_t commit = consensus_leader_commit(c->consensus), now_ms = env_now_ms(c->env);
+    uint64_t commit = c->raft->leader_commit, now_ms = env_now_ms(c->env);
     bool is_reached = applier_position(c->applier)->index >= f->goal || commit < f->goal;
     bool is_late = now_ms - f->goal_ms >= LAG_MS;
     bool lags = is_reached ? f->own.lags && is_late : f->own.lags || is_late;
@@ -264,14 +263,14 @@ void fitness_tick(struct fitness *f)
 {
     const struct context *c = f->context;
 
-    if (consensus_leader(c->consensus) != 0) {
+    if (c->raft->leader != 0) {
         f->leaderless_ms = 0;
     } else if (f->leaderless_ms == 0) {
         f->leaderless_ms = env_now_ms(c->env);
     }
     judge_lag(f);
     find_successor(f);
-    if (f->successor != 0 && !c->stopping && consensus_role(c->consensus) == CONSENSUS_LEADER) {
+    if (f->successor != 0 && !c->stopping && c->raft->role == CONSENSUS_LEADER) {
         leave_to_successor(f);
     }
 }

@@ -7,7 +7,7 @@ static bool was_asked_within(const struct context *c, uint64_t ms)
 {
     const struct handover *h = c->handover;
 
-    return h->term == consensus_term(c->consensus) && env_now_ms(c->env) - h->asked_ms < ms;
+    return h->term == c->raft->term && env_now_ms(c->env) - h->asked_ms < ms;
 }
 
 bool handover_may_begin(const struct context *c)
@@ -16,7 +16,7 @@ bool handover_may_begin(const struct context *c)
     uint64_t now = env_now_ms(c->env);
 
     if (!was_asked_within(c, PAUSE_MS)) {
-        h->term = consensus_term(c->consensus);
+        h->term = c->raft->term;
         h->since_ms = now;
         if (h->open > 0) {
             context_log(c, "handover_waiting transactions=%u", h->open);

@@ -6,12 +6,12 @@ uint64_t lease_setting_logged_ms(void *ctx)
 {
     const struct context *c = ctx;
 
-    for (uint64_t index = consensus_last(c->consensus); index >= consensus_first(c->consensus); index--) {
+    for (uint64_t index = log_last(c->files->log); index >= log_first(c->files->log); index--) {
         struct log_entry entry;
         struct batch batch;
         struct error ignored;
 
-        if (consensus_entry(c->consensus, index, &entry, &ignored) != 0) {
+        if (log_get(c->files->log, index, &entry, &ignored) != 0) {
             return BATCH_LEASE_MAX_MS;
         }
         if (entry.type == LOG_COMMANDS) {
@@ -29,10 +29,10 @@ void lease_setting_tick(const struct context *c)
     const struct store_position *at = applier_position(c->applier);
     uint16_t option = c->config->read_lease_ms;
 
-    if (option == 0 || !consensus_leads(c->consensus) || at->term != consensus_term(c->consensus)) {
+    if (option == 0 || !c->raft->leads || at->term != c->raft->term) {
         return;
     }
-    consensus_allow_lease(c->consensus, option < at->lease_ms ? option : at->lease_ms);
+    leader_reads_allow_lease(c->reads, option < at->lease_ms ? option : at->lease_ms);
     if (at->lease_ms < option && !batcher_conditions(c->batcher).may_refuse && !context_is_stopping(c)) {
         batcher_write_header(c->batcher);
     }

@@ -37,8 +37,7 @@ static void announce(struct preference *p, bool is_ready)
     const struct context *c = p->context;
     struct candidacy own = {.state = CANDIDACY_NOT_READY, .connections = count_connections(c)};
 
-    if (consensus_role(c->consensus) == CONSENSUS_LEADER &&
-        consensus_term(c->consensus) != p->resigned_term) {
+    if (c->raft->role == CONSENSUS_LEADER && c->raft->term != p->resigned_term) {
         p->resigned_until_ms = 0;
     }
     if (c->stopping || now_ms(p) < p->resigned_until_ms) {
@@ -52,7 +51,7 @@ static void announce(struct preference *p, bool is_ready)
 void preference_resign(struct preference *p)
 {
     if (preferred_id(p) == p->context->id) {
-        p->resigned_term = consensus_term(p->context->consensus);
+        p->resigned_term = p->context->raft->term;
         p->resigned_until_ms = now_ms(p) + PREFERENCE_RESIGNED_MS;
         announce(p, false);
     }
@@ -86,7 +85,7 @@ void preference_received(struct preference *p, uint64_t id)
 
 static void count_takeovers(struct preference *p)
 {
-    uint64_t leader = consensus_leader(p->context->consensus), term = consensus_term(p->context->consensus);
+    uint64_t leader = p->context->raft->leader, term = p->context->raft->term;
 
     /* After a vote, a follower may name the old leader in the new term for a moment. */
     if (leader != 0 && (term != p->term || leader != p->leader)) {
@@ -118,7 +117,7 @@ static bool leads_in_its_place(const struct preference *p)
     const struct context *c = p->context;
 
     return preferred_id(p) != 0 && preferred_id(p) != c->id && c->peers != NULL && !c->stopping &&
-           consensus_leads(c->consensus);
+           c->raft->leads;
 }
 
 static const char *explain_delay(const struct preference *p)

@@ -32,12 +32,8 @@ static struct member_version reported_by(const struct sqlite_versions *v, uint64
     unsigned i = member_slots_find(&v->slots, id);
 
     if (id == v->context->id) {
-        return (struct member_version){id,
-                                       consensus_meta(v->context->consensus)->boots,
-                                       v->own,
-                                       true,
-                                       v->pinned.number != 0,
-                                       !v->lacks_room};
+        return (struct member_version){id,   v->context->raft->meta->boots, v->own,
+                                       true, v->pinned.number != 0,         !v->lacks_room};
     }
     return i < PEERS_MAX ? v->rows[i] : (struct member_version){.id = id, .build = v->own};
 }
@@ -57,9 +53,8 @@ static bool is_before_first_batch(const struct sqlite_versions *v)
     struct log_entry entry;
     struct error unreadable;
 
-    for (uint64_t index = at->index + 1; is_before && index <= consensus_last(c->consensus); index++) {
-        is_before =
-            consensus_entry(c->consensus, index, &entry, &unreadable) == 0 && entry.type != LOG_COMMANDS;
+    for (uint64_t index = at->index + 1; is_before && index <= log_last(c->files->log); index++) {
+        is_before = log_get(c->files->log, index, &entry, &unreadable) == 0 && entry.type != LOG_COMMANDS;
     }
     return is_before;
 }
@@ -72,12 +67,12 @@ bool sqlite_versions_has_old_log(struct sqlite_versions *v)
     struct error unreadable;
     struct batch batch;
 
-    if (v->pinned.number == 0 || consensus_compacted_index(c->consensus) > 0 ||
+    if (v->pinned.number == 0 || c->raft->meta->snapshot_index > 0 ||
         store_sqlite(c->store) != LINKED_SQLITE) {
         return false;
     }
     for (uint64_t index = 1; v->first_batch == FIRST_BATCH_UNSEEN && index <= applied; index++) {
-        if (consensus_entry(c->consensus, index, &entry, &unreadable) != 0) {
+        if (log_get(c->files->log, index, &entry, &unreadable) != 0) {
             return false;
         }
         if (entry.type == LOG_COMMANDS && batch_decode(entry.data, entry.len, &batch, &unreadable) == 0) {
@@ -130,8 +125,8 @@ static bool changes_alike(const struct sqlite_versions *v, const struct member_v
     }
     const struct context *c = v->context;
     /* A follower may not have heard yet of all members that the leader has. */
-    bool is_decided = is_pinned ? !sqlite_choice_is_open(applier_position(c->applier))
-                                : consensus_leader(c->consensus) != c->id;
+    bool is_decided =
+        is_pinned ? !sqlite_choice_is_open(applier_position(c->applier)) : c->raft->leader != c->id;
 
     return is_decided || sqlite_versions_pinned(v) != 0;
 }
@@ -473,7 +468,8 @@ int sqlite_versions_check_leader(const struct sqlite_versions *v, uint64_t id, s
 
 static bool cluster_is_new(const struct sqlite_versions *v)
 {
-    return consensus_is_new(v->context->consensus) && consensus_leader(v->context->consensus) == 0;
+    return !v->context->raft->removed && member_files_are_new(v->context->files) &&
+           v->context->raft->leader == 0;
 }
 
 bool sqlite_versions_block_bootstrap(const struct sqlite_versions *v, struct error *ret_why)
@@ -591,7 +587,7 @@ static void check_architecture(const struct sqlite_versions *v, uint64_t leader)
 void sqlite_versions_tick(struct sqlite_versions *v)
 {
     struct context *c = v->context;
-    uint64_t leader = consensus_leader(c->consensus);
+    uint64_t leader = c->raft->leader;
 
     if (c->peers == NULL) {
         return;

@@ -20,7 +20,7 @@ static void checkpoint_on_thread(struct env_work *work)
 /* The lowest index after which the log has at most BYTES. */
 static uint64_t index_before_tail(struct compactor *c, uint64_t bytes)
 {
-    return consensus_index_within(c->context->consensus, bytes) - 1;
+    return log_index_within(c->context->files->log, bytes) - 1;
 }
 
 /* Lowers INDEX towards NEEDED, as far as the log after it has at most BYTES. */
@@ -40,7 +40,7 @@ static uint64_t removable_index(struct compactor *c)
     uint64_t limit = c->limit(c->context), last = c->last(c->context);
     uint64_t spare = c->floor < limit ? c->floor : limit;
 
-    if (consensus_log_bytes(c->context->consensus) > c->keep_bytes) {
+    if (log_file_bytes(c->context->files->log) > c->keep_bytes) {
         uint64_t bytes = 0, connected = c->connected_floor(c->context, &bytes);
         uint64_t within = index_before_tail(c, c->keep_bytes);
 
@@ -63,15 +63,15 @@ static void compact(struct compactor *c)
 {
     uint64_t spare = removable_index(c);
     uint64_t index = c->durable < spare ? c->durable : spare;
-    uint64_t applicable = consensus_applicable(c->context->consensus);
+    uint64_t applicable = c->context->raft->applicable;
     struct error e;
 
     index = index < applicable ? index : applicable;
-    if (index > consensus_compacted_index(c->context->consensus) &&
+    if (index > c->context->raft->meta->snapshot_index &&
         consensus_compact(c->context->consensus, index, index + 1, &e) == 0) {
         c->done(c->context, index, NULL);
     }
-    c->last_bytes = consensus_log_bytes(c->context->consensus);
+    c->last_bytes = log_file_bytes(c->context->files->log);
 }
 
 static void checkpoint_done(struct env_work *work);
@@ -117,7 +117,7 @@ static void checkpoint_done(struct env_work *work)
 
 void compactor_poll(struct compactor *c, uint64_t applied, uint64_t floor)
 {
-    uint64_t bytes = consensus_log_bytes(c->context->consensus), wal = store_wal_bytes(c->context->store);
+    uint64_t bytes = log_file_bytes(c->context->files->log), wal = store_wal_bytes(c->context->store);
 
     c->last_bytes = bytes < c->last_bytes ? bytes : c->last_bytes;
     c->last_wal = wal < c->last_wal ? wal : c->last_wal;

@@ -83,7 +83,7 @@ static void judge_majority(struct disk_watch *w)
     const struct context *c = w->context;
     struct consensus_member all[PEERS_MAX];
     unsigned n = consensus_members(c->consensus, all, PEERS_MAX), voters = 0, hanging = 0, working = 0;
-    uint64_t leader = consensus_leader(c->consensus);
+    uint64_t leader = c->raft->leader;
     bool follows = leader != 0 && leader != c->id;
 
     for (unsigned i = 0; i < n; i++) {
@@ -151,7 +151,7 @@ static void look_for_recovery(struct disk_watch *w, uint64_t late_us)
     if (late_us >= SLOW_US / 2 && count_faster(w, SLOW_FACTOR / 2, &voters) > 0) {
         w->slow_ms = now;
         w->normal_periods = 0;
-    } else if (consensus_durable(w->context->consensus) > w->period.durable) {
+    } else if (log_durable(w->context->files->log) > w->period.durable) {
         w->normal_periods++;
     }
     if (w->normal_periods >= NORMAL_PERIODS || now - w->slow_ms >= SLOW_KEPT_MS) {
@@ -174,7 +174,7 @@ static void end_period(struct disk_watch *w)
     }
     memset(&w->period, 0, sizeof w->period);
     w->period.since_ms = env_now_ms(c->env);
-    w->period.durable = consensus_durable(c->consensus);
+    w->period.durable = log_durable(c->files->log);
 }
 
 /* A write counts if it began after the last one was counted. So a single stall does not make a disk slow. */

@@ -52,9 +52,9 @@ static void drop_segments(const struct file_watch *w, const char *path)
     }
     /* At the first check, a program may still be removing the whole directory. */
     if (w->missing[0] != '\0') {
-        consensus_renew_segments(c->consensus);
+        member_files_renew_segments(c->files);
     }
-    if (is_segment(path) && applier_position(c->applier)->index > consensus_compacted_index(c->consensus)) {
+    if (is_segment(path) && applier_position(c->applier)->index > c->raft->meta->snapshot_index) {
         compactor_make_room(c->compactor, applier_floor(c->applier));
     }
 }

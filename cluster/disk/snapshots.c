@@ -40,7 +40,7 @@ static const struct kept_snapshot *find_newest(const struct snapshots *s, uint64
     const struct kept_snapshot *best = NULL;
 
     for (const struct kept_snapshot *i = s->kept.of; i < s->kept.of + s->kept.count; i++) {
-        bool is_continued = i->index + 1 >= consensus_first(s->context->consensus);
+        bool is_continued = i->index + 1 >= log_first(s->context->files->log);
 
         /* A backup needs no log, and a busy node may compact that right after a long snapshot. */
         if (i->index >= index && (is_for_backup || is_continued) &&
@@ -335,7 +335,7 @@ static void begin_naming(struct snapshots *s)
     assert(s->phase == SNAPSHOTS_HOLDING);
     assert(s->holds);
     s->context->compactor->held = true;
-    s->rv = consensus_snapshot_at(s->context->consensus, at->index, &snapshot, &s->error);
+    s->rv = compaction_at(s->context->compaction, at->index, &snapshot, &s->error);
     if (s->rv == Q_BUSY) {
         try_again(s);
         return;

@@ -136,13 +136,13 @@ static bool lacks_room(const struct space *s)
     const struct context *c = s->context;
 
     return !c->dead &&
-           (consensus_lacks_room(c->consensus) || applier_lacks_room(c->applier) || c->compactor->no_room);
+           (member_files_lack_room(c->files) || applier_lacks_room(c->applier) || c->compactor->no_room);
 }
 
 /* There may be room now: retries the writes that lacked it. */
 static void retry(const struct context *c)
 {
-    consensus_retry(c->consensus);
+    member_files_retry(c->files);
     applier_retry(c->applier);
     if (applier_position(c->applier)->index > 0) {
         compactor_make_room(c->compactor, applier_floor(c->applier));

@@ -212,7 +212,7 @@ void content_check_tick(struct content_check *c)
     } else if (is_free && needs_new_recount(c)) {
         c->recount = (struct recount_command){.count = 0}; /* all tables */
         begin_correction(c);
-    } else if (is_free && is_scan_due(c, now) && consensus_leader(c->context->consensus) != 0) {
+    } else if (is_free && is_scan_due(c, now) && c->context->raft->leader != 0) {
         c->own.done = on_own_check_done;
         c->wanted = content_check_begin(c, &c->own, &ignored) != 0;
     }
@@ -341,7 +341,7 @@ void content_check_trust(struct content_check *c)
 {
     struct divergence *d = c->context->divergence;
 
-    consensus_set_miscounted(c->context->consensus, false);
+    member_files_set_miscounted(c->context->files, false);
     d->copy = d->copy == COPY_MISCOUNTED ? COPY_PROVEN : d->copy;
 }
 
@@ -366,7 +366,7 @@ void content_check_applied(struct content_check *c)
     c->last_recount = last;
     c->compare_at_ms = 0;
     if (has_miscounted) {
-        consensus_set_miscounted(c->context->consensus, true);
+        member_files_set_miscounted(c->context->files, true);
     }
     if (has_miscounted && c->context->divergence->copy != COPY_PROVEN) {
         c->context->divergence->copy = COPY_MISCOUNTED; /* no later scan could show that */

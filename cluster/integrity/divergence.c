@@ -36,8 +36,8 @@ static struct member_digest *find_member_digest(struct divergence *d, uint64_t i
  * configuration, and counts every member. */
 static bool counts_as_voter(const struct divergence *d, uint64_t id)
 {
-    return consensus_recovering(d->context->consensus) ? members_find_active(d->context->members, id) != NULL
-                                                       : consensus_is_voter(d->context->consensus, id);
+    return log_damaged(d->context->files->log) ? members_find_active(d->context->members, id) != NULL
+                                               : consensus_is_voter(d->context->consensus, id);
 }
 
 /* Includes voters that are not in the member list yet. */
@@ -49,7 +49,7 @@ static unsigned count_voters(const struct divergence *d)
     for (unsigned i = 0; i < n; i++) {
         voters += all[i].role == CONSENSUS_VOTER;
     }
-    return consensus_recovering(d->context->consensus) ? members_count(d->context->members) : voters;
+    return log_damaged(d->context->files->log) ? members_count(d->context->members) : voters;
 }
 
 static enum digest_standing own_standing(const struct divergence *d, uint64_t index)
@@ -89,7 +89,7 @@ static void send_digest(struct divergence *d, uint64_t to, enum kind kind, uint6
 
 bool divergence_is_miscounted(const struct divergence *d)
 {
-    return consensus_meta(d->context->consensus)->miscounted;
+    return d->context->raft->meta->miscounted;
 }
 
 static bool is_proven(const struct divergence *d)
@@ -220,7 +220,7 @@ static bool is_contradicted(struct divergence *d)
 
 static bool differs_from_leader(struct divergence *d)
 {
-    const struct member_digest *leader = find_member_digest(d, consensus_leader(d->context->consensus));
+    const struct member_digest *leader = find_member_digest(d, d->context->raft->leader);
 
     return leader != NULL && has_digest(leader) && !is_same_digest(leader, &d->digests[0]);
 }
@@ -340,7 +340,7 @@ static bool open_inquiry(struct divergence *d, uint64_t index)
 
 void divergence_differs(struct divergence *d, uint64_t index)
 {
-    uint64_t leader = consensus_leader(d->context->consensus);
+    uint64_t leader = d->context->raft->leader;
 
     if (d->disputed || (d->is_open && d->index == index)) {
         d->suspect = true; /* an ASK may have opened the inquiry before the batch header arrived */
@@ -453,7 +453,7 @@ static void compare_when_idle(struct divergence *d)
 {
     const struct context *c = d->context;
     uint64_t now = env_now_ms(c->env), index = applier_position(c->applier)->index;
-    uint64_t leader = consensus_leader(c->consensus);
+    uint64_t leader = c->raft->leader;
 
     if (index != d->idle.index || index == 0 || leader == 0 || leader == c->id || d->fenced) {
         d->idle = (struct idle_comparison){.index = index, .since_ms = now};
@@ -488,7 +488,7 @@ int divergence_received(struct divergence *d, uint64_t from, const uint8_t *body
         on_ask(d, index, &reported);
     } else if (d->is_open && index == d->index) {
         record_answer(d, &reported);
-    } else if (index == d->idle.index && from == consensus_leader(d->context->consensus)) {
+    } else if (index == d->idle.index && from == d->context->raft->leader) {
         on_idle_answer(d, &reported);
     }
     return 0;

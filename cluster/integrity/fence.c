@@ -27,13 +27,13 @@ static struct fence *fence_of(void *ctx)
 
 const char *fence_reason(const struct fence *f)
 {
-    return reasons[consensus_meta(f->context->consensus)->fence];
+    return reasons[f->context->raft->meta->fence];
 }
 
 /* True if this node is not fenced, but a dispute is recorded against its content. */
 static bool is_doubted(const struct fence *f)
 {
-    enum meta_fence fence = consensus_meta(f->context->consensus)->fence;
+    enum meta_fence fence = f->context->raft->meta->fence;
 
     return !f->raised && (fence == META_FENCE_LEADER || fence == META_FENCE_HISTORY);
 }
@@ -41,7 +41,7 @@ static bool is_doubted(const struct fence *f)
 bool fence_leader_reads(void *ctx)
 {
     const struct fence *f = fence_of(ctx);
-    bool leads = consensus_role(f->context->consensus) == CONSENSUS_LEADER;
+    bool leads = f->context->raft->role == CONSENSUS_LEADER;
 
     return is_doubted(f) || (!f->raised && !leads && f->context->divergence->suspect);
 }
@@ -99,14 +99,14 @@ static const char *rebuild_source(const struct fence *f)
  * entries were durable in the log; and a damaged log can end before the database. */
 static void remember_applied(struct fence *f)
 {
-    struct consensus *consensus = f->context->consensus;
+    struct member_files *files = f->context->files;
     const struct store_position *at = applier_position(f->context->applier);
-    uint64_t last = consensus_last(consensus), term = consensus_term_at(consensus, last);
+    uint64_t last = log_last(files->log), term = log_term(files->log, last);
 
     if (term < at->term || (term == at->term && last < at->index)) {
-        consensus_set_min_read(consensus, at->index, at->term);
+        member_files_set_min_read(files, at->index, at->term);
     } else {
-        consensus_set_min_read(consensus, last, term);
+        member_files_set_min_read(files, last, term);
     }
 }
 
@@ -114,7 +114,7 @@ static void remember_applied(struct fence *f)
  * a later term commits an entry, which follows all entries that were committed before. */
 bool fence_is_catching_up(const struct fence *f)
 {
-    const struct meta_state *meta = consensus_meta(f->context->consensus);
+    const struct meta_state *meta = f->context->raft->meta;
     const struct store_position *at = applier_position(f->context->applier);
 
     return at->index < meta->min_read_index && at->term <= meta->min_read_term;
@@ -126,7 +126,7 @@ static int refuse_catching_up(const struct fence *f, struct error *e)
                      "node %" PRIu64 " has a rebuilt database at index %" PRIu64
                      ", and answers again from index %" PRIu64 " on: try again, or ask another node",
                      f->context->id, applier_position(f->context->applier)->index,
-                     consensus_meta(f->context->consensus)->min_read_index);
+                     f->context->raft->meta->min_read_index);
 }
 
 static void set_raised(struct fence *f, enum meta_fence why)
@@ -155,7 +155,7 @@ static void raise_fence(struct fence *f, enum meta_fence why, uint64_t index, co
                 why == META_FENCE_PAGE ? "page_bad" : "diverged", index, reasons[why], rebuild_source(f));
     batcher_abandon(f->context->batcher);
     snapshots_cancel(f->context->snapshots, true);
-    if (consensus_role(f->context->consensus) == CONSENSUS_LEADER) {
+    if (f->context->raft->role == CONSENSUS_LEADER) {
         leave_leadership(f);
     }
 }
@@ -242,7 +242,7 @@ void fence_undecided(void *ctx, const struct divergence_verdict *verdict)
 
     f->dispute.index = verdict->index;
     if (f->context->divergence->suspect) {
-        uint64_t leader = consensus_leader(f->context->consensus);
+        uint64_t leader = f->context->raft->leader;
         set_right_members(f, &leader, leader != 0); /* even if the leader changes later */
         consensus_fence(f->context->consensus, META_FENCE_LEADER, verdict->index);
         batcher_abandon(f->context->batcher); /* this node may be the leader by now */
@@ -253,7 +253,7 @@ void fence_undecided(void *ctx, const struct divergence_verdict *verdict)
 
 int fence_resolve_dispute(struct fence *f, bool right, bool has_source, struct error *e)
 {
-    uint64_t leader = consensus_leader(f->context->consensus);
+    uint64_t leader = f->context->raft->leader;
 
     if (!f->context->divergence->disputed) {
         return error_set(e, Q_CONFLICT, "the content of node %" PRIu64 " is not disputed", f->context->id);
@@ -324,9 +324,8 @@ static void campaign_if_leaderless(struct fence *f, uint64_t now)
 {
     uint64_t elections = f->raised ? 2 * LEADERLESS_ELECTIONS : LEADERLESS_ELECTIONS;
 
-    if (consensus_leader(f->context->consensus) != 0) {
-        if (f->dispute.leaderless_ms != 0 &&
-            (f->raised || consensus_role(f->context->consensus) != CONSENSUS_LEADER)) {
+    if (f->context->raft->leader != 0) {
+        if (f->dispute.leaderless_ms != 0 && (f->raised || f->context->raft->role != CONSENSUS_LEADER)) {
             f->dispute.leaderless_ms = 0;
             consensus_let_campaign(f->context->consensus, false);
         }
@@ -358,7 +357,7 @@ void fence_tick(struct fence *f)
         /* A scan decides, so that no statement of a client can fence a node. */
         f->context->check->wanted = true;
     }
-    if ((!f->raised && !is_doubted(f)) || consensus_role(f->context->consensus) != CONSENSUS_LEADER) {
+    if ((!f->raised && !is_doubted(f)) || f->context->raft->role != CONSENSUS_LEADER) {
         f->transfer_ms = 0;
     } else if (f->transfer_ms == 0) {
         leave_leadership(f); /* this node won an election that had already begun */
@@ -373,7 +372,7 @@ void fence_tick(struct fence *f)
 bool fence_is_unfit(struct fence *f)
 {
     uint64_t applied = applier_position(f->context->applier)->index,
-             first = consensus_first(f->context->consensus);
+             first = log_first(f->context->files->log);
 
     if (!f->is_unfit && applied + 1 < first && members_count(f->context->members) > 1) {
         f->is_unfit = true;
@@ -405,11 +404,11 @@ static const char *reason_to_lift(const struct fence *f, enum meta_fence fence, 
 
 void fence_start(struct fence *f)
 {
-    const struct meta_state *meta = consensus_meta(f->context->consensus);
+    const struct meta_state *meta = f->context->raft->meta;
     uint64_t applied = applier_position(f->context->applier)->index;
     const char *lifted = reason_to_lift(f, meta->fence, applied);
 
-    if (applied == 0 && consensus_last(f->context->consensus) > 1) {
+    if (applied == 0 && log_last(f->context->files->log) > 1) {
         remember_applied(f); /* the database may have been removed; a new log has entry 1 */
     }
     if (fence_is_unfit(f) || meta->fence == META_NO_FENCE) {
@@ -447,7 +446,7 @@ bool fence_may_answer(void *ctx, struct error *why)
         error_set(why, Q_CORRUPT,
                   "the database of node %" PRIu64 " is fenced since index %" PRIu64
                   " (%s): it answers nothing until it is rebuilt",
-                  f->context->id, consensus_meta(f->context->consensus)->fence_index, fence_reason(f));
+                  f->context->id, f->context->raft->meta->fence_index, fence_reason(f));
     } else if (f->context->divergence->suspect) {
         error_set(why, Q_BUSY,
                   "the content of node %" PRIu64
@@ -488,7 +487,7 @@ int fence_may_copy_at(void *ctx, uint64_t index, struct error *e)
 int fence_may_copy(struct context *c, struct error *e)
 {
     TRY(context_check(c, e));
-    if (consensus_removed(c->consensus)) { /* its database is out of date */
+    if (c->raft->removed) { /* its database is out of date */
         return members_refuse_removed(c->id, e);
     }
     TRY(fence_may_copy_at(c, 1, e));
@@ -542,7 +541,7 @@ void fence_lift(struct fence *f)
 
 void fence_reopened(struct fence *f, bool sound)
 {
-    const struct meta_state *meta = consensus_meta(f->context->consensus);
+    const struct meta_state *meta = f->context->raft->meta;
     struct store_position at;
 
     f->bad_pages = store_bad_pages(f->context->store);

@@ -9,8 +9,8 @@
  *   from it until it has applied all entries that its log had before, so that no client sees deleted data
  *   again. It votes and leads as usual.
  *
- * All three states are durable (consensus_fence(), consensus_set_min_read()). divergence.h finds differences;
- * content_check.h looks for their cause.
+ * All three states are durable (consensus_fence(), member_files_set_min_read()). divergence.h finds
+ * differences; content_check.h looks for their cause.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_INTEGRITY_FENCE_H

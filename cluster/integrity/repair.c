@@ -43,27 +43,23 @@ static void checkpoint_on_thread(struct env_work *work)
 /* A member's answer may be late, and the log may change during the checkpoint. */
 static bool is_in_log(const struct repair *r, const struct consensus_snapshot *snapshot)
 {
-    const struct consensus *consensus = r->context->consensus;
-
-    return snapshot->index > consensus_compacted_index(consensus) &&
-           snapshot->index <= consensus_last(consensus);
+    return snapshot->index > r->context->raft->meta->snapshot_index &&
+           snapshot->index <= log_last(r->context->files->log);
 }
 
 /* Restarts the log after the snapshot, unless the checkpoint fell short or the skip is no longer needed. */
 static int skip_if_durable(struct repair *r, struct error *e)
 {
-    struct consensus *consensus = r->context->consensus;
-
     if (r->skip.durable < r->skip.snapshot.index || !is_in_log(r, &r->skip.snapshot) ||
-        consensus_wanted(consensus) == NULL || consensus_installing(consensus)) {
+        log_recovery_wanted(r->context->log_recovery) == NULL || member_files_installing(r->context->files)) {
         return 0;
     }
-    TRY(consensus_skip(consensus, &r->skip.snapshot, e));
+    TRY(log_recovery_skip(r->context->log_recovery, &r->skip.snapshot, e));
     context_log(r->context,
                 "log_skipped last=%" PRIu64
                 " reason=\"no member has these entries, and the database has what they did\"",
                 r->skip.snapshot.index);
-    return consensus_recover(consensus, e);
+    return log_recovery_begin(r->context->log_recovery, e);
 }
 
 static void checkpoint_done(struct env_work *work)
@@ -89,7 +85,7 @@ static void skip_compacted(struct repair *r, const struct log_want *want,
     if (r->skip.busy || r->context->stopping) {
         return;
     }
-    if (applied < snapshot->index || snapshot->index > consensus_last(r->context->consensus) ||
+    if (applied < snapshot->index || snapshot->index > log_last(r->context->files->log) ||
         snapshot->configuration_len > sizeof r->skip.configuration) {
         if (!r->logged) {
             context_log(r->context,
@@ -115,12 +111,11 @@ static bool skip_if_single_node(struct repair *r, const struct log_want *want)
 {
     struct consensus_snapshot snapshot;
     struct error ignored;
-    uint64_t applied = applier_position(r->context->applier)->index,
-             last = consensus_last(r->context->consensus);
+    uint64_t applied = applier_position(r->context->applier)->index, last = log_last(r->context->files->log);
     uint64_t index = applied < last ? applied : last;
 
     if (members_count(r->context->members) != 1 || index < want->to ||
-        consensus_compaction_alone(r->context->consensus, index, &snapshot, &ignored) != 0) {
+        compaction_alone(r->context->compaction, index, &snapshot, &ignored) != 0) {
         return false;
     }
     skip_compacted(r, want, &snapshot);
@@ -149,8 +144,8 @@ static struct log_want narrow_range(const struct repair *r, const struct log_wan
 {
     struct log_want narrow = *want;
     for (uint64_t i = want->from; i < want->to; i++) {
-        uint64_t term = consensus_term_at(r->context->consensus, i);
-        if (term != 0 && consensus_linked(r->context->consensus, i, want->to)) {
+        uint64_t term = log_term(r->context->files->log, i);
+        if (term != 0 && log_linked(r->context->files->log, i, want->to)) {
             narrow.to = i;
             narrow.term = term;
             break;
@@ -200,10 +195,10 @@ void repair_up(struct repair *r)
 
 void repair_poll(struct repair *r)
 {
-    const struct log_want *want = consensus_wanted(r->context->consensus);
+    const struct log_want *want = log_recovery_wanted(r->context->log_recovery);
     unsigned count = members_count(r->context->members);
     uint64_t now = env_now_ms(r->context->env);
-    metric_set(&r->counters[G_DAMAGED], (int64_t)consensus_lost(r->context->consensus));
+    metric_set(&r->counters[G_DAMAGED], (int64_t)log_lost(r->context->files->log));
     if (want == NULL || now < r->deadline_ms) {
         return;
     }
@@ -226,7 +221,7 @@ void repair_poll(struct repair *r)
 static int take_entries(struct repair *r, enum log_proof proof, uint64_t before_term, uint32_t n,
                         struct cursor *c, bool *ret_helped, struct error *e)
 {
-    const struct log_want *want = consensus_wanted(r->context->consensus);
+    const struct log_want *want = log_recovery_wanted(r->context->log_recovery);
     uint64_t from = r->question.from;
     uint32_t taken;
     if (n > REPAIR_ANSWER_ENTRIES) {
@@ -253,9 +248,9 @@ static int take_entries(struct repair *r, enum log_proof proof, uint64_t before_
         return error_set(e, Q_CORRUPT, "entry %" PRIu64 " is not of the term that was asked for",
                          r->question.to);
     }
-    TRY(consensus_add_missing(r->context->consensus, proof, before_term, r->entries, n, &taken, e));
+    TRY(log_recovery_add(r->context->log_recovery, proof, before_term, r->entries, n, &taken, e));
     metric_add(&r->counters[C_REPAIRED], taken);
-    want = consensus_wanted(r->context->consensus);
+    want = log_recovery_wanted(r->context->log_recovery);
     *ret_helped = want == NULL || want->from != from;
     return 0;
 }
@@ -336,7 +331,7 @@ static int adopt_repaired_log(struct repair *r, struct error *e)
     struct log_report report;
     uint64_t given;
 
-    TRY(consensus_finish_repair(r->context->consensus, &report, &given, e));
+    TRY(log_recovery_adopt(r->context->log_recovery, &report, &given, e));
     context_log(r->context, "log_repaired entries=%" PRIu64 " first=%" PRIu64 " last=%" PRIu64, given,
                 r->report.lost_first, r->report.lost_last);
     repair_opened(r, &report);
@@ -348,10 +343,10 @@ void repair_recovering(void *ctx)
     struct repair *r = ((struct context *)ctx)->repair;
     struct error e;
 
-    if (r->context->dead || r->context->stopping || consensus_installing(r->context->consensus)) {
+    if (r->context->dead || r->context->stopping || member_files_installing(r->context->files)) {
         return; /* after an install, the repair of any remaining damage begins again */
     }
-    if (!consensus_repaired(r->context->consensus)) {
+    if (!log_recovery_is_done(r->context->log_recovery)) {
         repair_poll(r);
     } else if (adopt_repaired_log(r, &e) != 0) {
         r->context->fatal(r->context, &e);
@@ -362,19 +357,18 @@ void repair_recovering(void *ctx)
 
 static enum repair_verdict choose_verdict(const struct repair *r, const struct log_want *want)
 {
-    struct consensus *consensus = r->context->consensus;
+    struct log *log = r->context->files->log;
     struct log_entry entry;
-    if (want->from < consensus_first(consensus)) {
+    if (want->from < log_first(log)) {
         return REPAIR_COMPACTED;
     }
-    if (want->to > consensus_last(consensus) || consensus_entry(consensus, want->from, &entry, NULL) != 0) {
+    if (want->to > log_last(log) || log_get(log, want->from, &entry, NULL) != 0) {
         return REPAIR_NOT_HERE;
     }
-    if (want->term != 0 && consensus_term_at(consensus, want->to) == want->term &&
-        consensus_linked(consensus, want->from, want->to)) {
+    if (want->term != 0 && log_term(log, want->to) == want->term && log_linked(log, want->from, want->to)) {
         return REPAIR_ENTRIES;
     }
-    return consensus_commit(consensus) >= want->to ? REPAIR_COMMITTED : REPAIR_NOT_HERE;
+    return r->context->raft->commit >= want->to ? REPAIR_COMMITTED : REPAIR_NOT_HERE;
 }
 
 /* Appends the wanted entries up to the first gap or a limit. Returns their number. */
@@ -384,7 +378,7 @@ static uint32_t put_entries(struct repair *r, const struct log_want *want)
     uint32_t n = 0;
     for (uint64_t i = want->from; i <= want->to && n < REPAIR_ANSWER_ENTRIES; i++, n++) {
         struct log_entry entry;
-        if (consensus_entry(r->context->consensus, i, &entry, NULL) != 0 ||
+        if (log_get(r->context->files->log, i, &entry, NULL) != 0 ||
             (n > 0 && r->body.len - from + entry.len > REPAIR_ANSWER_BYTES)) {
             break;
         }
@@ -417,16 +411,16 @@ static int answer_question(struct repair *r, uint64_t from, const uint8_t *body,
     enum repair_verdict verdict = choose_verdict(r, &want);
     struct consensus_snapshot snapshot;
     struct error why;
-    if (verdict == REPAIR_COMPACTED && consensus_compaction(r->context->consensus, &snapshot, &why) != 0) {
+    if (verdict == REPAIR_COMPACTED && compaction_last(r->context->compaction, &snapshot, &why) != 0) {
         verdict = REPAIR_NOT_HERE;
     }
     buf_clear(&r->body);
     rpc_put_head(&r->body, head);
     buf_put_u8(&r->body, (uint8_t)verdict);
-    uint64_t first = consensus_first(r->context->consensus);
+    uint64_t first = log_first(r->context->files->log);
     buf_put_u64(&r->body, first);
-    buf_put_u64(&r->body, consensus_term_at(r->context->consensus,
-                                            (verdict == REPAIR_COMPACTED ? first : want.from) - 1));
+    buf_put_u64(&r->body,
+                log_term(r->context->files->log, (verdict == REPAIR_COMPACTED ? first : want.from) - 1));
     size_t count_offset = r->body.len;
     buf_put_u32(&r->body, 0);
     if (verdict == REPAIR_ENTRIES || verdict == REPAIR_COMMITTED) {

@@ -8,7 +8,7 @@
  *                u64 first index of the source's log, u64 term of its entry FROM - 1 (0: unknown),
  *                u32 n, then n times: u64 term, u8 type, blob payload.
  *                Only ENTRIES and COMMITTED have n > 0: the entries from FROM on, at most to TO.
- *                COMPACTED is followed by the snapshot position (consensus_compaction()):
+ *                COMPACTED is followed by the snapshot position (compaction_last()):
  *                u64 index, u64 term, u64 configuration index, blob configuration.
  * Session and number are the head of every request (rpc.h).
  *
@@ -88,7 +88,7 @@ void repair_opened(struct repair *r, const struct log_report *report);
 /* The callback recovering() of consensus. */
 void repair_recovering(void *ctx);
 
-/* Sends a question if entries are missing and no question is pending. Call it when consensus_wanted() may
+/* Sends a question if entries are missing and no question is pending. Call it when log_recovery_wanted() may
  * have changed, and about every 50 ms. */
 void repair_poll(struct repair *r);
 /* Call it when a member connects. Starts a new round at once, unless a question is pending. */

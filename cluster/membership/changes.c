@@ -300,11 +300,11 @@ static uint64_t next_connected_member(struct changes *cs)
 static void start_attempt(struct replica_change *change)
 {
     struct changes *cs = change->owner;
-    uint64_t leader = consensus_leader(cs->context->consensus);
+    uint64_t leader = cs->context->raft->leader;
     uint64_t to = leader != 0 ? leader : next_connected_member(cs);
     struct error e;
 
-    if (consensus_removed(cs->context->consensus)) {
+    if (cs->context->raft->removed) {
         members_refuse_removed(cs->context->id, &change->ended);
         end_change(change);
     } else if (leader == cs->context->id) {
@@ -441,7 +441,7 @@ static void serve(void *ctx, struct rpc_request *request)
 {
     struct changes *cs = ctx;
     struct sent_change *sent = CONTAINER_OF(request, struct sent_change, request);
-    uint64_t leader = consensus_leader(cs->context->consensus);
+    uint64_t leader = cs->context->raft->leader;
     struct rpc_reply refused = {.result = NULL};
 
     sent->relay_call.done = on_relayed;

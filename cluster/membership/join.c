@@ -410,7 +410,7 @@ static int check_can_help(const struct join_server *s, struct join_request *q, s
     if (s->context->waits_to_begin(s->context, e)) {
         return (int)e->code;
     }
-    if (consensus_removed(s->context->consensus)) {
+    if (s->context->raft->removed) {
         return error_set(e, Q_NO_LEADER, "node %" PRIu64 " was removed from the cluster: ask another one",
                          s->context->id);
     }

@@ -40,12 +40,12 @@ static uint64_t now_ms(const struct membership *m)
 
 bool membership_is_close(const struct membership *m, uint64_t id)
 {
-    struct consensus *consensus = m->context->consensus;
-    uint64_t match = consensus_match(consensus, id);
+    const struct log *log = m->context->files->log;
+    uint64_t match = consensus_progress(m->context->consensus, id).match;
     /* A short log says nothing about the size of the database, as after a restore. */
-    bool follows_log = match > 0 && match + 1 >= consensus_first(consensus);
+    bool follows_log = match > 0 && match + 1 >= log_first(log);
 
-    return id == m->context->id || (follows_log && match + CLOSE_ENTRIES > consensus_last(consensus));
+    return id == m->context->id || (follows_log && match + CLOSE_ENTRIES > log_last(log));
 }
 
 /* Returns how long a member may be silent and still count as answering. For a request this is two pings and
@@ -76,13 +76,11 @@ bool membership_answers(void *ctx, uint64_t id)
 /* Returns the incarnation from the table, or else the one from the member's handshake. */
 static uint64_t incarnation_of(const struct membership *m, const struct member *member)
 {
-    struct meta_peer own, seen;
-
     if (member->incarnation != 0) {
         return member->incarnation;
     }
-    consensus_describe(m->context->consensus, member->id, &own, &seen);
-    return member->id == m->context->id ? own.incarnation : seen.incarnation;
+    return member->id == m->context->id ? m->context->raft->meta->incarnation
+                                        : peer_memory_find(m->context->files, member->id).incarnation;
 }
 
 /* A member reports a full disk as a reason only if a majority has free space. */
@@ -95,7 +93,7 @@ static unsigned unfit_reasons(const struct context *c, uint64_t id)
 
 static void add_to_view(struct membership *m, const struct member *member, uint64_t silent_ms)
 {
-    struct consensus *consensus = m->context->consensus;
+    struct consensus_progress progress = consensus_progress(m->context->consensus, member->id);
     const struct member_fitness *announced = fitness_announced(m->context->fitness, member->id);
 
     if (m->view.members_count == POLICY_MEMBERS_MAX ||
@@ -111,8 +109,8 @@ static void add_to_view(struct membership *m, const struct member *member, uint6
         .changed = member->changed,
         .answers = answers(m, member->id, silent_ms),
         .close = membership_is_close(m, member->id),
-        .caught_up = consensus_catch_up_state(consensus, member->id) == CONSENSUS_CATCH_UP_FINISHED,
-        .match = consensus_match(consensus, member->id),
+        .caught_up = progress.catch_up == CONSENSUS_CATCH_UP_FINISHED,
+        .match = progress.match,
         .other_sqlite = sqlite_versions_check_leader(m->context->sqlite_versions, member->id, NULL) != 0,
         .agrees = fence_agrees(m->context->fence, member->id),
         .unfit =
@@ -135,8 +133,8 @@ static bool belongs_in_view(const struct membership *m, const struct member *mem
 /* True if the member list includes every change of earlier terms, and every applied change. */
 static bool is_list_current(const struct membership *m)
 {
-    return applier_position(m->context->applier)->term == consensus_term(m->context->consensus) &&
-           !m->reading.busy && m->read_version == store_members_version(m->context->store);
+    return applier_position(m->context->applier)->term == m->context->raft->term && !m->reading.busy &&
+           m->read_version == store_members_version(m->context->store);
 }
 
 static const struct policy_view *make_view(struct membership *m, const struct member_request *request,
@@ -191,7 +189,7 @@ const char *membership_obstacle(void *ctx, uint64_t id)
     if (!answers(m, id, silent_ms) || !membership_is_close(m, id) || unfit_reasons(c, id) != 0) {
         return "it does not keep up with the log";
     }
-    if (!is_list_current(m) || !consensus_settled(c->consensus) || membership_will_transfer(m)) {
+    if (!is_list_current(m) || !c->raft->settled || membership_will_transfer(m)) {
         return "a change of the members or of the leader is under way";
     }
     return long_writes_list(c->long_writes, writes) > 0 ? "a long write is running" : NULL;
@@ -210,13 +208,11 @@ static int check_successor(struct membership *m, uint64_t to, struct error *e)
 
 int membership_transfer(struct membership *m, uint64_t to, struct error *e)
 {
-    struct consensus *consensus = m->context->consensus;
-
-    if (consensus_role(consensus) == CONSENSUS_LEADER) {
+    if (m->context->raft->role == CONSENSUS_LEADER) {
         to = to != 0 ? to : membership_next_leader(m->context);
         TRY(check_successor(m, to, e));
     }
-    TRY(consensus_transfer(consensus, to, e));
+    TRY(consensus_transfer(m->context->consensus, to, e));
     context_log(m->context, "transfer_begun to=%" PRIu64, to);
     return 0;
 }
@@ -224,9 +220,9 @@ int membership_transfer(struct membership *m, uint64_t to, struct error *e)
 int membership_hand_over(struct membership *m, uint64_t to, struct error *e)
 {
     const struct context *c = m->context;
-    uint64_t next = to == 0 && consensus_leads(c->consensus) ? membership_next_leader(m->context) : to;
-    bool can_transfer = consensus_leads(c->consensus) && next != c->id &&
-                        consensus_is_voter(c->consensus, next) && check_successor(m, next, e) == 0;
+    uint64_t next = to == 0 && c->raft->leads ? membership_next_leader(m->context) : to;
+    bool can_transfer = c->raft->leads && next != c->id && consensus_is_voter(c->consensus, next) &&
+                        check_successor(m, next, e) == 0;
 
     if (can_transfer && fitness_of(c->fitness, next) > fitness_of(c->fitness, c->id)) {
         return error_set(e, Q_CONFLICT, "node %" PRIu64 " cannot lead now: %s", next,
@@ -238,7 +234,7 @@ int membership_hand_over(struct membership *m, uint64_t to, struct error *e)
     if (!can_transfer || handover_may_begin(c)) {
         return membership_transfer(m, to, e);
     }
-    m->planned.term = consensus_term(c->consensus);
+    m->planned.term = c->raft->term;
     m->planned.to = to;
     return 0;
 }
@@ -248,7 +244,7 @@ static void continue_hand_over(struct membership *m)
     const struct context *c = m->context;
     struct error e;
 
-    if (m->planned.term != consensus_term(c->consensus) || !consensus_leads(c->consensus)) {
+    if (m->planned.term != c->raft->term || !c->raft->leads) {
         m->planned.term = 0;
     } else if (handover_may_begin(c)) {
         m->planned.term = 0;
@@ -264,7 +260,7 @@ static int get_view(void *ctx, const struct member_request *request, const struc
 {
     struct membership *m = membership_of(ctx);
 
-    if (!consensus_leads(m->context->consensus)) {
+    if (!m->context->raft->leads) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
     if (!is_list_current(m)) {
@@ -282,7 +278,7 @@ static int get_view(void *ctx, const struct member_request *request, const struc
 unsigned membership_peers(const struct membership *m, struct peers_member ret_members[PEERS_MAX])
 {
     const struct member *self = members_find(m->context->members, m->context->id);
-    bool removed = consensus_removed(m->context->consensus);
+    bool removed = m->context->raft->removed;
     unsigned n = removed ? self != NULL : members_count(m->context->members);
 
     for (unsigned i = 0; i < n; i++) {
@@ -315,9 +311,8 @@ void membership_introduced(void *ctx, uint64_t id, const char *address)
     struct cursor address_text = cursor_of(address, strlen(address));
     struct error e;
 
-    if (consensus_leader(m->context->consensus) != 0 || members_find(members, id) != NULL ||
-        consensus_removed(m->context->consensus) || members_count(members) == PEERS_MAX ||
-        !member_address_ok(&address_text)) {
+    if (m->context->raft->leader != 0 || members_find(members, id) != NULL || m->context->raft->removed ||
+        members_count(members) == PEERS_MAX || !member_address_ok(&address_text)) {
         return;
     }
     snprintf(member.address, sizeof member.address, "%s", address);
@@ -333,7 +328,7 @@ void membership_introduced(void *ctx, uint64_t id, const char *address)
 
 void membership_log_removed(const struct membership *m)
 {
-    if (consensus_removed(m->context->consensus)) {
+    if (m->context->raft->removed) {
         context_log(m->context,
                     "no_member why=\"node %" PRIu64
                     " was removed from the cluster: stop it and delete %s; the machine can join again as "
@@ -349,7 +344,7 @@ void membership_on_removed(void *ctx, uint64_t by, uint64_t index)
 {
     const struct membership *m = membership_of(ctx);
 
-    if (!consensus_removed(m->context->consensus)) {
+    if (!m->context->raft->removed) {
         context_log(m->context, "removed by=%" PRIu64 " index=%" PRIu64, by, index);
         consensus_retire_removed(m->context->consensus);
         membership_log_removed(m);
@@ -404,7 +399,7 @@ static void forget_removed(const struct membership *m)
         const struct member *member = members_known_at(members, i);
 
         if (member->state == MEMBER_REMOVED) {
-            consensus_forget_member(m->context->consensus, member->id);
+            peer_memory_forget(m->context->files, member->id);
         }
     }
 }
@@ -505,18 +500,16 @@ static void move_if_needed(struct membership *m)
 {
     const struct member *self = members_find_active(m->context->members, m->context->id);
     const char *address = m->context->config->advertise;
-    struct meta_peer own, seen;
 
-    if (address == NULL || m->moving || m->context->stopping || self == NULL ||
-        consensus_removed(m->context->consensus) || self->state == MEMBER_LEAVING ||
-        strcmp(self->address, address) == 0 || now_ms(m) < m->move_retry_ms) {
+    if (address == NULL || m->moving || m->context->stopping || self == NULL || m->context->raft->removed ||
+        self->state == MEMBER_LEAVING || strcmp(self->address, address) == 0 ||
+        now_ms(m) < m->move_retry_ms) {
         return;
     }
-    consensus_describe(m->context->consensus, self->id, &own, &seen);
     m->moving = true;
     m->move = (struct replica_change){.verb = REPLICA_MOVE,
                                       .id = self->id,
-                                      .incarnation = own.incarnation,
+                                      .incarnation = m->context->raft->meta->incarnation,
                                       .timeout_ms = MOVE_TIMEOUT_MS,
                                       .done = on_moved};
     snprintf(m->move.address, sizeof m->move.address, "%s", address);
@@ -546,7 +539,7 @@ static void on_question_closed(void *ctx)
 /* The next member that is not new; NULL: none is known. */
 static const struct member *next_to_ask(struct membership *m)
 {
-    const struct bootstrap *b = consensus_bootstrap(m->context->consensus);
+    const struct bootstrap *b = &m->context->admission->bootstrap;
 
     for (unsigned i = 0; i < b->count; i++) {
         const struct bootstrap_member *other = &b->others[m->id_holder.next++ % b->count];
@@ -593,7 +586,7 @@ static void check_id_holder(struct membership *m)
         m->id_holder.closing = true;
         join_close(m->id_holder.question, on_question_closed);
     } else if (!m->context->stopping && m->id_holder.question == NULL && due &&
-               consensus_superseded(m->context->consensus)) {
+               admission_is_superseded(m->context->admission)) {
         ask_for_id_holder(m);
     }
 }
@@ -610,7 +603,7 @@ void membership_tick(struct membership *m)
     struct error e;
 
     membership_applied(m);
-    if (consensus_removed(m->context->consensus) && !m->disconnected && m->context->peers != NULL) {
+    if (m->context->raft->removed && !m->disconnected && m->context->peers != NULL) {
         m->disconnected = true;
         connect_members(m);
     }
@@ -639,7 +632,7 @@ const char *membership_check_state(const struct membership *m)
     if (m->moving && m->move.phase != CHANGE_ENDED && list_empty(&m->move.link)) {
         return "membership: a node that moves has a change under way";
     }
-    if (m->disconnected && !consensus_removed(m->context->consensus)) {
+    if (m->disconnected && !m->context->raft->removed) {
         return "membership: only a removed node dials no member";
     }
     return changes_check_state(&m->changes);

@@ -117,11 +117,11 @@ void reconciler_tick(struct reconciler *r)
     struct error e;
 
     log_configuration(r);
-    if (!consensus_leads(r->context->consensus)) {
+    if (!r->context->raft->leads) {
         r->waits[0] = '\0';
         return;
     }
-    if (r->context->stopping || now < r->retry_at_ms || !consensus_settled(r->context->consensus) ||
+    if (r->context->stopping || now < r->retry_at_ms || !r->context->raft->settled ||
         r->changes->view(r->context, NULL, &view, &e) != 0) {
         return;
     }

@@ -4,29 +4,31 @@
 
 struct replica_committed replica_committed(const struct replica *r)
 {
-    const struct consensus *c = r->context.consensus;
+    const struct context *c = &r->context;
     struct replica_committed committed = {.before = 0};
 
-    if (r->context.dead || consensus_recovering(c) || consensus_installing(c)) {
+    if (c->dead || log_damaged(c->files->log) || member_files_installing(c->files)) {
         return committed;
     }
-    committed.leader_commit = consensus_leader_commit(c);
-    committed.is_cut_off = consensus_leader_commit_age_ms(c) > r->config.election_ms;
-    if (consensus_applicable(c) + 1 >= consensus_first(c)) {
-        committed.before = consensus_first(c) - 1;
-        committed.last = consensus_applicable(c);
+    committed.leader_commit = c->raft->leader_commit;
+    committed.is_cut_off = c->raft->role != CONSENSUS_LEADER &&
+                           (c->raft->leader_commit_ms == 0 ||
+                            env_now_ms(c->env) - c->raft->leader_commit_ms > r->config.election_ms);
+    if (c->raft->applicable + 1 >= log_first(c->files->log)) {
+        committed.before = log_first(c->files->log) - 1;
+        committed.last = c->raft->applicable;
     }
     return committed;
 }
 
 uint64_t replica_entry_term(const struct replica *r, uint64_t index)
 {
-    return consensus_term_at(r->context.consensus, index);
+    return log_term(r->context.files->log, index);
 }
 
 int replica_entry(struct replica *r, uint64_t index, struct log_entry *ret_entry, struct error *e)
 {
-    return consensus_entry(r->context.consensus, index, ret_entry, e);
+    return log_get(r->context.files->log, index, ret_entry, e);
 }
 
 bool replica_digest(const struct replica *r, uint64_t index, uint8_t ret_digest[DIGEST_BYTES])

@@ -19,7 +19,7 @@ struct replica_committed {
 struct replica_committed replica_committed(const struct replica *r);
 /* Returns the term of an entry from BEFORE to LAST. */
 uint64_t replica_entry_term(const struct replica *r, uint64_t index);
-/* As consensus_entry(), for any entry of the log. It blocks if the entry is no longer in memory. */
+/* As log_get(), for any entry of the log. It blocks if the entry is no longer in memory. */
 [[nodiscard]] int replica_entry(struct replica *r, uint64_t index, struct log_entry *ret_entry,
                                 struct error *e);
 /* As applier_digest(). */

@@ -185,7 +185,7 @@ void confirmations_heard(void *ctx, bool is_question, uint64_t index, const stru
     struct context *context = c->context;
     const struct held_entry *entry = first_held(c);
 
-    if (is_question && reported->id == consensus_leader(context->consensus) && reported->known == KNOWN &&
+    if (is_question && reported->id == context->raft->leader && reported->known == KNOWN &&
         sqlite_versions_may_differ(context->sqlite_versions)) {
         c->leader_index = index;
         memcpy(c->leader_digest, reported->digest, DIGEST_BYTES);
@@ -203,11 +203,11 @@ void confirmations_tick(struct confirmations *c)
     struct context *context = c->context;
     uint64_t now = env_now_ms(context->env), index = applier_position(context->applier)->index;
 
-    if (consensus_leader(context->consensus) != 0 && sqlite_versions_may_differ(context->sqlite_versions)) {
+    if (context->raft->leader != 0 && sqlite_versions_may_differ(context->sqlite_versions)) {
         c->remind_until_ms = now + REMIND_FOR_MS;
     }
     if (now >= c->remind_until_ms || now < c->reminded_ms + REMIND_MS || index == 0 ||
-        !consensus_leads(context->consensus)) {
+        !context->raft->leads) {
         return;
     }
     c->reminded_ms = now;

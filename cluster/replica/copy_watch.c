@@ -1,7 +1,5 @@
 #include "cluster/replica/copy_watch.h"
 
-#include "raft_glue/member/consensus_copy.h"
-
 /* A candidacy for which this node has voted before its start ends within so many election timeouts. Its
  * candidate may be the voter that is unreachable. */
 enum { CANDIDACY_ELECTIONS = 2 };
@@ -11,7 +9,7 @@ static void on_read_index(struct rpc_call *call, const struct rpc_reply *reply)
     const struct copy_watch *w = CONTAINER_OF(call, struct copy_watch, call);
 
     if (reply->error.code == Q_OK && !w->context->dead) {
-        consensus_confirm_leader(w->context->consensus, w->term);
+        admission_confirm_leader(w->context->admission, w->term);
     }
 }
 
@@ -35,7 +33,7 @@ static void ask_for_confirmation(struct copy_watch *w, const struct copy_check *
 
 void copy_watch_tick(struct copy_watch *w, struct context *c)
 {
-    const struct copy_check *k = consensus_copy(c->consensus);
+    const struct copy_check *k = &c->admission->copy;
 
     w->context = c;
     if (copy_check_waits(k)) {

@@ -40,7 +40,7 @@ void entry_watch_start(struct entry_watch *w, bool after_crash)
 
     w->marks_until = after_crash ? applied + APPLIER_RUN_ENTRIES_MAX : 0;
     if (env_read(c->env, w->lock, 0, mark, sizeof mark, &n, NULL) != 0 || n != sizeof mark ||
-        get_le64(mark) <= applied || get_le64(mark) > consensus_last(c->consensus)) {
+        get_le64(mark) <= applied || get_le64(mark) > log_last(c->files->log)) {
         return;
     }
     w->marks_until = applied + APPLIER_RUN_ENTRIES_MAX;

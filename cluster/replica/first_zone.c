@@ -53,12 +53,12 @@ void first_zone_tick(struct first_zone *f, struct context *c)
         log_zone(f, c, &at->zone);
         return;
     }
-    if (store_time_zone(c->store, at).hash != ZONE_PENDING || at->term != consensus_term(c->consensus) ||
-        consensus_leader(c->consensus) == 0 || context_is_stopping(c) ||
+    if (store_time_zone(c->store, at).hash != ZONE_PENDING || at->term != c->raft->term ||
+        c->raft->leader == 0 || context_is_stopping(c) ||
         !command_version_has(command_version_next(c), ABILITY_TIME_ZONE)) {
         return;
     }
-    bool leads = consensus_leads(c->consensus);
+    bool leads = c->raft->leads;
     if (leads) {
         const struct zone_id own = zone_rules_id(c->config->time_zone);
 

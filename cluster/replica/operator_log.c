@@ -9,7 +9,6 @@
 #include "cluster/directory/members.h"
 #include "cluster/membership/membership.h"
 #include "cluster/transport/peer.h"
-#include "raft_glue/member/consensus_copy.h"
 #include "storage/engine/store.h"
 
 /* ---- bootstrap: a node with a new directory waits to learn whether its cluster is new too ---- */
@@ -93,9 +92,9 @@ static void explain_foreign(const struct context *c, uint64_t other, struct erro
  * because a restore or a recovery changes that id. */
 static uint64_t find_foreign_founder(const struct context *c)
 {
-    const struct bootstrap *b = consensus_bootstrap(c->consensus);
+    const struct bootstrap *b = &c->admission->bootstrap;
 
-    for (unsigned i = 0; b->waits && consensus_compacted_index(c->consensus) == 0 && i < b->count; i++) {
+    for (unsigned i = 0; b->waits && c->raft->meta->snapshot_index == 0 && i < b->count; i++) {
         if (peer_is_foreign(c->peers, b->others[i].id)) {
             return b->others[i].id;
         }
@@ -106,10 +105,10 @@ static uint64_t find_foreign_founder(const struct context *c)
 /* True if a copied directory keeps this node from finding a leader. */
 static bool explain_copy(const struct context *c, struct error *ret_why)
 {
-    const struct copy_check *k = consensus_copy(c->consensus);
+    const struct copy_check *k = &c->admission->copy;
     char missing[LIST_BYTES] = "";
 
-    if (!k->is_suspect || consensus_leader(c->consensus) != 0 || consensus_recovering(c->consensus)) {
+    if (!k->is_suspect || c->raft->leader != 0 || log_damaged(c->files->log)) {
         return false;
     }
     for (const struct copy_witness *w = k->others; w < k->others + k->count; w++) {
@@ -130,22 +129,23 @@ static bool explain_copy(const struct context *c, struct error *ret_why)
 
 static bool explain_bootstrap(const struct context *c, struct error *ret_why)
 {
-    const struct bootstrap *b = consensus_bootstrap(c->consensus);
+    const struct bootstrap *b = &c->admission->bootstrap;
     uint64_t foreign = find_foreign_founder(c);
-    bool restored = consensus_compacted_index(c->consensus) > 0; /* a new log begins with entry 1 */
+    bool restored = c->raft->meta->snapshot_index > 0; /* a new log begins with entry 1 */
     char missing[LIST_BYTES];
 
-    if (!consensus_superseded(c->consensus) && sqlite_versions_block_bootstrap(c->sqlite_versions, ret_why)) {
+    if (!admission_is_superseded(c->admission) &&
+        sqlite_versions_block_bootstrap(c->sqlite_versions, ret_why)) {
         return true;
     }
-    if (consensus_removed(c->consensus)) {
+    if (c->raft->removed) {
         return false;
     }
     if (!b->waits) {
         return explain_copy(c, ret_why);
     }
     list_missing(c, b, missing);
-    if (consensus_superseded(c->consensus)) {
+    if (admission_is_superseded(c->admission)) {
         explain_superseded(c, b, ret_why);
     } else if (foreign != 0) {
         explain_foreign(c, foreign, ret_why);
@@ -167,7 +167,7 @@ static void explain_old_database(const struct context *c, const char *old_member
     static const char waits[] = "the database of this node is below command version 6, as after a release "
                                 "before 0.6.0, and is served "
                                 "only after a leader has raised the command version";
-    uint64_t leader = consensus_leader(c->consensus);
+    uint64_t leader = c->raft->leader;
 
     if (leader == 0) {
         error_set(ret_why, Q_NO_LEADER,
@@ -190,7 +190,7 @@ bool operator_log_waits_to_begin(void *ctx, struct error *ret_why)
     const struct context *c = ctx;
     const char *old_member = peers_old_member(c->peers);
 
-    if (old_member != NULL && consensus_leader(c->consensus) == 0 && !consensus_superseded(c->consensus)) {
+    if (old_member != NULL && c->raft->leader == 0 && !admission_is_superseded(c->admission)) {
         error_set(ret_why, Q_NO_LEADER, "leader not found: %s", old_member);
         return true;
     }
@@ -206,10 +206,10 @@ bool operator_log_waits_to_begin(void *ctx, struct error *ret_why)
 
 static enum bootstrap_reason bootstrap_reason_of(const struct context *c)
 {
-    if (!consensus_bootstrap(c->consensus)->waits && consensus_copy(c->consensus)->is_suspect) {
+    if (!c->admission->bootstrap.waits && c->admission->copy.is_suspect) {
         return BOOTSTRAP_COPY;
     }
-    if (!consensus_superseded(c->consensus)) {
+    if (!admission_is_superseded(c->admission)) {
         return find_foreign_founder(c) != 0 ? BOOTSTRAP_FOREIGN : BOOTSTRAP_WAITING;
     }
     return c->membership->id_holder.runs ? BOOTSTRAP_ID_IN_USE : BOOTSTRAP_SUPERSEDED;
@@ -217,7 +217,7 @@ static enum bootstrap_reason bootstrap_reason_of(const struct context *c)
 
 void operator_log_bootstrap(struct bootstrap_log *l, struct context *c)
 {
-    bool superseded = consensus_superseded(c->consensus);
+    bool superseded = admission_is_superseded(c->admission);
     enum bootstrap_reason reason = bootstrap_reason_of(c);
     uint64_t now = env_now_ms(c->env);
     struct error why;
@@ -276,8 +276,8 @@ static void explain_role(const struct role_log *l, const struct context *c, enum
 
 void operator_log_role(struct role_log *l, const struct context *c)
 {
-    enum consensus_role role = consensus_role(c->consensus);
-    uint64_t term = consensus_term(c->consensus), leader = consensus_leader(c->consensus);
+    enum consensus_role role = c->raft->role;
+    uint64_t term = c->raft->term, leader = c->raft->leader;
 
     if (role == l->role && term == l->term && leader == l->leader) {
         return;
@@ -291,8 +291,7 @@ void operator_log_role(struct role_log *l, const struct context *c)
         context_log(c,
                     "role state=%s term=%" PRIu64 " leader=%" PRIu64 " last=%" PRIu64 " commit=%" PRIu64
                     " why=\"%s\"",
-                    role_names[role], term, leader, consensus_last(c->consensus),
-                    consensus_commit(c->consensus), why);
+                    role_names[role], term, leader, log_last(c->files->log), c->raft->commit, why);
     }
     l->role = role;
     l->term = term;
@@ -328,7 +327,7 @@ uint64_t operator_log_clock_tick(struct clock_log *l, const struct context *c, u
 
 void operator_log_clock_applied(struct clock_log *l, const struct context *c, const struct store_position *at)
 {
-    uint64_t leader = consensus_leader(c->consensus), last_ms = l->entry_ms;
+    uint64_t leader = c->raft->leader, last_ms = l->entry_ms;
     uint64_t now_ms = env_wall_ms(c->env);
     uint64_t behind_ms = at->time_ms > now_ms ? at->time_ms - now_ms : 0;
     bool behind = behind_ms >= DIFFERENCE_MS;

@@ -78,12 +78,12 @@ static void serve_ping(void *ctx, struct rpc_request *request)
 
 void replica_transfer(struct replica *r, uint64_t to, struct peer_call *call)
 {
-    uint64_t leader = consensus_leader(r->context.consensus);
+    uint64_t leader = r->context.raft->leader;
     uint8_t body[8];
     int rv = prepare_call(r, call);
 
     put_le64(body, to);
-    if (rv == 0 && consensus_removed(r->context.consensus)) {
+    if (rv == 0 && r->context.raft->removed) {
         rv = members_refuse_removed(r->config.id, &call->ended);
     } else if (rv == 0 && leader == r->config.id) {
         rv = membership_hand_over(&r->membership, to, &call->ended);

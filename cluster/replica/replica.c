@@ -9,8 +9,6 @@
 #include "cluster/replica/replica_impl.h"
 #include "cluster/transport/peer.h"
 #include "cluster/transport/rivals.h"
-#include "raft_glue/member/consensus_contact.h"
-#include "raft_glue/member/consensus_copy.h"
 
 enum {
     FOLLOWER_PACE_US = 10 * 1000,    /* see applier_pace() */
@@ -174,8 +172,7 @@ void replica_on_changed(void *ctx)
     }
     operator_log_role(&r->role_log, &r->context);
     replica_update_writes(r);
-    applier_pace(r->context.applier,
-                 consensus_role(r->context.consensus) == CONSENSUS_FOLLOWER ? FOLLOWER_PACE_US : 0);
+    applier_pace(r->context.applier, r->context.raft->role == CONSENSUS_FOLLOWER ? FOLLOWER_PACE_US : 0);
     applier_poll(r->context.applier);
     write_lock_poll(&r->write_lock);
     trials_poll(r->context.trials);
@@ -246,7 +243,7 @@ void replica_on_compacted(void *ctx, uint64_t index, const struct error *failed)
         replica_on_fatal(r, failed);
     } else {
         replica_log(r, "compacted index=%" PRIu64 " log_first=%" PRIu64, index,
-                    consensus_first(r->context.consensus));
+                    log_first(r->context.files->log));
     }
 }
 
@@ -303,23 +300,24 @@ static unsigned other_voters(struct replica *r)
 
 static int on_peer_admit(void *ctx, uint64_t id, uint64_t incarnation, struct error *e)
 {
-    return consensus_admit(replica_of(ctx)->context.consensus, id, incarnation, e);
+    return peer_memory_admit(replica_of(ctx)->context.files, id, incarnation, e);
 }
 
 static void describe_peer(void *ctx, uint64_t id, struct meta_peer *ret_own, struct meta_peer *ret_seen)
 {
-    consensus_describe(replica_of(ctx)->context.consensus, id, ret_own, ret_seen);
+    *ret_own = peer_memory_describe(replica_of(ctx)->context.files);
+    *ret_seen = peer_memory_find(replica_of(ctx)->context.files, id);
 }
 
 static int on_peer_check(void *ctx, uint64_t id, const struct meta_peer *seen, struct error *e)
 {
-    return consensus_check_own_disk(replica_of(ctx)->context.consensus, id, seen, e);
+    return admission_check_own_disk(replica_of(ctx)->context.admission, id, seen, e);
 }
 
 /* No leader may come to spread the new addresses before a copied directory has heard all voters. */
 static bool needs_all_peers(void *ctx)
 {
-    return consensus_copy(replica_of(ctx)->context.consensus)->is_suspect;
+    return (&replica_of(ctx)->context.admission->copy)->is_suspect;
 }
 
 static void on_peer_met(void *ctx, uint64_t id, const struct meta_peer *reported)
@@ -327,13 +325,13 @@ static void on_peer_met(void *ctx, uint64_t id, const struct meta_peer *reported
     struct meta_peer peer = *reported;
 
     peer.id = id;
-    consensus_record_peer(replica_of(ctx)->context.consensus, &peer);
+    admission_record_peer(replica_of(ctx)->context.admission, &peer);
 }
 
 static void save_peer_state(struct replica *r)
 {
     r->peer_state_saved_ms = env_now_ms(r->config.env);
-    consensus_save_peer_state(r->context.consensus);
+    peer_memory_save(r->context.files);
 }
 
 static void report_living(struct replica *r)
@@ -494,7 +492,7 @@ int replica_start(struct replica *r, struct error *e)
     struct peers_config peers = {
         .env = r->config.env,
         .self = {.id = r->config.id,
-                 .incarnation = consensus_meta(r->context.consensus)->incarnation,
+                 .incarnation = r->context.raft->meta->incarnation,
                  .api_address = api,
                  .address = r->config.advertise,
                  .certificates = r->config.certificates,
@@ -530,8 +528,8 @@ int replica_start(struct replica *r, struct error *e)
     replica_log(
         r, "start id=%" PRIu64 " cluster=%s members=%u applied=%" PRIu64 " last=%" PRIu64 " term=%" PRIu64,
         r->config.id, r->context.info.name, members_count(r->context.members), at->index,
-        consensus_last(r->context.consensus), consensus_term(r->context.consensus));
-    r->role_log.term = consensus_term(r->context.consensus);
+        log_last(r->context.files->log), r->context.raft->term);
+    r->role_log.term = r->context.raft->term;
     membership_log_removed(&r->membership);
     fence_start(&r->fence);
     int rv = peers_open(&peers, &r->context.peers, e);
@@ -610,7 +608,7 @@ static void close_peers(struct replica *r)
 static void continue_stop(struct replica *r)
 {
     bool is_late = env_now_ms(r->config.env) >= r->stop_deadline_ms;
-    bool awaits_transfer = consensus_role(r->context.consensus) == CONSENSUS_LEADER && other_voters(r) > 0;
+    bool awaits_transfer = r->context.raft->role == CONSENSUS_LEADER && other_voters(r) > 0;
 
     assert(r->context.stopping);
     if (r->peers_closing) {
@@ -667,9 +665,8 @@ void replica_stop(struct replica *r, void (*stopped)(void *ctx))
     replica_log(r, "stopping");
     refuse_new_work(r);
     /* This SQLite applies the committed entries, because the node may restart with another version. */
-    applier_need(r->context.applier, consensus_commit(r->context.consensus));
-    if (consensus_leads(r->context.consensus) && other_voters(r) > 0 &&
-        membership_transfer(&r->membership, 0, &e) != 0) {
+    applier_need(r->context.applier, r->context.raft->commit);
+    if (r->context.raft->leads && other_voters(r) > 0 && membership_transfer(&r->membership, 0, &e) != 0) {
         replica_log(r, "transfer_failed error=\"%s\"", e.text);
     }
     env_timer_start(r->config.env, r->tick, 0); /* the timer is not running if the start failed */
@@ -678,8 +675,8 @@ void replica_stop(struct replica *r, void (*stopped)(void *ctx))
 static void continue_step_down(struct replica *r)
 {
     void (*done)(void *ctx) = r->stepped_down;
-    bool leads = consensus_role(r->context.consensus) == CONSENSUS_LEADER;
-    bool is_under_way = membership_will_transfer(&r->membership) || !consensus_leads(r->context.consensus);
+    bool leads = r->context.raft->role == CONSENSUS_LEADER;
+    bool is_under_way = membership_will_transfer(&r->membership) || !r->context.raft->leads;
 
     assert(done != NULL);
     if (!leads || !is_under_way || env_now_ms(r->config.env) >= r->step_down_deadline_ms) {
@@ -692,7 +689,7 @@ void replica_step_down(struct replica *r, void (*done)(void *ctx))
 {
     struct error ignored; /* replica_stop() tries again, and logs a failure */
 
-    if (context_is_stopping(&r->context) || !consensus_leads(r->context.consensus) || other_voters(r) == 0 ||
+    if (context_is_stopping(&r->context) || !r->context.raft->leads || other_voters(r) == 0 ||
         membership_hand_over(&r->membership, 0, &ignored) != 0) {
         done(r->config.ctx);
         return;
@@ -708,9 +705,9 @@ void replica_step_down(struct replica *r, void (*done)(void *ctx))
 static void schedule_tick(struct replica *r)
 {
     enum { IDLE_AFTER_US = 1000000 };
-    uint64_t now = env_now_us(r->config.env), last = consensus_last(r->context.consensus);
+    uint64_t now = env_now_us(r->config.env), last = log_last(r->context.files->log);
 
-    if (last != r->idle.last_index || consensus_leader(r->context.consensus) == 0 || r->context.stopping) {
+    if (last != r->idle.last_index || r->context.raft->leader == 0 || r->context.stopping) {
         r->idle.last_index = last;
         r->idle.since_us = now;
     }
@@ -746,10 +743,9 @@ static bool is_ready_to_lead(struct replica *r)
 {
     const struct context *c = &r->context;
 
-    return applier_position(c->applier)->term == consensus_term(c->consensus) &&
-           requests_why_behind(&r->requests) == NULL && !consensus_recovering(c->consensus) &&
-           !r->fence.raised && !fence_is_catching_up(&r->fence) && !r->divergence.disputed &&
-           !r->divergence.suspect;
+    return applier_position(c->applier)->term == c->raft->term && requests_why_behind(&r->requests) == NULL &&
+           !log_damaged(c->files->log) && !r->fence.raised && !fence_is_catching_up(&r->fence) &&
+           !r->divergence.disputed && !r->divergence.suspect;
 }
 
 void replica_on_tick(void *owner)
@@ -759,7 +755,7 @@ void replica_on_tick(void *owner)
         return;
     }
     schedule_tick(r);
-    rpc_tick(r->context.rpc, consensus_leader(r->context.consensus));
+    rpc_tick(r->context.rpc, r->context.raft->leader);
     capacity_tick(&r->capacity);
     disk_watch_tick(&r->disk_watch, long_work_ms(r));
     file_watch_tick(&r->file_watch);
@@ -863,7 +859,7 @@ const char *replica_check_state(struct replica *r)
     if (broken == NULL) {
         broken = snapshot_receiver_check_state(r->installer.receiver);
     }
-    if (broken == NULL && !c->dead && consensus_role(c->consensus) == CONSENSUS_LEADER) {
+    if (broken == NULL && !c->dead && c->raft->role == CONSENSUS_LEADER) {
         broken = check_write_conditions(r);
     }
     return broken;
@@ -957,5 +953,5 @@ int replica_read_on_caller_thread(struct replica *r, struct cursor command, uint
 
 enum log_wipe replica_wipe_log(struct replica *r, uint64_t index)
 {
-    return consensus_wipe(r->context.consensus, index);
+    return member_files_wipe(r->context.files, index);
 }

@@ -97,7 +97,7 @@ static void on_done(struct env_work *work)
 int replica_dump(struct replica *r, struct replica_dump *dump, struct error *e)
 {
     TRY(context_check(&r->context, e));
-    if (consensus_removed(r->context.consensus)) { /* its database is out of date */
+    if (r->context.raft->removed) { /* its database is out of date */
         return members_refuse_removed(r->config.id, e);
     }
     if (r->fence.raised) {

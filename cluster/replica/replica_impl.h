@@ -106,7 +106,7 @@ struct replica {
     struct role_log role_log;
     struct clock_log clock;
     atomic_bool readable;         /* true if replica_read_on_caller_thread() may read */
-    uint64_t peer_state_saved_ms; /* time of the last consensus_save_peer_state() */
+    uint64_t peer_state_saved_ms; /* time of the last peer_memory_save() */
     struct handover handover;
     void (*stepped_down)(void *ctx); /* DONE of replica_step_down(); NULL: none is in progress */
     uint64_t step_down_deadline_ms;  /* deadline of replica_step_down() */

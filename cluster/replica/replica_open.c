@@ -218,10 +218,9 @@ static void log_ignored_members(struct replica *r)
  * the list, and the directory belongs to no cluster. */
 static int check_never_worked(struct replica *r, struct error *e)
 {
-    const struct meta_state *meta = consensus_meta(r->context.consensus);
+    const struct meta_state *meta = r->context.raft->meta;
 
-    if (r->ignored_count == 0 || !meta->founder || consensus_last(r->context.consensus) > 1 ||
-        meta->vote != 0) {
+    if (r->ignored_count == 0 || !meta->founder || log_last(r->context.files->log) > 1 || meta->vote != 0) {
         return 0;
     }
     return error_set(e, Q_MISMATCH,
@@ -505,14 +504,14 @@ int replica_run(void *ctx, struct error *e)
 {
     struct replica *r = replica_of(ctx);
     const struct store_position *at = applier_position(r->context.applier);
-    uint64_t from = consensus_compacted_index(r->context.consensus);
+    uint64_t from = r->context.raft->meta->snapshot_index;
 
-    if (consensus_recovering(r->context.consensus)) {
-        return consensus_recover(r->context.consensus, e);
+    if (log_damaged(r->context.files->log)) {
+        return log_recovery_begin(r->context.log_recovery, e);
     }
     if (fence_is_unfit(&r->fence)) { /* nothing is applied until there is a database */
         applier_stop(r->context.applier);
-        return consensus_start(r->context.consensus, from, consensus_term_at(r->context.consensus, from), e);
+        return consensus_start(r->context.consensus, from, log_term(r->context.files->log, from), e);
     }
     return consensus_start(r->context.consensus, at->index, at->term, e);
 }
@@ -562,8 +561,15 @@ static int open_consensus(struct replica *r, struct error *e)
                    &ignored); /* closing it copies the WAL, so that a restore from the file has all writes */
     }
     TRY(rv);
-    r->config.id = r->context.id = consensus_meta(r->context.consensus)->node_id;
-    memcpy(r->context.cluster_id, consensus_meta(r->context.consensus)->cluster_id, CLUSTER_ID_BYTES);
+    const struct consensus_parts *parts = consensus_parts(r->context.consensus);
+    r->context.raft = consensus_status(r->context.consensus);
+    r->context.files = parts->files;
+    r->context.admission = parts->admission;
+    r->context.log_recovery = parts->recovery;
+    r->context.compaction = parts->compaction;
+    r->context.reads = parts->reads;
+    r->config.id = r->context.id = r->context.raft->meta->node_id;
+    memcpy(r->context.cluster_id, r->context.raft->meta->cluster_id, CLUSTER_ID_BYTES);
     repair_opened(&r->repair, &report);
     return 0;
 }
@@ -588,7 +594,7 @@ static uint64_t keep_last(void *ctx)
     if (!r->fence.raised) {
         return UINT64_MAX;
     }
-    return incoming != 0 ? incoming : consensus_first(r->context.consensus) - 1;
+    return incoming != 0 ? incoming : log_first(r->context.files->log) - 1;
 }
 
 /* replica_keep_log() never keeps a disk full, and delays a purge only until the entries were read. */
@@ -598,7 +604,7 @@ static uint64_t keep_for_reader(const struct replica *r)
         return UINT64_MAX;
     }
     bool purges =
-        r->compactor.makes_room && consensus_wipe(r->context.consensus, 0) == LOG_WIPE_NEEDS_COMPACTION;
+        r->compactor.makes_room && member_files_wipe(r->context.files, 0) == LOG_WIPE_NEEDS_COMPACTION;
     return purges ? r->log_limit.needed : r->log_limit.wanted;
 }
 
@@ -622,12 +628,12 @@ static uint64_t keep_for_connected(void *ctx, uint64_t *ret_bytes)
     struct consensus_member members[PEERS_MAX];
     uint64_t floor = UINT64_MAX, database = c->snapshots->progress.bytes_all;
 
-    if (consensus_role(c->consensus) != CONSENSUS_LEADER || r->space.full) {
+    if (c->raft->role != CONSENSUS_LEADER || r->space.full) {
         return floor;
     }
     unsigned count = consensus_members(c->consensus, members, PEERS_MAX);
     for (const struct consensus_member *m = members; m < members + count; m++) {
-        uint64_t match = consensus_match(c->consensus, m->id);
+        uint64_t match = consensus_progress(c->consensus, m->id).match;
 
         if (m->id != c->id && m->role != CONSENSUS_SPARE && peers_connected(c->peers, m->id) &&
             match < floor) {
@@ -636,8 +642,7 @@ static uint64_t keep_for_connected(void *ctx, uint64_t *ret_bytes)
     }
     uint64_t least = r->config.catch_up_bytes != 0 ? r->config.catch_up_bytes : CATCH_UP_BYTES;
     uint64_t most = database > least ? database : least;
-    uint64_t room =
-        r->space.free / CATCH_UP_DISK_PARTS + consensus_log_bytes(c->consensus) / CATCH_UP_DISK_PARTS;
+    uint64_t room = r->space.free / CATCH_UP_DISK_PARTS + log_file_bytes(c->files->log) / CATCH_UP_DISK_PARTS;
     *ret_bytes = most < room ? most : room;
     return floor;
 }

@@ -20,14 +20,14 @@ static void member_status(struct replica *r, const struct member *member, struct
     *to = (struct replica_member){
         .id = member->id,
         .voter = consensus_is_voter(r->context.consensus, member->id),
-        .leader = member->id == consensus_leader(r->context.consensus),
+        .leader = member->id == r->context.raft->leader,
         .role = reconciler_role(r->context.consensus, member->id),
         .wanted = member->state,
         .changed = member->changed,
-        .caught_up = consensus_leads(r->context.consensus) && membership_is_close(&r->membership, member->id),
+        .caught_up = r->context.raft->leads && membership_is_close(&r->membership, member->id),
         .reachable = self || peers_connected(r->context.peers, member->id),
         .dials_here = peers_can_hear(r->context.peers, member->id),
-        .match = consensus_match(r->context.consensus, member->id),
+        .match = consensus_progress(r->context.consensus, member->id).match,
         .disk_full = capacity_member_is_full(&r->capacity, member->id),
         .has_announced = announced != NULL,
         .preferred_leader = announced != NULL ? announced->preferred_leader : 0,
@@ -67,31 +67,31 @@ static const char *state_name(const struct replica *r)
     if (r->context.stopping) {
         return "stopping";
     }
-    if (consensus_removed(r->context.consensus)) {
+    if (r->context.raft->removed) {
         return "removed";
     }
-    if (consensus_recovering(r->context.consensus)) {
+    if (log_damaged(r->context.files->log)) {
         return "recovering";
     }
-    return operator_log_role_name(consensus_role(r->context.consensus));
+    return operator_log_role_name(r->context.raft->role);
 }
 
 void replica_role(struct replica *r, struct replica_role *ret_role)
 {
     *ret_role = (struct replica_role){
-        .leads = consensus_role(r->context.consensus) == CONSENSUS_LEADER,
-        .accepts_writes = !r->context.stopping && consensus_leads(r->context.consensus),
+        .leads = r->context.raft->role == CONSENSUS_LEADER,
+        .accepts_writes = !r->context.stopping && r->context.raft->leads,
         .fenced = r->fence.raised,
-        .removed = consensus_removed(r->context.consensus),
+        .removed = r->context.raft->removed,
         .left_behind = fitness_is_left_behind(&r->fitness),
         .files_missing = r->file_watch.missing[0] != '\0',
         .missing_file = r->file_watch.path,
         .audits = store_audits(r->context.store),
         .command_version = applier_position(r->context.applier)->command_version,
-        .term = consensus_term(r->context.consensus),
-        .leader = consensus_leader(r->context.consensus),
-        .last = consensus_last(r->context.consensus),
-        .commit = consensus_commit(r->context.consensus),
+        .term = r->context.raft->term,
+        .leader = r->context.raft->leader,
+        .last = log_last(r->context.files->log),
+        .commit = r->context.raft->commit,
         .applied = applier_position(r->context.applier)->index,
     };
 }
@@ -107,11 +107,11 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     replica_permit_reads(r);
     memset(s, 0, sizeof *s);
     s->id = r->config.id;
-    s->term = consensus_term(r->context.consensus);
-    s->leader = consensus_leader(r->context.consensus);
+    s->term = r->context.raft->term;
+    s->leader = r->context.raft->leader;
     s->state = state_name(r);
-    s->log_lost = consensus_lost(r->context.consensus);
-    if (consensus_recovering(r->context.consensus)) {
+    s->log_lost = log_lost(r->context.files->log);
+    if (log_damaged(r->context.files->log)) {
         const struct log_report *report = &r->repair.report;
         s->log_lost_first = report->lost_first;
         s->log_lost_last = report->lost_last;
@@ -119,12 +119,12 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     }
     memcpy(s->cluster_id, r->context.cluster_id, sizeof s->cluster_id);
     memcpy(s->cluster_name, r->context.info.name, sizeof s->cluster_name);
-    s->incarnation = consensus_meta(r->context.consensus)->incarnation;
-    s->log_first = consensus_first(r->context.consensus);
-    s->log_last = consensus_last(r->context.consensus);
-    s->log_durable = consensus_durable(r->context.consensus);
+    s->incarnation = r->context.raft->meta->incarnation;
+    s->log_first = log_first(r->context.files->log);
+    s->log_last = log_last(r->context.files->log);
+    s->log_durable = log_durable(r->context.files->log);
     s->segment_bytes = r->config.segment_bytes;
-    s->commit = consensus_commit(r->context.consensus);
+    s->commit = r->context.raft->commit;
     s->applied = at->index;
     s->position = (struct history_mark){.id = at->history,
                                         .index = at->index,
@@ -133,7 +133,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
                                         .past_version_0 = at->command_version >= COMMAND_VERSION_MIN};
     memcpy(s->position.cluster_id, r->context.cluster_id, sizeof s->position.cluster_id);
     memcpy(s->digest, at->digest, DIGEST_BYTES);
-    s->snapshot_index = consensus_compacted_index(r->context.consensus);
+    s->snapshot_index = r->context.raft->meta->snapshot_index;
     s->last_leader_contact_ms = contact_us == UINT64_MAX ? UINT64_MAX : contact_us / 1000;
     s->snapshot_transfer = snapshot_transfer(r);
     s->behind = requests_why_behind(&r->requests);
@@ -160,7 +160,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->disk_free = r->space.free;
     s->disk_needed = space_needed_bytes(&r->space);
     s->disk_ballast = r->space.ballast;
-    s->fence_index = consensus_meta(r->context.consensus)->fence_index;
+    s->fence_index = r->context.raft->meta->fence_index;
     s->fence_reason = fence_reason(&r->fence);
     s->dispute = (struct replica_dispute){.open = r->divergence.disputed,
                                           .served = !r->divergence.suspect,
@@ -173,7 +173,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->voters = r->config.voters;
     s->preferred_leader = r->config.preferred_leader;
     s->preference_obstacle = preference_obstacle(&r->preference);
-    s->removed = consensus_removed(r->context.consensus);
+    s->removed = r->context.raft->removed;
     if (operator_log_waits_to_begin(r, &waits)) {
         shorten_printf(s->waits, sizeof s->waits, "%s", waits.text);
     } else if (s->ready && r->context.snapshots->blocked != NULL) {

@@ -88,7 +88,7 @@ struct replica_status {
     const char *preference_obstacle;     /* as preference_obstacle() */
     bool removed;                        /* true if this node was removed from the cluster */
     /* "leader not found: ..." if this node has a new directory, and waits for the other members or has lost
-     * its disk (consensus_bootstrap()). On a ready node: why snapshots are blocked. Else "". */
+     * its disk (admission.h). On a ready node: why snapshots are blocked. Else "". */
     char waits[ERROR_TEXT_MAX];
     struct {
         bool open;            /* on the leader: true if a transaction has the turn to write */

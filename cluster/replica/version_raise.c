@@ -54,12 +54,12 @@ static void request_leadership(struct version_raise *v, struct context *c, uint6
 
 static void raise_as_follower(struct version_raise *v, struct context *c)
 {
-    uint64_t leader = consensus_leader(c->consensus), now = env_now_ms(c->env);
+    uint64_t leader = c->raft->leader, now = env_now_ms(c->env);
     uint64_t applied = applier_position(c->applier)->index;
 
     if (!command_version_is_too_old(c) || !peers_is_previous_release(c->peers, leader) ||
         peers_old_member(c->peers) != NULL || rpc_is_pending(&v->call) || now < v->next_ms ||
-        applied < consensus_leader_commit(c->consensus) || applied < v->written_index) {
+        applied < c->raft->leader_commit || applied < v->written_index) {
         return;
     }
     v->next_ms = now + ((uint64_t)c->config->election_ms
@@ -75,10 +75,10 @@ static void raise_as_follower(struct version_raise *v, struct context *c)
 void version_raise_tick(struct version_raise *v, struct context *c)
 {
     /* Before an entry of this term is applied, the log may have a higher version than the database. */
-    if (context_is_stopping(c) || applier_position(c->applier)->term != consensus_term(c->consensus)) {
+    if (context_is_stopping(c) || applier_position(c->applier)->term != c->raft->term) {
         return;
     }
-    if (consensus_leads(c->consensus)) {
+    if (c->raft->leads) {
         raise_as_leader(c);
     } else {
         raise_as_follower(v, c);

@@ -34,7 +34,7 @@ struct forwarded_query {
 /* Reports a write that has passed a limit in its result: for SQL as a failed statement. */
 static void reply_refused(struct forwarded_command *q, const struct error *why)
 {
-    struct rpc_reply reply = {.index = consensus_commit(q->context->consensus)};
+    struct rpc_reply reply = {.index = q->context->raft->commit};
     struct command command;
     struct buf result;
 
@@ -127,14 +127,14 @@ static void serve_linearizable(void *ctx, struct rpc_request *request)
     struct forwarded_read *q = CONTAINER_OF(request, struct forwarded_read, request);
 
     if ((request->len == sizeof(uint64_t) &&
-         consensus_read_with(c->consensus, request->from, get_le64(request->body))) ||
-        consensus_read_by_lease(c->consensus)) {
-        reply_index(c, request, consensus_commit(c->consensus));
+         leader_reads_is_witnessed(c->reads, request->from, get_le64(request->body))) ||
+        leader_reads_use_lease(c->reads)) {
+        reply_index(c, request, c->raft->commit);
         return;
     }
     q->context = c;
     q->reading.done = on_index;
-    consensus_read(c->consensus, &q->reading);
+    leader_reads_add(c->reads, &q->reading);
 }
 
 static void serve_weak(void *ctx, struct rpc_request *request)
@@ -142,11 +142,11 @@ static void serve_weak(void *ctx, struct rpc_request *request)
     const struct context *c = ctx;
     struct rpc_reply refused = {.result = NULL};
 
-    if (consensus_role(c->consensus) != CONSENSUS_LEADER) {
+    if (c->raft->role != CONSENSUS_LEADER) {
         error_set(&refused.error, Q_NOT_LEADER, "this node does not lead");
         rpc_reply(request, &refused);
     } else {
-        reply_index(c, request, consensus_commit(c->consensus));
+        reply_index(c, request, c->raft->commit);
     }
 }
 

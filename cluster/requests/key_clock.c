@@ -67,7 +67,7 @@ static void write_if_time_fell(struct key_clock *k, uint64_t now)
     const struct context *c = k->context;
     const struct store_position *at = applier_position(c->applier);
 
-    if (k->busy || now < k->fall_retry_ms || !consensus_leads(c->consensus) || context_is_stopping(c) ||
+    if (k->busy || now < k->fall_retry_ms || !c->raft->leads || context_is_stopping(c) ||
         !due_times_must_move(at->command_version, at->time_ms, clocks_time_ms(c->clocks))) {
         return;
     }
@@ -89,7 +89,7 @@ void key_clock_tick(struct key_clock *k, struct context *context)
         return;
     }
     k->due_ms = now + KEY_CLOCK_INTERVAL_MS;
-    if (started && consensus_leads(context->consensus) && !context_is_stopping(context)) {
+    if (started && context->raft->leads && !context_is_stopping(context)) {
         struct buf command = key_clock_command(
             k, COMMAND_SQL_QUERY, "SELECT 1 FROM quorate_answers WHERE key > zeroblob(16) LIMIT 1");
 

@@ -31,7 +31,7 @@ static void on_index(struct rpc_call *call, const struct rpc_reply *reply)
 static void ask_leader(struct long_entries *l, uint64_t entry)
 {
     const struct context *c = l->context;
-    uint64_t leader = consensus_leader(c->consensus);
+    uint64_t leader = c->raft->leader;
 
     if (leader != 0 && leader != c->id && !rpc_is_pending(&l->call) && !context_is_stopping(c)) {
         l->asked_about = entry;
@@ -41,12 +41,12 @@ static void ask_leader(struct long_entries *l, uint64_t entry)
 }
 
 /* Only a leader writes entries, so one of a later term shows that this term has had a leader. The node's own
- * term and consensus_leader() do not show that:
+ * term and leader do not show that:
  * 1. This follower votes in a transfer. It is in the next term now, and still names the old leader.
  * 2. The old leader has not heard of that term, and serves reads by its lease, or with other voters. */
-static bool has_later_leader(const struct consensus *consensus, uint64_t term)
+static bool has_later_leader(const struct context *c, uint64_t term)
 {
-    return consensus_term_at(consensus, consensus_last(consensus)) > term;
+    return log_term(c->files->log, log_last(c->files->log)) > term;
 }
 
 /* Without the wait:
@@ -57,8 +57,7 @@ bool long_entries_may_apply(void *ctx, uint64_t index, uint64_t term)
     const struct context *c = ctx;
     struct long_entries *l = c->long_entries;
 
-    if (index <= l->released || has_later_leader(c->consensus, term) ||
-        consensus_role(c->consensus) == CONSENSUS_LEADER) {
+    if (index <= l->released || has_later_leader(c, term) || c->raft->role == CONSENSUS_LEADER) {
         return true;
     }
     if (l->asked_about != index) { /* a node that catches up must not wait a tick for each long entry */

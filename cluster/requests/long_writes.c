@@ -133,8 +133,7 @@ static bool has_heard(const struct long_writes *l)
 {
     const struct context *c = l->context;
 
-    return l->heard.leader == consensus_leader(c->consensus) &&
-           env_now_ms(c->env) - l->heard.at_ms < HEARD_MS;
+    return l->heard.leader == c->raft->leader && env_now_ms(c->env) - l->heard.at_ms < HEARD_MS;
 }
 
 unsigned long_writes_list(const struct long_writes *l, struct long_write_view ret_writes[LONG_WRITES_MAX])
@@ -142,7 +141,7 @@ unsigned long_writes_list(const struct long_writes *l, struct long_write_view re
     const struct context *c = l->context;
     uint64_t since_ms = env_now_ms(c->env) - l->heard.at_ms;
 
-    if (consensus_role(c->consensus) == CONSENSUS_LEADER) {
+    if (c->raft->role == CONSENSUS_LEADER) {
         return list_own(l, ret_writes);
     }
     unsigned count = has_heard(l) ? l->heard.count : 0;
@@ -288,7 +287,7 @@ int long_writes_received(struct long_writes *l, uint64_t from, const uint8_t *bo
     if (!is_valid || c.bad || cursor_left(&c) > sizeof l->heard.call) {
         return error_set(e, Q_CORRUPT, "malformed list of long writes, of %zu bytes", n);
     }
-    if (from == consensus_leader(l->context->consensus)) {
+    if (from == l->context->raft->leader) {
         memcpy(l->heard.write, writes, sizeof writes);
         l->heard.count = count;
         for (l->heard.calls = 0; cursor_left(&c) >= sizeof(uint64_t); l->heard.calls++) {
@@ -310,7 +309,7 @@ static const struct error *end_own(const struct long_writes *l, uint64_t id)
     static const struct error in_log = {
         .code = Q_CONFLICT, .text = "this write is in the log already, so it cannot be ended any more"};
 
-    if (consensus_role(l->context->consensus) != CONSENSUS_LEADER) {
+    if (l->context->raft->role != CONSENSUS_LEADER) {
         return &not_leader;
     }
     LIST_EACH (&l->own, link) {
@@ -340,7 +339,7 @@ void long_writes_end(struct long_writes *l, uint64_t id, struct rpc_call *call)
 {
     static const struct error no_leader = {.code = Q_NO_LEADER, .text = "leader not found"};
     const struct context *c = l->context;
-    uint64_t leader = consensus_leader(c->consensus);
+    uint64_t leader = c->raft->leader;
     uint8_t body[sizeof id];
 
     put_le64(body, id);

@@ -283,7 +283,7 @@ static void judge_lag(struct requests *rs, uint64_t commit, bool has_contact)
 /* No read needs an entry that is held back. */
 static void note_goal(struct requests *rs)
 {
-    uint64_t commit = consensus_leader_commit(rs->context->consensus);
+    uint64_t commit = rs->context->raft->leader_commit;
     uint64_t held = applier_held_index(rs->context->applier);
 
     commit = held != 0 ? held - 1 : commit;
@@ -303,7 +303,7 @@ static void note_goal(struct requests *rs)
 /* A short lack of disk space is normal: it lasts until the ballast is deleted. */
 static bool waits_for_room(const struct requests *rs)
 {
-    return (applier_lacks_room(rs->context->applier) || consensus_lacks_room(rs->context->consensus)) &&
+    return (applier_lacks_room(rs->context->applier) || member_files_lack_room(rs->context->files)) &&
            behind_ms(rs) >= REQUESTS_BEHIND_MS;
 }
 
@@ -313,9 +313,9 @@ const char *requests_why_behind(const struct requests *rs)
     if (waits_for_room(rs)) {
         return "its disk has no room for them";
     }
-    bool follows = consensus_role(rs->context->consensus) != CONSENSUS_LEADER;
+    bool follows = rs->context->raft->role != CONSENSUS_LEADER;
     bool is_far = behind_ms(rs) >= REQUESTS_FAR_BEHIND_MS ||
-                  (!rs->is_current && applied(rs) < consensus_leader_commit(rs->context->consensus));
+                  (!rs->is_current && applied(rs) < rs->context->raft->leader_commit);
     return follows && is_far ? "it is still receiving or applying them" : NULL;
 }
 
@@ -352,7 +352,7 @@ static void on_leader_read(struct rpc_call *call, const struct rpc_reply *reply)
 static bool send_to_leader(struct replica_request *q)
 {
     struct requests *rs = q->owner;
-    uint64_t leader = consensus_leader(rs->context->consensus), now = env_now_ms(rs->context->env);
+    uint64_t leader = rs->context->raft->leader, now = env_now_ms(rs->context->env);
     struct buf body = {.max = REQUESTS_WHOLE_MAX};
     struct error why;
 
@@ -436,8 +436,7 @@ static void wait_for_leader(struct replica_request *q)
     struct requests *rs = q->owner;
     uint64_t now = env_now_ms(rs->context->env);
 
-    if (q->seek_until_ms == 0 ||
-        fitness_of(rs->context->fitness, consensus_leader(rs->context->consensus)) != 0) {
+    if (q->seek_until_ms == 0 || fitness_of(rs->context->fitness, rs->context->raft->leader) != 0) {
         q->seek_until_ms = now + 2 * (uint64_t)rs->context->config->election_ms;
     }
     if (now >= q->seek_until_ms && !q->repeats_long && q->patient_until_ms == 0) {
@@ -453,7 +452,7 @@ static void wait_for_leader(struct replica_request *q)
  * known. */
 static void wait_for_raised_version(struct replica_request *q)
 {
-    if (consensus_leader(q->owner->context->consensus) != 0) {
+    if (q->owner->context->raft->leader != 0) {
         q->seek_until_ms = 0;
     }
     wait_for_leader(q);
@@ -462,7 +461,7 @@ static void wait_for_raised_version(struct replica_request *q)
 /* Node ASKED did nothing because it is not the leader. Routes Q again if another leader is known. */
 static void follow_leader(struct replica_request *q, uint64_t asked)
 {
-    uint64_t leader = consensus_leader(q->owner->context->consensus);
+    uint64_t leader = q->owner->context->raft->leader;
     if (leader == 0 || leader == asked) {
         wait_for_leader(q);
     } else {
@@ -532,7 +531,7 @@ static void read_early(struct replica_request *q)
     struct error why;
 
     if (rs->count == 1 && !q->early.begun && q->format == NULL && !q->only_index && may_answer(rs, &why) &&
-        applied(rs) >= consensus_commit(rs->context->consensus) && !disk_hangs(rs)) {
+        applied(rs) >= rs->context->raft->commit && !disk_hangs(rs)) {
         q->early.begun = true;
         q->early.asking = q->phase;
         q->phase = REQUEST_READING;
@@ -593,7 +592,7 @@ static uint64_t lag_us(const struct requests *rs)
 {
     const struct store_position *at = applier_position(rs->context->applier);
     uint64_t applied_ms = rs->advanced_ms != 0 ? rs->advanced_ms : env_wall_ms(rs->context->env);
-    bool behind = at->index < consensus_commit(rs->context->consensus) && applied_ms > at->time_ms;
+    bool behind = at->index < rs->context->raft->commit && applied_ms > at->time_ms;
 
     return behind ? (applied_ms - at->time_ms) * 1000 : 0;
 }
@@ -612,9 +611,8 @@ static bool is_stale(const struct replica_request *q)
 static void route_read(struct replica_request *q)
 {
     struct requests *rs = q->owner;
-    struct consensus *consensus = rs->context->consensus;
-    uint64_t leader = consensus_leader(consensus);
-    bool leads = consensus_role(consensus) == CONSENSUS_LEADER;
+    uint64_t leader = rs->context->raft->leader;
+    bool leads = rs->context->raft->role == CONSENSUS_LEADER;
 
     if (q->level == READ_NONE) {
         metric_add(&rs->counters[C_READS_NONE], !q->is_monitoring);
@@ -624,15 +622,15 @@ static void route_read(struct replica_request *q)
         }
         q->answer.served_by = rs->context->id;
         start_reading(q);
-    } else if (leads && (q->level == READ_WEAK || consensus_read_by_lease(consensus))) {
+    } else if (leads && (q->level == READ_WEAK || leader_reads_use_lease(rs->context->reads))) {
         metric_add(&rs->counters[q->level == READ_WEAK ? C_READS_WEAK : C_READS_LINEARIZABLE], 1);
         q->answer.served_by = rs->context->id;
-        read_at(q, long_entries_read_index(rs->context, consensus_commit(consensus)));
+        read_at(q, long_entries_read_index(rs->context, rs->context->raft->commit));
     } else if (leads) {
         metric_add(&rs->counters[C_READS_LINEARIZABLE], 1);
         q->phase = REQUEST_ASKING_HERE;
         q->asking.done = on_local_index;
-        consensus_read(consensus, &q->asking);
+        leader_reads_add(rs->context->reads, &q->asking);
         read_early(q);
     } else if (q->only_here) {
         finish_code(q, leader ? Q_NOT_LEADER : Q_NO_LEADER,
@@ -644,7 +642,7 @@ static void route_read(struct replica_request *q)
         metric_add(&rs->counters[q->level == READ_WEAK ? C_READS_WEAK : C_READS_LINEARIZABLE], 1);
         q->phase = REQUEST_ASKING_LEADER;
         q->call.done = on_leader_index;
-        put_le64(term, consensus_term(consensus));
+        put_le64(term, rs->context->raft->term);
         if (leader == 0 || !rpc_send(rs->context->rpc, leader, kind, term,
                                      kind == RPC_READ_LINEARIZABLE ? sizeof term : 0, &q->call)) {
             wait_for_leader(q);
@@ -699,7 +697,7 @@ static void on_write_done(struct trials_command *command, const struct batcher_a
     struct replica_request *q = CONTAINER_OF(command, struct replica_request, writing);
 
     assert(q->phase == REQUEST_WRITING);
-    if (answer->error.code == Q_NOT_LEADER && consensus_leads(q->owner->context->consensus) &&
+    if (answer->error.code == Q_NOT_LEADER && q->owner->context->raft->leads &&
         capacity_hands_over(q->owner->context->capacity)) {
         wait_for_leader(q); /* another trial here would fail at once */
     } else if (answer->error.code == Q_NOT_LEADER) {
@@ -736,7 +734,7 @@ static void on_parts_done(struct replica_request *q, const struct replica_answer
 /* The maximum size of one command in a log entry, if that is below LIMIT. */
 static size_t whole_max(const struct requests *rs, size_t limit)
 {
-    size_t max = consensus_entry_max(rs->context->consensus) - BATCH_HEADER_MAX - 4;
+    size_t max = rs->context->raft->entry_max - BATCH_HEADER_MAX - 4;
 
     return max < limit ? max : limit;
 }
@@ -849,7 +847,7 @@ static bool forward_command(struct replica_request *q, uint64_t leader)
 static void route_write(struct replica_request *q)
 {
     struct requests *rs = q->owner;
-    uint64_t leader = consensus_leader(rs->context->consensus);
+    uint64_t leader = rs->context->raft->leader;
     struct error e;
 
     if ((q->decoded.flags & COMMAND_DRY) != 0 && is_large(q)) {
@@ -908,13 +906,13 @@ bool requests_may_read(const struct requests *rs)
 int requests_check(const struct context *c, struct error *e)
 {
     TRY(context_check(c, e));
-    if (consensus_removed(c->consensus)) {
+    if (c->raft->removed) {
         return members_refuse_removed(c->id, e);
     }
-    if (consensus_superseded(c->consensus)) {
+    if (admission_is_superseded(c->admission)) {
         return error_set(e, Q_NO_LEADER, "leader not found");
     }
-    if (consensus_recovering(c->consensus)) {
+    if (log_damaged(c->files->log)) {
         return error_set(e, Q_BUSY,
                          "this node recovers: its log is damaged and is being repaired from the others");
     }
@@ -955,7 +953,7 @@ static void on_classified(struct env_work *work)
  * whole request to the leader. */
 static bool can_classify(const struct requests *rs)
 {
-    return !disk_hangs(rs) || consensus_role(rs->context->consensus) == CONSENSUS_LEADER;
+    return !disk_hangs(rs) || rs->context->raft->role == CONSENSUS_LEADER;
 }
 
 /* Does all that needs a pass over the statements of Q. A failure becomes the error of its answer. */
@@ -1076,7 +1074,7 @@ static void withdraw(struct replica_request *q, struct error *ret_why)
                   "the leader did not answer in time: the outcome is unknown, the write may still be done");
         return;
     case REQUEST_ASKING_HERE:
-        consensus_cancel_read(&q->asking);
+        leader_reads_cancel(&q->asking);
         error_set(ret_why, Q_TIMEOUT, "no majority confirmed the leader in time");
         return;
     case REQUEST_ASKING_LEADER:
@@ -1192,7 +1190,7 @@ static void route_seeking(struct requests *rs)
 
 void requests_tick(struct requests *rs)
 {
-    if (consensus_removed(rs->context->consensus)) {
+    if (rs->context->raft->removed) {
         requests_abort_waiting(rs); /* no member answers this node any more */
     }
     end_all(rs, env_now_ms(rs->context->env), expire);

@@ -100,7 +100,7 @@ void speculative_runs_tick(struct speculative_runs *s)
         s->seen_position = position;
         s->seen_ms = now;
     }
-    if (!s->is_running || !consensus_leads(c->consensus) || disk_watch_is_stalled(c->disk_watch) ||
+    if (!s->is_running || !c->raft->leads || disk_watch_is_stalled(c->disk_watch) ||
         now - s->seen_ms < batcher_allowed_ms(c->batcher, position) + SPECULATIVE_RUNS_HANG_MS ||
         now - s->reported_ms < SPECULATIVE_RUNS_HANG_MS) {
         return;
@@ -108,8 +108,7 @@ void speculative_runs_tick(struct speculative_runs *s)
     struct write_cost cost = {.too_long = true, .elapsed_ns = (now - s->seen_ms) * MS};
     error_set(&cost.why, Q_SQL, "this write cannot be stopped: nothing was done");
     batcher_refuse_running(c->batcher, position, &cost);
-    if (batcher_commands(c->batcher) > 0 ||
-        applier_position(c->applier)->index < consensus_last(c->consensus)) {
+    if (batcher_commands(c->batcher) > 0 || applier_position(c->applier)->index < log_last(c->files->log)) {
         s->reported_ms = now;
         s->hangs(s->context);
     }

@@ -174,7 +174,7 @@ static void note_ended(struct trials *t, uint64_t key)
 {
     memmove(t->ended + 1, t->ended, sizeof t->ended - sizeof t->ended[0]);
     t->ended[0] = (struct ended_write){
-        .key = key, .term = consensus_term(t->context->consensus), .at_ms = env_now_ms(t->context->env)};
+        .key = key, .term = t->context->raft->term, .at_ms = env_now_ms(t->context->env)};
 }
 
 /* Only this term counts, because another leader may have applied a retry. */
@@ -182,7 +182,7 @@ static bool was_ended(const struct trials *t, uint64_t key)
 {
     for (unsigned i = 0; key != 0 && i < LONG_WRITES_MAX; i++) {
         if (t->ended[i].key == key) {
-            return t->ended[i].term == consensus_term(t->context->consensus) &&
+            return t->ended[i].term == t->context->raft->term &&
                    env_now_ms(t->context->env) - t->ended[i].at_ms < MINUTE_MS;
         }
     }
@@ -331,7 +331,7 @@ static bool take_refusal(const struct trials *t, struct trials_command *c, struc
 /* Callbacks may withdraw other commands. */
 static void end_pauses(struct trials *t)
 {
-    bool leads = consensus_leads(t->context->consensus);
+    bool leads = t->context->raft->leads;
     struct error why;
 
     while (!list_empty(&t->refused)) {
@@ -433,7 +433,7 @@ static void wait_for_trial(struct trials *t, struct trials_command *c)
 static void take_ids(const struct trials *t, struct trials_command *c)
 {
     struct row_ids *ids = store_row_ids(t->context->store);
-    uint32_t entry = consensus_entry_max(t->context->consensus);
+    uint32_t entry = t->context->raft->entry_max;
     struct cursor bytes = cursor_of(c->bytes, c->len);
     struct command command;
 
@@ -665,7 +665,7 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
                          "EXPLAIN cannot be in a write with an idempotency key: its answer differs from node "
                          "to node; nothing was done");
     }
-    if (!consensus_leads(t->context->consensus)) {
+    if (!t->context->raft->leads) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
     return take_lock(t, c, decoded, e);
@@ -752,7 +752,7 @@ static void run_done(struct env_work *work)
     }
     struct trials_command *c = run->command;
     run->command = NULL;
-    if (c != NULL && (!consensus_leads(t->context->consensus) || run->rv != 0)) {
+    if (c != NULL && (!t->context->raft->leads || run->rv != 0)) {
         trials_fail(t, c, &trials_not_leader);
     } else if (c != NULL) {
         settle_trial(t, c, &run->trial);
@@ -840,7 +840,7 @@ static bool changes_sqlite(const struct trials *t)
  * write is not to blame. */
 static void watch_run(struct trials *t, struct trials_run *run)
 {
-    bool leads = consensus_leads(t->context->consensus);
+    bool leads = t->context->raft->leads;
 
     if (run->command != NULL && (!leads || t->context->stopping)) {
         trials_fail(t, take_from_run(run), &trials_not_leader);
@@ -885,11 +885,11 @@ static void watch_wal(struct trials *t)
 /* True if this node has applied all entries that were in its log when it became the leader. */
 static bool has_caught_up(struct trials *t)
 {
-    uint64_t term = consensus_term(t->context->consensus);
+    uint64_t term = t->context->raft->term;
 
     if (term != t->term) {
         t->term = term;
-        t->from_index = consensus_last(t->context->consensus);
+        t->from_index = log_last(t->context->files->log);
         t->raised_version = 0;
     }
     return applier_position(t->context->applier)->index >= t->from_index;
@@ -921,7 +921,7 @@ static void update_left(struct trials *t)
     const struct context *c = t->context;
     uint64_t run_ms = applier_long_run_ms(c->applier);
 
-    if (run_ms > 0 && consensus_leads(c->consensus) && !has_caught_up(t)) {
+    if (run_ms > 0 && c->raft->leads && !has_caught_up(t)) {
         if (!long_write_is_listed(&t->left)) {
             t->left = (struct long_write){
                 .stage = stage_of_left, .end = end_left, .since_ms = env_now_ms(c->env) + 1 - run_ms};
@@ -957,7 +957,7 @@ static void resume_retries(struct trials *t)
 
 void trials_tick(struct trials *t)
 {
-    if (consensus_leads(t->context->consensus) && changes_sqlite(t)) {
+    if (t->context->raft->leads && changes_sqlite(t)) {
         batcher_write_header(t->context->batcher);
     }
     update_left(t);
@@ -1075,7 +1075,7 @@ void trials_poll(struct trials *t)
     if (t->count == 0) {
         return;
     }
-    if (!consensus_leads(t->context->consensus)) {
+    if (!t->context->raft->leads) {
         fail_waiting(t, &t->dry);
         fail_waiting(t, &t->waiting);
         return;

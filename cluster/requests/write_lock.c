@@ -198,7 +198,7 @@ bool write_lock_take(struct write_lock *l, struct write_lock_ticket *ticket)
 {
     find_backoff(l, ticket);
     if (l->holder != NULL || l->waiting > 0 || write_lock_is_backing_off(l, ticket) ||
-        !writes_are_applied(l) || !consensus_leads(l->context->consensus)) {
+        !writes_are_applied(l) || !l->context->raft->leads) {
         write_lock_wait(l, ticket);
         return false;
     }
@@ -400,7 +400,7 @@ void write_lock_poll(struct write_lock *l)
         l->writes_first = false;
         return;
     }
-    if (!consensus_leads(l->context->consensus)) {
+    if (!l->context->raft->leads) {
         notify_queue(l, &l->writes, false);
         notify_queue(l, &l->transactions, false);
         return;

@@ -18,8 +18,8 @@ enum { LEFT_OVER_MS = 30000 };
  * apply that entry with a different result again. */
 static uint64_t rebuild_index(const struct context *c)
 {
-    const struct meta_state *meta = consensus_meta(c->consensus);
-    uint64_t first = consensus_first(c->consensus), index = first > 1 ? first - 1 : 1;
+    const struct meta_state *meta = c->raft->meta;
+    uint64_t first = log_first(c->files->log), index = first > 1 ? first - 1 : 1;
 
     return meta->fence == META_FENCE_MAJORITY && meta->fence_index > index ? meta->fence_index : index;
 }
@@ -32,7 +32,7 @@ static uint64_t needed_index(const struct context *c)
     if (members_count(c->members) == 1 || c->stopping || c->fence->installing) {
         return 0;
     }
-    if (consensus_recovering(c->consensus)) {
+    if (log_damaged(c->files->log)) {
         return c->repair->needs_snapshot ? wanted : 0;
     }
     return wanted > 0 || !c->fence->raised ? wanted : rebuild_index(c);
@@ -81,7 +81,7 @@ static void begin_install(struct installer *i, bool resets_log, uint64_t index, 
 void installer_begin(void *ctx)
 {
     const struct context *c = ctx;
-    const struct meta_state *meta = consensus_meta(c->consensus);
+    const struct meta_state *meta = c->raft->meta;
 
     begin_install(c->installer, true, meta->installing_index, meta->installing_term);
 }
@@ -102,13 +102,13 @@ static void on_staged(struct installer *i, const struct manifest *m)
     }
     i->index = m->index;
     i->term = m->term;
-    if (consensus_snapshot_wanted(c->consensus) > 0 || consensus_recovering(c->consensus)) {
+    if (consensus_snapshot_wanted(c->consensus) > 0 || log_damaged(c->files->log)) {
         rv = consensus_staged(c->consensus, &snapshot, &e);
         if (rv == Q_INVALID) {
             uint64_t wanted = consensus_snapshot_wanted(c->consensus);
             snapshot_receiver_want(i->receiver, wanted > m->index ? wanted : m->index + 1);
         }
-    } else if (!c->fence->raised || consensus_role(c->consensus) == CONSENSUS_LEADER) {
+    } else if (!c->fence->raised || c->raft->role == CONSENSUS_LEADER) {
         return; /* the snapshot is no longer needed, or leadership is about to be transferred */
     } else {
         rv = consensus_rebuild(c->consensus, &snapshot, &e);
@@ -192,7 +192,7 @@ static void swap_done(struct env_work *work)
 {
     struct installer *i = CONTAINER_OF(work, struct installer, work);
     struct context *c = i->context;
-    bool recovering = consensus_recovering(c->consensus);
+    bool recovering = log_damaged(c->files->log);
 
     assert(i->swapping);
     assert(c->fence->installing);
@@ -228,7 +228,7 @@ static void swap_done(struct env_work *work)
 static bool must_reopen(const struct context *c)
 {
     return c->config->renew_wal_index != NULL && c->config->renew_wal_index(c->config->ctx) &&
-           can_install(c) && !consensus_recovering(c->consensus) && !fence_is_unfit(c->fence);
+           can_install(c) && !log_damaged(c->files->log) && !fence_is_unfit(c->fence);
 }
 
 static void begin_reopening(struct installer *i)
@@ -302,7 +302,7 @@ static bool is_left_over(struct installer *i)
 {
     uint64_t now = env_now_ms(i->context->env);
 
-    if (consensus_leader(i->context->consensus) == 0 || i->leader_since_ms == 0) {
+    if (i->context->raft->leader == 0 || i->leader_since_ms == 0) {
         i->leader_since_ms = now;
     }
     return !i->handled_leftover && now - i->leader_since_ms >= LEFT_OVER_MS;

@@ -83,7 +83,7 @@ static void run_work(struct snapshot_receiver *t, enum snapshot_state state)
 
 unsigned snapshot_receiver_members(const struct context *c, uint64_t ret_ids[PEERS_MAX])
 {
-    uint64_t leader = consensus_leader(c->consensus);
+    uint64_t leader = c->raft->leader;
     unsigned n = 0;
 
     for (unsigned pass = 0; pass < 2; pass++) {

@@ -272,7 +272,7 @@ static bool frees_write_lock(const struct routed_request *q, uint64_t leader)
 static void route(struct routed_request *q)
 {
     const struct context *c = q->owner->context;
-    uint64_t leader = consensus_leader(c->consensus);
+    uint64_t leader = c->raft->leader;
     struct error e;
 
     assert(q->state == SEEKING);

@@ -21,7 +21,7 @@ struct large_commit {
 
 static bool is_in_term(const struct large_commit *l)
 {
-    return consensus_leads(l->context->consensus) && consensus_term(l->context->consensus) == l->term;
+    return l->context->raft->leads && l->context->raft->term == l->term;
 }
 
 static void on_run(struct trials_command *run, const struct batcher_answer *response)
@@ -96,7 +96,7 @@ int large_commit_send(struct context *context, struct trials_command *commit, ui
     }
     l->context = context;
     l->commit = commit;
-    l->term = consensus_term(context->consensus);
+    l->term = context->raft->term;
     l->whole = (struct replica_request){.command = commit->bytes,
                                         .len = commit->len,
                                         .level = READ_STRONG,

@@ -5,22 +5,21 @@
 struct leader_moment leader_check_now(const struct context *c)
 {
     return (struct leader_moment){
-        .round = consensus_read_by_lease(c->consensus) ? 0 : consensus_next_round(c->consensus),
-        .last = consensus_last(c->consensus)};
+        .round = leader_reads_use_lease(c->reads) ? 0 : read_index_next_round(&c->reads->rounds),
+        .last = log_last(c->files->log)};
 }
 
 bool leader_check_confirms(const struct context *c, const struct leader_moment *moment)
 {
-    return consensus_confirmed_round(c->consensus) >= moment->round ||
-           applier_position(c->applier)->index > moment->last;
+    return c->reads->rounds.confirmed >= moment->round || applier_position(c->applier)->index > moment->last;
 }
 
 bool leader_check_has_entry(const struct context *c, const struct leader_moment *moment)
 {
-    return consensus_last(c->consensus) > moment->last;
+    return log_last(c->files->log) > moment->last;
 }
 
 void leader_check_ask(const struct context *c, const struct leader_moment *moment)
 {
-    consensus_want_round(c->consensus, moment->round);
+    leader_reads_want_round(c->reads, moment->round);
 }

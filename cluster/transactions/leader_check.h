@@ -19,7 +19,7 @@ struct leader_moment leader_check_now(const struct context *c);
 bool leader_check_confirms(const struct context *c, const struct leader_moment *moment);
 /* True if an entry was appended after MOMENT. */
 bool leader_check_has_entry(const struct context *c, const struct leader_moment *moment);
-/* Makes sure that a round for MOMENT begins. The callback of consensus_watch_rounds() reports its success. */
+/* Makes sure that a round for MOMENT begins. The callback of struct leader_reads reports its success. */
 void leader_check_ask(const struct context *c, const struct leader_moment *moment);
 
 #endif

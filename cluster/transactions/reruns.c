@@ -4,9 +4,9 @@
 
 void reruns_poll(struct reruns *r, const struct context *c)
 {
-    uint64_t now = env_now_ms(c->env), term = consensus_term(c->consensus);
+    uint64_t now = env_now_ms(c->env), term = c->raft->term;
 
-    if (term != r->term && consensus_leads(c->consensus)) {
+    if (term != r->term && c->raft->leads) {
         /* A database that is new, or is being upgraded, has had no clients that could come back. */
         bool has_served = applier_position(c->applier)->command_version >= COMMAND_VERSION_MIN;
 

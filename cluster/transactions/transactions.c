@@ -39,7 +39,7 @@ static bool may_begin_unconfirmed(const struct transaction_part *part)
 /* True if this node remembers that the transaction of STREAM has failed. */
 static bool knows_failure(const struct transactions *ts, const struct stream *stream)
 {
-    return stream->term == consensus_term(ts->context->consensus) &&
+    return stream->term == ts->context->raft->term &&
            ts->failed[stream->transaction % TRANSACTIONS_FAILURES_KEPT].number == stream->transaction;
 }
 
@@ -58,7 +58,7 @@ static enum stream_failure failure_of(const struct transactions *ts, const struc
 {
     unsigned at = stream->transaction % TRANSACTIONS_FAILURES_KEPT;
 
-    if (stream->term != consensus_term(ts->context->consensus)) {
+    if (stream->term != ts->context->raft->term) {
         return STREAM_OTHER_LEADER;
     }
     return knows_failure(ts, stream) ? ts->failed[at].failure : STREAM_LOST;
@@ -88,7 +88,7 @@ static void on_recalled(struct attempt *a, const struct cursor *result, const st
         part->done(part, failed);
     } else if (result != NULL) {
         part->done(part, transaction_part_take_response(part, *result, &e) != 0 ? &e : NULL);
-    } else if (!txn_node_leads(a->context) || consensus_term(a->context->consensus) != part->term) {
+    } else if (!txn_node_leads(a->context) || a->context->raft->term != part->term) {
         part->done(part, &trials_not_leader); /* another leader may have committed it since the read */
     } else if (a->run.stream.phase == STREAM_OPEN && key_may_have_expired(part->owner, a)) {
         part->done(part, ERROR_OF(Q_UNKNOWN, "the outcome of this COMMIT is unknown, because the cluster no "
@@ -129,7 +129,7 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
     struct error e;
 
     part->owner = ts;
-    part->term = consensus_term(ts->context->consensus);
+    part->term = ts->context->raft->term;
     part->key_step = open ? ATTEMPT_OPEN_BEFORE : a->run.number;
     part->start = stream_run_mark(&a->run);
     part->has_key = false;
@@ -318,7 +318,8 @@ void transactions_init(struct transactions *ts)
     ts->wake = transactions_wake;
     ts->resume = txn_run_resume;
     ts->validation_queue.context = ts->context;
-    consensus_watch_rounds(ts->context->consensus, on_leader_confirmed, ts->context);
+    ts->context->reads->on_confirmed = on_leader_confirmed;
+    ts->context->reads->confirmed_ctx = ts->context;
     validation_queue_init(&ts->validation_queue);
     read_locks_init(&ts->locks);
 }

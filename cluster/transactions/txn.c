@@ -23,12 +23,12 @@ const struct transitions txn_transitions[TXN_STATES] = {
 
 bool txn_node_leads(const struct context *c)
 {
-    return consensus_leads(c->consensus) && !context_is_stopping(c);
+    return c->raft->leads && !context_is_stopping(c);
 }
 
 bool txn_is_in_term(const struct txn *t)
 {
-    return txn_node_leads(t->owner->context) && consensus_term(t->owner->context->consensus) == t->term;
+    return txn_node_leads(t->owner->context) && t->owner->context->raft->term == t->term;
 }
 
 bool txn_is_held_back(struct txn *t)

@@ -160,8 +160,7 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     struct transactions *ts = part->owner;
     struct context *c = ts->context;
     const struct stream_request_body *body = part->attempt.body;
-    uint64_t entry = consensus_entry_max(c->consensus),
-             entry_bytes = entry > ENTRY_EXTRA ? entry - ENTRY_EXTRA : 0;
+    uint64_t entry = c->raft->entry_max, entry_bytes = entry > ENTRY_EXTRA ? entry - ENTRY_EXTRA : 0;
     enum txn_kind kind = writes ? txn_begin_kind(part) : TXN_READ_ONLY;
     struct open_transaction_config config = {
         .writes = writes,
@@ -192,15 +191,15 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
                  (int)cursor_left(&body->requester.account), (const char *)body->requester.account.p);
     }
     t->request = body->stream.request;
-    t->term = consensus_term(c->consensus);
-    t->number = txn_number(consensus_commit(c->consensus), ++ts->numbers);
+    t->term = c->raft->term;
+    t->number = txn_number(c->raft->commit, ++ts->numbers);
     t->since_ms = env_now_ms(c->env);
     t->kind = t->began_as = kind;
     if (early != NULL) {
         deferred_init(t, early);
     }
     t->began = leader_check_now(c);
-    t->read_index = long_entries_read_index(c, consensus_commit(c->consensus));
+    t->read_index = long_entries_read_index(c, c->raft->commit);
     list_init(&t->blocked);
     t->chain.open = t->order.open = t->open;
     t->order.locks = &t->locks;

@@ -338,7 +338,7 @@ static void start_following(struct rewrite *w)
 /* Returns the number of entries that the new file lacks. */
 static uint64_t lag(const struct rewrite *w)
 {
-    uint64_t applicable = consensus_applicable(w->context->consensus);
+    uint64_t applicable = w->context->raft->applicable;
     uint64_t at = applier_position(w->follower)->index;
 
     return applicable > at ? applicable - at : 0;
@@ -372,7 +372,7 @@ static void stop_both(struct rewrite *w)
     }
     set_step(w, REWRITE_STOPPING);
     w->stop_us = env_now_us(w->context->env);
-    w->last = consensus_applicable(w->context->consensus);
+    w->last = w->context->raft->applicable;
     applier_limit(w->context->applier, w->last);
     applier_limit(w->follower, w->last);
     applier_poll(w->follower);

@@ -59,10 +59,10 @@ static void send_frame(struct vacuum *v, uint64_t to, enum verb verb, uint64_t r
 static void grant_turn(struct vacuum *v, uint64_t from, uint64_t run)
 {
     uint64_t now = env_now_ms(v->context->env);
-    uint64_t term = consensus_term(v->context->consensus);
+    uint64_t term = v->context->raft->term;
     uint8_t holder[8];
 
-    if (consensus_role(v->context->consensus) != CONSENSUS_LEADER) {
+    if (v->context->raft->role != CONSENSUS_LEADER) {
         return; /* the sender repeats its request to the current leader */
     }
     /* The holder of a lease from an earlier term may have returned it to another leader. */
@@ -131,7 +131,7 @@ static void finish_member(struct vacuum *v, enum vacuum_state state, const char 
 
 static void vacuum_end(struct vacuum *v, const struct error *failed)
 {
-    uint64_t leader = consensus_leader(v->context->consensus);
+    uint64_t leader = v->context->raft->leader;
     const char *why = failed != NULL ? failed->text : "";
     char failure[ERROR_TEXT_MAX] = ""; /* the reason of the first member that failed */
     struct list waits, *link;
@@ -228,7 +228,7 @@ static bool can_transfer(const struct vacuum *v)
 
     for (unsigned i = 0; i < v->view.count; i++) {
         uint64_t id = v->view.nodes[i].id;
-        if (id != consensus_leader(c->consensus) && consensus_is_voter(c->consensus, id) &&
+        if (id != c->raft->leader && consensus_is_voter(c->consensus, id) &&
             membership_answers(v->context, id)) {
             return true;
         }
@@ -253,7 +253,7 @@ static void on_transferred(struct rpc_call *call, const struct rpc_reply *reply)
 static bool transfer_leadership(struct vacuum *v, uint64_t now)
 {
     static const uint8_t any_voter[8];
-    uint64_t leader = consensus_leader(v->context->consensus);
+    uint64_t leader = v->context->raft->leader;
     struct error e = {.code = Q_OK};
 
     if (rpc_is_pending(&v->transfer) || (v->transfers > 0 && now - v->transferred_ms < LEADER_MS)) {
@@ -289,7 +289,7 @@ static void start_member(struct vacuum *v, struct vacuum_node *node, uint64_t no
  * no member is left, ends the run. */
 static void start_next_member(struct vacuum *v, uint64_t now)
 {
-    uint64_t leader = consensus_leader(v->context->consensus);
+    uint64_t leader = v->context->raft->leader;
     struct vacuum_node *last = NULL;
 
     if (leader == 0 && now - v->leader_seen_ms < LEADER_MS) {
@@ -326,7 +326,7 @@ static void poll_member(struct vacuum *v, uint64_t now)
 /* Asks the leader for the turn, or renews it. */
 static void ask_for_turn(struct vacuum *v)
 {
-    uint64_t leader = consensus_leader(v->context->consensus);
+    uint64_t leader = v->context->raft->leader;
 
     if (leader != 0) {
         send_frame(v, leader, VACUUM_ASK_TURN, v->view.run, NULL, 0);
@@ -352,7 +352,7 @@ static void on_tick(struct replica_part *part)
             poll_member(v, now);
         }
     }
-    v->leader_seen_ms = consensus_leader(v->context->consensus) != 0 ? now : v->leader_seen_ms;
+    v->leader_seen_ms = v->context->raft->leader != 0 ? now : v->leader_seen_ms;
     if (!v->view.running || v->current != NULL) {
         return;
     }
@@ -387,7 +387,7 @@ static int vacuum_ask(void *ctx, struct vacuum_wait *wait, struct error *e)
     struct vacuum *v = ((struct context *)ctx)->vacuum;
 
     TRY(context_check(v->context, e));
-    if (consensus_removed(v->context->consensus)) {
+    if (v->context->raft->removed) {
         return members_refuse_removed(v->context->id, e);
     }
     if (!v->view.running) {

@@ -1149,7 +1149,7 @@ static uint64_t marked_index(const struct log *l)
     return least;
 }
 
-static uint64_t size_of_segments(const struct log *l)
+uint64_t log_file_bytes(const struct log *l)
 {
     uint64_t bytes = 0;
     LIST_EACH (&l->segments, item) {
@@ -1163,7 +1163,6 @@ void log_stats(const struct log *l, struct log_stats *ret_stats)
     *ret_stats = (struct log_stats){
         .writes = l->writes,
         .written_bytes = l->written_bytes,
-        .file_bytes = size_of_segments(l),
         .cached_bytes = l->table.cached_bytes,
         .cold_reads = l->cold_reads,
         .cached_from = l->table.cached_from,

@@ -116,6 +116,8 @@ enum log_entry_type log_type(const struct log *l, uint64_t index);
 /* The bytes of payload of the entries from INDEX to the last. */
 uint64_t log_bytes_from(const struct log *l, uint64_t index);
 
+/* The size of the segments in use, all of which a start reads. */
+uint64_t log_file_bytes(const struct log *l);
 /* The lowest index from which the log takes at most BYTES of segments, if all earlier entries are trimmed.
  * The newest segment always stays. At most durable + 1. */
 uint64_t log_index_within(const struct log *l, uint64_t bytes);
@@ -158,7 +160,6 @@ bool log_idle(const struct log *l);
 
 struct log_stats {
     uint64_t writes, written_bytes, cached_bytes;
-    uint64_t file_bytes;  /* of the segments in use */
     uint64_t cold_reads;  /* entries read back from disk */
     uint64_t cached_from; /* log_get() reads older entries from disk */
     uint64_t reported;    /* the highest index that DURABLE was called for */

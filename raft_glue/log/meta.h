@@ -84,7 +84,7 @@ enum meta_installing : uint32_t {
  * the member. Releases up to 0.4.0 take it for a later boot, and so stop too. It is never stored. */
 constexpr uint64_t META_SECOND_PROCESS = UINT64_MAX;
 
-/* The latest known state of one incarnation of a node: see consensus_describe(). */
+/* The latest known state of one incarnation of a node: see peer_memory.h. */
 struct meta_peer {
     uint64_t id, incarnation;
     uint64_t boots;
@@ -117,8 +117,8 @@ struct meta_state {
     uint64_t log_first, log_before_term;
     enum meta_installing installing;
     uint64_t installing_index, installing_term;
-    uint64_t min_read_index, min_read_term; /* see consensus_set_min_read() */
-    bool miscounted;                        /* see consensus_set_miscounted() */
+    uint64_t min_read_index, min_read_term; /* see member_files_set_min_read() */
+    bool miscounted;                        /* see member_files_set_miscounted() */
 };
 
 struct meta;

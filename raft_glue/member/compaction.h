@@ -10,8 +10,6 @@
 #ifndef QUORATE_RAFT_GLUE_MEMBER_COMPACTION_H
 #define QUORATE_RAFT_GLUE_MEMBER_COMPACTION_H
 
-#include <raft.h>
-
 #include "base/buf.h"
 #include "raft_glue/member/member_files.h"
 
@@ -21,7 +19,6 @@ struct compaction {
 };
 
 struct compaction_plan {
-    struct raft_snapshot_metadata metadata; /* the caller closes its configuration */
     uint64_t trailing;                      /* entries up to the index that stay */
     struct meta_state state;                /* meta after the compaction */
 };
@@ -37,16 +34,20 @@ void compaction_close(struct compaction *c);
 [[nodiscard]] int compaction_commit(struct compaction *c, const struct compaction_plan *plan,
                                     struct error *e);
 
-/* Snapshots for other nodes. TERM is the current one. Each configuration is borrowed until the next call. */
+/* Snapshots for other nodes. Each configuration is borrowed until the next call. */
 
-/* As consensus_compaction(). */
-[[nodiscard]] int compaction_last(struct compaction *c, uint64_t term,
-                                  struct consensus_snapshot *ret_snapshot, struct error *e);
-/* As consensus_snapshot_at(), for a committed INDEX. */
-[[nodiscard]] int compaction_at(struct compaction *c, uint64_t index, uint64_t term,
-                                struct consensus_snapshot *ret_snapshot, struct error *e);
-/* As consensus_compaction_alone(). */
-[[nodiscard]] int compaction_alone(struct compaction *c, uint64_t index, uint64_t term,
+/* Describes the last compaction, for a member that has lost the entries that it replaced. Also works while
+ * recovering. Errors: Q_NOT_FOUND there is none. */
+[[nodiscard]] int compaction_last(struct compaction *c, struct consensus_snapshot *ret_snapshot,
+                                  struct error *e);
+/* Describes a snapshot of the database at INDEX, which is applied. Errors: Q_BUSY INDEX is not known to be
+ * committed yet; Q_NOT_FOUND the log does not go back to INDEX; Q_TOO_BIG, Q_NOMEM, Q_CORRUPT, Q_IO. */
+[[nodiscard]] int compaction_at(struct compaction *c, uint64_t index, struct consensus_snapshot *ret_snapshot,
+                                struct error *e);
+/* For a sole member that is recovering: describes a compaction at INDEX, which its database has applied.
+ * Errors: Q_NOT_FOUND the log has no intact entry INDEX; Q_CONFLICT the last known configuration has other
+ * members; as compaction_at(). */
+[[nodiscard]] int compaction_alone(struct compaction *c, uint64_t index,
                                    struct consensus_snapshot *ret_snapshot, struct error *e);
 
 #endif

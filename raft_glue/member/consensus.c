@@ -9,14 +9,8 @@
 #include "raft_glue/core/configuration.h"
 #include "raft_glue/core/driver.h"
 #include "raft_glue/core/message.h"
-#include "raft_glue/member/compaction.h"
-#include "raft_glue/member/consensus_contact.h"
-#include "raft_glue/member/consensus_copy.h"
 #include "raft_glue/member/consensus_counters.h"
 #include "raft_glue/member/consensus_seed.h"
-#include "raft_glue/member/peer_memory.h"
-#include "raft_glue/member/read_index.h"
-#include "raft_glue/member/read_lease.h"
 #include "raft_glue/member/snapshot_install.h"
 #include "raft_glue/member/snapshot_meta.h"
 #include "raft_glue/member/vote_delay.h"
@@ -35,47 +29,34 @@ enum {
     CONSENSUS_ENTRY_MAX = MESSAGE_BYTES_MAX - CONSENSUS_APPEND_BYTES - CONSENSUS_HEADERS_BYTES,
 };
 
-/* consensus.h has the diagram of the phases. */
-enum consensus_phase { PHASE_OPENED, PHASE_STARTING, PHASE_RUNNING, PHASE_FAILED };
-
 struct consensus {
     OBJECT_MAGIC;
-    enum consensus_phase phase;
-    struct error cause; /* of PHASE_FAILED */
+    struct consensus_status status;
+    struct consensus_parts parts;
     struct consensus_config config;
     char dir[CONSENSUS_DIR_MAX];
     struct member_files files;
-    struct peer_memory memory;
+    struct admission admission;
     struct compaction compaction;
     struct log_recovery recovery;
     struct snapshot_install install;
-    struct driver *driver; /* NULL before PHASE_RUNNING */
-    struct bootstrap bootstrap;
-    struct copy_check copy;
-    /* Until then a sole voter waits for another node to confirm its disk; 0: it does not wait. */
-    uint64_t disk_check_until_ms;
-    uint64_t applied; /* the last entry in the database at consensus_start() */
-    struct env_timer *timer;
-    struct read_index reads;
-    uint64_t read_deadline_ms;
-    struct read_lease lease;
+    struct leader_reads reads;
     struct vote_delay votes;
+    struct driver *driver; /* NULL before CONSENSUS_RUNNING */
+    uint64_t applied;      /* the last entry in the database at consensus_start() */
+    struct env_timer *timer;
     struct buf out;
     struct driver_fetch fetch; /* the pending call of config.fetch(); index 0: none */
-    bool removed;              /* a copy of the flag in meta */
     enum consensus_claim claim;
     bool may_campaign_fenced; /* consensus_let_campaign() */
     /* State of the callbacks. */
     void (*on_applicable)(void *ctx);
     void *applicable_ctx;
-    void (*on_round)(void *ctx);
-    void *round_ctx;
-    bool advanced;    /* true if consensus_applicable() has changed */
+    bool advanced;    /* true if the applicable index has changed */
     bool has_changes; /* true if config.changed() is due */
     bool settling;    /* true inside consensus_settle() */
     bool unsettled;   /* true if it must repeat its loop */
-    enum consensus_role role;
-    uint64_t term, leader;
+    uint64_t counted_term, counted_leader;
     struct metric counters[CONSENSUS_COUNTERS];
 };
 
@@ -86,21 +67,52 @@ static struct consensus *consensus_of(void *ctx)
 
 static bool has_failed(const struct consensus *c)
 {
-    return c->phase == PHASE_FAILED;
+    return c->status.phase == CONSENSUS_FAILED;
 }
 
 /* True if the member is running, and was not removed. */
 static bool takes_part(const struct consensus *c)
 {
-    return c->phase == PHASE_RUNNING && !c->removed;
+    return c->status.phase == CONSENSUS_RUNNING && !c->status.removed;
+}
+
+/* Unlike status.leads, this is also true for a leader that accepts no writes. */
+static bool leads(const struct consensus *c)
+{
+    return takes_part(c) && driver_state(c->driver) == RAFT_LEADER;
+}
+
+/* Sets the fields of S that follow from the driver, meta, the phase and the claim. */
+static void derive_status(const struct consensus *c, struct consensus_status *s)
+{
+    const struct driver *d = c->driver;
+
+    /* After a failure, only the term that was saved counts. */
+    s->term = s->phase == CONSENSUS_RUNNING ? driver_term(d) : s->meta->term;
+    s->leader = takes_part(c) ? driver_leader(d) : 0;
+    s->leads = leads(c) && !driver_transferring(d) && s->meta->fence == META_NO_FENCE &&
+               c->claim == CONSENSUS_MAY_LEAD;
+    s->settled = s->leads && driver_settled(d);
+    if (d != NULL) {
+        s->commit = driver_commit(d);
+        s->applicable = driver_applicable(d);
+        s->leader_commit = driver_leader_commit(d);
+        s->leader_commit_ms = driver_leader_commit_ms(d);
+    }
+}
+
+static void update_status(struct consensus *c)
+{
+    derive_status(c, &c->status);
 }
 
 /* Stops the log, and notifies the owner, once, that the process must stop. */
 static void die(struct consensus *c, const struct error *why)
 {
     if (!has_failed(c)) {
-        c->phase = PHASE_FAILED;
-        c->cause = *why;
+        c->status.phase = CONSENSUS_FAILED;
+        c->status.cause = *why;
+        update_status(c);
         if (c->files.log != NULL) {
             log_stop(c->files.log);
         }
@@ -116,11 +128,12 @@ static void die_if(struct consensus *c, int rv, const struct error *e)
     }
 }
 
-/* Call when the fence or the claim has changed. */
+/* Call when the phase, the fence or the claim has changed. */
 static void permit_campaigns(struct consensus *c)
 {
-    bool trusted = meta_state(c->files.meta)->fence == META_NO_FENCE || c->may_campaign_fenced;
+    bool trusted = c->status.meta->fence == META_NO_FENCE || c->may_campaign_fenced;
 
+    update_status(c);
     if (c->driver == NULL) {
         return;
     }
@@ -137,15 +150,14 @@ static void permit_campaigns(struct consensus *c)
 
 static void save_vote(struct consensus *c, uint64_t term, uint64_t vote)
 {
-    struct meta_state state = *meta_state(c->files.meta);
-    struct error e;
+    struct meta_state state = *c->status.meta;
 
+    /* A node votes at most once in a term. */
+    assert(term > state.term || (term == state.term && (state.vote == 0 || vote == state.vote)));
     state.term = term;
     state.vote = vote;
-    if (meta_save(c->files.meta, &state, &e) != 0) {
-        error_wrap(&e, "term %" PRIu64, term);
-        die(c, &e);
-    }
+    member_files_save(&c->files, &state, "term %" PRIu64, term);
+    update_status(c);
 }
 
 /* An entry that cannot be read back stops the process; the next start finds the damage and repairs it. */
@@ -154,7 +166,8 @@ static void send(struct consensus *c, const struct raft_message *message)
     struct error e;
 
     assert(!has_failed(c)); /* the message may depend on a save that failed */
-    assert(!c->removed);
+    assert(!c->status.removed);
+    assert(c->status.meta->term == driver_term(c->driver) && c->status.meta->vote == driver_vote(c->driver));
     buf_put_u8(&c->out, ENVELOPE_CORE);
     int rv = message_encode(message, c->files.log, &c->out, &e);
     if (rv != 0) {
@@ -195,12 +208,12 @@ static void update_role(struct consensus *c)
     enum consensus_role role = role_of(driver_state(c->driver));
     uint64_t term = driver_term(c->driver), leader = driver_leader(c->driver);
 
-    metric_add(&c->counters[C_ELECTIONS], role == CONSENSUS_LEADER && c->role != CONSENSUS_LEADER);
-    metric_add(&c->counters[C_TERM_CHANGES], term != c->term);
-    metric_add(&c->counters[C_LEADER_CHANGES], leader != c->leader && leader != 0);
-    c->role = role;
-    c->term = term;
-    c->leader = leader;
+    metric_add(&c->counters[C_ELECTIONS], role == CONSENSUS_LEADER && c->status.role != CONSENSUS_LEADER);
+    metric_add(&c->counters[C_TERM_CHANGES], term != c->counted_term);
+    metric_add(&c->counters[C_LEADER_CHANGES], leader != c->counted_leader && leader != 0);
+    c->status.role = role;
+    c->counted_term = term;
+    c->counted_leader = leader;
     c->has_changes = true;
 }
 
@@ -211,6 +224,7 @@ static int do_work(struct consensus *c, int rv)
     const struct driver_ready *work = driver_ready(c->driver);
     struct error e;
 
+    update_status(c);
     if (work->replaced != 0 && c->config.replaced != NULL) {
         c->config.replaced(c->config.ctx, work->replaced);
     }
@@ -224,7 +238,7 @@ static int do_work(struct consensus *c, int rv)
     if (work->install.index != 0 && !has_failed(c)) {
         die_if(c, snapshot_install_begin(&c->install, &work->install, &e), &e);
     }
-    for (unsigned i = 0; i < work->n_messages && !has_failed(c) && !c->removed; i++) {
+    for (unsigned i = 0; i < work->n_messages && !has_failed(c) && !c->status.removed; i++) {
         send(c, &work->messages[i]);
     }
     if (work->flush && !has_failed(c)) {
@@ -233,42 +247,20 @@ static int do_work(struct consensus *c, int rv)
     if (work->fetch.index != 0 && !has_failed(c)) {
         request_fetch(c, &work->fetch);
     }
-    if (work->changed && !has_failed(c) && !c->removed) {
+    if (work->changed && !has_failed(c) && !c->status.removed) {
         update_role(c);
     }
-    c->advanced = c->advanced || (work->advanced && !has_failed(c) && !c->removed);
+    c->advanced = c->advanced || (work->advanced && !has_failed(c) && !c->status.removed);
     return rv;
 }
 
 /* After every event: reads, the owner, the timer. */
 
-static bool leads(const struct consensus *c)
-{
-    return takes_part(c) && driver_state(c->driver) == RAFT_LEADER;
-}
-
-static void get_read_view(const struct consensus *c, struct read_index_view *v)
-{
-    const struct raft_configuration *members = driver_configuration(c->driver);
-    *v = (struct read_index_view){
-        .leads = leads(c) && driver_own_term_committed(c->driver),
-        .may_lead = leads(c),
-        .term = driver_term(c->driver),
-        .commit = driver_commit(c->driver),
-        .self = c->config.id,
-    };
-    for (unsigned i = 0; i < members->n && v->count < READ_INDEX_VOTERS_MAX; i++) {
-        if (members->servers[i].role == RAFT_VOTER) {
-            v->voters[v->count++] = members->servers[i].id;
-        }
-    }
-}
-
 static void start_timer(struct consensus *c)
 {
-    uint64_t at = c->removed ? UINT64_MAX : driver_deadline(c->driver);
-    at = c->read_deadline_ms < at ? c->read_deadline_ms : at;
-    at = !c->removed && vote_delay_deadline(&c->votes) < at ? vote_delay_deadline(&c->votes) : at;
+    uint64_t at = c->status.removed ? UINT64_MAX : driver_deadline(c->driver);
+    at = c->reads.deadline_ms < at ? c->reads.deadline_ms : at;
+    at = !c->status.removed && vote_delay_deadline(&c->votes) < at ? vote_delay_deadline(&c->votes) : at;
     if (at == UINT64_MAX) {
         env_timer_stop(c->config.env, c->timer);
     } else {
@@ -307,44 +299,6 @@ static void notify_changes(struct consensus *c)
     }
 }
 
-/* The monotonic clock would not do: after a suspension of the machine, an old lease would still hold. */
-static uint64_t lease_now_us(const struct consensus *c)
-{
-    return env_uptime_us(c->config.env);
-}
-
-static bool may_use_lease(const struct consensus *c)
-{
-    return read_lease_is_allowed(&c->lease, c->term) && leads(c);
-}
-
-/* Returns the time of the next call. */
-static uint64_t poll_lease(struct consensus *c, uint64_t now_ms)
-{
-    uint64_t us = may_use_lease(c) ? read_lease_poll(&c->lease, &c->reads, lease_now_us(c)) : UINT64_MAX;
-
-    return us != UINT64_MAX ? now_ms + us / 1000 + 1 : UINT64_MAX;
-}
-
-/* The lease comes first, because the round that it wants must begin now. */
-static void poll_reads(struct consensus *c)
-{
-    uint64_t now_ms = env_now_ms(c->config.env), renewal_ms = poll_lease(c, now_ms);
-    uint64_t before = c->reads.confirmed;
-    struct read_index_view v;
-
-    get_read_view(c, &v);
-    uint64_t repeat_ms =
-        read_index_poll(&c->reads, &v, now_ms, c->config.heartbeat_ms, c->config.send, c->config.ctx);
-    c->read_deadline_ms = renewal_ms < repeat_ms ? renewal_ms : repeat_ms;
-    if (c->reads.confirmed > before && c->reads.wanted > before) {
-        c->unsettled = c->unsettled || may_use_lease(c);
-        if (c->on_round != NULL) {
-            c->on_round(c->round_ctx);
-        }
-    }
-}
-
 static void consensus_settle(struct consensus *c)
 {
     c->unsettled = true; /* a nested call makes the outer one repeat its loop */
@@ -355,7 +309,9 @@ static void consensus_settle(struct consensus *c)
     consensus_counters_update(c->counters, c->driver, c->files.log, leads(c));
     do {
         c->unsettled = false;
-        poll_reads(c);
+        if (leader_reads_poll(&c->reads)) {
+            c->unsettled = true;
+        }
         notify_snapshots(c);
         notify_changes(c);
     } while ((c->has_changes || c->advanced || c->unsettled || c->install.due || c->fetch.index != 0) &&
@@ -363,6 +319,17 @@ static void consensus_settle(struct consensus *c)
     c->settling = false;
     if (!has_failed(c)) {
         start_timer(c);
+    }
+}
+
+static void wake_for_reads(struct leader_reads *reads, bool now)
+{
+    struct consensus *c = CONTAINER_OF(reads, struct consensus, reads);
+
+    if (now) {
+        consensus_settle(c);
+    } else {
+        settle_soon(c);
     }
 }
 
@@ -385,107 +352,10 @@ static void settle_or_die(struct consensus *c, int rv, struct error *e, const ch
 
 /* Start */
 
-bool consensus_is_new(const struct consensus *c)
-{
-    return !c->removed && member_files_are_new(&c->files);
-}
-
-static void save_superseded(struct consensus *c, bool superseded)
-{
-    struct meta_state state = *meta_state(c->files.meta);
-    struct error e;
-
-    if (state.superseded != superseded) {
-        state.superseded = superseded;
-        die_if(c, meta_save(c->files.meta, &state, &e), &e);
-    }
-}
-
-/* True if the driver must not start yet. */
-static bool waits_for_members(struct consensus *c)
-{
-    if (c->bootstrap.waits && !bootstrap_poll(&c->bootstrap)) {
-        save_superseded(c, false);
-    }
-    return c->bootstrap.waits || copy_check_waits(&c->copy);
-}
-
-/* A copy may have forgotten a vote in any term that the others have reached, so it grants none in those. */
-static int skip_forgotten_terms(struct consensus *c, struct error *e)
-{
-    struct meta_state state = *meta_state(c->files.meta);
-
-    if (c->copy.term > state.term || state.vote == 0) {
-        state.vote = c->config.id;
-    }
-    state.term = c->copy.term > state.term ? c->copy.term : state.term;
-    return meta_save(c->files.meta, &state, e);
-}
-
-static void poll_copy(struct consensus *c)
-{
-    if (c->copy.is_suspect && c->phase == PHASE_RUNNING) {
-        uint64_t index = log_durable(c->files.log);
-
-        copy_check_poll(&c->copy, (struct log_position){log_term(c->files.log, index), index});
-    }
-}
-
-/* True if this node began an empty cluster alone, and no member was ever added. The first configuration of a
- * restored or recovered cluster has a later index. */
-static bool was_always_alone(const struct consensus *c)
-{
-    struct meta_state state = *meta_state(c->files.meta);
-    struct raft_snapshot_metadata newest;
-    struct error ignored;
-
-    if (!state.founder || state.peers > 0 || log_damaged(c->files.log) ||
-        snapshot_meta_set(&state, c->files.log, log_last(c->files.log), &ignored) != 0 ||
-        snapshot_meta_get(&state, &newest, &ignored) != 0) {
-        return false;
-    }
-    bool is_alone = newest.configuration.n == 1 && newest.configuration_index == 1;
-    raft_configuration_close(&newest.configuration);
-    return is_alone;
-}
-
-/* A new member of the first configuration first connects to the others (bootstrap.h). A sole voter first
- * waits for a member that confirms its disk, until disk_check_until_ms. A new node that begins alone cannot
- * know whether its cluster exists and has grown, so it gives the members of that cluster the time to dial it.
- */
-static int begin_waiting(struct consensus *c, struct error *e)
-{
-    struct meta_state state = *meta_state(c->files.meta);
-    struct raft_snapshot_metadata newest;
-    bool first = c->config.bootstrap && consensus_is_new(c);
-    bool knows_others = state.peers > 0 && !c->removed;
-
-    if (!first && !knows_others && !c->copy.is_suspect) {
-        return 0;
-    }
-    int rv = snapshot_meta_set(&state, c->files.log, log_last(c->files.log), e);
-    if (rv == Q_BUSY && !first) {
-        return 0; /* no leader has sent the members yet */
-    }
-    TRY(rv);
-    TRY(snapshot_meta_get(&state, &newest, e));
-    copy_check_set_voters(&c->copy, &newest.configuration, c->config.id);
-    if (knows_others && configuration_sole_voter(&newest.configuration, c->config.id)) {
-        c->disk_check_until_ms = env_now_ms(c->config.env) + c->config.election_ms;
-    }
-    if (first && was_always_alone(c)) {
-        c->disk_check_until_ms = env_now_ms(c->config.env) + c->config.redial_wait_ms;
-    } else if (first) {
-        bootstrap_begin(&c->bootstrap, &newest.configuration, c->config.id);
-    }
-    raft_configuration_close(&newest.configuration);
-    return 0;
-}
-
 /* Creates the driver, and does the work of its first event. The caller closes METADATA's configuration. */
 static int create_driver(struct consensus *c, struct raft_snapshot_metadata *metadata, struct error *e)
 {
-    const struct meta_state *state = meta_state(c->files.meta);
+    const struct meta_state *state = c->status.meta;
     struct driver_config config = {
         .id = c->config.id,
         .election_ms = c->config.election_ms,
@@ -508,8 +378,9 @@ static int create_driver(struct consensus *c, struct raft_snapshot_metadata *met
         config.state.snapshot = metadata;
     }
     TRY(driver_new(&config, &c->driver, e));
+    c->reads.driver = c->parts.driver = c->driver;
     do_work(c, 0);
-    return has_failed(c) ? error_copy(e, &c->cause) : 0;
+    return has_failed(c) ? error_copy(e, &c->status.cause) : 0;
 }
 
 static int start_driver(struct consensus *c, struct error *e)
@@ -522,8 +393,8 @@ static int start_driver(struct consensus *c, struct error *e)
     if (rv != 0) {
         return error_wrap(e, "consensus core, start");
     }
+    c->status.phase = CONSENSUS_RUNNING;
     permit_campaigns(c);
-    c->phase = PHASE_RUNNING;
     c->has_changes = true;
     settle_soon(c);
     return 0;
@@ -532,21 +403,14 @@ static int start_driver(struct consensus *c, struct error *e)
 /* Starts the driver, unless the member still has to wait for its log or for other members. */
 static int try_start_driver(struct consensus *c, struct error *e)
 {
-    assert(c->phase != PHASE_OPENED);
+    assert(c->status.phase != CONSENSUS_OPENED);
     if (log_durable(c->files.log) < log_last(c->files.log)) {
         return 0; /* the first entry of a new cluster may not be durable yet */
     }
-    if (waits_for_members(c)) {
-        return 0;
+    if (admission_poll(&c->admission)) {
+        return start_driver(c, e);
     }
-    if (env_now_ms(c->config.env) < c->disk_check_until_ms) {
-        env_timer_start(c->config.env, c->timer, c->disk_check_until_ms * 1000);
-        return 0;
-    }
-    if (c->copy.is_suspect) {
-        TRY(skip_forgotten_terms(c, e));
-    }
-    return start_driver(c, e);
+    return has_failed(c) ? error_copy(e, &c->status.cause) : 0;
 }
 
 int consensus_start(struct consensus *c, uint64_t applied, uint64_t applied_term, struct error *e)
@@ -554,8 +418,8 @@ int consensus_start(struct consensus *c, uint64_t applied, uint64_t applied_term
     assert(!log_damaged(c->files.log));
     TRY(member_files_check_database(&c->files, applied, applied_term, e));
     c->applied = applied;
-    c->phase = has_failed(c) ? PHASE_FAILED : PHASE_STARTING;
-    TRY(begin_waiting(c, e));
+    c->status.phase = has_failed(c) ? CONSENSUS_FAILED : CONSENSUS_STARTING;
+    TRY(admission_begin(&c->admission, e));
     return try_start_driver(c, e);
 }
 
@@ -571,17 +435,17 @@ static void on_timer(void *owner)
     if (has_failed(c)) {
         return;
     }
-    if (c->phase == PHASE_OPENED) {
+    if (c->status.phase == CONSENSUS_OPENED) {
         notify_snapshots(c); /* the member is recovering */
-    } else if (c->phase == PHASE_STARTING) {
+    } else if (c->status.phase == CONSENSUS_STARTING) {
         die_if(c, try_start_driver(c, &e), &e);
-    } else if (!c->removed && vote_delay_take(&c->votes, now, &vote)) {
+    } else if (!c->status.removed && vote_delay_take(&c->votes, now, &vote)) {
         char address[32];
 
         snprintf(address, sizeof address, "%llu", vote.server_id);
         vote.server_address = address;
         deliver(c, &vote);
-    } else if (!c->removed && now >= driver_deadline(c->driver)) {
+    } else if (!c->status.removed && now >= driver_deadline(c->driver)) {
         settle_or_die(c, do_work(c, driver_timeout(c->driver, now, &e)), &e, "timeout", NOW);
     } else {
         consensus_settle(c);
@@ -594,12 +458,11 @@ static void on_timer(void *owner)
  * 3. It votes for a candidate that lacks entry 42, and the entry is lost. */
 static void save_begun(struct consensus *c)
 {
-    struct meta_state state = *meta_state(c->files.meta);
-    struct error e;
+    struct meta_state state = *c->status.meta;
 
     if (!state.begun && !state.founder) {
         state.begun = true;
-        die_if(c, meta_save(c->files.meta, &state, &e), &e);
+        member_files_save(&c->files, &state, "the first entry of this node");
     }
 }
 
@@ -608,12 +471,13 @@ static void on_durable(void *ctx, uint64_t index)
     struct consensus *c = consensus_of(ctx);
     struct error e;
 
+    assert(index <= log_durable(c->files.log)); /* the driver acknowledges it */
     if (takes_part(c)) {
         save_begun(c);
-        poll_copy(c);
+        admission_poll_copy(&c->admission);
         int rv = driver_durable(c->driver, env_now_ms(c->config.env), index, &e);
         settle_or_die(c, do_work(c, rv), &e, "durable entries", NOW);
-    } else if (c->phase == PHASE_STARTING) {
+    } else if (c->status.phase == CONSENSUS_STARTING) {
         die_if(c, try_start_driver(c, &e), &e);
     }
 }
@@ -621,13 +485,6 @@ static void on_durable(void *ctx, uint64_t index)
 static void on_log_failed(void *ctx, const struct error *why)
 {
     die(consensus_of(ctx), why);
-}
-
-/* A damaged log */
-
-bool consensus_recovering(const struct consensus *c)
-{
-    return log_damaged(c->files.log) && c->driver == NULL;
 }
 
 static void on_repair_changed(void *ctx)
@@ -638,70 +495,18 @@ static void on_repair_changed(void *ctx)
     }
 }
 
-int consensus_recover(struct consensus *c, struct error *e)
-{
-    return log_recovery_begin(&c->recovery, e);
-}
-
-int consensus_skip(struct consensus *c, const struct consensus_snapshot *snapshot, struct error *e)
-{
-    assert(consensus_recovering(c));
-    assert(!consensus_installing(c));
-    return log_recovery_skip(&c->recovery, snapshot, e);
-}
-
-const struct log_want *consensus_wanted(const struct consensus *c)
-{
-    return c->recovery.repair != NULL && !has_failed(c) ? log_repair_want(c->recovery.repair) : NULL;
-}
-
-int consensus_add_missing(struct consensus *c, enum log_proof proof, uint64_t before_term,
-                          const struct log_entry *entries, uint32_t n, uint32_t *ret_taken, struct error *e)
-{
-    int rv = log_repair_add(c->recovery.repair, proof, before_term, entries, n, ret_taken, e);
-    if (rv == Q_NOMEM) {
-        die(c, e);
-    }
-    return rv;
-}
-
-bool consensus_repaired(const struct consensus *c)
-{
-    return c->recovery.repair != NULL && log_repair_done(c->recovery.repair);
-}
-
-int consensus_finish_repair(struct consensus *c, struct log_report *ret_report, uint64_t *ret_given,
-                            struct error *e)
-{
-    return log_recovery_adopt(&c->recovery, ret_report, ret_given, e);
-}
-
-uint64_t consensus_lost(const struct consensus *c)
-{
-    return log_lost(c->files.log);
-}
-
-uint64_t consensus_term_at(const struct consensus *c, uint64_t index)
-{
-    return log_term(c->files.log, index);
-}
-
-bool consensus_linked(const struct consensus *c, uint64_t first, uint64_t last)
-{
-    return log_linked(c->files.log, first, last);
-}
-
 /* Compaction */
 
 int consensus_compact(struct consensus *c, uint64_t index, uint64_t keep_from, struct error *e)
 {
+    struct raft_snapshot_metadata metadata;
     struct compaction_plan plan;
     struct error failed;
 
-    if (index <= consensus_compacted_index(c)) {
+    if (index <= c->status.meta->snapshot_index) {
         return 0;
     }
-    if (!takes_part(c) || consensus_installing(c)) {
+    if (!takes_part(c) || member_files_installing(&c->files)) {
         return error_set(e, Q_BUSY, "not while a snapshot is being installed, nor after the end");
     }
     assert(index <= driver_applicable(c->driver));
@@ -711,9 +516,10 @@ int consensus_compact(struct consensus *c, uint64_t index, uint64_t keep_from, s
         return error_set(e, Q_BUSY, "the first entry is not compacted alone");
     }
     TRY(compaction_plan(&c->compaction, index, keep_from, &plan, e));
-    int rv = do_work(
-        c, driver_compacted(c->driver, env_now_ms(c->config.env), &plan.metadata, plan.trailing, &failed));
-    raft_configuration_close(&plan.metadata.configuration);
+    TRY(snapshot_meta_get(&plan.state, &metadata, e));
+    int rv =
+        do_work(c, driver_compacted(c->driver, env_now_ms(c->config.env), &metadata, plan.trailing, &failed));
+    raft_configuration_close(&metadata.configuration);
     if (rv == Q_BUSY) {
         return error_set(e, Q_BUSY, "%s", failed.text);
     }
@@ -724,44 +530,14 @@ int consensus_compact(struct consensus *c, uint64_t index, uint64_t keep_from, s
     return 0;
 }
 
-uint64_t consensus_index_within(const struct consensus *c, uint64_t bytes)
-{
-    return log_index_within(c->files.log, bytes);
-}
-
-int consensus_compaction(struct consensus *c, struct consensus_snapshot *ret_snapshot, struct error *e)
-{
-    return compaction_last(&c->compaction, consensus_term(c), ret_snapshot, e);
-}
-
-int consensus_compaction_alone(struct consensus *c, uint64_t index, struct consensus_snapshot *ret_snapshot,
-                               struct error *e)
-{
-    return compaction_alone(&c->compaction, index, consensus_term(c), ret_snapshot, e);
-}
-
-int consensus_snapshot_at(struct consensus *c, uint64_t index, struct consensus_snapshot *ret_snapshot,
-                          struct error *e)
-{
-    if (c->driver == NULL || consensus_installing(c) || index > driver_applicable(c->driver)) {
-        return error_set(e, Q_BUSY, "index %" PRIu64 " is not known to be committed now", index);
-    }
-    return compaction_at(&c->compaction, index, consensus_term(c), ret_snapshot, e);
-}
-
 /* Snapshots of other members */
-
-bool consensus_installing(const struct consensus *c)
-{
-    return member_files_installing(&c->files);
-}
 
 uint64_t consensus_snapshot_wanted(const struct consensus *c)
 {
-    if (has_failed(c) || c->removed || consensus_installing(c)) {
+    if (has_failed(c) || c->status.removed || member_files_installing(&c->files)) {
         return 0;
     }
-    if (consensus_recovering(c)) {
+    if (log_damaged(c->files.log)) {
         return log_recovery_losses(&c->recovery);
     }
     return c->driver != NULL ? driver_snapshot_wanted(c->driver) : 0;
@@ -773,6 +549,7 @@ static int stage_recovering(struct consensus *c, const struct raft_snapshot_meta
     struct error failed;
     int rv = snapshot_install_begin_damaged(&c->install, metadata, known_in, &failed);
 
+    update_status(c); /* the term may have risen */
     if (rv == Q_INVALID) {
         return error_copy(e, &failed);
     }
@@ -803,15 +580,15 @@ int consensus_staged(struct consensus *c, const struct consensus_snapshot *snaps
     struct raft_snapshot_metadata metadata;
     uint64_t known_in;
 
-    if (has_failed(c) || c->removed) {
+    if (has_failed(c) || c->status.removed) {
         return 0;
     }
-    if (consensus_installing(c)) {
+    if (member_files_installing(&c->files)) {
         return error_set(e, Q_BUSY, "a snapshot is being installed");
     }
     TRY(snapshot_meta_decode(snapshot, &metadata, &known_in, e));
     int rv = 0;
-    if (consensus_recovering(c)) {
+    if (log_damaged(c->files.log)) {
         rv = stage_recovering(c, &metadata, known_in, e);
     } else if (c->driver != NULL) {
         rv = stage_running(c, &metadata, known_in, e);
@@ -822,7 +599,7 @@ int consensus_staged(struct consensus *c, const struct consensus_snapshot *snaps
 
 int consensus_rebuild(struct consensus *c, const struct consensus_snapshot *snapshot, struct error *e)
 {
-    if (has_failed(c) || consensus_installing(c) || log_damaged(c->files.log) ||
+    if (has_failed(c) || member_files_installing(&c->files) || log_damaged(c->files.log) ||
         snapshot->index > log_durable(c->files.log)) {
         return error_set(e, Q_BUSY, "the log is not durable up to the snapshot at index %" PRIu64 " now",
                          snapshot->index);
@@ -837,7 +614,7 @@ static int end_install_running(struct consensus *c, struct error *e)
 {
     struct raft_snapshot_metadata metadata;
 
-    TRY(snapshot_meta_get(meta_state(c->files.meta), &metadata, e));
+    TRY(snapshot_meta_get(c->status.meta, &metadata, e));
     int rv = snapshot_install_end(&c->install, e);
     if (rv == 0) {
         rv = do_work(c, driver_snapshot_installed(c->driver, env_now_ms(c->config.env), &metadata, e));
@@ -859,12 +636,11 @@ static int end_install(struct consensus *c, bool keeps_log, struct error *e)
 
 int consensus_installed(struct consensus *c, struct error *e)
 {
-    bool keeps_log =
-        meta_state(c->files.meta)->installing == META_INSTALLING_DATABASE && !log_damaged(c->files.log);
+    bool keeps_log = c->status.meta->installing == META_INSTALLING_DATABASE && !log_damaged(c->files.log);
 
-    assert(consensus_installing(c));
+    assert(member_files_installing(&c->files));
     if (has_failed(c)) {
-        return error_copy(e, &c->cause);
+        return error_copy(e, &c->status.cause);
     }
     int rv = end_install(c, keeps_log, e);
     if (rv != 0) {
@@ -885,6 +661,7 @@ int consensus_installed(struct consensus *c, struct error *e)
 
 static void init_parts(struct consensus *c)
 {
+    c->files.status = &c->status;
     c->files.config = (struct log_config){
         .env = c->config.env,
         .dir = c->dir,
@@ -897,6 +674,15 @@ static void init_parts(struct consensus *c)
     compaction_init(&c->compaction, &c->files);
     c->recovery = (struct log_recovery){.files = &c->files, .changed = on_repair_changed};
     c->install = (struct snapshot_install){.files = &c->files, .recovery = &c->recovery};
+    c->admission = (struct admission){.config = &c->config, .files = &c->files};
+    c->reads = (struct leader_reads){
+        .config = &c->config, .status = &c->status, .counters = c->counters, .wake = wake_for_reads};
+    leader_reads_init(&c->reads);
+    c->parts = (struct consensus_parts){.files = &c->files,
+                                        .admission = &c->admission,
+                                        .recovery = &c->recovery,
+                                        .compaction = &c->compaction,
+                                        .reads = &c->reads};
 }
 
 /* The caller frees C after an error. */
@@ -906,19 +692,23 @@ static int open_member(struct consensus *c, const struct consensus_config *confi
     if ((size_t)snprintf(c->dir, sizeof c->dir, "%s", config->dir) >= sizeof c->dir) {
         return error_set(e, Q_INVALID, "the directory's name is longer than %zu bytes", sizeof c->dir - 1);
     }
-    c->timer = env_timer_new(c->config.env, on_timer, c);
+    c->admission.timer = c->timer = env_timer_new(c->config.env, on_timer, c);
     if (c->timer == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a timer");
     }
     c->config.dir = c->dir;
     TRY(consensus_seed_open(&c->config, &c->files.meta, e));
-    c->removed = meta_state(c->files.meta)->removed;
-    c->copy.is_suspect = config->is_copy && !c->removed;
+    c->status.meta = meta_state(c->files.meta);
+    c->status.removed = c->status.meta->removed;
+    update_status(c);
+    c->admission.copy.is_suspect = config->is_copy && !c->status.removed;
     TRY(snapshot_install_resume(&c->install, &c->config, e));
     if (config->applied != NULL) {
         TRY(config->applied(config->ctx, &c->files.config.known_index, &c->files.config.known_term, e));
     }
     TRY(member_files_open_log(&c->files, ret_report, e));
+    uint32_t entry_max = log_entry_max(c->files.log);
+    c->status.entry_max = entry_max < CONSENSUS_ENTRY_MAX ? entry_max : CONSENSUS_ENTRY_MAX;
     return member_files_begin_log(&c->files, c->config.members, c->config.count, e);
 }
 
@@ -933,10 +723,7 @@ int consensus_open(const struct consensus_config *config, struct consensus **ret
     }
     c->magic = CONSENSUS_MAGIC;
     c->config = *config;
-    c->role = CONSENSUS_FOLLOWER;
     consensus_counters_init(c->counters);
-    read_index_init(&c->reads, &c->counters[C_READ_ROUNDS], &c->counters[C_READS]);
-    c->read_deadline_ms = UINT64_MAX;
     buf_init(&c->out, MESSAGE_BYTES_MAX + 1);
     init_parts(c);
     int rv = open_member(c, config, &report, e);
@@ -1004,14 +791,9 @@ static int receive_core(struct consensus *c, uint64_t from, const uint8_t *bytes
 
     snprintf(address, sizeof address, "%" PRIu64, from);
     TRY(message_decode(bytes, n, from, address, &message, e));
-    peer_memory_note_message(&c->files, &message);
-    if (c->copy.is_suspect) {
-        copy_check_note_message(&c->copy, &message, driver_term(c->driver));
-        poll_copy(c);
-        if (!copy_check_admits(&c->copy, &message)) {
-            message_close(&message, false);
-            return 0;
-        }
+    if (!admission_passes(&c->admission, &message)) {
+        message_close(&message, false);
+        return 0;
     }
     uint64_t lease_ms = lease_to_wait_out(c, &message);
     if (lease_ms > 0) {
@@ -1023,72 +805,21 @@ static int receive_core(struct consensus *c, uint64_t from, const uint8_t *bytes
     return 0;
 }
 
-static void end_bootstrap(struct consensus *c)
-{
-    if (c->phase == PHASE_STARTING && !meta_state(c->files.meta)->superseded) {
-        c->bootstrap.waits = false;
-        settle_soon(c);
-    }
-}
-
-/* Learns from a message that a member without a driver drops. One from a leader ends the bootstrap: the
- * cluster has then begun. */
-static void overhear(struct consensus *c, uint64_t from, const uint8_t *bytes, size_t n)
-{
-    struct raft_message message;
-    struct error ignored;
-
-    if (message_decode(bytes, n, from, "", &message, &ignored) == 0) {
-        if (message.type == RAFT_APPEND_ENTRIES || message.type == RAFT_INSTALL_SNAPSHOT) {
-            end_bootstrap(c);
-        }
-        copy_check_note_leader(&c->copy, &message);
-        message_close(&message, false);
-    }
-}
-
-/* A question of another term gets no response: after a restart of its sender, the number of its round could
- * stand for a round that begins later. */
-static void answer_read(struct consensus *c, uint64_t from, uint64_t term, uint64_t round)
-{
-    uint8_t bytes[READ_INDEX_BYTES];
-
-    if (term == driver_term(c->driver)) {
-        read_index_put(bytes, ENVELOPE_READ_ANSWER, term, round);
-        c->config.send(c->config.ctx, from, bytes, sizeof bytes);
-    }
-}
-
 int consensus_receive(struct consensus *c, uint64_t from, const uint8_t *bytes, size_t n, struct error *e)
 {
-    struct cursor cursor = cursor_of(bytes, n);
-    uint8_t kind = cursor_u8(&cursor);
+    bool is_core = n > 0 && bytes[0] == ENVELOPE_CORE;
 
     if (!takes_part(c)) {
-        if ((c->bootstrap.waits || c->copy.is_suspect) && kind == ENVELOPE_CORE) {
-            overhear(c, from, bytes + 1, n - 1);
+        if (is_core) {
+            admission_overhear(&c->admission, from, bytes + 1, n - 1);
         }
         return 0; /* the message counts as lost */
     }
     metric_add(&c->counters[C_MESSAGES_RECEIVED], 1);
-    if (kind == ENVELOPE_CORE) {
-        int rv = receive_core(c, from, bytes + 1, n - 1, e);
-        metric_add(&c->counters[C_MESSAGES_REFUSED], rv != 0);
-        return rv;
-    }
-    uint64_t term = cursor_u64(&cursor);
-    uint64_t round = cursor_u64(&cursor);
-    if ((kind != ENVELOPE_READ_ASK && kind != ENVELOPE_READ_ANSWER) || cursor.bad ||
-        cursor_left(&cursor) != 0) {
-        metric_add(&c->counters[C_MESSAGES_REFUSED], 1);
-        return error_set(e, Q_CORRUPT, "a message of kind %u and %zu bytes is not understood", kind, n);
-    }
-    if (kind == ENVELOPE_READ_ASK) {
-        answer_read(c, from, term, round);
-    } else if (read_index_answer(&c->reads, from, term, round)) {
-        consensus_settle(c);
-    }
-    return 0;
+    int rv = is_core ? receive_core(c, from, bytes + 1, n - 1, e)
+                     : leader_reads_receive(&c->reads, from, bytes, n, e);
+    metric_add(&c->counters[C_MESSAGES_REFUSED], rv != 0);
+    return rv;
 }
 
 void consensus_arriving(struct consensus *c, uint64_t from)
@@ -1124,11 +855,6 @@ unsigned consensus_members(const struct consensus *c, struct consensus_member *r
     return n;
 }
 
-bool consensus_settled(const struct consensus *c)
-{
-    return consensus_leads(c) && driver_settled(c->driver);
-}
-
 /* Handles the driver's code RV for a request. Returns a soft error; any other error stops the member. */
 static int finish_request(struct consensus *c, int rv, struct error *failed, const char *what, enum when when,
                           struct error *e)
@@ -1145,7 +871,7 @@ int consensus_change(struct consensus *c, enum consensus_change what, uint64_t i
     struct raft_configuration next;
     struct error failed;
 
-    if (!consensus_leads(c)) {
+    if (!c->status.leads) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
     TRY(voters_change(driver_configuration(c->driver), what, id, &next, e));
@@ -1158,52 +884,27 @@ int consensus_catch_up(struct consensus *c, uint64_t id, struct error *e)
 {
     struct error failed;
 
-    if (!consensus_leads(c)) {
+    if (!c->status.leads) {
         return error_set(e, Q_NOT_LEADER, "this node does not lead");
     }
     int rv = do_work(c, driver_catch_up(c->driver, env_now_ms(c->config.env), id, &failed));
     return finish_request(c, rv, &failed, "catch-up", SOON, e);
 }
 
-enum consensus_catch_up consensus_catch_up_state(const struct consensus *c, uint64_t id)
-{
-    return c->driver != NULL ? (enum consensus_catch_up)driver_catch_up_status(c->driver, id)
-                             : CONSENSUS_CATCH_UP_NONE;
-}
-
-void consensus_forget_member(struct consensus *c, uint64_t id)
-{
-    struct error e;
-
-    if (!has_failed(c)) {
-        die_if(c, meta_forget(c->files.meta, id, &e), &e);
-    }
-}
-
-bool consensus_removed(const struct consensus *c)
-{
-    return c->removed;
-}
-
 void consensus_retire_removed(struct consensus *c)
 {
-    struct meta_state state = *meta_state(c->files.meta);
-    struct error e;
+    struct meta_state state = *c->status.meta;
 
-    if (c->removed || has_failed(c)) {
+    if (c->status.removed || has_failed(c)) {
         return;
     }
     state.removed = true;
-    if (meta_save(c->files.meta, &state, &e) != 0) {
-        error_wrap(&e, "the removal of this node");
-        die(c, &e);
-        return;
-    }
-    c->removed = true;
-    c->role = CONSENSUS_FOLLOWER;
-    c->leader = 0;
-    c->has_changes = true;
-    if (c->timer != NULL) {
+    member_files_save(&c->files, &state, "the removal of this node");
+    if (!has_failed(c)) {
+        c->status.removed = true;
+        c->status.role = CONSENSUS_FOLLOWER;
+        update_status(c);
+        c->has_changes = true;
         settle_soon(c);
     }
 }
@@ -1228,7 +929,7 @@ int consensus_transfer(struct consensus *c, uint64_t to, struct error *e)
     if (leads(c) && driver_transferring(c->driver)) {
         return error_set(e, Q_BUSY, "leadership is being transferred already");
     }
-    if (consensus_leads(c) && to != 0) {
+    if (c->status.leads && to != 0) {
         TRY(voters_check_successor(driver_configuration(c->driver), c->config.id, to, e));
     }
     int rv = do_work(c, driver_transfer(c->driver, env_now_ms(c->config.env), to, &failed));
@@ -1236,91 +937,6 @@ int consensus_transfer(struct consensus *c, uint64_t to, struct error *e)
         return error_set(e, Q_NOT_FOUND, "no other voter can lead");
     }
     return finish_request(c, rv, &failed, "transfer", NOW, e);
-}
-
-bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term)
-{
-    struct read_index_view v;
-
-    if (!leads(c)) {
-        return false;
-    }
-    get_read_view(c, &v);
-    bool confirmed = read_index_is_witness(&v, id, term);
-    metric_add(&c->counters[C_READS], confirmed);
-    return confirmed;
-}
-
-/* A first round begins now, unless it would be confirmed inside this call. Each further one begins with the
- * timer, so that all who want a round in one iteration of the loop share it. */
-static void begin_round_soon(struct consensus *c)
-{
-    struct read_index_view v;
-
-    if (c->phase != PHASE_RUNNING) {
-        return;
-    }
-    get_read_view(c, &v);
-    if (v.leads && v.count > 1 && read_index_is_idle(&c->reads)) {
-        consensus_settle(c);
-    } else {
-        c->read_deadline_ms = 0;
-        start_timer(c);
-    }
-}
-
-void consensus_read(struct consensus *c, struct consensus_read *read)
-{
-    read_index_add(&c->reads, read);
-    begin_round_soon(c);
-}
-
-uint64_t consensus_next_round(const struct consensus *c)
-{
-    return read_index_next_round(&c->reads);
-}
-
-uint64_t consensus_confirmed_round(const struct consensus *c)
-{
-    return c->reads.confirmed;
-}
-
-void consensus_want_round(struct consensus *c, uint64_t round)
-{
-    read_index_want(&c->reads, round);
-    if (round == consensus_next_round(c)) {
-        begin_round_soon(c);
-    }
-}
-
-void consensus_watch_rounds(struct consensus *c, void (*confirmed)(void *ctx), void *ctx)
-{
-    c->on_round = confirmed;
-    c->round_ctx = ctx;
-}
-
-void consensus_allow_lease(struct consensus *c, uint64_t length_ms)
-{
-    read_lease_allow(&c->lease, c->term, length_ms);
-}
-
-bool consensus_read_by_lease(struct consensus *c)
-{
-    if (!may_use_lease(c)) {
-        return false;
-    }
-    uint64_t now_us = lease_now_us(c);
-    if (read_lease_want(&c->lease, now_us)) {
-        settle_soon(c);
-    }
-    bool holds = read_lease_holds(&c->lease, now_us);
-    metric_add(&c->counters[C_LEASE_READS], holds);
-    return holds;
-}
-
-bool consensus_holds_lease(const struct consensus *c)
-{
-    return may_use_lease(c) && read_lease_holds(&c->lease, lease_now_us(c));
 }
 
 void consensus_send_commit(struct consensus *c, uint64_t id, uint64_t index)
@@ -1333,29 +949,11 @@ void consensus_send_commit(struct consensus *c, uint64_t id, uint64_t index)
     }
 }
 
-void consensus_cancel_read(struct consensus_read *read)
-{
-    list_remove(&read->link);
-}
-
-/* The durable state of this node, and its records of other members */
-
-int consensus_admit(struct consensus *c, uint64_t id, uint64_t incarnation, struct error *e)
-{
-    struct error failed;
-    int rv = meta_admit(c->files.meta, id, incarnation, &failed);
-
-    if (rv != 0 && rv != Q_CONFLICT && rv != Q_TOO_BIG) {
-        die(c, &failed);
-    }
-    return rv == 0 ? 0 : error_copy(e, &failed);
-}
+/* Restrictions on leading */
 
 void consensus_fence(struct consensus *c, enum meta_fence why, uint64_t index)
 {
-    struct meta_state state = *meta_state(c->files.meta);
-    struct error e;
-
+    struct meta_state state = *c->status.meta;
     bool was_unconfirmed = state.fence == META_FENCE_LEADER || state.fence == META_FENCE_HISTORY;
     bool is_unconfirmed = why == META_FENCE_LEADER || why == META_FENCE_HISTORY;
     bool replaces_fence =
@@ -1366,43 +964,9 @@ void consensus_fence(struct consensus *c, enum meta_fence why, uint64_t index)
     }
     state.fence = why;
     state.fence_index = index;
-    if (meta_save(c->files.meta, &state, &e) != 0) {
-        error_wrap(&e, "the fence at index %" PRIu64, index);
-        die(c, &e);
-    }
+    member_files_save(&c->files, &state, "the fence at index %" PRIu64, index);
     c->may_campaign_fenced = false;
     permit_campaigns(c);
-}
-
-void consensus_set_min_read(struct consensus *c, uint64_t index, uint64_t term)
-{
-    struct meta_state state = *meta_state(c->files.meta);
-    struct error e;
-
-    if (term < state.min_read_term || (term == state.min_read_term && index <= state.min_read_index)) {
-        return;
-    }
-    state.min_read_index = index;
-    state.min_read_term = term;
-    if (meta_save(c->files.meta, &state, &e) != 0) {
-        error_wrap(&e, "the minimum index for reads, %" PRIu64, index);
-        die(c, &e);
-    }
-}
-
-void consensus_set_miscounted(struct consensus *c, bool miscounted)
-{
-    struct meta_state state = *meta_state(c->files.meta);
-    struct error e;
-
-    if (state.miscounted == miscounted) {
-        return;
-    }
-    state.miscounted = miscounted;
-    if (meta_save(c->files.meta, &state, &e) != 0) {
-        error_wrap(&e, "the result of a recount");
-        die(c, &e);
-    }
 }
 
 void consensus_let_campaign(struct consensus *c, bool may)
@@ -1431,54 +995,6 @@ void consensus_step_down(struct consensus *c)
     }
 }
 
-void consensus_save_peer_state(struct consensus *c)
-{
-    struct error e;
-
-    if (!has_failed(c)) {
-        die_if(c, meta_save_observed(c->files.meta, &e), &e);
-    }
-}
-
-void consensus_describe(struct consensus *c, uint64_t id, struct meta_peer *ret_own,
-                        struct meta_peer *ret_seen)
-{
-    const struct meta_peer *seen = meta_find_peer(c->files.meta, id);
-
-    *ret_own = peer_memory_describe(&c->files, consensus_term(c), consensus_applicable(c));
-    *ret_seen = seen != NULL ? *seen : (struct meta_peer){.id = id};
-}
-
-/* Passes on to the bootstrap whether the directory of member LIFE->id is new. */
-static void update_bootstrap(struct consensus *c, const struct meta_peer *life)
-{
-    const struct meta_state *state = meta_state(c->files.meta);
-
-    if (c->bootstrap.waits) {
-        bool is_new = life->durable_index <= member_files_first_index(&c->files);
-        bootstrap_connected(&c->bootstrap, life->id, is_new, state->superseded);
-        if (c->phase == PHASE_STARTING) {
-            settle_soon(c);
-        }
-    }
-}
-
-void consensus_record_peer(struct consensus *c, const struct meta_peer *life)
-{
-    const struct meta_peer *known = meta_find_peer(c->files.meta, life->id);
-
-    update_bootstrap(c, life);
-    if (c->copy.is_suspect && c->driver == NULL) {
-        copy_check_connected(&c->copy, life->id, life->term);
-        if (c->phase == PHASE_STARTING) {
-            settle_soon(c);
-        }
-    }
-    if (known != NULL && known->incarnation == life->incarnation) {
-        meta_observe(c->files.meta, life);
-    }
-}
-
 /* FLOOR applies to the members of the leader's configuration. That is the committed configuration here,
  * unless the committed one is newer than FLOOR: a member that was added since may lack these entries. */
 void consensus_remember_floor(struct consensus *c, uint64_t floor)
@@ -1494,158 +1010,16 @@ void consensus_remember_floor(struct consensus *c, uint64_t floor)
     }
 }
 
-static void retire(struct consensus *c, bool superseded, const struct error *why)
-{
-    struct meta_state state = *meta_state(c->files.meta);
-    struct error failed;
-
-    state.retired = true;
-    state.superseded = superseded;
-    die_if(c, meta_save(c->files.meta, &state, &failed), &failed);
-    die(c, why);
-}
-
-int consensus_check_own_disk(struct consensus *c, uint64_t from, const struct meta_peer *seen,
-                             struct error *e)
-{
-    const struct meta_state *state = meta_state(c->files.meta);
-
-    if (has_failed(c)) {
-        return error_copy(e, &c->cause);
-    }
-    if (seen->incarnation == 0) { /* an empty record passes */
-        return peer_memory_check(&c->memory, &c->files, consensus_term(c), from, &(struct meta_peer){0}, e);
-    }
-    if (seen->incarnation != state->incarnation) {
-        if (c->bootstrap.waits) {
-            bootstrap_superseded(&c->bootstrap, from);
-            save_superseded(c, true);
-        } else if (was_always_alone(c)) {
-            consensus_seed_refuse_superseded(c->config.id, e);
-            error_wrap(e, "told by node %" PRIu64, from);
-            retire(c, true, e);
-            return Q_CONFLICT;
-        }
-        return error_set(e, Q_CONFLICT,
-                         "node id %" PRIu64 " is taken: node %" PRIu64 " knows it as incarnation %016" PRIx64
-                         ", and this directory is %016" PRIx64 ". " META_KEEP_BOTH,
-                         c->config.id, from, seen->incarnation, state->incarnation);
-    }
-    /* Two copies can meet, and each then takes the other's original for the second process. */
-    if (seen->boots == META_SECOND_PROCESS && consensus_leader(c) != 0) {
-        return error_set(e, Q_CONFLICT, "node %" PRIu64 " is connected to another process of node %" PRIu64,
-                         from, c->config.id);
-    }
-    int rv = peer_memory_check(&c->memory, &c->files, consensus_term(c), from, seen, e);
-    if (rv == 0) {
-        if (c->phase == PHASE_STARTING && c->disk_check_until_ms > 0) {
-            c->disk_check_until_ms = 0;
-            settle_soon(c);
-        }
-        return 0;
-    }
-    if (rv == Q_CONFLICT) {
-        retire(c, false, e);
-    } else {
-        die(c, e);
-    }
-    return rv;
-}
-
-const struct copy_check *consensus_copy(const struct consensus *c)
-{
-    return &c->copy;
-}
-
-void consensus_confirm_leader(struct consensus *c, uint64_t term)
-{
-    if (c->phase == PHASE_STARTING && c->copy.is_suspect) {
-        copy_check_confirm_leader(&c->copy, term);
-        settle_soon(c);
-    }
-}
-
-bool consensus_superseded(const struct consensus *c)
-{
-    return c->bootstrap.waits && meta_state(c->files.meta)->superseded;
-}
-
-const struct bootstrap *consensus_bootstrap(const struct consensus *c)
-{
-    return &c->bootstrap;
-}
-
 /* State. */
 
-enum consensus_role consensus_role(const struct consensus *c)
+const struct consensus_status *consensus_status(const struct consensus *c)
 {
-    return c->role;
+    return &c->status;
 }
 
-bool consensus_leads(const struct consensus *c)
+const struct consensus_parts *consensus_parts(const struct consensus *c)
 {
-    return leads(c) && !driver_transferring(c->driver) && meta_state(c->files.meta)->fence == META_NO_FENCE &&
-           c->claim == CONSENSUS_MAY_LEAD;
-}
-
-uint64_t consensus_term(const struct consensus *c)
-{
-    /* After a failure, only the term that was saved counts. */
-    return c->phase == PHASE_RUNNING ? driver_term(c->driver) : meta_state(c->files.meta)->term;
-}
-
-uint64_t consensus_leader(const struct consensus *c)
-{
-    return takes_part(c) ? driver_leader(c->driver) : 0;
-}
-
-uint64_t consensus_commit(const struct consensus *c)
-{
-    return c->driver ? driver_commit(c->driver) : 0;
-}
-
-uint64_t consensus_leader_commit(const struct consensus *c)
-{
-    return c->driver ? driver_leader_commit(c->driver) : 0;
-}
-
-uint64_t consensus_leader_commit_age_ms(const struct consensus *c)
-{
-    if (consensus_role(c) == CONSENSUS_LEADER) {
-        return 0;
-    }
-    return c->driver ? env_now_ms(c->config.env) - driver_leader_commit_ms(c->driver) : UINT64_MAX;
-}
-
-uint64_t consensus_applicable(const struct consensus *c)
-{
-    return c->driver ? driver_applicable(c->driver) : 0;
-}
-
-uint64_t consensus_first(const struct consensus *c)
-{
-    return log_first(c->files.log);
-}
-
-uint64_t consensus_last(const struct consensus *c)
-{
-    return log_last(c->files.log);
-}
-
-uint64_t consensus_durable(const struct consensus *c)
-{
-    return log_durable(c->files.log);
-}
-
-uint64_t consensus_compacted_index(const struct consensus *c)
-{
-    return meta_state(c->files.meta)->snapshot_index;
-}
-
-uint32_t consensus_entry_max(const struct consensus *c)
-{
-    uint32_t max = log_entry_max(c->files.log);
-    return max < CONSENSUS_ENTRY_MAX ? max : CONSENSUS_ENTRY_MAX;
+    return &c->parts;
 }
 
 bool consensus_is_voter(const struct consensus *c, uint64_t id)
@@ -1653,12 +1027,18 @@ bool consensus_is_voter(const struct consensus *c, uint64_t id)
     return c->driver != NULL && configuration_is_voter(driver_configuration(c->driver), id);
 }
 
-uint64_t consensus_match(const struct consensus *c, uint64_t id)
+static uint64_t match_of(const struct consensus *c, uint64_t id)
+{
+    return id == c->config.id ? log_durable(c->files.log) : driver_match(c->driver, id);
+}
+
+struct consensus_progress consensus_progress(const struct consensus *c, uint64_t id)
 {
     if (!leads(c)) {
-        return 0;
+        return (struct consensus_progress){.match = 0};
     }
-    return id == c->config.id ? log_durable(c->files.log) : driver_match(c->driver, id);
+    return (struct consensus_progress){match_of(c, id),
+                                       (enum consensus_catch_up)driver_catch_up_status(c->driver, id)};
 }
 
 uint64_t consensus_floor(const struct consensus *c)
@@ -1669,65 +1049,10 @@ uint64_t consensus_floor(const struct consensus *c)
     }
     const struct raft_configuration *members = driver_configuration(c->driver);
     for (unsigned i = 0; i < members->n; i++) {
-        uint64_t match = consensus_match(c, members->servers[i].id);
+        uint64_t match = match_of(c, members->servers[i].id);
         floor = match < floor ? match : floor;
     }
     return floor == UINT64_MAX ? 0 : floor;
-}
-
-const struct meta_state *consensus_meta(const struct consensus *c)
-{
-    return meta_state(c->files.meta);
-}
-
-int consensus_entry(struct consensus *c, uint64_t index, struct log_entry *ret_entry, struct error *e)
-{
-    return log_get(c->files.log, index, ret_entry, e);
-}
-
-struct log *consensus_log(const struct consensus *c)
-{
-    return c->files.log;
-}
-
-const struct driver *consensus_driver(const struct consensus *c)
-{
-    return c->driver;
-}
-
-uint64_t consensus_log_bytes(const struct consensus *c)
-{
-    struct log_stats stats;
-    log_stats(c->files.log, &stats);
-    return stats.file_bytes;
-}
-
-bool consensus_lacks_room(const struct consensus *c)
-{
-    return log_lacks_room(c->files.log) ||
-           (c->recovery.repair != NULL && log_repair_lacks_room(c->recovery.repair));
-}
-
-void consensus_retry(struct consensus *c)
-{
-    if (!has_failed(c)) {
-        log_retry(c->files.log);
-    }
-    if (!has_failed(c) && c->recovery.repair != NULL) {
-        log_repair_retry(c->recovery.repair);
-    }
-}
-
-enum log_wipe consensus_wipe(struct consensus *c, uint64_t index)
-{
-    return has_failed(c) || c->recovery.repair != NULL ? LOG_WIPE_NEEDS_TIME : log_wipe(c->files.log, index);
-}
-
-void consensus_renew_segments(struct consensus *c)
-{
-    if (!has_failed(c) && c->recovery.repair == NULL) {
-        log_renew_segments(c->files.log);
-    }
 }
 
 void consensus_metrics(struct consensus *c, struct metrics *metrics)
@@ -1737,23 +1062,26 @@ void consensus_metrics(struct consensus *c, struct metrics *metrics)
 
 const char *consensus_check_state(const struct consensus *c)
 {
-    const struct meta_state *state = meta_state(c->files.meta);
+    const struct consensus_status *s = &c->status;
+    struct consensus_status due = *s;
 
     if (has_failed(c)) {
         return NULL;
     }
-    if ((c->driver != NULL) != (c->phase == PHASE_RUNNING)) {
+    if ((c->driver != NULL) != (c->status.phase == CONSENSUS_RUNNING)) {
         return "consensus: a member has a driver exactly when it runs";
     }
-    if (c->phase != PHASE_OPENED && (log_damaged(c->files.log) || c->recovery.repair != NULL)) {
+    if (c->status.phase != CONSENSUS_OPENED && (log_damaged(c->files.log) || c->files.repair != NULL)) {
         return "consensus: a member that was started has a whole log and no repair";
     }
-    if (c->removed != state->removed || (c->install.due && state->installing == META_NOT_INSTALLING)) {
+    if (c->status.removed != s->meta->removed || (c->install.due && !member_files_installing(&c->files))) {
         return "consensus: a removal or an install is durable before it has an effect";
     }
-    if (takes_part(c) &&
-        (c->leader != driver_leader(c->driver) || (c->role == CONSENSUS_LEADER) != leads(c))) {
-        return "consensus: role and leader are those of the driver";
+    derive_status(c, &due);
+    if ((s->role == CONSENSUS_LEADER) != leads(c) || s->leads != due.leads || s->settled != due.settled ||
+        s->term != due.term || s->leader != due.leader || s->commit != due.commit ||
+        s->applicable != due.applicable || s->leader_commit != due.leader_commit) {
+        return "consensus: the status is that of the driver";
     }
-    return c->phase != PHASE_OPENED ? member_files_check_state(&c->files) : NULL;
+    return c->status.phase != CONSENSUS_OPENED ? member_files_check_state(&c->files) : NULL;
 }

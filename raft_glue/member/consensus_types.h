@@ -5,6 +5,31 @@
 #include "base/list.h"
 #include "raft_glue/log/meta.h"
 
+/* consensus.h has the diagram of the phases. */
+enum consensus_phase { CONSENSUS_OPENED, CONSENSUS_STARTING, CONSENSUS_RUNNING, CONSENSUS_FAILED };
+
+enum consensus_role { CONSENSUS_FOLLOWER, CONSENSUS_CANDIDATE, CONSENSUS_LEADER };
+
+/* The state of a member. It is updated in place by each event, before any callback that reports the event.
+ * The indexes are 0 before the member runs. */
+struct consensus_status {
+    enum consensus_phase phase;
+    enum consensus_role role;
+    bool leads; /* true if this node leads and accepts writes: no transfer or fence, and CONSENSUS_MAY_LEAD */
+    bool settled; /* true if it LEADS, an entry of its term is committed, and no change or catch-up runs */
+    bool removed; /* see consensus_retire_removed() */
+    uint64_t term;
+    uint64_t leader; /* 0: unknown */
+    uint64_t commit;
+    uint64_t applicable; /* committed, and durable here */
+    /* The higher of COMMIT and the leader's last known commit index. This log may lack those entries. */
+    uint64_t leader_commit;
+    uint64_t leader_commit_ms;     /* when a leader has last reported that index (monotonic); 0: never */
+    uint32_t entry_max;            /* the largest payload to propose */
+    const struct meta_state *meta; /* the durable state */
+    struct error cause;            /* of CONSENSUS_FAILED */
+};
+
 /* The extent to which a member may lead. */
 enum consensus_claim {
     CONSENSUS_MAY_LEAD,
@@ -49,7 +74,7 @@ struct consensus_config {
     const struct consensus_server *members;
     unsigned count;
     /* A founder with a new directory first connects to the other members (bootstrap.h). Needs
-     * consensus_check_own_disk() and consensus_record_peer(). If it is the only founder, it waits
+     * admission_check_own_disk() and admission_record_peer(). If it is the only founder, it waits
      * REDIAL_WAIT_MS for members that have joined its cluster. */
     bool bootstrap;
     uint64_t redial_wait_ms;
@@ -66,7 +91,7 @@ struct consensus_config {
     int (*applied)(void *ctx, uint64_t *ret_index, uint64_t *ret_term, struct error *e);
     /* Sends BYTES (borrowed) to another member. Messages may be lost, duplicated, reordered or late. */
     void (*send)(void *ctx, uint64_t to, const uint8_t *bytes, size_t n);
-    /* Role, term, leader, the members or consensus_applicable() has changed. Called at the end of
+    /* Role, term, leader, the members or the applicable index has changed. Called at the end of
      * consensus_receive() or from the loop, never inside another call. It may call any function. */
     void (*changed)(void *ctx);
     /* The leader's entries replace, from INDEX on, entries that were committed here and perhaps applied.
@@ -80,7 +105,8 @@ struct consensus_config {
     /* Replace the database with the snapshot of the last consensus_staged(), then call consensus_installed().
      * This cannot be undone: after a crash SWAP does it. Never inside another call. */
     void (*install)(void *ctx);
-    /* While recovering: consensus_wanted() or consensus_repaired() has changed. Never inside another call. */
+    /* While recovering: log_recovery_wanted() or log_recovery_is_done() has changed. Never inside another
+     * call. */
     void (*recovering)(void *ctx);
     /* Returns the length of the read lease that an earlier leader may hold, by this node's log. Called inside
      * consensus_receive(), so it may only read the log. NULL: there are no leases. */
@@ -93,7 +119,7 @@ struct consensus_config {
 /* The request of a linearizable read for the index that must be applied before it is answered. */
 struct consensus_read {
     /* If FAILED is NULL, wait until INDEX is applied, then read. After Q_NOT_LEADER, ask the leader. Never
-     * called inside consensus_read(). */
+     * called inside leader_reads_add(). */
     void (*done)(struct consensus_read *, uint64_t index, const struct error *failed);
 
     /* Private. */

@@ -35,12 +35,33 @@ static int drop_trailing_entries(struct member_files *f, struct error *e)
 
 int log_recovery_begin(struct log_recovery *r, struct error *e)
 {
+    assert(log_damaged(r->files->log));
     TRY(drop_trailing_entries(r->files, e));
-    if (r->repair != NULL) {
-        return log_repair_restart(r->repair, e);
+    if (r->files->repair != NULL) {
+        return log_repair_restart(r->files->repair, e);
     }
     struct log_config config = member_files_log_config(r->files);
-    return log_repair_new(&config, r->files->log, r->changed, &r->repair, e);
+    return log_repair_new(&config, r->files->log, r->changed, &r->files->repair, e);
+}
+
+const struct log_want *log_recovery_wanted(const struct log_recovery *r)
+{
+    const struct member_files *f = r->files;
+
+    return f->repair != NULL && f->status->phase != CONSENSUS_FAILED ? log_repair_want(f->repair) : NULL;
+}
+
+int log_recovery_add(struct log_recovery *r, enum log_proof proof, uint64_t before_term,
+                     const struct log_entry *entries, uint32_t n, uint32_t *ret_taken, struct error *e)
+{
+    int rv = log_repair_add(r->files->repair, proof, before_term, entries, n, ret_taken, e);
+
+    return rv == Q_NOMEM ? member_files_fail(r->files, e) : rv;
+}
+
+bool log_recovery_is_done(const struct log_recovery *r)
+{
+    return r->files->repair != NULL && log_repair_done(r->files->repair);
 }
 
 int log_recovery_skip(struct log_recovery *r, const struct consensus_snapshot *snapshot, struct error *e)
@@ -49,6 +70,8 @@ int log_recovery_skip(struct log_recovery *r, const struct consensus_snapshot *s
     struct raft_snapshot_metadata metadata;
     uint64_t last = log_last(r->files->log), known_in;
 
+    assert(log_damaged(r->files->log));
+    assert(!member_files_installing(r->files));
     if (snapshot->index <= state.snapshot_index || snapshot->index > last) {
         return error_set(e, Q_INVALID, "the log ends at index %" PRIu64 ", before %" PRIu64, last,
                          snapshot->index);
@@ -64,8 +87,8 @@ int log_recovery_adopt(struct log_recovery *r, struct log_report *ret_report, ui
                        struct error *e)
 {
     struct log *damaged = r->files->log;
-    uint64_t given = log_repair_added(r->repair);
-    assert(log_repair_done(r->repair));
+    uint64_t given = log_repair_added(r->files->repair);
+    assert(log_repair_done(r->files->repair));
     TRY(log_swap_finish(r->files->config.env, r->files->config.dir, e));
     TRY(member_files_open_log(r->files, ret_report, e));
     log_recovery_end(r);
@@ -76,8 +99,8 @@ int log_recovery_adopt(struct log_recovery *r, struct log_report *ret_report, ui
 
 void log_recovery_end(struct log_recovery *r)
 {
-    log_repair_free(r->repair);
-    r->repair = NULL;
+    log_repair_free(r->files->repair);
+    r->files->repair = NULL;
 }
 
 uint64_t log_recovery_losses(const struct log_recovery *r)

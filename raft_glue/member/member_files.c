@@ -2,10 +2,84 @@
 
 #include <inttypes.h>
 #include <raft.h>
+#include <stdarg.h>
+#include <stdio.h>
 
 #include "base/buf.h"
 #include "raft_glue/member/consensus_seed.h"
+#include "raft_glue/repair/log_repair.h"
 #include "raft_glue/repair/log_swap.h"
+
+int member_files_fail(struct member_files *f, const struct error *why)
+{
+    f->config.failed(f->config.ctx, why);
+    return why->code;
+}
+
+void member_files_save(struct member_files *f, const struct meta_state *state, const char *format, ...)
+{
+    struct error e;
+
+    if (meta_save(f->meta, state, &e) != 0) {
+        char what[64];
+        va_list arguments;
+
+        va_start(arguments, format);
+        vsnprintf(what, sizeof what, format, arguments);
+        va_end(arguments);
+        error_wrap(&e, "%s", what);
+        member_files_fail(f, &e);
+    }
+}
+
+void member_files_set_min_read(struct member_files *f, uint64_t index, uint64_t term)
+{
+    struct meta_state state = *meta_state(f->meta);
+
+    if (term > state.min_read_term || (term == state.min_read_term && index > state.min_read_index)) {
+        state.min_read_index = index;
+        state.min_read_term = term;
+        member_files_save(f, &state, "the minimum index for reads, %" PRIu64, index);
+    }
+}
+
+void member_files_set_miscounted(struct member_files *f, bool miscounted)
+{
+    struct meta_state state = *meta_state(f->meta);
+
+    if (state.miscounted != miscounted) {
+        state.miscounted = miscounted;
+        member_files_save(f, &state, "the result of a recount");
+    }
+}
+
+bool member_files_lack_room(const struct member_files *f)
+{
+    return log_lacks_room(f->log) || (f->repair != NULL && log_repair_lacks_room(f->repair));
+}
+
+void member_files_retry(struct member_files *f)
+{
+    if (f->status->phase != CONSENSUS_FAILED) {
+        log_retry(f->log);
+    }
+    if (f->status->phase != CONSENSUS_FAILED && f->repair != NULL) {
+        log_repair_retry(f->repair);
+    }
+}
+
+void member_files_renew_segments(struct member_files *f)
+{
+    if (f->status->phase != CONSENSUS_FAILED && f->repair == NULL) {
+        log_renew_segments(f->log);
+    }
+}
+
+enum log_wipe member_files_wipe(struct member_files *f, uint64_t index)
+{
+    return f->status->phase == CONSENSUS_FAILED || f->repair != NULL ? LOG_WIPE_NEEDS_TIME
+                                                                     : log_wipe(f->log, index);
+}
 
 struct log_config member_files_log_config(const struct member_files *f)
 {

@@ -2,6 +2,8 @@
  * at the first index in meta, and checks it against the database. compaction.h, log_recovery.h and
  * snapshot_install.h advance that index.
  *
+ * A save that fails stops the member: it enters CONSENSUS_FAILED, and its owner's fatal() is called.
+ *
  * Threads: loop only. */
 #ifndef QUORATE_RAFT_GLUE_MEMBER_MEMBER_FILES_H
 #define QUORATE_RAFT_GLUE_MEMBER_MEMBER_FILES_H
@@ -12,11 +14,40 @@
 /* The owner allocates it, sets the first group of fields, and zeroes the rest. */
 struct member_files {
     struct meta *meta; /* given */
-    /* Lacks the fields that come from meta: the cluster, and the beginning of the log. */
+    const struct consensus_status *status;
+    /* Lacks the fields that come from meta: the cluster, and the beginning of the log. FAILED stops the
+     * member. */
     struct log_config config;
 
-    struct log *log; /* the owner may read it; NULL before member_files_open_log() */
+    /* NULL before member_files_open_log(). Users may read entries, but must not keep the pointer: a repair or
+     * an install may replace the log. */
+    struct log *log;
+    struct log_repair *repair; /* builds the log that replaces a damaged one (log_recovery.h); or NULL */
 };
+
+/* Records durably that reads need a database with the entry INDEX of TERM, or with one of a later term. Does
+ * nothing if a later entry is already set. */
+void member_files_set_min_read(struct member_files *f, uint64_t index, uint64_t term);
+/* Records durably whether a recount has replaced the digest of rows that may be wrong. The install of a
+ * snapshot clears the flag. */
+void member_files_set_miscounted(struct member_files *f, bool miscounted);
+/* True between the commit point of an install and its end. */
+bool member_files_installing(const struct member_files *f);
+
+/* As the functions of log.h with the same names, but they allow for a repair and for a member that has
+ * failed. Call member_files_retry() about every second while member_files_lack_room(). */
+bool member_files_lack_room(const struct member_files *f);
+void member_files_retry(struct member_files *f);
+void member_files_renew_segments(struct member_files *f);
+enum log_wipe member_files_wipe(struct member_files *f, uint64_t index);
+
+/* For the modules of this folder. */
+
+/* Stops the member. Returns the code of WHY. */
+int member_files_fail(struct member_files *f, const struct error *why);
+/* Blocking: saves STATE in meta. The format names the change, for the error that stops the member. */
+void member_files_save(struct member_files *f, const struct meta_state *state, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 /* Blocking: completes an interrupted swap of logs (log_swap.h), and opens the log. The caller closes an
  * earlier one. Errors (LOG stays as it is): those of log_open(). */
@@ -37,8 +68,6 @@ bool member_files_are_new(const struct member_files *f);
 /* Q_CORRUPT: the log does not continue a database whose last entry is INDEX of TERM. */
 [[nodiscard]] int member_files_check_database(const struct member_files *f, uint64_t index, uint64_t term,
                                               struct error *e);
-/* True between the commit point of an install and its end. */
-bool member_files_installing(const struct member_files *f);
 /* As consensus_check_state(), after member_files_check_database() has passed. */
 const char *member_files_check_state(const struct member_files *f);
 

@@ -1,6 +1,43 @@
 #include "raft_glue/member/peer_memory.h"
 
 #include <inttypes.h>
+#include <raft.h>
+
+int peer_memory_admit(struct member_files *f, uint64_t id, uint64_t incarnation, struct error *e)
+{
+    struct error failed;
+    int rv = meta_admit(f->meta, id, incarnation, &failed);
+
+    if (rv != 0 && rv != Q_CONFLICT && rv != Q_TOO_BIG) {
+        member_files_fail(f, &failed);
+    }
+    return rv == 0 ? 0 : error_copy(e, &failed);
+}
+
+void peer_memory_forget(struct member_files *f, uint64_t id)
+{
+    struct error e;
+
+    if (f->status->phase != CONSENSUS_FAILED && meta_forget(f->meta, id, &e) != 0) {
+        member_files_fail(f, &e);
+    }
+}
+
+void peer_memory_save(struct member_files *f)
+{
+    struct error e;
+
+    if (f->status->phase != CONSENSUS_FAILED && meta_save_observed(f->meta, &e) != 0) {
+        member_files_fail(f, &e);
+    }
+}
+
+struct meta_peer peer_memory_find(const struct member_files *f, uint64_t id)
+{
+    const struct meta_peer *seen = meta_find_peer(f->meta, id);
+
+    return seen != NULL ? *seen : (struct meta_peer){.id = id};
+}
 
 /* Ignores the term of a vote request and of its echo: a pre-vote sends that term before it is durable. */
 void peer_memory_note_message(struct member_files *f, const struct raft_message *message)
@@ -26,7 +63,7 @@ void peer_memory_note_index(struct member_files *f, uint64_t id, uint64_t index)
                               .id = id, .durable_index = index, .durable_term = log_term(f->log, index)});
 }
 
-struct meta_peer peer_memory_describe(const struct member_files *f, uint64_t term, uint64_t index)
+struct meta_peer peer_memory_describe(const struct member_files *f)
 {
     const struct meta_state *state = meta_state(f->meta);
 
@@ -35,9 +72,9 @@ struct meta_peer peer_memory_describe(const struct member_files *f, uint64_t ter
         .incarnation = state->incarnation,
         .boots = state->boots,
         .mark = state->marks[state->boots % META_MARKS],
-        .term = term,
-        .durable_index = index,
-        .durable_term = log_term(f->log, index),
+        .term = f->status->term,
+        .durable_index = f->status->applicable,
+        .durable_term = log_term(f->log, f->status->applicable),
     };
 }
 
@@ -47,9 +84,9 @@ static bool has_boot(const struct meta_state *own, const struct meta_peer *seen)
                                          own->marks[seen->boots % META_MARKS] == seen->mark);
 }
 
-static bool has_term_and_entry(const struct member_files *f, uint64_t term, const struct meta_peer *seen)
+static bool has_term_and_entry(const struct member_files *f, const struct meta_peer *seen)
 {
-    if (seen->term > term) {
+    if (seen->term > f->status->term) {
         return false;
     }
     if (log_damaged(f->log)) {
@@ -82,11 +119,11 @@ static int outlive_copy(struct member_files *f, const struct meta_peer *copy, st
     return meta_save(f->meta, &state, e);
 }
 
-int peer_memory_check(struct peer_memory *m, struct member_files *f, uint64_t term, uint64_t from,
+int peer_memory_check(struct peer_memory *m, struct member_files *f, uint64_t from,
                       const struct meta_peer *seen, struct error *e)
 {
     const struct meta_state *own = meta_state(f->meta);
-    bool has_promises = has_term_and_entry(f, term, seen);
+    bool has_promises = has_term_and_entry(f, seen);
 
     if (seen->boots == META_SECOND_PROCESS) {
         return error_set(e, Q_CONFLICT,
@@ -109,5 +146,6 @@ int peer_memory_check(struct peer_memory *m, struct member_files *f, uint64_t te
                      " saw boot %" PRIu64 ", term %" PRIu64 ", entry %" PRIu64 " of term %" PRIu64
                      "; the disk has boot %" PRIu64 ", term %" PRIu64 ", entry %" PRIu64 ")",
                      own->node_id, own->node_id, own->node_id, from, seen->boots, seen->term,
-                     seen->durable_index, seen->durable_term, own->boots, term, log_durable(f->log));
+                     seen->durable_index, seen->durable_term, own->boots, f->status->term,
+                     log_durable(f->log));
 }

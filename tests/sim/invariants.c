@@ -351,7 +351,7 @@ static bool final_entry(struct invariants *v, const struct group_node *node, uin
     struct log_entry entry;
     struct error e;
 
-    if (consensus_entry(node->replica->context.consensus, index, &entry, &e) != 0) {
+    if (log_get(node->replica->context.files->log, index, &entry, &e) != 0) {
         group_fail(v->group, "node %" PRIu64 " cannot read entry %" PRIu64 ": %s", node->id, index, e.text);
     } else if (known == NULL || known->term != entry.term || !known->has_content ||
                known->type != entry.type || known->len != entry.len ||

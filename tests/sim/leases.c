@@ -41,7 +41,8 @@ static bool has_later_candidate(const struct group *g, uint64_t term)
     for (unsigned i = 0; i < g->count; i++) {
         const struct consensus *c = consensus_of(&g->nodes[i]);
 
-        if (c != NULL && consensus_role(c) == CONSENSUS_CANDIDATE && consensus_term(c) > term) {
+        if (c != NULL && consensus_status(c)->role == CONSENSUS_CANDIDATE &&
+            consensus_status(c)->term > term) {
             return true;
         }
     }
@@ -53,16 +54,16 @@ void leases_check(struct group *g, uint64_t last_led_term, struct coverage *cove
     for (unsigned i = 0; i < g->count; i++) {
         const struct consensus *c = consensus_of(&g->nodes[i]);
 
-        if (c == NULL || !consensus_holds_lease(c)) {
+        if (c == NULL || !leader_reads_holds_lease(consensus_parts(c)->reads)) {
             continue;
         }
-        if (consensus_term(c) < last_led_term) {
+        if (consensus_status(c)->term < last_led_term) {
             group_fail(g,
                        "node %" PRIu64 " holds a read lease of term %" PRIu64 ", and term %" PRIu64
                        " has had a leader",
-                       g->nodes[i].id, consensus_term(c), last_led_term);
+                       g->nodes[i].id, consensus_status(c)->term, last_led_term);
         }
-        if (has_later_candidate(g, consensus_term(c))) {
+        if (has_later_candidate(g, consensus_status(c)->term)) {
             coverage_path(coverage, PATH_LEASE_OUTVOTED);
         }
     }

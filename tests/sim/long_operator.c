@@ -38,7 +38,7 @@ static void look_at(struct long_operator *o, struct group_node *node)
     o->judge->coverage->paths[PATH_LONG_LISTED] += node != group_leader(node->group);
     o->number = (unsigned)strtoul(w->account, NULL, 10);
     o->stage = w->stage;
-    o->term = consensus_term(list->context->consensus);
+    o->term = list->context->raft->term;
     /* It spares most writes for good, because the longest ones would hardly ever survive its looks. */
     if (o->number != 0 && o->number % ENDS_EACH == 0 && rng_between(&o->rng, 1, ENDS_IN) == 1) {
         o->call = long_call_begin(node);

@@ -7,7 +7,7 @@
 
 static struct log *log_of(struct replica *r)
 {
-    return consensus_log(r->context.consensus);
+    return r->context.files->log;
 }
 
 static unsigned voters(const struct consensus *c, uint64_t id, bool *ret_there)
@@ -67,22 +67,22 @@ static bool sends(const struct replica *r)
 void peek(struct replica *r, struct peek *ret_peek)
 {
     const struct consensus *c = r->context.consensus;
-    const struct meta_state *meta = consensus_meta(c);
+    const struct meta_state *meta = consensus_status(c)->meta;
     const struct store_position *at = applier_position(r->context.applier);
-    const struct log *log = consensus_log(c);
-    const struct driver *driver = consensus_driver(c);
+    const struct log *log = consensus_parts(c)->files->log;
+    const struct driver *driver = consensus_parts(c)->driver;
     struct log_hole hole = {.first = 0};
     struct log_stats stats;
     struct error why;
 
     log_stats(log, &stats);
-    if (consensus_recovering(c)) {
+    if (log_damaged(consensus_parts(c)->files->log)) {
         log_hole(log, log_first(log), &hole);
     }
     *ret_peek = (struct peek){
-        .removed = consensus_removed(c),
+        .removed = consensus_status(c)->removed,
         .runs = driver != NULL,
-        .recovering = consensus_recovering(c),
+        .recovering = log_damaged(consensus_parts(c)->files->log),
         .hole = hole.first,
         .leads = driver != NULL && driver_state(driver) == RAFT_LEADER,
         .fenced = r->fence.raised,
@@ -96,7 +96,7 @@ void peek(struct replica *r, struct peek *ret_peek)
         .vote = meta->vote,
         .core_term = driver != NULL ? driver_term(driver) : 0,
         .core_vote = driver != NULL ? driver_vote(driver) : 0,
-        .commit = consensus_commit(c),
+        .commit = consensus_status(c)->commit,
         .applied = at->index,
         .applied_term = at->term,
         .first = log_first(log),
@@ -125,12 +125,12 @@ struct peek_long peek_long(struct replica *r)
 
 uint64_t peek_boots(struct replica *r)
 {
-    return consensus_meta(r->context.consensus)->boots;
+    return r->context.raft->meta->boots;
 }
 
 uint64_t peek_remembered_boots(struct replica *r, uint64_t id)
 {
-    const struct meta_state *meta = consensus_meta(r->context.consensus);
+    const struct meta_state *meta = r->context.raft->meta;
     for (uint32_t i = 0; i < meta->peers; i++) {
         if (meta->peer[i].id == id) {
             return meta->peer[i].boots;

@@ -84,8 +84,9 @@ static bool has_run(struct consensus *c, uint64_t index, uint32_t sum)
     struct error e;
 
     for (const struct passed_run *run = runs; run < runs + RUNS; run++) {
-        if (run->index == index && run->term == consensus_term(c) && run->sum == sum) {
-            return run->ran_on_applied || consensus_entry(c, index - 1, &before, &e) != 0 ||
+        if (run->index == index && run->term == consensus_status(c)->term && run->sum == sum) {
+            return run->ran_on_applied ||
+                   log_get(consensus_parts(c)->files->log, index - 1, &before, &e) != 0 ||
                    (before.type == LOG_COMMANDS && crc32c(0, before.data, before.len) == run->sum_before);
         }
     }
@@ -95,11 +96,11 @@ static bool has_run(struct consensus *c, uint64_t index, uint32_t sum)
 int __wrap_consensus_submit(struct consensus *c, enum log_entry_type type, const void *p, uint32_t len,
                             struct error *e)
 {
-    uint64_t index = consensus_last(c) + 1;
+    uint64_t index = log_last(consensus_parts(c)->files->log) + 1;
 
     if (type == LOG_COMMANDS && !has_run(c, index, crc32c(0, p, len))) {
         group_fail(group, "entry %" PRIu64 " of term %" PRIu64 " has not run on the state before it", index,
-                   consensus_term(c));
+                   consensus_status(c)->term);
     }
     return __real_consensus_submit(c, type, p, len, e);
 }

@@ -38,14 +38,14 @@ static void cut(unsigned a, unsigned b, bool cut_off)
 
 static bool superseded(unsigned i)
 {
-    return consensus_superseded(cluster.nodes[i].replica->context.consensus);
+    return admission_is_superseded(cluster.nodes[i].replica->context.admission);
 }
 
 static void expect_no_other_cluster(unsigned first_lost)
 {
     for (unsigned i = first_lost; i < cluster.count; i++) {
         assert_true(superseded(i));
-        assert_int_equal(consensus_last(cluster.nodes[i].replica->context.consensus), 1);
+        assert_int_equal(log_last(cluster.nodes[i].replica->context.files->log), 1);
     }
 }
 

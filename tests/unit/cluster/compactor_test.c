@@ -8,9 +8,16 @@
 
 enum { LOG_BYTES = 1000, WAL_BYTES = 500 };
 
-struct consensus {
-    uint64_t bytes, applicable, compacted;
+struct log {
+    uint64_t bytes;
     uint64_t per_index; /* bytes of an entry, from the last applicable one backwards */
+};
+
+struct consensus {
+    struct consensus_status status;
+    struct meta_state meta;
+    struct member_files files;
+    struct log log;
     unsigned compactions, tried;
     enum error_code refusal;
 };
@@ -22,19 +29,9 @@ struct store {
     bool failing, full, read; /* read: a reader keeps the WAL as it is */
 };
 
-uint64_t consensus_log_bytes(const struct consensus *c)
+uint64_t log_file_bytes(const struct log *l)
 {
-    return c->bytes;
-}
-
-uint64_t consensus_applicable(const struct consensus *c)
-{
-    return c->applicable;
-}
-
-uint64_t consensus_compacted_index(const struct consensus *c)
-{
-    return c->compacted;
+    return l->bytes;
 }
 
 int consensus_compact(struct consensus *c, uint64_t index, uint64_t keep_from, struct error *e)
@@ -44,14 +41,14 @@ int consensus_compact(struct consensus *c, uint64_t index, uint64_t keep_from, s
     if (c->refusal != Q_OK) {
         return error_set(e, c->refusal, "not now");
     }
-    c->compacted = index;
+    c->meta.snapshot_index = index;
     c->compactions++;
     return 0;
 }
 
-uint64_t consensus_index_within(const struct consensus *c, uint64_t bytes)
+uint64_t log_index_within(const struct log *l, uint64_t bytes)
 {
-    return c->applicable - bytes / c->per_index + 1;
+    return CONTAINER_OF(l, struct consensus, log)->status.applicable - bytes / l->per_index + 1;
 }
 
 uint64_t store_wal_bytes(const struct store *s)
@@ -142,8 +139,13 @@ static uint64_t connected_floor(void *ctx, uint64_t *ret_bytes)
 
 static void renew(void)
 {
-    scene.context = (struct context){
-        .env = sim_node_env(scene.node), .consensus = &scene.consensus, .store = &scene.store};
+    scene.consensus.status.meta = &scene.consensus.meta;
+    scene.consensus.files.log = &scene.consensus.log;
+    scene.context = (struct context){.env = sim_node_env(scene.node),
+                                     .consensus = &scene.consensus,
+                                     .raft = &scene.consensus.status,
+                                     .files = &scene.consensus.files,
+                                     .store = &scene.store};
     scene.compactor = (struct compactor){
         .context = &scene.context,
         .log_bytes = scene.log_bytes,
@@ -162,10 +164,10 @@ static int set_up(void **state)
     scene.node = sim_node_new(scene.sim, "n");
     scene.log_bytes = LOG_BYTES;
     scene.keep_bytes = scene.limit = scene.last = scene.connected = UINT64_MAX;
-    scene.consensus.per_index = 100;
+    scene.consensus.log.per_index = 100;
     sim_node_boot(scene.node);
     renew();
-    scene.store.applied = scene.consensus.applicable = 100;
+    scene.store.applied = scene.consensus.status.applicable = 100;
     return 0;
 }
 
@@ -194,7 +196,7 @@ static void poll_and_settle(uint64_t floor)
 
 TEST_CASE_WITH(nothing_happens_before_enough_has_come, set_up, tear_down)
 {
-    scene.consensus.bytes = LOG_BYTES - 1;
+    scene.consensus.log.bytes = LOG_BYTES - 1;
     scene.store.wal = WAL_BYTES - 1;
     poll_and_settle(100);
     assert_int_equal(scene.store.checkpoints, 0);
@@ -202,7 +204,7 @@ TEST_CASE_WITH(nothing_happens_before_enough_has_come, set_up, tear_down)
 
 TEST_CASE_WITH(nothing_happens_before_anything_is_applied, set_up, tear_down)
 {
-    scene.consensus.bytes = LOG_BYTES;
+    scene.consensus.log.bytes = LOG_BYTES;
     scene.store.applied = 0;
     poll_and_settle(100);
     assert_int_equal(scene.store.checkpoints, 0);
@@ -210,15 +212,15 @@ TEST_CASE_WITH(nothing_happens_before_anything_is_applied, set_up, tear_down)
 
 TEST_CASE_WITH(a_grown_log_is_let_go_up_to_what_the_database_holds, set_up, tear_down)
 {
-    scene.consensus.bytes = LOG_BYTES;
-    scene.consensus.applicable = 300;
+    scene.consensus.log.bytes = LOG_BYTES;
+    scene.consensus.status.applicable = 300;
     poll(200);
     assert_int_equal(scene.store.checkpoints, 0); /* not inside the call */
     settle();
     assert_int_equal(scene.store.checkpoints, 1);
     assert_int_equal(scene.done, 1);
     assert_int_equal(scene.done_at, 100);
-    assert_int_equal(scene.consensus.compacted, 100);
+    assert_int_equal(scene.consensus.meta.snapshot_index, 100);
 }
 
 TEST_CASE_WITH(a_grown_wal_is_enough, set_up, tear_down)
@@ -226,7 +228,7 @@ TEST_CASE_WITH(a_grown_wal_is_enough, set_up, tear_down)
     scene.store.wal = WAL_BYTES;
     poll_and_settle(100);
     assert_int_equal(scene.store.checkpoints, 1);
-    assert_int_equal(scene.consensus.compacted, 100);
+    assert_int_equal(scene.consensus.meta.snapshot_index, 100);
     poll_and_settle(100);
     assert_int_equal(scene.store.checkpoints, 1);
 }
@@ -281,66 +283,66 @@ TEST_CASE_WITH(a_full_wal_starts_a_checkpoint_but_not_one_with_each_entry, set_u
 
 TEST_CASE_WITH(no_more_goes_than_every_member_has, set_up, tear_down)
 {
-    scene.consensus.bytes = LOG_BYTES;
+    scene.consensus.log.bytes = LOG_BYTES;
     poll(40);
     poll_and_settle(90); /* one is under way, with the floor of its beginning */
-    assert_int_equal(scene.consensus.compacted, 40);
+    assert_int_equal(scene.consensus.meta.snapshot_index, 40);
     assert_int_equal(scene.store.checkpoints, 1);
 }
 
 TEST_CASE_WITH(no_more_goes_than_is_applicable, set_up, tear_down)
 {
-    scene.consensus.bytes = LOG_BYTES;
-    scene.consensus.applicable = 70;
+    scene.consensus.log.bytes = LOG_BYTES;
+    scene.consensus.status.applicable = 70;
     poll_and_settle(90);
-    assert_int_equal(scene.consensus.compacted, 70);
+    assert_int_equal(scene.consensus.meta.snapshot_index, 70);
 }
 
 TEST_CASE_WITH(a_floor_that_does_not_move_costs_few_checkpoints, set_up, tear_down)
 {
-    scene.consensus.bytes = LOG_BYTES;
+    scene.consensus.log.bytes = LOG_BYTES;
     for (unsigned i = 0; i < 10; i++) {
         poll_and_settle(0); /* a member has nothing */
     }
     assert_int_equal(scene.store.checkpoints, 1);
     assert_int_equal(scene.done + scene.consensus.tried, 0);
 
-    scene.consensus.bytes = 2 * LOG_BYTES;
+    scene.consensus.log.bytes = 2 * LOG_BYTES;
     poll_and_settle(60);
     assert_int_equal(scene.store.checkpoints, 2);
-    assert_int_equal(scene.consensus.compacted, 60);
+    assert_int_equal(scene.consensus.meta.snapshot_index, 60);
 }
 
 TEST_CASE_WITH(after_a_compaction_growth_counts_from_what_is_left, set_up, tear_down)
 {
-    scene.consensus.bytes = 10 * LOG_BYTES;
+    scene.consensus.log.bytes = 10 * LOG_BYTES;
     poll_and_settle(50);
-    scene.consensus.bytes = LOG_BYTES / 2; /* most of it is gone */
+    scene.consensus.log.bytes = LOG_BYTES / 2; /* most of it is gone */
     poll_and_settle(100);
     assert_int_equal(scene.store.checkpoints, 1);
 
-    scene.consensus.bytes = LOG_BYTES / 2 + LOG_BYTES;
+    scene.consensus.log.bytes = LOG_BYTES / 2 + LOG_BYTES;
     poll_and_settle(100);
     assert_int_equal(scene.store.checkpoints, 2);
 }
 
 TEST_CASE_WITH(what_is_refused_is_tried_again_later, set_up, tear_down)
 {
-    scene.consensus.bytes = LOG_BYTES;
+    scene.consensus.log.bytes = LOG_BYTES;
     scene.consensus.refusal = Q_BUSY;
     poll_and_settle(100);
     assert_int_equal(scene.consensus.tried, 1);
     assert_int_equal(scene.done + scene.failures, 0);
 
     scene.consensus.refusal = Q_OK;
-    scene.consensus.bytes = 2 * LOG_BYTES;
+    scene.consensus.log.bytes = 2 * LOG_BYTES;
     poll_and_settle(100);
     assert_int_equal(scene.done, 1);
 }
 
 TEST_CASE_WITH(a_disk_that_fails_is_told, set_up, tear_down)
 {
-    scene.consensus.bytes = LOG_BYTES;
+    scene.consensus.log.bytes = LOG_BYTES;
     scene.store.failing = true;
     poll_and_settle(100);
     assert_int_equal(scene.failures, 1);
@@ -374,7 +376,7 @@ TEST_CASE_WITH(room_is_made_although_nothing_is_due, set_up, tear_down)
     compactor_make_room(&scene.compactor, 60);
     settle();
     assert_int_equal(scene.store.checkpoints, 1);
-    assert_int_equal(scene.consensus.compacted, 60);
+    assert_int_equal(scene.consensus.meta.snapshot_index, 60);
 }
 
 TEST_CASE_WITH(a_last_checkpoint_without_room_ends_and_is_no_failure, set_up, tear_down)
@@ -398,7 +400,7 @@ TEST_CASE_WITH(the_last_checkpoint_holds_everything, set_up, tear_down)
 
 TEST_CASE_WITH(the_last_checkpoint_comes_after_the_one_that_is_under_way, set_up, tear_down)
 {
-    scene.consensus.bytes = LOG_BYTES;
+    scene.consensus.log.bytes = LOG_BYTES;
     poll(100);
     while (scene.store.checkpoints == 0) {
         assert_true(sim_step(scene.sim));
@@ -412,7 +414,7 @@ TEST_CASE_WITH(the_last_checkpoint_comes_after_the_one_that_is_under_way, set_up
 
 TEST_CASE_WITH(after_a_failure_there_is_no_other_try, set_up, tear_down)
 {
-    scene.consensus.bytes = LOG_BYTES;
+    scene.consensus.log.bytes = LOG_BYTES;
     scene.store.failing = true;
     poll(100);
     compactor_finish(&scene.compactor, on_finished, NULL);
@@ -435,21 +437,21 @@ TEST_CASE_WITH(a_log_that_is_too_long_goes_although_a_member_lacks_it, set_up, t
 {
     scene.keep_bytes = 2 * LOG_BYTES;
     renew();
-    scene.consensus.bytes = 2 * LOG_BYTES;
+    scene.consensus.log.bytes = 2 * LOG_BYTES;
     poll_and_settle(10);
-    assert_int_equal(scene.consensus.compacted, 10);
+    assert_int_equal(scene.consensus.meta.snapshot_index, 10);
 
-    scene.consensus.bytes = 4 * LOG_BYTES;
+    scene.consensus.log.bytes = 4 * LOG_BYTES;
     poll_and_settle(10);
-    assert_int_equal(scene.consensus.compacted, 80); /* the last 20 entries take what may be kept */
+    assert_int_equal(scene.consensus.meta.snapshot_index, 80); /* the last 20 entries take what may be kept */
 }
 
 TEST_CASE_WITH(the_log_stays_for_a_snapshot_that_is_under_way, set_up, tear_down)
 {
     scene.limit = 30;
-    scene.consensus.bytes = LOG_BYTES;
+    scene.consensus.log.bytes = LOG_BYTES;
     poll_and_settle(90);
-    assert_int_equal(scene.consensus.compacted, 30);
+    assert_int_equal(scene.consensus.meta.snapshot_index, 30);
 }
 
 TEST_CASE_WITH(a_snapshot_keeps_twice_as_much_log_and_not_more, set_up, tear_down)
@@ -457,16 +459,17 @@ TEST_CASE_WITH(a_snapshot_keeps_twice_as_much_log_and_not_more, set_up, tear_dow
     scene.keep_bytes = 2 * LOG_BYTES;
     scene.limit = 70;
     renew();
-    scene.consensus.bytes = 6 * LOG_BYTES;
+    scene.consensus.log.bytes = 6 * LOG_BYTES;
     poll_and_settle(100);
-    assert_int_equal(scene.consensus.compacted, 70);
+    assert_int_equal(scene.consensus.meta.snapshot_index, 70);
 
     scene.limit = 30;
-    scene.consensus.applicable = 150;
+    scene.consensus.status.applicable = 150;
     scene.store.applied = 150;
-    scene.consensus.bytes = 9 * LOG_BYTES;
+    scene.consensus.log.bytes = 9 * LOG_BYTES;
     poll_and_settle(100);
-    assert_int_equal(scene.consensus.compacted, 110); /* the last 40 entries take twice what may be kept */
+    assert_int_equal(scene.consensus.meta.snapshot_index,
+                     110); /* the last 40 entries take twice what may be kept */
 }
 
 TEST_CASE_WITH(a_connected_member_keeps_more_log_but_not_all, set_up, tear_down)
@@ -474,14 +477,14 @@ TEST_CASE_WITH(a_connected_member_keeps_more_log_but_not_all, set_up, tear_down)
     scene.keep_bytes = 2 * LOG_BYTES;
     scene.connected = 40;
     renew();
-    scene.consensus.bytes = 9 * LOG_BYTES;
+    scene.consensus.log.bytes = 9 * LOG_BYTES;
     poll_and_settle(10);
-    assert_int_equal(scene.consensus.compacted, 40);
+    assert_int_equal(scene.consensus.meta.snapshot_index, 40);
 
-    scene.consensus.applicable = scene.store.applied = 150;
-    scene.consensus.bytes = 14 * LOG_BYTES;
+    scene.consensus.status.applicable = scene.store.applied = 150;
+    scene.consensus.log.bytes = 14 * LOG_BYTES;
     poll_and_settle(10);
-    assert_int_equal(scene.consensus.compacted, 80); /* the last 70 entries take what may be kept */
+    assert_int_equal(scene.consensus.meta.snapshot_index, 80); /* the last 70 entries take what may be kept */
 }
 
 TEST_CASE_WITH(what_this_node_needs_itself_stays_however_long_it_is, set_up, tear_down)
@@ -489,9 +492,9 @@ TEST_CASE_WITH(what_this_node_needs_itself_stays_however_long_it_is, set_up, tea
     scene.keep_bytes = 2 * LOG_BYTES;
     scene.last = 30;
     renew();
-    scene.consensus.bytes = 4 * LOG_BYTES;
+    scene.consensus.log.bytes = 4 * LOG_BYTES;
     poll_and_settle(100);
-    assert_int_equal(scene.consensus.compacted, 30);
+    assert_int_equal(scene.consensus.meta.snapshot_index, 30);
 }
 
 TEST_CASE_WITH(nothing_is_started_while_checkpoints_do_nothing, set_up, tear_down)

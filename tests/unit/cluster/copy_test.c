@@ -62,10 +62,7 @@ static bool is_connected(const struct group_node *a, const struct group_node *b)
 
 static uint64_t boots_seen(const struct group_node *by, const struct group_node *of)
 {
-    struct meta_peer own, seen;
-
-    consensus_describe(by->replica->context.consensus, of->id, &own, &seen);
-    return seen.boots;
+    return peer_memory_find(by->replica->context.files, of->id).boots;
 }
 
 /* As a node of 0.4.0, it admits each process. */
@@ -254,7 +251,7 @@ CLUSTER_TEST(an_original_that_lacks_what_its_copy_has_acknowledged_stops, set_up
     cluster_cut(original, false);
 
     CLUSTER_UNTIL(original->broken);
-    assert_int_equal(consensus_meta(original->replica->context.consensus)->boots, 1);
+    assert_int_equal(original->replica->context.raft->meta->boots, 1);
 }
 
 /* The members that saw those starts have never met this process. */

@@ -25,7 +25,11 @@ static struct rig {
     struct divergence_verdict verdict;
 } rig;
 
-bool consensus_recovering(const struct consensus *c)
+static const struct meta_state meta;
+static const struct consensus_status raft = {.meta = &meta};
+static struct member_files files;
+
+bool log_damaged(const struct log *l)
 {
     return false;
 }
@@ -58,18 +62,6 @@ const struct store_position *applier_position(const struct applier *a)
     static const struct store_position at = {.index = INDEX};
 
     return &at;
-}
-
-const struct meta_state *consensus_meta(const struct consensus *c)
-{
-    static const struct meta_state state;
-
-    return &state;
-}
-
-uint64_t consensus_leader(const struct consensus *c)
-{
-    return 0;
 }
 
 static enum divergence_count counted(void *ctx, uint64_t index)
@@ -127,7 +119,8 @@ static int tear_down(void **state)
 /* Node SELF, whose digest begins with OWN. */
 static void begin(uint64_t self, uint8_t own)
 {
-    rig.context = (struct context){.env = rig.env, .id = self, .members = rig.members};
+    rig.context =
+        (struct context){.raft = &raft, .files = &files, .env = rig.env, .id = self, .members = rig.members};
     rig.divergence = (struct divergence){
         .context = &rig.context,
         .counted = counted,

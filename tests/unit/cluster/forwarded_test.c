@@ -9,11 +9,7 @@
 #include "storage/command/command.h"
 #include "tests/unit/test.h"
 
-struct consensus {
-    enum consensus_role role;
-    uint64_t commit;
-    struct consensus_read *read; /* the last that was asked for */
-};
+static struct consensus_read *asked; /* the last read that was asked for */
 
 struct trials {
     struct error refusal; /* code not Q_OK: of every push */
@@ -27,27 +23,17 @@ struct rpc {
     char result[32];
 };
 
-enum consensus_role consensus_role(const struct consensus *c)
+void leader_reads_add(struct leader_reads *r, struct consensus_read *read)
 {
-    return c->role;
+    asked = read;
 }
 
-uint64_t consensus_commit(const struct consensus *c)
-{
-    return c->commit;
-}
-
-void consensus_read(struct consensus *c, struct consensus_read *read)
-{
-    c->read = read;
-}
-
-bool consensus_read_with(struct consensus *c, uint64_t id, uint64_t term)
+bool leader_reads_is_witnessed(struct leader_reads *r, uint64_t id, uint64_t term)
 {
     return term == 7;
 }
 
-bool consensus_read_by_lease(struct consensus *c)
+bool leader_reads_use_lease(struct leader_reads *r)
 {
     return false;
 }
@@ -110,7 +96,7 @@ static const struct env_ops clock_only = {.now_us = now_us};
 
 static struct scene {
     struct env env;
-    struct consensus consensus;
+    struct consensus_status raft;
     struct trials trials;
     struct rpc rpc;
     struct context context;
@@ -120,11 +106,12 @@ static struct scene {
 static int set_up(void **state)
 {
     scene = (struct scene){.env.ops = &clock_only};
-    scene.context = (struct context){
-        .env = &scene.env, .consensus = &scene.consensus, .trials = &scene.trials, .rpc = &scene.rpc};
+    scene.context =
+        (struct context){.env = &scene.env, .raft = &scene.raft, .trials = &scene.trials, .rpc = &scene.rpc};
     forwarded_serve(&scene.context);
-    scene.consensus.role = CONSENSUS_LEADER;
-    scene.consensus.commit = 42;
+    scene.raft.role = CONSENSUS_LEADER;
+    scene.raft.commit = 42;
+    asked = NULL;
     buf_init(&scene.command, 1024);
     command_put_kv_get(&scene.command, cursor_of("ns", 2), cursor_of("key", 3));
     return 0;
@@ -227,7 +214,7 @@ TEST_CASE_WITH(an_index_is_answered_when_it_is_confirmed, set_up, tear_down)
 {
     serve(RPC_READ_LINEARIZABLE, "", 0);
     assert_int_equal(scene.rpc.replies, 0);
-    scene.consensus.read->done(scene.consensus.read, 40, NULL);
+    asked->done(asked, 40, NULL);
     expect_reply(Q_OK);
     assert_int_equal(scene.rpc.reply.index, 40);
     assert_int_equal(scene.rpc.reply.len, 0);
@@ -238,7 +225,7 @@ TEST_CASE_WITH(a_follower_confirms_the_leader_with_its_own_term, set_up, tear_do
     serve(RPC_READ_LINEARIZABLE, "\7\0\0\0\0\0\0", 8);
     expect_reply(Q_OK);
     assert_int_equal(scene.rpc.reply.index, 42);
-    assert_null(scene.consensus.read);
+    assert_null(asked);
 }
 
 TEST_CASE_WITH(an_index_that_is_not_confirmed_is_refused, set_up, tear_down)
@@ -247,7 +234,7 @@ TEST_CASE_WITH(an_index_that_is_not_confirmed_is_refused, set_up, tear_down)
 
     serve(RPC_READ_LINEARIZABLE, "", 0);
     error_set(&why, Q_NOT_LEADER, "this node does not lead");
-    scene.consensus.read->done(scene.consensus.read, 0, &why);
+    asked->done(asked, 0, &why);
     expect_reply(Q_NOT_LEADER);
 }
 
@@ -260,7 +247,7 @@ TEST_CASE_WITH(a_weak_index_is_what_a_leader_has_committed, set_up, tear_down)
 
 TEST_CASE_WITH(who_does_not_lead_knows_no_weak_index, set_up, tear_down)
 {
-    scene.consensus.role = CONSENSUS_FOLLOWER;
+    scene.raft.role = CONSENSUS_FOLLOWER;
     serve(RPC_READ_WEAK, "", 0);
     expect_reply(Q_NOT_LEADER);
 }

@@ -51,12 +51,12 @@ static struct context *context_of(const struct group_node *node)
 
 static bool holds_lease(const struct group_node *node)
 {
-    return consensus_holds_lease(context_of(node)->consensus);
+    return leader_reads_holds_lease(context_of(node)->reads);
 }
 
 static bool leads(const struct group_node *node)
 {
-    return consensus_role(context_of(node)->consensus) == CONSENSUS_LEADER;
+    return context_of(node)->raft->role == CONSENSUS_LEADER;
 }
 
 static void restart(struct group_node *node)
@@ -68,14 +68,13 @@ static void restart(struct group_node *node)
 /* The leader tells FOLLOWER to campaign, and then hears nothing more. Its lease is new at that moment. */
 static void transfer_unnoticed(void)
 {
-    uint64_t round = consensus_next_round(context_of(leader)->consensus);
+    uint64_t round = read_index_next_round(&context_of(leader)->reads->rounds);
 
-    CLUSTER_UNTIL(consensus_confirmed_round(context_of(leader)->consensus) >= round);
+    CLUSTER_UNTIL(context_of(leader)->reads->rounds.confirmed >= round);
     assert_int_equal(consensus_transfer(context_of(leader)->consensus, follower->id, NULL), 0);
     sim_net_clog(sim_network(cluster.sim), follower->machine, leader->machine, true);
     sim_net_clog(sim_network(cluster.sim), other->machine, leader->machine, true);
-    CLUSTER_UNTIL(consensus_term(context_of(other)->consensus) >
-                  consensus_term(context_of(leader)->consensus));
+    CLUSTER_UNTIL(context_of(other)->raft->term > context_of(leader)->raft->term);
     assert_true(holds_lease(leader));
 }
 

@@ -184,7 +184,7 @@ CLUSTER_TEST(the_entry_before_a_long_one_is_reported_before_that_is_applied, set
     expect_done(ask_put(&client.c, leader, "key", "other"));
     uint64_t entry = write_long_entry();
     expect_done(&client.a);
-    CLUSTER_UNTIL(consensus_applicable(follower->replica->context.consensus) == entry);
+    CLUSTER_UNTIL(follower->replica->context.raft->applicable == entry);
     long_entries_release(&follower->replica->long_entries, entry);
     applier_limit(follower->replica->context.applier, UINT64_MAX);
     applier_poll(follower->replica->context.applier);

@@ -180,7 +180,7 @@ NEWCOMERS_TEST(nobody_hands_over_to_who_does_not_answer)
         assert_int_equal(failed.code, Q_CONFLICT);
         assert_string_equal(failed.text, wanted);
     }
-    assert_true(consensus_leads(leader->replica->context.consensus));
+    assert_true(leader->replica->context.raft->leads);
 
     assert_int_equal(cluster_transfer(leader, 0).code, Q_OK);
     CLUSTER_UNTIL(cluster_leader() == alive);
@@ -230,7 +230,7 @@ NEWCOMERS_TEST(a_new_member_without_data_is_not_ready_although_the_log_is_short)
     machine_join(machine(2), machine(1), 0, 0);
     CLUSTER_UNTIL(members_count(leader->context.members) == 2);
 
-    assert_int_equal(consensus_match(leader->context.consensus, 2), 0);
+    assert_int_equal(consensus_progress(leader->context.consensus, 2).match, 0);
     assert_false(membership_is_close(&leader->membership, 2));
     CLUSTER_UNTIL(membership_is_close(&leader->membership, 2));
 }
@@ -300,9 +300,8 @@ NEWCOMERS_TEST(a_dead_machine_is_replaced_by_one_at_its_address)
     CLUSTER_UNTIL(members_settled());
     expect_all_keys();
 
-    struct meta_peer own, seen; /* what it was would take the place of others in time */
-    consensus_describe(leader->replica->context.consensus, id, &own, &seen);
-    assert_int_equal(seen.incarnation, 0);
+    /* what it was would take the place of others in time */
+    assert_int_equal(peer_memory_find(leader->replica->context.files, id).incarnation, 0);
 
     machine_restart(dead); /* it comes back, and hears that it is out */
     CLUSTER_UNTIL(status_of(dead).removed);
@@ -370,7 +369,7 @@ NEWCOMERS_TEST(a_node_that_was_stopped_while_it_waited_to_join_does_not_become_a
     struct group_node *asked = cluster_follower(0), *away[] = {cluster_leader(), cluster_follower(1)};
     machine_kill(away[0]);
     machine_kill(away[1]);
-    CLUSTER_UNTIL(consensus_leader(asked->replica->context.consensus) == 0);
+    CLUSTER_UNTIL(asked->replica->context.raft->leader == 0);
     machine_join(machine(4), asked, 0, machine_id(asked));
     CLUSTER_UNTIL(cluster_said(asked, "join_asked", NULL) > 0);
 

@@ -240,9 +240,9 @@ NEWCOMERS_TEST(the_first_node_of_a_grown_cluster_does_not_lead_with_a_new_disk)
     begin_again(first);
 
     CLUSTER_UNTIL(first->broken);
-    assert_true(consensus_meta(first->replica->context.consensus)->superseded);
-    assert_int_equal(consensus_meta(first->replica->context.consensus)->vote, 0);
-    assert_int_equal(consensus_last(first->replica->context.consensus), 1);
+    assert_true(first->replica->context.raft->meta->superseded);
+    assert_int_equal(first->replica->context.raft->meta->vote, 0);
+    assert_int_equal(log_last(first->replica->context.files->log), 1);
 }
 
 NEWCOMERS_TEST(a_cluster_does_not_grow_while_its_first_node_would_bootstrap_again)
@@ -304,7 +304,7 @@ NEWCOMERS_TEST(a_cluster_that_shrank_to_its_first_node_ignores_who_knows_another
     assert_string_equal(members_change(machine(1), REPLICA_REMOVE, 2), "done");
     expect_members("1V");
 
-    assert_int_equal(consensus_check_own_disk(machine(1)->replica->context.consensus, 3, &seen, &e),
+    assert_int_equal(admission_check_own_disk(machine(1)->replica->context.admission, 3, &seen, &e),
                      Q_CONFLICT);
 
     assert_says(e.text, "is taken");

@@ -248,7 +248,7 @@ bool members_settled(void)
             return false;
         }
     }
-    if (!consensus_settled(leader->replica->context.consensus)) {
+    if (!leader->replica->context.raft->settled) {
         return false;
     }
     for (unsigned i = 0; i < cluster.count; i++) {

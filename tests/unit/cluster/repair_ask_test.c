@@ -7,7 +7,7 @@
 
 enum { TERM = 3 };
 
-struct consensus {
+struct log {
     struct log_want want;
 };
 
@@ -17,7 +17,8 @@ struct members {
 
 static struct scene {
     struct sim *sim;
-    struct consensus consensus;
+    struct log log;
+    struct member_files files;
     struct members members;
     struct context context;
     struct repair repair;
@@ -28,95 +29,85 @@ static struct scene {
 
 /* ---- the log ---- */
 
-const struct log_want *consensus_wanted(const struct consensus *c)
+const struct log_want *log_recovery_wanted(const struct log_recovery *r)
 {
-    return &c->want;
+    return &scene.log.want;
 }
 
-int consensus_add_missing(struct consensus *c, enum log_proof proof, uint64_t before_term,
-                          const struct log_entry *entries, uint32_t n, uint32_t *ret_taken, struct error *e)
+int log_recovery_add(struct log_recovery *r, enum log_proof proof, uint64_t before_term,
+                     const struct log_entry *entries, uint32_t n, uint32_t *ret_taken, struct error *e)
 {
     if (n > 0 && entries[0].term != TERM) {
         return error_set(e, Q_CORRUPT, "another term");
     }
-    c->want.from += n;
+    scene.log.want.from += n;
     *ret_taken = n;
     return 0;
 }
 
-uint64_t consensus_lost(const struct consensus *c)
+uint64_t log_lost(const struct log *l)
 {
-    return c->want.to - c->want.from + 1;
+    return scene.log.want.to - scene.log.want.from + 1;
 }
 
-uint64_t consensus_first(const struct consensus *c)
+uint64_t log_first(const struct log *l)
 {
     return 1;
 }
 
-uint64_t consensus_last(const struct consensus *c)
+uint64_t log_last(const struct log *l)
 {
-    return c->want.to;
+    return scene.log.want.to;
 }
 
-uint64_t consensus_commit(const struct consensus *c)
-{
-    return c->want.to;
-}
-
-uint64_t consensus_compacted_index(const struct consensus *c)
+uint64_t log_term(const struct log *l, uint64_t index)
 {
     return 0;
 }
 
-uint64_t consensus_term_at(const struct consensus *c, uint64_t index)
-{
-    return 0;
-}
-
-bool consensus_linked(const struct consensus *c, uint64_t first, uint64_t last)
+bool log_linked(const struct log *l, uint64_t first, uint64_t last)
 {
     return false;
 }
 
-int consensus_entry(struct consensus *c, uint64_t index, struct log_entry *ret_entry, struct error *e)
+int log_get(struct log *l, uint64_t index, struct log_entry *ret_entry, struct error *e)
 {
     return error_set(e, Q_NOT_FOUND, "lost");
 }
 
-int consensus_compaction(struct consensus *c, struct consensus_snapshot *ret_snapshot, struct error *e)
+int compaction_last(struct compaction *c, struct consensus_snapshot *ret_snapshot, struct error *e)
 {
     return error_set(e, Q_NOT_FOUND, "none");
 }
 
-int consensus_compaction_alone(struct consensus *c, uint64_t index, struct consensus_snapshot *ret_snapshot,
-                               struct error *e)
+int compaction_alone(struct compaction *c, uint64_t index, struct consensus_snapshot *ret_snapshot,
+                     struct error *e)
 {
     return error_set(e, Q_NOT_FOUND, "none");
 }
 
-int consensus_finish_repair(struct consensus *c, struct log_report *ret_report, uint64_t *ret_given,
-                            struct error *e)
+int log_recovery_adopt(struct log_recovery *r, struct log_report *ret_report, uint64_t *ret_given,
+                       struct error *e)
 {
     return 0;
 }
 
-int consensus_skip(struct consensus *c, const struct consensus_snapshot *snapshot, struct error *e)
+int log_recovery_skip(struct log_recovery *r, const struct consensus_snapshot *snapshot, struct error *e)
 {
     return 0;
 }
 
-int consensus_recover(struct consensus *c, struct error *e)
+int log_recovery_begin(struct log_recovery *r, struct error *e)
 {
     return 0;
 }
 
-bool consensus_repaired(const struct consensus *c)
+bool log_recovery_is_done(const struct log_recovery *r)
 {
     return false;
 }
 
-bool consensus_installing(const struct consensus *c)
+bool member_files_installing(const struct member_files *f)
 {
     return false;
 }
@@ -156,13 +147,14 @@ bool peers_send(struct peers *p, uint64_t to, enum peers_queue queue, uint8_t ty
 static int set_up(void **state)
 {
     scene = (struct scene){.sim = sim_new(3)};
-    scene.consensus.want = (struct log_want){.from = 10, .to = 20, .term = TERM};
+    scene.files.log = &scene.log;
+    scene.log.want = (struct log_want){.from = 10, .to = 20, .term = TERM};
     for (unsigned i = 0; i < members_count(&scene.members); i++) {
         scene.members.of[i].id = i + 1;
     }
     scene.context = (struct context){.env = sim_node_boot(sim_node_new(scene.sim, "n")),
                                      .id = 1,
-                                     .consensus = &scene.consensus,
+                                     .files = &scene.files,
                                      .members = &scene.members};
     scene.repair = (struct repair){.context = &scene.context};
     repair_init(&scene.repair);

@@ -338,7 +338,7 @@ CLUSTER_TEST(the_log_stays_short_for_ever, set_up)
     for (unsigned i = 0; i < 40; i++) {
         uint64_t bytes;
         fill(20); /* most of a segment */
-        bytes = consensus_log_bytes(cluster.nodes[0].replica->context.consensus);
+        bytes = log_file_bytes(cluster.nodes[0].replica->context.files->log);
         most = bytes > most ? bytes : most;
     }
     assert_in_range(most, 1, 4 * 64 * 1024); /* of the 25 segments that were written */

@@ -54,10 +54,7 @@ const struct member *members_at(const struct members *m, unsigned i)
     return &members[i];
 }
 
-uint64_t consensus_leader(const struct consensus *c)
-{
-    return 2;
-}
+static const struct consensus_status raft = {.leader = 2};
 
 bool peers_connected(const struct peers *p, uint64_t id)
 {
@@ -170,7 +167,8 @@ static int set_up(void **state)
     scene.env = sim_node_boot(sim_node_new(scene.sim, "n"));
     make_snapshot();
     put_own();
-    scene.context = (struct context){.config = &replica,
+    scene.context = (struct context){.raft = &raft,
+                                     .config = &replica,
                                      .env = scene.env,
                                      .snapshots = &scene.snapshots,
                                      .id = 1,

@@ -14,7 +14,7 @@
 
 enum { PAGES = 64 * 21 }; /* 21 chunks: several pieces of work */
 
-struct consensus {
+struct log {
     uint64_t first;
     unsigned busy; /* answers of Q_BUSY to come */
 };
@@ -28,7 +28,8 @@ struct store {
 static struct scene {
     struct sim *sim;
     struct sim_node *node;
-    struct consensus consensus;
+    struct log log;
+    struct member_files files;
     struct store store;
     struct snapshots *snapshots;
     uint64_t chunks_new; /* of the last one that was taken */
@@ -41,16 +42,16 @@ static struct scene {
     struct compactor compactor;
 } scene;
 
-uint64_t consensus_first(const struct consensus *c)
+uint64_t log_first(const struct log *l)
 {
-    return c->first;
+    return l->first;
 }
 
-int consensus_snapshot_at(struct consensus *c, uint64_t index, struct consensus_snapshot *ret_snapshot,
-                          struct error *e)
+int compaction_at(struct compaction *c, uint64_t index, struct consensus_snapshot *ret_snapshot,
+                  struct error *e)
 {
-    if (c->busy > 0) {
-        c->busy--;
+    if (scene.log.busy > 0) {
+        scene.log.busy--;
         return error_set(e, Q_BUSY, "not yet");
     }
     *ret_snapshot = (struct consensus_snapshot){.index = index,
@@ -143,7 +144,7 @@ static void open_snapshots(void)
                                      .id = 1,
                                      .info = {"c", "s"},
                                      .store = &scene.store,
-                                     .consensus = &scene.consensus,
+                                     .files = &scene.files,
                                      .compactor = &scene.compactor,
                                      .fatal = on_fatal};
     assert_int_equal(snapshots_open(&config, &scene.snapshots, &e), 0);
@@ -174,7 +175,8 @@ static int set_up(void **state)
                                                    .path = "/n/db",
                                                    .bytes = (uint64_t)PAGES * PAGE_BYTES,
                                                    .sqlite = "3"};
-    scene.consensus.first = 1;
+    scene.files.log = &scene.log;
+    scene.log.first = 1;
     struct env *env = sim_node_boot(scene.node);
     assert_int_equal(env_make_dir(env, "/n", &e), 0);
     assert_int_equal(env_open(env, "/n/db", ENV_CREATE | ENV_WRITE, &file, &e), 0);
@@ -232,7 +234,7 @@ TEST_CASE_WITH(the_file_is_held_only_for_the_first_step, set_up, tear_down)
 TEST_CASE_WITH(who_is_busy_is_asked_again, set_up, tear_down)
 {
     scene.store.busy = 3;
-    scene.consensus.busy = 2;
+    scene.log.busy = 2;
     snapshots_request(scene.snapshots);
     assert_true(snapshots_taking(scene.snapshots));
     run_ms(3000);
@@ -420,9 +422,9 @@ TEST_CASE_WITH(a_snapshot_transfer_keeps_its_snapshot_and_the_log, set_up, tear_
 TEST_CASE_WITH(a_snapshot_is_of_no_use_when_the_log_begins_behind_it, set_up, tear_down)
 {
     want_and_run_ms(1000);
-    scene.consensus.first = 71;
+    scene.log.first = 71;
     assert_non_null(snapshots_find(scene.snapshots, 1));
-    scene.consensus.first = 72;
+    scene.log.first = 72;
     assert_null(snapshots_find(scene.snapshots, 1));
 }
 
@@ -457,10 +459,10 @@ TEST_CASE_WITH(the_newest_is_found_that_a_log_follows, set_up, tear_down)
     take_at(50, 100000);
     take_at(40, 100000);
     assert_int_equal(snapshots_find(scene.snapshots, 1)->index, 50);
-    scene.consensus.first = 51;
+    scene.log.first = 51;
     assert_int_equal(snapshots_find(scene.snapshots, 50)->index, 50);
     assert_null(snapshots_find(scene.snapshots, 51));
-    scene.consensus.first = 52;
+    scene.log.first = 52;
     assert_null(snapshots_find(scene.snapshots, 1));
     assert_int_equal(snapshots_find_exact(scene.snapshots, 40, 3)->index, 40);
     assert_null(snapshots_find_exact(scene.snapshots, 40, 2));

@@ -443,7 +443,7 @@ static bool log_lacked_room;
 static void look_at_logs(void)
 {
     for (unsigned i = 0; i < cluster.count; i++) {
-        log_lacked_room |= consensus_lacks_room(cluster.nodes[i].replica->context.consensus);
+        log_lacked_room |= member_files_lack_room(cluster.nodes[i].replica->context.files);
     }
 }
 

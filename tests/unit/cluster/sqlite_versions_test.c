@@ -41,7 +41,7 @@ static void start(unsigned count)
 /* The node that takes writes, once there is one. */
 static unsigned leader(void)
 {
-    CLUSTER_UNTIL(cluster_leader() != NULL && consensus_leads(cluster_leader()->replica->context.consensus));
+    CLUSTER_UNTIL(cluster_leader() != NULL && cluster_leader()->replica->context.raft->leads);
     return (unsigned)cluster_leader()->id;
 }
 

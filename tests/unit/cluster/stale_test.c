@@ -264,7 +264,7 @@ TEST_CASE_WITH(an_old_copy_elects_no_leader_that_lacks_an_acknowledged_write, se
     /* The only node with the write connects to the copy, and then stalls. */
     sim_net_cut(sim_network(cluster.sim), leader->machine, absent->machine, true);
     group_boot(leader);
-    CLUSTER_UNTIL(consensus_driver(copied->replica->context.consensus) != NULL);
+    CLUSTER_UNTIL(consensus_parts(copied->replica->context.consensus)->driver != NULL);
     sim_node_pause(leader->machine);
     cluster_run_ms(10000);
     assert_null(cluster_leader());
@@ -292,7 +292,7 @@ TEST_CASE_WITH(an_old_copy_acknowledges_nothing_to_a_leader_that_it_has_deposed,
     sim_node_resume(deposed->machine);
     cluster_run_ms(5000);
 
-    assert_null(consensus_driver(copied->replica->context.consensus));
+    assert_null(consensus_parts(copied->replica->context.consensus)->driver);
     assert_null(cluster_leader());
 }
 

@@ -14,11 +14,6 @@
 enum { WRITES = 4 };
 #define MS UINT64_C(1000000)
 
-struct consensus {
-    bool leads;
-    uint64_t term, last;
-};
-
 struct batcher {
     struct batcher_command *pushed[WRITES * 4];
     unsigned count, headers;
@@ -51,7 +46,9 @@ struct write {
 
 static struct scene {
     struct env env;
-    struct consensus consensus;
+    struct consensus_status raft;
+    struct member_files files;
+    uint64_t last; /* of the log */
     struct batcher batcher;
     struct store store;
     struct env_timer timer;
@@ -118,19 +115,9 @@ uint64_t clocks_time_ms(const struct clocks *k)
     return scene.now_us;
 }
 
-bool consensus_leads(const struct consensus *c)
+uint64_t log_last(const struct log *l)
 {
-    return c->leads;
-}
-
-uint64_t consensus_term(const struct consensus *c)
-{
-    return c->term;
-}
-
-uint64_t consensus_last(const struct consensus *c)
-{
-    return c->last;
+    return scene.last;
 }
 
 int batcher_check(struct batcher *b, const struct batcher_command *command, struct error *e)
@@ -180,7 +167,7 @@ bool batcher_has_long(const struct batcher *b)
 
 uint64_t batcher_last_index(const struct batcher *b)
 {
-    return scene.consensus.last;
+    return scene.last;
 }
 
 void batcher_write_header(struct batcher *b)
@@ -258,11 +245,6 @@ struct row_ids *store_row_ids(struct store *s)
     return &unwatched;
 }
 
-uint32_t consensus_entry_max(const struct consensus *c)
-{
-    return UINT32_MAX;
-}
-
 uint64_t store_instructions_max(const struct store *s)
 {
     (void)s;
@@ -332,7 +314,8 @@ static int set_up(void **state)
     scene = (struct scene){.env.ops = &ops, .config.queue_commands = 3};
     scene.context = (struct context){.config = &scene.config,
                                      .env = &scene.env,
-                                     .consensus = &scene.consensus,
+                                     .raft = &scene.raft,
+                                     .files = &scene.files,
                                      .batcher = &scene.batcher,
                                      .store = &scene.store,
                                      .disk_watch = &scene.disk_watch,
@@ -340,7 +323,7 @@ static int set_up(void **state)
     scene.write_lock.context = &scene.context;
     assert_int_equal(write_lock_open(&scene.write_lock, &e),
                      0); /* nothing waits for it, so the one timer is that of trials */
-    scene.consensus.leads = true;
+    scene.raft = (struct consensus_status){.leads = true, .entry_max = UINT32_MAX};
     scene.now_us = 1000000;
     scene.room = UINT64_C(1) << 40;
     scene.store.next.end = TRIAL_PASSED;
@@ -432,8 +415,8 @@ static void pass_limit(enum error_code code, uint64_t ms)
     struct batcher_command *command = last_pushed();
 
     scene.batcher.count--;
-    command->done(command, &(struct batcher_answer){
-                               .error = cost.why, .index = scene.consensus.last + 1, .over_limit = &cost});
+    command->done(command,
+                  &(struct batcher_answer){.error = cost.why, .index = scene.last + 1, .over_limit = &cost});
 }
 
 static void wait_ms(uint64_t ms)
@@ -531,7 +514,7 @@ TEST_CASE_WITH(a_refusal_waits_three_times_as_long_as_the_write_has_held_up_othe
 TEST_CASE_WITH(a_refusal_that_depends_on_a_pending_entry_waits_for_it_and_is_lost_with_it, set_up, tear_down)
 {
     for (unsigned i = 0; i < 2; i++) {
-        scene.consensus.last++;
+        scene.last++;
         push(i, "UPDATE t SET a = 1");
         pass_limit(Q_SQL, 1);
     }
@@ -539,7 +522,7 @@ TEST_CASE_WITH(a_refusal_that_depends_on_a_pending_entry_waits_for_it_and_is_los
     assert_int_equal(scene.write[0].answers, 0);
 
     scene.at.index = 1;
-    scene.consensus.leads = false;
+    scene.raft.leads = false;
     trials_poll(scene.trials);
 
     assert_int_equal(scene.write[0].said.code, Q_SQL);
@@ -628,15 +611,15 @@ TEST_CASE_WITH(a_trial_waits_for_one_attempt_to_raise_the_rules, set_up, tear_do
 
 TEST_CASE_WITH(a_new_leader_applies_what_it_has_before_a_trial, set_up, tear_down)
 {
-    scene.consensus.term = 7;
-    scene.consensus.last = 20;
+    scene.raft.term = 7;
+    scene.last = 20;
     scene.at.index = 19;
     scene.write[0].dry = true;
     push(0, "UPDATE t SET a = 1");
     fire();
     assert_null(scene.side_work);
 
-    scene.consensus.last = 30; /* in its own term */
+    scene.last = 30; /* in its own term */
     scene.at.index = 20;
     trials_poll(scene.trials);
 
@@ -933,7 +916,7 @@ TEST_CASE_WITH(the_retry_of_an_ended_write_runs_in_a_later_term, set_up, tear_do
 {
     end_long_write_with_key();
 
-    scene.consensus.term += 2;
+    scene.raft.term += 2;
 
     assert_int_equal(push(1, "UPDATE t SET a = 1"), 0);
 }
@@ -987,7 +970,7 @@ TEST_CASE_WITH(the_trial_of_a_write_without_a_chosen_timeout_outlasts_the_defaul
 TEST_CASE_WITH(a_long_trial_ends_with_the_leadership, set_up, tear_down)
 {
     push_long(0);
-    scene.consensus.leads = false;
+    scene.raft.leads = false;
     trials_tick(scene.trials);
     assert_int_equal(scene.write[0].said.code, Q_NOT_LEADER);
 
@@ -1038,7 +1021,7 @@ TEST_CASE_WITH(what_waits_goes_elsewhere_when_another_node_leads, set_up, tear_d
 {
     push_long(0);
     push_long(1);
-    scene.consensus.leads = false;
+    scene.raft.leads = false;
 
     trials_poll(scene.trials);
     assert_int_equal(scene.write[1].said.code, Q_NOT_LEADER);

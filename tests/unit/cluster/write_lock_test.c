@@ -6,11 +6,6 @@
 
 enum { SECOND_US = 1000000, CLIENTS = 4 };
 
-struct consensus {
-    bool leads;
-    uint64_t last;
-};
-
 struct client {
     struct write_lock_ticket ticket;
     enum { NOT_NOTIFIED, HAS_LOCK, REFUSED } state;
@@ -18,7 +13,8 @@ struct client {
 
 static struct {
     struct env env;
-    struct consensus consensus;
+    struct consensus_status raft;
+    uint64_t last; /* of the log */
     struct store_position applied;
     struct context context;
     struct write_lock write_lock;
@@ -40,14 +36,9 @@ static void timer_start(struct env_timer *timer, uint64_t at_us)
 {
 }
 
-bool consensus_leads(const struct consensus *c)
-{
-    return c->leads;
-}
-
 uint64_t batcher_last_index(const struct batcher *b)
 {
-    return scene.consensus.last;
+    return scene.last;
 }
 
 const struct store_position *applier_position(const struct applier *a)
@@ -62,8 +53,8 @@ static int set_up(void **state)
 
     memset(&scene, 0, sizeof scene);
     scene.env.ops = &ops;
-    scene.consensus.leads = true;
-    scene.context = (struct context){.config = &config, .env = &scene.env, .consensus = &scene.consensus};
+    scene.raft.leads = true;
+    scene.context = (struct context){.config = &config, .env = &scene.env, .raft = &scene.raft};
     scene.write_lock.context = &scene.context;
     scene.now_us = SECOND_US;
     return write_lock_open(&scene.write_lock, NULL);
@@ -125,7 +116,7 @@ LOCK_TEST(a_transaction_waits_until_the_writes_before_it_have_ended)
 LOCK_TEST(it_also_waits_for_a_write_that_was_withdrawn_in_the_log)
 {
     assert_true(send_write(0, "DELETE FROM t", false));
-    scene.consensus.last = 7;
+    scene.last = 7;
     write_lock_wait_for_log(&scene.write_lock);
     release(0);
     begin(1, 1);
@@ -230,7 +221,7 @@ LOCK_TEST(all_waiters_are_refused_when_the_node_leads_no_longer)
     begin(0, 1);
     begin(1, 2);
     assert_false(send_write(2, "DELETE FROM t", false));
-    scene.consensus.leads = false;
+    scene.raft.leads = false;
     write_lock_poll(&scene.write_lock);
     assert_int_equal(scene.client[1].state, REFUSED);
     assert_int_equal(scene.client[2].state, REFUSED);

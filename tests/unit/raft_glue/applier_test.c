@@ -179,7 +179,7 @@ static void append_barrier(struct scene *s)
 /* Commits everything and starts what can be started. */
 static void commit(struct scene *s)
 {
-    s->consensus.applicable = s->consensus.last;
+    s->consensus.status.applicable = s->consensus.last;
     applier_poll(s->applier);
 }
 
@@ -202,7 +202,7 @@ static void apply_all(struct scene *s)
 APPLIER_TEST(nothing_is_applied_before_it_may_be)
 {
     append_entries(s, 2);
-    s->consensus.applicable = 1;
+    s->consensus.status.applicable = 1;
     applier_poll(s->applier);
     wait_idle(s);
     assert_int_equal(s->applied, 1);

@@ -158,7 +158,7 @@ static struct batch batch_at(const struct scene *s, uint64_t index)
 
 static void commit(struct scene *s, uint64_t index)
 {
-    s->consensus.commit = index;
+    s->consensus.status.commit = index;
     poll(s);
 }
 
@@ -180,15 +180,17 @@ static void apply(struct scene *s, uint64_t index, uint64_t term, unsigned n)
 
 static void lose_leadership(struct scene *s)
 {
-    s->consensus.role = CONSENSUS_FOLLOWER;
-    s->consensus.term++;
+    s->consensus.status.role = CONSENSUS_FOLLOWER;
+    s->consensus.status.leads = false;
+    s->consensus.status.term++;
     poll(s);
 }
 
 static void lead_again(struct scene *s)
 {
-    s->consensus.role = CONSENSUS_LEADER;
-    s->consensus.term++;
+    s->consensus.status.role = CONSENSUS_LEADER;
+    s->consensus.status.leads = true;
+    s->consensus.status.term++;
     poll(s);
 }
 
@@ -496,8 +498,8 @@ BATCHER_TEST(who_does_not_lead_takes_nothing)
 {
     lose_leadership(s);
     assert_int_equal(push(s, 0, &s->error), Q_NOT_LEADER);
-    s->consensus.role = CONSENSUS_LEADER;
-    s->consensus.transferring = true;
+    s->consensus.status.role = CONSENSUS_LEADER;
+    s->consensus.status.leads = false; /* a transfer */
     assert_int_equal(push(s, 0, &s->error), Q_NOT_LEADER);
 }
 
@@ -634,12 +636,12 @@ BATCHER_TEST(an_entry_that_was_passed_over_is_unknown)
 BATCHER_TEST(a_transfer_that_comes_to_nothing_harms_no_entry_on_its_way)
 {
     submit(s, 1);
-    s->consensus.transferring = true;
+    s->consensus.status.leads = false; /* a transfer */
     poll(s);
     wait_ms(s, 2 * GRACE_MS);
     expect_pending(s, 0); /* this node leads all the time */
 
-    s->consensus.transferring = false;
+    s->consensus.status.leads = true;
     commit(s, 1);
     apply(s, 1, 2, 1);
     expect(s, 0, Q_OK, "result 0");
@@ -893,7 +895,7 @@ BATCHER_TEST(a_long_command_has_an_entry_of_its_own_and_others_stay_in_the_queue
     assert_int_equal(batcher_cancel(s->batcher, &s->callers[1].command, &s->error), Q_TIMEOUT);
 
     commit(s, 1);
-    apply(s, 1, s->consensus.term, 1);
+    apply(s, 1, s->consensus.status.term, 1);
     poll(s);
 
     assert_int_equal(batcher_long_index(s->batcher), 0);
@@ -920,9 +922,9 @@ BATCHER_TEST(one_entry_names_the_pinned_sqlite_until_the_conditions_know_its_out
         batcher_set_conditions(s->batcher, pinned);
         submit(s, 1);
     }
-    apply(s, first, s->consensus.term, 1);
+    apply(s, first, s->consensus.status.term, 1);
     submit(s, 1);
-    apply(s, first + 1, s->consensus.term, 1);
+    apply(s, first + 1, s->consensus.status.term, 1);
     batcher_set_conditions(s->batcher, pinned);
     submit(s, 1);
 

@@ -29,7 +29,8 @@ static void change(struct raft_cluster *g, enum consensus_change what, uint64_t 
 {
     struct error e;
 
-    for (unsigned i = 0; i < 100 && (role_of(lead(g), id) != role || !consensus_settled(lead(g)->c)); i++) {
+    for (unsigned i = 0; i < 100 && (role_of(lead(g), id) != role || !consensus_status(lead(g)->c)->settled);
+         i++) {
         if (role_of(lead(g), id) != role) {
             int rv = consensus_change(lead(g)->c, what, id, &e);
             assert_true(rv == 0 || rv == Q_BUSY || rv == Q_NOT_LEADER);
@@ -56,18 +57,18 @@ MEMBERSHIP_TEST(a_blank_member_waits_is_added_and_votes)
     struct member *joiner = &g->members.member[4];
 
     raft_cluster_write(raft_cluster_start_all(g), 10);
-    assert_int_equal(consensus_last(joiner->c), 0);
-    assert_false(consensus_meta(joiner->c)->founder);
+    assert_int_equal(log_last(log_of(joiner->c)), 0);
+    assert_false(consensus_status(joiner->c)->meta->founder);
     raft_cluster_restart(joiner); /* still blank */
-    assert_int_equal(consensus_last(joiner->c), 0);
+    assert_int_equal(log_last(log_of(joiner->c)), 0);
 
     add(g, 4);
-    assert_int_equal(consensus_first(joiner->c), 1);
+    assert_int_equal(log_first(log_of(joiner->c)), 1);
     assert_int_equal(raft_cluster_database(joiner)->fetches, 0);
     assert_int_equal(consensus_catch_up(lead(g)->c, 4, &g->error), 0);
-    assert_false(consensus_settled(lead(g)->c));
-    MEMBERS_UNTIL(&g->members, consensus_catch_up_state(lead(g)->c, 4) == CONSENSUS_CATCH_UP_FINISHED);
-    assert_true(consensus_settled(lead(g)->c));
+    assert_false(consensus_status(lead(g)->c)->settled);
+    MEMBERS_UNTIL(&g->members, consensus_progress(lead(g)->c, 4).catch_up == CONSENSUS_CATCH_UP_FINISHED);
+    assert_true(consensus_status(lead(g)->c)->settled);
     change(g, CONSENSUS_PROMOTE, 4, CONSENSUS_VOTER);
     wait_for(g, 4);
     assert_true(consensus_is_voter(joiner->c, 4));
@@ -98,11 +99,11 @@ MEMBERSHIP_TEST(a_blank_member_comes_by_a_snapshot_if_the_log_is_compacted)
     add(g, 4);
 
     assert_int_equal(raft_cluster_database(joiner)->installs, 1);
-    assert_true(consensus_first(joiner->c) > 50);
+    assert_true(log_first(log_of(joiner->c)) > 50);
     assert_int_equal(role_of(joiner, 4), CONSENSUS_STANDBY);
     assert_int_equal(role_of(joiner, 1), CONSENSUS_VOTER);
     raft_cluster_restart(joiner);
-    assert_true(consensus_first(joiner->c) > 50);
+    assert_true(log_first(log_of(joiner->c)) > 50);
     wait_for(g, 4);
     assert_int_equal(role_of(joiner, 4), CONSENSUS_STANDBY);
 }
@@ -141,11 +142,13 @@ MEMBERSHIP_TEST(members_that_are_lost_with_the_log_come_with_a_compaction)
     struct log_entry entry;
 
     raft_cluster_write(leader, 10);
-    assert_int_equal(consensus_compaction(leader->c, &snapshot, &g->error), Q_NOT_FOUND);
+    assert_int_equal(compaction_last(consensus_parts(leader->c)->compaction, &snapshot, &g->error),
+                     Q_NOT_FOUND);
     add(g, 4);
     raft_cluster_write(lead(g), 10);
-    assert_int_equal(
-        consensus_snapshot_at(lead(g)->c, raft_cluster_database(lead(g))->index, &snapshot, &g->error), 0);
+    assert_int_equal(compaction_at(consensus_parts(lead(g)->c)->compaction,
+                                   raft_cluster_database(lead(g))->index, &snapshot, &g->error),
+                     0);
     uint64_t added_at = snapshot.configuration_index;
     members_run_ms(&g->members, 300);
     hurt->cut = true;
@@ -156,18 +159,18 @@ MEMBERSHIP_TEST(members_that_are_lost_with_the_log_come_with_a_compaction)
                       0, &g->error);
     }
     raft_cluster_start(hurt);
-    assert_true(consensus_recovering(hurt->c));
-    assert_int_equal(consensus_entry(hurt->c, added_at, &entry, &g->error), Q_CORRUPT);
+    assert_true(log_damaged(log_of(hurt->c)));
+    assert_int_equal(log_get(log_of(hurt->c), added_at, &entry, &g->error), Q_CORRUPT);
 
-    assert_int_equal(consensus_compaction(lead(g)->c, &snapshot, &g->error), 0);
+    assert_int_equal(compaction_last(consensus_parts(lead(g)->c)->compaction, &snapshot, &g->error), 0);
     assert_true(snapshot.index <= raft_cluster_database(hurt)->index);
     snapshot.index += 1000;
-    assert_int_equal(consensus_skip(hurt->c, &snapshot, &g->error), Q_INVALID);
+    assert_int_equal(log_recovery_skip(consensus_parts(hurt->c)->recovery, &snapshot, &g->error), Q_INVALID);
     snapshot.index -= 1000;
-    assert_int_equal(consensus_skip(hurt->c, &snapshot, &g->error), 0);
-    assert_int_equal(consensus_recover(hurt->c, &g->error), 0);
+    assert_int_equal(log_recovery_skip(consensus_parts(hurt->c)->recovery, &snapshot, &g->error), 0);
+    assert_int_equal(log_recovery_begin(consensus_parts(hurt->c)->recovery, &g->error), 0);
     hurt->cut = false;
-    MEMBERS_UNTIL(&g->members, !consensus_recovering(hurt->c) && raft_cluster_caught_up(hurt));
+    MEMBERS_UNTIL(&g->members, !log_damaged(log_of(hurt->c)) && raft_cluster_caught_up(hurt));
     assert_int_equal(role_of(hurt, 4), CONSENSUS_STANDBY);
     raft_cluster_restart(hurt);
     assert_int_equal(role_of(hurt, 4), CONSENSUS_STANDBY);
@@ -195,8 +198,8 @@ MEMBERSHIP_TEST(changes_that_make_no_sense_are_refused)
     struct member *leader = raft_cluster_start_all(g);
     struct member *follower = &g->members.member[leader->id % FOUNDERS + 1];
 
-    assert_true(consensus_settled(leader->c));
-    assert_false(consensus_settled(follower->c));
+    assert_true(consensus_status(leader->c)->settled);
+    assert_false(consensus_status(follower->c)->settled);
     assert_int_equal(consensus_change(follower->c, CONSENSUS_ADD, 4, &g->error), Q_NOT_LEADER);
     assert_int_equal(consensus_catch_up(follower->c, 4, &g->error), Q_NOT_LEADER);
     assert_int_equal(consensus_change(leader->c, CONSENSUS_ADD, follower->id, &g->error), Q_CONFLICT);
@@ -206,11 +209,11 @@ MEMBERSHIP_TEST(changes_that_make_no_sense_are_refused)
     assert_int_equal(consensus_catch_up(leader->c, 4, &g->error), Q_NOT_FOUND);
     assert_int_equal(consensus_catch_up(leader->c, follower->id, &g->error), Q_INVALID);
     assert_int_equal(consensus_change(leader->c, CONSENSUS_ADD, 4, &g->error), 0);
-    assert_false(consensus_settled(leader->c));
+    assert_false(consensus_status(leader->c)->settled);
     assert_int_equal(consensus_change(leader->c, CONSENSUS_ADD, 5, &g->error), Q_BUSY);
-    MEMBERS_UNTIL(&g->members, consensus_settled(leader->c));
+    MEMBERS_UNTIL(&g->members, consensus_status(leader->c)->settled);
     assert_int_equal(consensus_change(leader->c, CONSENSUS_DEMOTE, 4, &g->error), Q_CONFLICT);
-    assert_int_equal(consensus_catch_up_state(leader->c, 99), CONSENSUS_CATCH_UP_NONE);
+    assert_int_equal(consensus_progress(leader->c, 99).catch_up, CONSENSUS_CATCH_UP_NONE);
 }
 
 /* Down to one voter, and up again. */
@@ -241,21 +244,21 @@ MEMBERSHIP_TEST(a_removed_node_takes_part_in_nothing_any_more)
 
     raft_cluster_write(leader, 5);
     change(g, CONSENSUS_REMOVE, gone->id, -1);
-    assert_false(consensus_removed(gone->c));
+    assert_false(consensus_status(gone->c)->removed);
     consensus_retire_removed(gone->c);
-    assert_true(consensus_removed(gone->c));
+    assert_true(consensus_status(gone->c)->removed);
     members_run_ms(&g->members, 1000);
-    uint64_t term = consensus_term(lead(g)->c), sent = gone->sent;
+    uint64_t term = consensus_status(lead(g)->c)->term, sent = gone->sent;
     for (unsigned life = 0; life < 2; life++) {
         members_run_ms(&g->members, 5000);
         assert_int_equal(gone->sent, sent);
-        assert_int_equal(consensus_role(gone->c), CONSENSUS_FOLLOWER);
-        assert_int_equal(consensus_leader(gone->c), 0);
+        assert_int_equal(consensus_status(gone->c)->role, CONSENSUS_FOLLOWER);
+        assert_int_equal(consensus_status(gone->c)->leader, 0);
         assert_int_equal(consensus_submit(gone->c, LOG_COMMANDS, "a", 1, &g->error), Q_NOT_LEADER);
         raft_cluster_restart(gone);
-        assert_true(consensus_removed(gone->c));
+        assert_true(consensus_status(gone->c)->removed);
     }
-    assert_int_equal(consensus_term(lead(g)->c), term);
+    assert_int_equal(consensus_status(lead(g)->c)->term, term);
 }
 
 MEMBERSHIP_TEST(a_leader_that_is_removed_says_so_to_who_waits)
@@ -271,9 +274,9 @@ MEMBERSHIP_TEST(a_leader_that_is_removed_says_so_to_who_waits)
     consensus_retire_removed(leader->c);
     MEMBERS_UNTIL(&g->members, read.done == 1);
     assert_int_equal(read.code, Q_NOT_LEADER);
-    assert_false(consensus_leads(leader->c));
+    assert_false(consensus_status(leader->c)->leads);
     assert_int_equal(consensus_floor(leader->c), 0);
-    assert_false(consensus_settled(leader->c));
+    assert_false(consensus_status(leader->c)->settled);
 }
 
 MEMBERSHIP_TEST(a_removed_voter_alone_does_not_lead_itself)
@@ -285,9 +288,9 @@ MEMBERSHIP_TEST(a_removed_voter_alone_does_not_lead_itself)
     raft_cluster_crash(leader);
     leader->sent = 0;
     raft_cluster_start(leader);
-    uint64_t last = consensus_last(leader->c);
+    uint64_t last = log_last(log_of(leader->c));
     members_run_ms(&g->members, 5000);
-    assert_int_equal(consensus_last(leader->c), last);
+    assert_int_equal(log_last(log_of(leader->c)), last);
     assert_int_equal(leader->sent, 0);
 }
 
@@ -296,20 +299,18 @@ MEMBERSHIP_TEST(who_came_later_is_not_remembered_as_one_who_was_there)
 {
     struct member *leader = raft_cluster_start_all(g),
                   *follower = &g->members.member[leader->id % FOUNDERS + 1];
-    struct meta_peer own, seen;
 
     raft_cluster_write(leader, 10);
-    uint64_t before = consensus_last(leader->c);
-    assert_int_equal(consensus_admit(follower->c, 4, 0xabc, &g->error), 0);
+    uint64_t before = log_last(log_of(leader->c));
+    assert_int_equal(peer_memory_admit(consensus_parts(follower->c)->files, 4, 0xabc, &g->error), 0);
     change(g, CONSENSUS_ADD, 4, CONSENSUS_STANDBY);
     wait_for(g, (unsigned)follower->id);
     consensus_remember_floor(follower->c, before);
-    consensus_describe(follower->c, 4, &own, &seen);
-    assert_int_equal(seen.durable_index, 0);
+    assert_int_equal(peer_memory_find(consensus_parts(follower->c)->files, 4).durable_index, 0);
 
-    consensus_remember_floor(follower->c, consensus_last(leader->c));
-    consensus_describe(follower->c, 4, &own, &seen);
-    assert_int_equal(seen.durable_index, consensus_last(leader->c));
+    consensus_remember_floor(follower->c, log_last(log_of(leader->c)));
+    assert_int_equal(peer_memory_find(consensus_parts(follower->c)->files, 4).durable_index,
+                     log_last(log_of(leader->c)));
 }
 
 /* Identity */
@@ -321,7 +322,7 @@ MEMBERSHIP_TEST(an_existing_directory_says_who_its_node_is)
     member->config.incarnation = 0xabc;
     member->config.origin[3] = 7;
     raft_cluster_start(member);
-    assert_int_equal(consensus_meta(member->c)->incarnation, 0xabc);
+    assert_int_equal(consensus_status(member->c)->meta->incarnation, 0xabc);
     raft_cluster_crash(member);
     member->config.id = 0;
     member->config.incarnation = 5;
@@ -332,10 +333,10 @@ MEMBERSHIP_TEST(an_existing_directory_says_who_its_node_is)
     member->config.any_cluster = true;
     raft_cluster_start(member);
 
-    assert_int_equal(consensus_meta(member->c)->node_id, 4);
-    assert_int_equal(consensus_meta(member->c)->incarnation, 0xabc);
-    assert_int_equal(consensus_meta(member->c)->cluster_id[0], 0xc1);
-    assert_int_equal(consensus_meta(member->c)->origin[3], 7);
+    assert_int_equal(consensus_status(member->c)->meta->node_id, 4);
+    assert_int_equal(consensus_status(member->c)->meta->incarnation, 0xabc);
+    assert_int_equal(consensus_status(member->c)->meta->cluster_id[0], 0xc1);
+    assert_int_equal(consensus_status(member->c)->meta->origin[3], 7);
 }
 
 MEMBERSHIP_TEST(a_new_directory_needs_an_id)
@@ -353,14 +354,14 @@ MEMBERSHIP_TEST(the_owner_hears_of_a_configuration_before_it_is_committed)
 
     raft_cluster_write(leader, 1);
     members_run_ms(&g->members, MEMBERS_HEARTBEAT_MS * 2);
-    uint64_t commit = consensus_commit(leader->c);
+    uint64_t commit = consensus_status(leader->c)->commit;
     unsigned at_leader = leader->changes, at_follower = follower->changes;
     leader->deaf = true;
     assert_int_equal(consensus_change(leader->c, CONSENSUS_ADD, 4, &g->error), 0);
     members_run_ms(&g->members, MEMBERS_HEARTBEAT_MS);
 
     assert_int_equal(role_of(follower, 4), CONSENSUS_STANDBY);
-    assert_int_equal(consensus_commit(leader->c), commit);
+    assert_int_equal(consensus_status(leader->c)->commit, commit);
     assert_int_equal(leader->changes, at_leader + 1);
     assert_int_equal(follower->changes, at_follower + 1);
 }

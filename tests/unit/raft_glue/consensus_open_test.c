@@ -36,7 +36,7 @@ MEMBERS_TEST(every_member_writes_the_same_first_entry)
 
     m->member[2].config.members = other_way_round;
     members_start(m);
-    assert_int_equal(consensus_entry(m->member[1].c, 1, &entry, &m->error), 0);
+    assert_int_equal(log_get(log_of(m->member[1].c), 1, &entry, &m->error), 0);
     assert_int_equal(entry.type, LOG_CONFIGURATION);
     assert_int_equal(entry.term, 1);
     uint32_t len = entry.len;
@@ -44,7 +44,7 @@ MEMBERS_TEST(every_member_writes_the_same_first_entry)
     memcpy(bytes, entry.data, len);
 
     for (unsigned i = 2; i <= 3; i++) {
-        assert_int_equal(consensus_entry(m->member[i].c, 1, &entry, &m->error), 0);
+        assert_int_equal(log_get(log_of(m->member[i].c), 1, &entry, &m->error), 0);
         assert_int_equal(entry.term, 1);
         assert_int_equal(entry.len, len);
         assert_memory_equal(entry.data, bytes, len);
@@ -66,12 +66,12 @@ MEMBERS_TEST(a_member_list_with_an_address_twice_is_refused)
 MEMBERS_TEST(a_fresh_directory_gets_an_incarnation_of_its_own)
 {
     members_start(m);
-    uint64_t incarnation = consensus_meta(m->member[1].c)->incarnation;
+    uint64_t incarnation = consensus_status(m->member[1].c)->meta->incarnation;
     assert_int_not_equal(incarnation, 0);
-    assert_int_not_equal(incarnation, consensus_meta(m->member[2].c)->incarnation);
+    assert_int_not_equal(incarnation, consensus_status(m->member[2].c)->meta->incarnation);
 
     member_restart(&m->member[1]);
-    assert_true(consensus_meta(m->member[1].c)->incarnation == incarnation);
+    assert_true(consensus_status(m->member[1].c)->meta->incarnation == incarnation);
 }
 
 MEMBERS_TEST(a_crash_at_any_moment_of_the_first_start_does_no_harm)
@@ -139,8 +139,8 @@ MEMBERS_TEST(who_has_only_followed_and_lost_its_log_is_refused)
     member_start(&m->member[2]);
     members_leader(m);
     member_start(late);
-    MEMBERS_UNTIL(m, consensus_commit(late->c) > 1);
-    assert_int_equal(consensus_meta(late->c)->vote, 0);
+    MEMBERS_UNTIL(m, consensus_status(late->c)->commit > 1);
+    assert_int_equal(consensus_status(late->c)->meta->vote, 0);
     member_crash(late);
     member_lose_log(late);
     expect_refused(late, Q_CORRUPT, "its log is lost");
@@ -190,11 +190,11 @@ MEMBERS_TEST(a_vote_is_given_once_in_a_term_whatever_happens)
     member_start(member);
     members_run_ms(m, 50);
     assert_true(votes_for(member, 2, 5));
-    assert_int_equal(consensus_meta(member->c)->vote, 2);
+    assert_int_equal(consensus_status(member->c)->meta->vote, 2);
     member_restart(member);
     members_run_ms(m, 50);
 
-    assert_int_equal(consensus_term(member->c), 5);
+    assert_int_equal(consensus_status(member->c)->term, 5);
     assert_false(votes_for(member, 3, 5));
     assert_true(votes_for(member, 3, 6));
 }
@@ -236,17 +236,17 @@ MEMBER_TEST(a_database_right_at_the_beginning_of_the_log_is_fine)
 {
     live_and_crash(member, 20);
     assert_int_equal(member_open(member, &member->error), 0);
-    assert_int_equal(consensus_first(member->c), 21);
-    assert_int_equal(consensus_compacted_index(member->c), 20);
-    assert_int_equal(consensus_start(member->c, 20, consensus_meta(member->c)->snapshot_term, &member->error),
-                     0);
+    assert_int_equal(log_first(log_of(member->c)), 21);
+    assert_int_equal(consensus_status(member->c)->meta->snapshot_index, 20);
+    assert_int_equal(
+        consensus_start(member->c, 20, consensus_status(member->c)->meta->snapshot_term, &member->error), 0);
     members_leader(member->all);
-    MEMBERS_UNTIL(member->all, consensus_applicable(member->c) == consensus_last(member->c));
+    MEMBERS_UNTIL(member->all, consensus_status(member->c)->applicable == log_last(log_of(member->c)));
 }
 
 MEMBER_TEST(the_largest_entry_fits_into_a_message)
 {
     member->config.segment_bytes = 256 * 1024 * 1024;
     member_start(member);
-    assert_in_range(consensus_entry_max(member->c), 16 * 1024 * 1024, 19 * 1024 * 1024);
+    assert_in_range(consensus_status(member->c)->entry_max, 16 * 1024 * 1024, 19 * 1024 * 1024);
 }

@@ -56,9 +56,9 @@ MEMBERS_TEST(a_founded_cluster_goes_on_behind_its_database)
     found_and_start_all(m);
     struct member *leader = members_leader(m);
 
-    assert_true(consensus_term(leader->c) > TERM);
-    assert_int_equal(consensus_first(leader->c), INDEX + 1);
-    assert_int_equal(consensus_last(leader->c), INDEX + 1);
+    assert_true(consensus_status(leader->c)->term > TERM);
+    assert_int_equal(log_first(log_of(leader->c)), INDEX + 1);
+    assert_int_equal(log_last(log_of(leader->c)), INDEX + 1);
     member_submit(leader, 3, 100);
     MEMBERS_UNTIL(m, members_have_applicable(m, INDEX + 4));
 }
@@ -82,7 +82,7 @@ MEMBERS_TEST(a_founded_cluster_survives_power_losses)
     }
     leader = members_leader(m);
 
-    assert_true(consensus_commit(leader->c) > INDEX + 4);
+    assert_true(consensus_status(leader->c)->commit > INDEX + 4);
     assert_true(consensus_is_voter(leader->c, 1));
     assert_true(consensus_is_voter(leader->c, 2));
     assert_true(consensus_is_voter(leader->c, 3));

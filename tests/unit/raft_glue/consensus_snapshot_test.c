@@ -13,7 +13,7 @@ static struct member *leave_behind(struct raft_cluster *g, struct member *leader
     away->cut = true;
     raft_cluster_write(leader, 60);
     raft_cluster_compact(g);
-    assert_int_equal(consensus_first(leader->c), consensus_last(leader->c) + 1);
+    assert_int_equal(log_first(log_of(leader->c)), log_last(log_of(leader->c)) + 1);
     return away;
 }
 
@@ -38,16 +38,16 @@ SNAPSHOT_TEST(a_member_that_was_away_past_the_compaction_is_brought_forward)
 
     assert_int_equal(db->installs, 1);
     assert_true(db->fetch_index <= snapshot);
-    assert_true(consensus_first(away->c) > 60);
-    assert_false(consensus_installing(away->c));
+    assert_true(log_first(log_of(away->c)) > 60);
+    assert_false(member_files_installing(consensus_parts(away->c)->files));
     assert_int_equal(consensus_snapshot_wanted(away->c), 0);
     expect_members(away, 3);
     leader = members_leader(&g->members);
     raft_cluster_write(leader, 10);
 
-    uint64_t first = consensus_first(away->c);
+    uint64_t first = log_first(log_of(away->c));
     raft_cluster_restart(away);
-    assert_int_equal(consensus_first(away->c), first);
+    assert_int_equal(log_first(log_of(away->c)), first);
     assert_int_equal(db->swaps, 0);
     raft_cluster_wait_for(away);
     assert_int_equal(db->installs, 1);
@@ -69,13 +69,13 @@ SNAPSHOT_TEST(a_snapshot_may_be_newer_than_what_the_leader_asks_for)
     uint64_t asked = db->fetch_index;
     assert_int_equal(consensus_snapshot_wanted(away->c), asked);
     member_submit(leader, 20, 100);
-    uint64_t last = consensus_last(leader->c);
+    uint64_t last = log_last(log_of(leader->c));
     MEMBERS_UNTIL(&g->members, raft_cluster_database(leader)->index >= last);
 
     assert_int_equal(raft_cluster_stage(away, leader, last, &g->error), 0);
     MEMBERS_UNTIL(&g->members, db->installs == 1);
     raft_cluster_install(away);
-    assert_int_equal(consensus_first(away->c), last + 1);
+    assert_int_equal(log_first(log_of(away->c)), last + 1);
     raft_cluster_wait_for(away);
 }
 
@@ -113,11 +113,11 @@ SNAPSHOT_TEST(entries_that_a_log_keeps_make_do_without_a_snapshot)
         if (member != away) {
             uint64_t index = raft_cluster_database(member)->index - 5;
             assert_int_equal(consensus_compact(member->c, index, keep_from - 1, &g->error), 0);
-            assert_int_equal(consensus_first(member->c), keep_from - 1);
-            assert_int_equal(consensus_compacted_index(member->c), index);
+            assert_int_equal(log_first(log_of(member->c)), keep_from - 1);
+            assert_int_equal(consensus_status(member->c)->meta->snapshot_index, index);
             raft_cluster_restart(member);
-            assert_int_equal(consensus_first(member->c), keep_from - 1);
-            assert_int_equal(consensus_compacted_index(member->c), index);
+            assert_int_equal(log_first(log_of(member->c)), keep_from - 1);
+            assert_int_equal(consensus_status(member->c)->meta->snapshot_index, index);
         }
     }
     away->cut = false;
@@ -167,7 +167,7 @@ static bool interrupt(unsigned step, unsigned chance, unsigned *old, unsigned *f
         *old += db->index == was;
         *finished += db->swaps > 0;
         assert_true(db->index == was || db->index >= 60);
-        assert_false(consensus_installing(away->c));
+        assert_false(member_files_installing(consensus_parts(away->c)->files));
     }
     raft_cluster_wait_for(away);
     expect_members(away, 3);
@@ -252,14 +252,14 @@ static struct member *damage_and_compact(struct raft_cluster *g)
     damage_log(hurt);
     g->by_hand = true;
     raft_cluster_start(hurt);
-    assert_true(consensus_recovering(hurt->c));
+    assert_true(log_damaged(log_of(hurt->c)));
     members_run_ms(&g->members, 300); /* the making of the new log has begun */
     return hurt;
 }
 
 static bool is_whole(struct member *member)
 {
-    return !consensus_recovering(member->c) && raft_cluster_caught_up(member);
+    return !log_damaged(log_of(member->c)) && raft_cluster_caught_up(member);
 }
 
 /* What is there behind the snapshot stays: it may have been acknowledged. */
@@ -267,20 +267,20 @@ SNAPSHOT_TEST(a_damaged_log_goes_on_behind_a_snapshot_that_covers_its_losses)
 {
     struct member *hurt = damage_and_compact(g), *leader = members_leader(&g->members);
     struct database *db = raft_cluster_database(hurt);
-    uint64_t wanted = consensus_snapshot_wanted(hurt->c), last = consensus_last(hurt->c);
+    uint64_t wanted = consensus_snapshot_wanted(hurt->c), last = log_last(log_of(hurt->c));
 
     assert_in_range(wanted, 2, 20);
     assert_int_equal(raft_cluster_stage(hurt, leader, last - 8, &g->error), 0);
     assert_int_equal(db->installs, 0); /* not inside the call */
-    assert_true(consensus_installing(hurt->c));
+    assert_true(member_files_installing(consensus_parts(hurt->c)->files));
     MEMBERS_UNTIL(&g->members, db->installs == 1);
     raft_cluster_install(hurt);
 
-    assert_int_equal(consensus_first(hurt->c), db->staged.index + 1);
+    assert_int_equal(log_first(log_of(hurt->c)), db->staged.index + 1);
     MEMBERS_UNTIL(&g->members, is_whole(hurt));
-    assert_true(consensus_last(hurt->c) >= last);
+    assert_true(log_last(log_of(hurt->c)) >= last);
     raft_cluster_restart(hurt);
-    assert_false(consensus_recovering(hurt->c));
+    assert_false(log_damaged(log_of(hurt->c)));
     MEMBERS_UNTIL(&g->members, is_whole(hurt));
 }
 
@@ -290,14 +290,14 @@ SNAPSHOT_TEST(a_damaged_log_is_replaced_by_a_snapshot_that_reaches_further)
     struct database *db = raft_cluster_database(hurt);
 
     member_submit(leader, 20, 10);
-    uint64_t last = consensus_last(leader->c);
+    uint64_t last = log_last(log_of(leader->c));
     MEMBERS_UNTIL(&g->members, raft_cluster_database(leader)->index >= last);
     assert_int_equal(raft_cluster_stage(hurt, leader, last, &g->error), 0);
     MEMBERS_UNTIL(&g->members, db->installs == 1);
     raft_cluster_install(hurt);
 
-    assert_false(consensus_recovering(hurt->c));
-    assert_int_equal(consensus_first(hurt->c), last + 1);
+    assert_false(log_damaged(log_of(hurt->c)));
+    assert_int_equal(log_first(log_of(hurt->c)), last + 1);
     MEMBERS_UNTIL(&g->members, is_whole(hurt));
 }
 
@@ -309,17 +309,17 @@ TEST_CASE(a_crash_while_a_damaged_log_is_replaced_does_no_harm)
         struct error e;
         raft_cluster_init(&g, 3, 3);
         struct member *hurt = damage_and_compact(&g), *leader = members_leader(&g.members);
-        uint64_t last = consensus_last(hurt->c) - 8;
+        uint64_t last = log_last(log_of(hurt->c)) - 8;
         if (further) {
             member_submit(leader, 20, 10);
-            last = consensus_last(leader->c);
+            last = log_last(log_of(leader->c));
             MEMBERS_UNTIL(&g.members, raft_cluster_database(leader)->index >= last);
         }
         assert_int_equal(raft_cluster_stage(hurt, leader, last, &e), 0);
         raft_cluster_restart(hurt);
         assert_int_equal(raft_cluster_database(hurt)->swaps, 1);
         assert_int_equal(raft_cluster_database(hurt)->index, last);
-        assert_int_equal(consensus_recovering(hurt->c), !further);
+        assert_int_equal(log_damaged(log_of(hurt->c)), !further);
         MEMBERS_UNTIL(&g.members, is_whole(hurt));
         members_close(&g.members);
     }
@@ -338,12 +338,12 @@ SNAPSHOT_TEST(a_damaged_log_is_not_replaced_by_a_snapshot_that_ends_sooner)
     raft_cluster_crash(hurt);
     damage_log(hurt);
     raft_cluster_start(hurt);
-    assert_true(consensus_recovering(hurt->c));
+    assert_true(log_damaged(log_of(hurt->c)));
 
     assert_int_equal(consensus_staged(hurt->c, &snapshot, &g->error), Q_INVALID);
     members_run_ms(&g->members, 500);
     assert_int_equal(raft_cluster_database(hurt)->installs, 0);
-    assert_true(consensus_recovering(hurt->c));
+    assert_true(log_damaged(log_of(hurt->c)));
 }
 
 /* Rebuilding */
@@ -363,21 +363,21 @@ SNAPSHOT_TEST(a_fenced_database_is_rebuilt_beside_its_log)
     snapshot = db->staged;
     snapshot.index--; /* its log begins behind that */
     assert_int_equal(consensus_rebuild(odd->c, &snapshot, &g->error), Q_CONFLICT);
-    snapshot.index = consensus_durable(odd->c) + 1;
+    snapshot.index = log_durable(log_of(odd->c)) + 1;
     assert_int_equal(consensus_rebuild(odd->c, &snapshot, &g->error), Q_BUSY);
-    assert_false(consensus_installing(odd->c));
+    assert_false(member_files_installing(consensus_parts(odd->c)->files));
 
     assert_int_equal(consensus_rebuild(odd->c, &db->staged, &g->error), 0);
-    assert_true(consensus_installing(odd->c));
+    assert_true(member_files_installing(consensus_parts(odd->c)->files));
     assert_int_equal(consensus_rebuild(odd->c, &db->staged, &g->error), Q_BUSY);
     assert_int_equal(consensus_compact(odd->c, db->index + 1, db->index + 2, &g->error), Q_BUSY);
     member_submit(leader, 5, 100); /* it goes on following meanwhile */
-    MEMBERS_UNTIL(&g->members, consensus_match(leader->c, odd->id) == consensus_last(leader->c));
+    MEMBERS_UNTIL(&g->members, consensus_progress(leader->c, odd->id).match == log_last(log_of(leader->c)));
     raft_cluster_put(odd);
     assert_int_equal(consensus_installed(odd->c, &g->error), 0);
 
-    assert_false(consensus_installing(odd->c));
-    assert_int_equal(consensus_meta(odd->c)->fence, META_NO_FENCE);
+    assert_false(member_files_installing(consensus_parts(odd->c)->files));
+    assert_int_equal(consensus_status(odd->c)->meta->fence, META_NO_FENCE);
     raft_cluster_wait_for(odd);
 }
 
@@ -389,16 +389,16 @@ SNAPSHOT_TEST(a_crash_in_a_rebuild_is_made_good_by_the_next_start)
     raft_cluster_write(leader, 30);
     consensus_fence(odd->c, META_FENCE_SCAN, 12);
     assert_int_equal(raft_cluster_copy(odd, leader, raft_cluster_database(leader)->index, &g->error), 0);
-    uint64_t last = consensus_last(odd->c);
+    uint64_t last = log_last(log_of(odd->c));
     assert_int_equal(consensus_rebuild(odd->c, &db->staged, &g->error), 0);
     raft_cluster_crash(odd);
     db->index = 3; /* whatever it was */
 
     raft_cluster_start(odd);
     assert_int_equal(db->swaps, 1);
-    assert_true(consensus_last(odd->c) >= last); /* its log is the old one */
-    assert_int_equal(consensus_first(odd->c), 1);
-    assert_int_equal(consensus_meta(odd->c)->fence, META_NO_FENCE);
+    assert_true(log_last(log_of(odd->c)) >= last); /* its log is the old one */
+    assert_int_equal(log_first(log_of(odd->c)), 1);
+    assert_int_equal(consensus_status(odd->c)->meta->fence, META_NO_FENCE);
     raft_cluster_wait_for(odd);
 }
 
@@ -421,15 +421,15 @@ SNAPSHOT_TEST(a_log_can_be_kept_within_a_number_of_bytes)
     for (unsigned i = 0; i < 20; i++) {
         raft_cluster_write(leader, 200);
     }
-    uint64_t all = consensus_log_bytes(leader->c);
+    uint64_t all = log_file_bytes(log_of(leader->c));
     assert_true(all >= 5 * leader->config.segment_bytes);
-    assert_int_equal(consensus_index_within(leader->c, all), 1);
-    uint64_t bytes = 3 * leader->config.segment_bytes, from = consensus_index_within(leader->c, bytes);
-    assert_in_range(from, 2, consensus_last(leader->c));
+    assert_int_equal(log_index_within(log_of(leader->c), all), 1);
+    uint64_t bytes = 3 * leader->config.segment_bytes, from = log_index_within(log_of(leader->c), bytes);
+    assert_in_range(from, 2, log_last(log_of(leader->c)));
 
     assert_int_equal(consensus_compact(leader->c, from, from, &g->error), 0);
-    assert_true(consensus_log_bytes(leader->c) <= bytes);
-    assert_int_equal(consensus_index_within(leader->c, bytes), from);
-    uint64_t least = consensus_index_within(leader->c, 0);
-    assert_in_range(least, from + 1, consensus_durable(leader->c) + 1);
+    assert_true(log_file_bytes(log_of(leader->c)) <= bytes);
+    assert_int_equal(log_index_within(log_of(leader->c), bytes), from);
+    uint64_t least = log_index_within(log_of(leader->c), 0);
+    assert_in_range(least, from + 1, log_durable(log_of(leader->c)) + 1);
 }

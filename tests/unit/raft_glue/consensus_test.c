@@ -9,8 +9,8 @@ MEMBER_TEST(a_sole_member_leads_and_commits)
     member_start(member);
     assert_ptr_equal(members_leader(member->all), member);
     member_commit(member, 3, 100);
-    assert_int_equal(consensus_leader(member->c), 1);
-    assert_int_equal(consensus_floor(member->c), consensus_last(member->c));
+    assert_int_equal(consensus_status(member->c)->leader, 1);
+    assert_int_equal(consensus_floor(member->c), log_last(log_of(member->c)));
 }
 
 MEMBERS_TEST(what_the_leader_submits_is_applicable_everywhere)
@@ -18,19 +18,19 @@ MEMBERS_TEST(what_the_leader_submits_is_applicable_everywhere)
     struct log_entry entry;
     struct member *leader = members_start_and_lead(m);
     member_submit(leader, 10, 1000);
-    uint64_t last = consensus_last(leader->c);
+    uint64_t last = log_last(log_of(leader->c));
     MEMBERS_UNTIL(m, members_have_applicable(m, last));
 
     for (unsigned i = 1; i <= 3; i++) {
-        assert_int_equal(consensus_leader(m->member[i].c), leader->id);
-        assert_int_equal(consensus_entry(m->member[i].c, last, &entry, &m->error), 0);
+        assert_int_equal(consensus_status(m->member[i].c)->leader, leader->id);
+        assert_int_equal(log_get(log_of(m->member[i].c), last, &entry, &m->error), 0);
         assert_int_equal(entry.len, 1000);
-        assert_int_equal(entry.term, consensus_term(leader->c));
+        assert_int_equal(entry.term, consensus_status(leader->c)->term);
         assert_true(m->member[i].changes > 0);
     }
     MEMBERS_UNTIL(m, consensus_floor(leader->c) == last);
     assert_int_equal(consensus_floor(member_beside(leader)->c), 0);
-    assert_int_equal(consensus_match(member_beside(leader)->c, 1), 0);
+    assert_int_equal(consensus_progress(member_beside(leader)->c, 1).match, 0);
 }
 
 MEMBERS_TEST(the_floor_waits_for_a_member_that_is_away)
@@ -39,8 +39,8 @@ MEMBERS_TEST(the_floor_waits_for_a_member_that_is_away)
     member_start(&m->member[2]);
     struct member *leader = members_leader(m);
     member_submit(leader, 10, 100);
-    uint64_t last = consensus_last(leader->c);
-    MEMBERS_UNTIL(m, consensus_applicable(leader->c) == last);
+    uint64_t last = log_last(log_of(leader->c));
+    MEMBERS_UNTIL(m, consensus_status(leader->c)->applicable == last);
     assert_true(consensus_floor(leader->c) < last);
 
     member_start(&m->member[3]);
@@ -50,17 +50,17 @@ MEMBERS_TEST(the_floor_waits_for_a_member_that_is_away)
 MEMBERS_TEST(who_does_not_lead_submits_nothing)
 {
     assert_int_equal(member_open(&m->member[1], &m->error), 0);
-    assert_int_equal(consensus_term(m->member[1].c), 1);
-    assert_int_equal(consensus_leader(m->member[1].c), 0);
+    assert_int_equal(consensus_status(m->member[1].c)->term, 1);
+    assert_int_equal(consensus_status(m->member[1].c)->leader, 0);
     assert_int_equal(consensus_submit(m->member[1].c, LOG_BARRIER, NULL, 0, &m->error), Q_NOT_LEADER);
     assert_int_equal(consensus_start(m->member[1].c, 0, 0, &m->error), 0);
     member_start(&m->member[2]);
     member_start(&m->member[3]);
     struct member *follower = member_beside(members_leader(m));
-    uint64_t last = consensus_last(follower->c);
+    uint64_t last = log_last(log_of(follower->c));
 
     assert_int_equal(consensus_submit(follower->c, LOG_BARRIER, NULL, 0, &m->error), Q_NOT_LEADER);
-    assert_int_equal(consensus_last(follower->c), last);
+    assert_int_equal(log_last(log_of(follower->c)), last);
 }
 
 MEMBERS_TEST(bytes_that_are_no_message_change_nothing)
@@ -76,14 +76,14 @@ MEMBERS_TEST(bytes_that_are_no_message_change_nothing)
     static const size_t lengths[] = {1, 4, 1, 5, 4, 18};
 
     struct member *leader = members_start_and_lead(m);
-    uint64_t term = consensus_term(leader->c);
+    uint64_t term = consensus_status(leader->c)->term;
     uint64_t sent = leader->sent;
     for (unsigned i = 0; i < sizeof lengths / sizeof lengths[0]; i++) {
         int rv = consensus_receive(leader->c, 2, garbage[i], lengths[i], &m->error);
         assert_true(rv == Q_CORRUPT || rv == Q_MISMATCH);
     }
     assert_int_equal(consensus_receive(leader->c, 2, garbage[0], 0, &m->error), Q_CORRUPT);
-    assert_int_equal(consensus_term(leader->c), term);
+    assert_int_equal(consensus_status(leader->c)->term, term);
     assert_int_equal(leader->sent, sent);
     assert_int_equal(leader->fatals, 0);
 }
@@ -95,8 +95,8 @@ MEMBERS_TEST(a_read_on_the_leader_sees_what_was_committed)
     struct member_read read;
     struct member *leader = members_start_and_lead(m);
     member_submit(leader, 5, 100);
-    MEMBERS_UNTIL(m, consensus_commit(leader->c) == consensus_last(leader->c));
-    uint64_t commit = consensus_commit(leader->c);
+    MEMBERS_UNTIL(m, consensus_status(leader->c)->commit == log_last(log_of(leader->c)));
+    uint64_t commit = consensus_status(leader->c)->commit;
     member_read(leader, &read);
     MEMBERS_UNTIL(m, read.done == 1);
 
@@ -137,9 +137,9 @@ MEMBERS_TEST(a_read_elsewhere_is_sent_to_the_leader)
 
 static bool somebody_leads(struct members *m)
 {
-    return consensus_role(m->member[1].c) == CONSENSUS_LEADER ||
-           consensus_role(m->member[2].c) == CONSENSUS_LEADER ||
-           consensus_role(m->member[3].c) == CONSENSUS_LEADER;
+    return consensus_status(m->member[1].c)->role == CONSENSUS_LEADER ||
+           consensus_status(m->member[2].c)->role == CONSENSUS_LEADER ||
+           consensus_status(m->member[3].c)->role == CONSENSUS_LEADER;
 }
 
 MEMBERS_TEST(a_new_leader_does_not_know_yet_what_was_committed)
@@ -191,7 +191,7 @@ MEMBERS_TEST(a_read_that_was_given_up_is_not_answered)
     struct member_read given_up, read;
     struct member *leader = members_start_and_lead(m);
     member_read(leader, &given_up);
-    consensus_cancel_read(&given_up.read);
+    leader_reads_cancel(&given_up.read);
     member_read(leader, &read);
     MEMBERS_UNTIL(m, read.done == 1);
     members_run_ms(m, 500);
@@ -203,7 +203,7 @@ static struct member_read nested;
 
 static void read_when_applicable(struct member *member)
 {
-    if (nested.read.done == NULL && consensus_applicable(member->c) == consensus_last(member->c)) {
+    if (nested.read.done == NULL && consensus_status(member->c)->applicable == log_last(log_of(member->c))) {
         member_read(member, &nested);
     }
 }
@@ -211,7 +211,7 @@ static void read_when_applicable(struct member *member)
 MEMBERS_TEST(a_read_asked_for_from_a_callback_starts_at_once)
 {
     struct member *leader = members_start_and_lead(m);
-    MEMBERS_UNTIL(m, consensus_floor(leader->c) == consensus_last(leader->c));
+    MEMBERS_UNTIL(m, consensus_floor(leader->c) == log_last(log_of(leader->c)));
     member_beside(leader)->cut = true; /* so that nothing else happens soon */
     members_run_ms(m, 1);
     memset(&nested, 0, sizeof nested);

@@ -48,8 +48,8 @@ static struct member *leader_of(struct storm *s)
     struct member *leader = NULL;
     for (unsigned i = 1; i <= ALL; i++) {
         struct member *m = member_of(s, i);
-        if (!raft_cluster_is_down(m) && !m->cut && consensus_leads(m->c) &&
-            (leader == NULL || consensus_term(m->c) > consensus_term(leader->c))) {
+        if (!raft_cluster_is_down(m) && !m->cut && consensus_status(m->c)->leads &&
+            (leader == NULL || consensus_status(m->c)->term > consensus_status(leader->c)->term)) {
             leader = m;
         }
     }
@@ -58,7 +58,7 @@ static struct member *leader_of(struct storm *s)
 
 static bool runs(const struct member *m)
 {
-    return !raft_cluster_is_down(m) && !consensus_recovering(m->c);
+    return !raft_cluster_is_down(m) && !log_damaged(log_of(m->c));
 }
 
 /* Misfortune */
@@ -113,7 +113,7 @@ static void damage(struct storm *s, struct member *m)
             return;
         }
     }
-    if (consensus_log_bytes(m->c) < 2 * m->config.segment_bytes) {
+    if (log_file_bytes(log_of(m->c)) < 2 * m->config.segment_bytes) {
         return;
     }
     raft_cluster_crash(m);
@@ -122,7 +122,7 @@ static void damage(struct storm *s, struct member *m)
     assert_int_equal(sim_disk_flip_in(sim_node_disk(m->node), &place, &offset, &e), 0);
     raft_cluster_start(m);
     s->installs[m->id] = raft_cluster_database(m)->installs;
-    total.damages += consensus_recovering(m->c);
+    total.damages += log_damaged(log_of(m->c));
 }
 
 static void cut(struct storm *s)
@@ -154,12 +154,12 @@ static void compact(struct storm *s, struct member *m)
     uint64_t index;
     struct error e;
 
-    if (!runs(m) || consensus_installing(m->c)) {
+    if (!runs(m) || member_files_installing(consensus_parts(m->c)->files)) {
         return;
     }
-    uint64_t low = consensus_compacted_index(m->c);
+    uint64_t low = consensus_status(m->c)->meta->snapshot_index;
     uint64_t high = raft_cluster_database(m)->index;
-    high = high < consensus_applicable(m->c) ? high : consensus_applicable(m->c);
+    high = high < consensus_status(m->c)->applicable ? high : consensus_status(m->c)->applicable;
     if (high <= low) {
         return;
     }
@@ -222,12 +222,14 @@ static void fetch_one(struct storm *s, struct member *m)
     uint64_t wanted = raft_cluster_is_down(m) ? 0 : consensus_snapshot_wanted(m->c), high;
     struct error e;
 
-    if (wanted == 0 || source == m || !runs(source) || consensus_installing(source->c)) {
+    if (wanted == 0 || source == m || !runs(source) ||
+        member_files_installing(consensus_parts(source->c)->files)) {
         return;
     }
     high = raft_cluster_database(source)->index;
-    uint64_t low =
-        wanted > consensus_compacted_index(source->c) ? wanted : consensus_compacted_index(source->c);
+    uint64_t low = wanted > consensus_status(source->c)->meta->snapshot_index
+                       ? wanted
+                       : consensus_status(source->c)->meta->snapshot_index;
     if (low > high) {
         return;
     }
@@ -245,7 +247,7 @@ static void install_one(struct storm *s, struct member *m)
         return;
     }
     s->installs[m->id] = db->installs;
-    total.replaced += consensus_recovering(m->c);
+    total.replaced += log_damaged(log_of(m->c));
     total.installs++;
     raft_cluster_install(m);
     s->floor[m->id] = db->index;
@@ -256,11 +258,13 @@ static void rebuild_one(struct storm *s, struct member *m)
     struct member *source = pick(s);
     struct error e;
 
-    if (!runs(m) || consensus_role(m->c) == CONSENSUS_LEADER || consensus_installing(m->c) || source == m ||
-        !runs(source) || consensus_snapshot_wanted(m->c) != 0) {
+    if (!runs(m) || consensus_status(m->c)->role == CONSENSUS_LEADER ||
+        member_files_installing(consensus_parts(m->c)->files) || source == m || !runs(source) ||
+        consensus_snapshot_wanted(m->c) != 0) {
         return;
     }
-    uint64_t low = consensus_compacted_index(source->c), high = raft_cluster_database(source)->index;
+    uint64_t low = consensus_status(source->c)->meta->snapshot_index,
+             high = raft_cluster_database(source)->index;
     if (low == 0 || low > high || raft_cluster_copy(m, source, between(s, low, high), &e) != 0) {
         return;
     }
@@ -275,11 +279,11 @@ static void rebuild_one(struct storm *s, struct member *m)
 static void end_rebuild(struct storm *s, struct member *m)
 {
     struct error e;
-    if (runs(m) && consensus_meta(m->c)->installing == META_INSTALLING_DATABASE) {
+    if (runs(m) && consensus_status(m->c)->meta->installing == META_INSTALLING_DATABASE) {
         raft_cluster_put(m);
         s->floor[m->id] = raft_cluster_database(m)->index;
         if (consensus_installed(m->c, &e) == 0) {
-            assert_int_equal(consensus_meta(m->c)->fence, META_NO_FENCE);
+            assert_int_equal(consensus_status(m->c)->meta->fence, META_NO_FENCE);
         }
     }
 }
@@ -295,10 +299,11 @@ static void check(struct storm *s)
             fail_msg("member %u stops: %s", i, m->fatal.text);
         }
     }
-    if (leader != NULL && consensus_commit(leader->c) > s->committed &&
-        consensus_term_at(leader->c, consensus_commit(leader->c)) == consensus_term(leader->c)) {
-        s->committed = consensus_commit(leader->c);
-        s->committed_term = consensus_term(leader->c);
+    if (leader != NULL && consensus_status(leader->c)->commit > s->committed &&
+        log_term(log_of(leader->c), consensus_status(leader->c)->commit) ==
+            consensus_status(leader->c)->term) {
+        s->committed = consensus_status(leader->c)->commit;
+        s->committed_term = consensus_status(leader->c)->term;
     }
 }
 
@@ -353,10 +358,10 @@ static bool all_at(struct storm *s, struct member *leader)
 {
     struct consensus_member found[ALL];
     unsigned n = consensus_members(leader->c, found, ALL);
-    bool all = raft_cluster_database(leader)->index >= s->committed && consensus_settled(leader->c);
+    bool all = raft_cluster_database(leader)->index >= s->committed && consensus_status(leader->c)->settled;
     for (unsigned i = 0; i < n; i++) {
         struct member *m = member_of(s, found[i].id);
-        all = all && runs(m) && !consensus_installing(m->c) &&
+        all = all && runs(m) && !member_files_installing(consensus_parts(m->c)->files) &&
               raft_cluster_database(m)->index == raft_cluster_database(leader)->index;
     }
     return all;

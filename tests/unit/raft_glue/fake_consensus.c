@@ -5,8 +5,10 @@
 void fake_init(struct consensus *c)
 {
     memset(c, 0, sizeof *c);
-    c->role = CONSENSUS_LEADER;
-    c->term = 2;
+    c->status = (struct consensus_status){
+        .role = CONSENSUS_LEADER, .leads = true, .term = 2, .entry_max = FAKE_ENTRY_MAX};
+    c->parts.files = &c->files;
+    c->files.log = (struct log *)c;
 }
 
 void fake_append(struct consensus *c, uint64_t term, enum log_entry_type type, const void *p, uint32_t len)
@@ -31,44 +33,24 @@ void fake_close(struct consensus *c)
     fake_truncate(c, 1);
 }
 
-bool consensus_leads(const struct consensus *c)
+const struct consensus_status *consensus_status(const struct consensus *c)
 {
-    return c->role == CONSENSUS_LEADER && !c->transferring;
+    return &c->status;
 }
 
-enum consensus_role consensus_role(const struct consensus *c)
+const struct consensus_parts *consensus_parts(const struct consensus *c)
 {
-    return c->role;
+    return &c->parts;
 }
 
-uint64_t consensus_term(const struct consensus *c)
+uint64_t log_last(const struct log *l)
 {
-    return c->term;
-}
-
-uint64_t consensus_commit(const struct consensus *c)
-{
-    return c->commit;
-}
-
-uint64_t consensus_applicable(const struct consensus *c)
-{
-    return c->applicable;
-}
-
-uint64_t consensus_last(const struct consensus *c)
-{
-    return c->last;
+    return ((const struct consensus *)l)->last;
 }
 
 uint64_t consensus_floor(const struct consensus *c)
 {
     return c->floor;
-}
-
-uint32_t consensus_entry_max(const struct consensus *c)
-{
-    return FAKE_ENTRY_MAX;
 }
 
 int consensus_submit(struct consensus *c, enum log_entry_type type, const void *p, uint32_t len,
@@ -77,12 +59,13 @@ int consensus_submit(struct consensus *c, enum log_entry_type type, const void *
     if (c->refusal.code != Q_OK) {
         return error_set(e, c->refusal.code, "%s", c->refusal.text);
     }
-    fake_append(c, c->term, type, p, len);
+    fake_append(c, c->status.term, type, p, len);
     return 0;
 }
 
-int consensus_entry(struct consensus *c, uint64_t index, struct log_entry *ret_entry, struct error *e)
+int log_get(struct log *l, uint64_t index, struct log_entry *ret_entry, struct error *e)
 {
+    const struct consensus *c = (struct consensus *)l;
     const struct fake_entry *entry = &c->entries[index - 1];
     assert_in_range(index, 1, c->last);
     if (index == c->damaged) {

@@ -1,5 +1,5 @@
 /* fake_consensus: a member of no group, for tests of what stands on consensus.h: the test says who leads,
- * what is committed and what the log holds. Stands in for consensus.c at link time. */
+ * what is committed and what the log holds. Stands in for consensus.c and log.c at link time. */
 #ifndef QUORATE_TESTS_UNIT_RAFT_GLUE_FAKE_CONSENSUS_H
 #define QUORATE_TESTS_UNIT_RAFT_GLUE_FAKE_CONSENSUS_H
 
@@ -15,9 +15,10 @@ struct fake_entry {
 };
 
 struct consensus {
-    enum consensus_role role;
-    bool transferring;
-    uint64_t term, commit, applicable, floor;
+    struct consensus_status status;
+    struct consensus_parts parts;
+    struct member_files files; /* its log is this struct */
+    uint64_t floor;
     uint64_t last; /* entries from 1 */
     struct fake_entry entries[FAKE_ENTRIES];
     struct error refusal; /* code not Q_OK: what consensus_submit() says */

@@ -319,19 +319,15 @@ LOG_TEST(an_entry_that_is_larger_than_a_segment_gets_a_larger_one)
 
 LOG_TEST(a_larger_segment_counts_with_its_size_and_is_not_recycled)
 {
-    struct log_stats stats;
-
     rig_settle(r);
     rig_append_settled(r, 1, 1, 1000000);
-    log_stats(r->log, &stats);
-    assert_in_range(stats.file_bytes, 1000000, 1000000 + 4 * r->config.segment_bytes);
+    assert_in_range(log_file_bytes(r->log), 1000000, 1000000 + 4 * r->config.segment_bytes);
 
     for (unsigned i = 0; i < 10; i++) {
         rig_append_settled(r, 1, 1, log_entry_max(r->log));
         log_trim(r->log, log_last(r->log));
         rig_settle(r);
-        log_stats(r->log, &stats);
-        assert_int_equal(stats.file_bytes, r->config.segment_bytes);
+        assert_int_equal(log_file_bytes(r->log), r->config.segment_bytes);
     }
     rig_begin_at(r, 11, 1);
     rig_restart(r);

@@ -36,7 +36,7 @@ static void on_send(void *ctx, uint64_t to, const uint8_t *bytes, size_t n)
     assert_in_range(to, 1, member->all->count);
     assert_int_equal(member->fatals, 0);
     if (member->c != NULL) { /* what is sent rests on a term that is durable */
-        assert_int_equal(consensus_meta(member->c)->term, consensus_term(member->c));
+        assert_int_equal(consensus_status(member->c)->meta->term, consensus_status(member->c)->term);
     }
     *letter = (struct letter){.all = member->all, .from = member->id, .to = to, .len = n};
     memcpy(letter->bytes, bytes, n);
@@ -175,8 +175,9 @@ static struct member *find_leader(struct members *m)
 {
     for (unsigned i = 1; i <= m->count; i++) {
         struct member *member = &m->member[i];
-        if (member->c != NULL && !member->cut && consensus_leads(member->c) &&
-            consensus_term_at(member->c, consensus_commit(member->c)) == consensus_term(member->c)) {
+        if (member->c != NULL && !member->cut && consensus_status(member->c)->leads &&
+            log_term(log_of(member->c), consensus_status(member->c)->commit) ==
+                consensus_status(member->c)->term) {
             return member;
         }
     }
@@ -204,7 +205,7 @@ bool members_have_applicable(struct members *m, uint64_t index)
 {
     bool all = true;
     for (unsigned i = 1; i <= m->count; i++) {
-        all = all && (m->member[i].cut || consensus_applicable(m->member[i].c) >= index);
+        all = all && (m->member[i].cut || consensus_status(m->member[i].c)->applicable >= index);
     }
     return all;
 }
@@ -245,7 +246,7 @@ void member_submit(struct member *member, unsigned n, uint32_t len)
 void member_commit(struct member *member, unsigned n, uint32_t len)
 {
     member_submit(member, n, len);
-    MEMBERS_UNTIL(member->all, consensus_applicable(member->c) == consensus_last(member->c));
+    MEMBERS_UNTIL(member->all, consensus_status(member->c)->applicable == log_last(log_of(member->c)));
 }
 
 static void on_read(struct consensus_read *read, uint64_t index, const struct error *failed)
@@ -261,7 +262,7 @@ void member_read(struct member *member, struct member_read *read)
     bool quiet = member->quiet;
     *read = (struct member_read){.read.done = on_read};
     member->quiet = true;
-    consensus_read(member->c, &read->read);
+    leader_reads_add(consensus_parts(member->c)->reads, &read->read);
     member->quiet = quiet;
     assert_int_equal(read->done, 0);
 }

@@ -35,6 +35,12 @@ struct members {
     struct error error; /* for the calls of a test */
 };
 
+/* The log of an open member. */
+static inline struct log *log_of(const struct consensus *c)
+{
+    return consensus_parts(c)->files->log;
+}
+
 /* COUNT machines with the directory "data" and the ids 1 to COUNT; nothing is opened. */
 void members_init(struct members *m, unsigned count);
 void members_close(struct members *m);

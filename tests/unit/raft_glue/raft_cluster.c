@@ -65,9 +65,10 @@ static void apply(struct member *member)
     struct log_entry entry;
     struct error e;
 
-    while (!consensus_installing(member->c) && db->index < consensus_applicable(member->c)) {
+    while (!member_files_installing(consensus_parts(member->c)->files) &&
+           db->index < consensus_status(member->c)->applicable) {
         assert_in_range(db->index, 0, RAFT_CLUSTER_ENTRIES - 2);
-        if (consensus_entry(member->c, db->index + 1, &entry, &e) != 0) {
+        if (log_get(log_of(member->c), db->index + 1, &entry, &e) != 0) {
             if (raft_cluster_is_down(member)) {
                 return;
             }
@@ -116,7 +117,7 @@ int raft_cluster_copy(struct member *target, struct member *source, uint64_t ind
 {
     struct database *db = raft_cluster_database(target);
     struct consensus_snapshot snapshot;
-    int rv = consensus_snapshot_at(source->c, index, &snapshot, e);
+    int rv = compaction_at(consensus_parts(source->c)->compaction, index, &snapshot, e);
 
     if (rv == 0) {
         assert_in_range(snapshot.configuration_len, 1, sizeof db->configuration);
@@ -176,8 +177,8 @@ static void go_on(struct member *member)
 {
     const struct database *db = raft_cluster_database(member);
     struct error e;
-    int rv = consensus_recovering(member->c) ? consensus_recover(member->c, &e)
-                                             : consensus_start(member->c, db->index, db->term, &e);
+    int rv = log_damaged(log_of(member->c)) ? log_recovery_begin(consensus_parts(member->c)->recovery, &e)
+                                            : consensus_start(member->c, db->index, db->term, &e);
     if (rv != 0 && !raft_cluster_is_down(member)) {
         fail_msg("member %d: %s", (int)member->id, e.text);
     }
@@ -186,7 +187,7 @@ static void go_on(struct member *member)
 static void installed(struct member *member)
 {
     struct error e;
-    bool recovering = consensus_recovering(member->c);
+    bool recovering = log_damaged(log_of(member->c));
 
     if (consensus_installed(member->c, &e) == 0 && recovering) {
         go_on(member);
@@ -218,7 +219,8 @@ static void on_recovering(void *ctx)
     uint64_t given;
     struct error e;
 
-    if (consensus_repaired(member->c) && consensus_finish_repair(member->c, &report, &given, &e) == 0) {
+    if (log_recovery_is_done(consensus_parts(member->c)->recovery) &&
+        log_recovery_adopt(consensus_parts(member->c)->recovery, &report, &given, &e) == 0) {
         go_on(member);
     }
 }
@@ -279,8 +281,8 @@ void raft_cluster_restart(struct member *member)
 bool raft_cluster_caught_up(struct member *member)
 {
     const struct consensus *leader = members_leader(member->all)->c;
-    return raft_cluster_database(member)->index >= consensus_last(leader) &&
-           consensus_match(leader, member->id) >= consensus_last(leader);
+    return raft_cluster_database(member)->index >= log_last(log_of(leader)) &&
+           consensus_progress(leader, member->id).match >= log_last(log_of(leader));
 }
 
 void raft_cluster_wait_for(struct member *member)
@@ -303,7 +305,7 @@ static bool all_applied(struct member *leader, uint64_t index)
 void raft_cluster_write(struct member *leader, unsigned n)
 {
     member_submit(leader, n, 100);
-    uint64_t last = consensus_last(leader->c);
+    uint64_t last = log_last(log_of(leader->c));
     MEMBERS_UNTIL(leader->all, all_applied(leader, last));
 }
 

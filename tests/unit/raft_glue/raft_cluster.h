@@ -43,7 +43,7 @@ void raft_cluster_restart(struct member *member);
 bool raft_cluster_caught_up(struct member *member);
 void raft_cluster_wait_for(struct member *member);
 
-/* Stages a snapshot of SOURCE's database at INDEX for TARGET. Errors: those of consensus_snapshot_at(). */
+/* Stages a snapshot of SOURCE's database at INDEX for TARGET. Errors: those of compaction_at(). */
 int raft_cluster_copy(struct member *target, struct member *source, uint64_t index, struct error *e);
 /* The same, and tells TARGET. Returns its code. */
 int raft_cluster_stage(struct member *target, struct member *source, uint64_t index, struct error *e);
