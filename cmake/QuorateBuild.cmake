@@ -64,6 +64,7 @@ pkg_check_modules(XCRYPT REQUIRED IMPORTED_TARGET libxcrypt>=4.4)
 pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib>=1.2.13)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson>=2.14)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.88)
+find_library(HTTP_PARSER_LIBRARY http_parser REQUIRED) # it has no file for pkg-config
 if(QUORATE_PROGRAMS)
     pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
     pkg_search_module(BSON REQUIRED IMPORTED_TARGET bson2 libbson-1.0>=1.23)

@@ -35,10 +35,9 @@ add_custom_target(quorate_archive ALL DEPENDS ${archive})
 add_library(quorate_static INTERFACE)
 add_dependencies(quorate_static quorate_archive)
 target_include_directories(quorate_static INTERFACE ${public})
-get_target_property(parser quorate_http_parser INTERFACE_LINK_LIBRARIES)
 target_link_libraries(quorate_static INTERFACE ${archive} ${RAFT_LINK_LIBRARIES}
     ${UV_LINK_LIBRARIES} ${URING_LINK_LIBRARIES} ${LZ4_LINK_LIBRARIES} ${XXHASH_LINK_LIBRARIES} ${PCRE2_LINK_LIBRARIES} ${SSL_LINK_LIBRARIES}
-    ${CRYPTO_LINK_LIBRARIES} ${SODIUM_LINK_LIBRARIES} ${XCRYPT_LINK_LIBRARIES} ${ZLIB_LINK_LIBRARIES} ${JANSSON_LINK_LIBRARIES} ${parser} Threads::Threads m)
+    ${CRYPTO_LINK_LIBRARIES} ${SODIUM_LINK_LIBRARIES} ${XCRYPT_LINK_LIBRARIES} ${ZLIB_LINK_LIBRARIES} ${JANSSON_LINK_LIBRARIES} ${HTTP_PARSER_LIBRARY} Threads::Threads m)
 
 add_library(quorate::static ALIAS quorate_static)
 if(DEFINED BUILD_SHARED_LIBS AND NOT BUILD_SHARED_LIBS)

@@ -1,6 +1,6 @@
 /* framing: checks the bytes that separate the parts of an HTTP/1 request (RFC 9112, sections 2.2, 5 and 7.1),
  * which http-parser skips without checking them. A proxy in front could read a request with wrong separators
- * as two requests. This module refuses what llhttp refuses: a line that does not end with CR LF, a header
+ * as two requests. This module refuses a line that does not end with CR LF, a header
  * that is folded or has no name or no colon, a protocol name other than HTTP, and a malformed chunk. The
  * parser checks everything else. */
 #ifndef QUORATE_HTTP_SERVER_FRAMING_H

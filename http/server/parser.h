@@ -1,9 +1,8 @@
-/* parser: the one place that knows which library parses HTTP/1: llhttp where it is installed, else
- * http-parser. Bytes are pushed in, events come out.
+/* parser: parses HTTP/1 requests with http-parser. Bytes are pushed in, events come out.
  *
- * It refuses what RFC 9112 says must be refused about framing: llhttp by itself, http-parser together with
- * framing.h. request.c repeats the checks in which a library is too lax (versions, and a request with both
- * Content-Length and Transfer-Encoding). Protocol upgrades are ignored: the request is an ordinary one. */
+ * It refuses what RFC 9112 says must be refused about framing, together with framing.h. request.c repeats the
+ * checks in which the library is too lax (versions, and a request with both Content-Length and
+ * Transfer-Encoding). Protocol upgrades are ignored: the request is an ordinary one. */
 #ifndef QUORATE_HTTP_SERVER_PARSER_H
 #define QUORATE_HTTP_SERVER_PARSER_H
 
@@ -35,7 +34,7 @@ enum parser_result {
     PARSER_DONE,       /* an HTTP message has ended; the input after it is not consumed yet */
     PARSER_STOPPED,    /* one of the parser's callbacks returned false */
     PARSER_BAD,        /* the input is not valid HTTP */
-    PARSER_BAD_METHOD, /* an HTTP method that llhttp or http-parser does not know */
+    PARSER_BAD_METHOD, /* an HTTP method that http-parser does not know */
     PARSER_BAD_VERSION,
     /* The headers exceed http-parser's process-wide size limit, which another user of that library in this
      * process has lowered. */

@@ -14,11 +14,7 @@ static const struct {
     {"libuv", "MIT", "https://libuv.org/"},
     {"liburing", "MIT", "https://github.com/axboe/liburing"},
     {"jansson", "MIT", "https://github.com/akheron/jansson"},
-#ifdef QUORATE_LLHTTP
-    {"llhttp", "MIT", "https://github.com/nodejs/llhttp"},
-#else
     {"http-parser", "MIT", "https://github.com/nodejs/http-parser"},
-#endif
     {"xxHash", "BSD, 2 clauses", "https://xxhash.com/"},
     {"LZ4", "BSD, 2 clauses", "https://lz4.org/"},
     {"OpenSSL", "Apache-2.0", "https://www.openssl.org/"},

@@ -22,7 +22,7 @@ make_arm64_sysroot() (
     # Clang links the start files and helper functions of Debian's GCC.
     gcc=$(apt-cache depends gcc | grep -oP 'Depends: gcc-\K\d+$') || exit
     # shellcheck disable=SC2046 # a list of names
-    files=$(fetch_packages arm64 $(apt_names $(library_packages)) libcmocka-dev libc6-dev "libgcc-$gcc-dev") || exit
+    files=$(fetch_packages arm64 $(library_packages) libcmocka-dev libc6-dev "libgcc-$gcc-dev") || exit
     [ "$files" != "$(cat "$root/packages" 2>/dev/null)" ] || exit 0
     rm -rf "$root" && mkdir -p "$root"/{usr/lib,dpkg/{info,updates}} && ln -s usr/lib "$root/lib" || exit
     while read -r file; do add_to_sysroot "$root" "$file" || exit; done <<<"$files"

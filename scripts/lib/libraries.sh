@@ -5,7 +5,7 @@ is_debian_12() { grep -qsx VERSION_CODENAME=bookworm /etc/os-release; }
 # library_packages: the libraries that a build links. It makes libraft itself, unless the system has it.
 library_packages() {
     echo libsqlite3-dev libuv1-dev liburing-dev libxxhash-dev liblz4-dev libssl-dev libsodium-dev libcrypt-dev \
-        libjansson-dev zlib1g-dev libcurl4-openssl-dev libedit-dev libbson-dev libpcre2-dev libllhttp-dev
+        libjansson-dev zlib1g-dev libcurl4-openssl-dev libedit-dev libbson-dev libpcre2-dev libhttp-parser-dev
 }
 
 has_header() { user_cc -E -include "$1" -x c /dev/null; }
@@ -39,7 +39,7 @@ describe_package() {
     python3-yaml)          fedora=python3-pyyaml         probe='has_module yaml' ;;
     python3-*)             fedora=$1                     probe="has_module ${1#python3-}" ;;
     libc6-dev)             fedora=glibc-devel            probe='has_header stdio.h' ;;
-    libllhttp-dev)         fedora=llhttp-devel           probe='has_header llhttp.h || has_header http_parser.h' ;;
+    libhttp-parser-dev)    fedora=http-parser-devel      probe='has_header http_parser.h' ;;
     libsqlite3-dev)        fedora=sqlite-devel           probe='pkg-config sqlite3' ;;
     libuv1-dev)            fedora=libuv-devel            probe='pkg-config libuv' ;;
     libxxhash-dev)         fedora=xxhash-devel           probe='pkg-config libxxhash' ;;
@@ -69,11 +69,3 @@ has_package() {
 
 # apt_has PACKAGE: whether apt's lists have it.
 apt_has() { [[ $(apt-cache show "$1" 2>/dev/null) == Package:* ]]; }
-
-# apt_names PACKAGE...: their names for this machine's apt. Debian 12 and Ubuntu 24.04 have only llhttp's predecessor.
-apt_names() {
-    if [[ " $* " == *" libllhttp-dev "* ]] && ! apt_has libllhttp-dev && apt_has libhttp-parser-dev; then
-        set -- "${@/libllhttp-dev/libhttp-parser-dev}"
-    fi
-    echo "$*"
-}
