@@ -57,7 +57,8 @@ struct env_conn {
 
     enum conn_cover cover;
     /* The connection's TLS state; NULL if it does not use TLS, or if that is not known yet. */
-    struct net_tls_conn *tls;
+    struct tls_step *tls;
+    struct env_protection protection; /* complete with COVER_TLS */
     struct buf sealed; /* the ciphertext of the write in progress */
 
     bool failed;
@@ -75,7 +76,8 @@ static void env_net_release(struct env_conn *c)
     struct env_net *net = c->net;
 
     list_remove(&c->link);
-    net_tls_end(c->tls);
+    tls_step_free(c->tls);
+    explicit_bzero(c->protection.binding, sizeof c->protection.binding);
     buf_close(&c->sealed);
     c->magic = 0;
     free(c);
@@ -342,7 +344,8 @@ static void receive_sealed(struct env_conn *c, const void *p, size_t n)
     do {
         got = 0;
         do {
-            rv = net_tls_decrypt(c->tls, &in, to + got, NET_READ_MAX - got, &n_read, &more, &out, &e);
+            rv =
+                net_tls_decrypt(c->tls->session, &in, to + got, NET_READ_MAX - got, &n_read, &more, &out, &e);
             got += n_read;
         } while (rv == 0 && more && got < NET_READ_MAX);
         /* Send TLS's own protocol messages before calling the receive callback, which may send data: TLS
@@ -374,8 +377,7 @@ static void on_connected(struct env_conn *c)
 
 static void on_encrypted(struct env_conn *c)
 {
-    const struct buf *in = &c->tls->in;
-    size_t taken = c->tls->taken;
+    struct cursor rest = c->tls->rest;
 
     c->cover = COVER_TLS;
     if (c->state == CONN_CONNECTING) {
@@ -383,32 +385,42 @@ static void on_encrypted(struct env_conn *c)
     } else {
         env_net_flush(c);
     }
-    if (c->state == CONN_OPEN && taken < in->len) {
-        receive_sealed(c, in->data + taken, in->len - taken);
+    if (c->state == CONN_OPEN && cursor_left(&rest) > 0) {
+        receive_sealed(c, rest.p, cursor_left(&rest));
     }
     if (c->state == CONN_OPEN) {
         begin_read(c);
     }
 }
 
-static void on_stepped(void *owner, enum tls_result result, struct buf *out, const struct error *why)
+static void on_stepped(void *owner)
 {
     struct env_conn *c = CAST(struct env_conn, owner, CONN_MAGIC);
-    struct error e;
+    struct tls_step *step = c->tls;
 
     if (c->state >= CONN_CLOSING) {
         return;
     }
-    write_tls(c, out);
-    if (result == TLS_OK) {
-        on_encrypted(c);
-    } else if (result == TLS_WANTS_INPUT) {
+    write_tls(c, &step->out);
+    if (step->result == TLS_WANTS_INPUT) {
         begin_read(c);
+    } else if (step->result == TLS_OK && net_tls_identify(step->session, &c->protection, &step->why) == 0) {
+        on_encrypted(c);
     } else {
-        e = *why;
+        struct error e = step->why;
+
         error_wrap(&e, "cannot encrypt the connection to %s", c->peer);
         env_net_fail(c, &e);
     }
+}
+
+/* Runs the next step of the TLS handshake with the N received bytes at P. */
+static void continue_handshake(struct env_conn *c, const uint8_t *p, size_t n)
+{
+    uv_read_stop((uv_stream_t *)&c->tcp);
+    buf_clear(&c->tls->out);
+    buf_put_bytes(&c->tls->in, p, n);
+    tls_step_run(c->tls);
 }
 
 /* Starts the TLS handshake with the N bytes already received. Reading from the socket pauses until they are
@@ -416,13 +428,12 @@ static void on_stepped(void *owner, enum tls_result result, struct buf *out, con
 static void begin_tls(struct env_conn *c, enum tls_role role, const void *p, size_t n)
 {
     c->cover = COVER_SHAKING;
-    c->tls = net_tls_begin(&c->net->tls, role, on_stepped, c);
+    c->tls = net_tls_begin(&c->net->tls, role, on_stepped, c, &c->protection);
     if (c->tls == NULL) {
         fail_uv(c, UV_ENOMEM, "cannot encrypt the connection to");
         return;
     }
-    uv_read_stop((uv_stream_t *)&c->tcp);
-    net_tls_shake(c->tls, p, n);
+    continue_handshake(c, p, n);
 }
 
 /* Decides from the first bytes of an incoming connection whether it uses TLS. */
@@ -454,7 +465,7 @@ static void on_buffer(uv_handle_t *handle, UNUSED size_t suggested, uv_buf_t *bu
 static void try_next(struct env_conn *c)
 {
     uv_timer_stop(&c->timeout);
-    net_tls_end(c->tls);
+    tls_step_free(c->tls);
     c->tls = NULL;
     c->cover = COVER_PLAIN;
     uv_close((uv_handle_t *)&c->tcp, on_attempt_closed);
@@ -465,10 +476,7 @@ static void receive(struct env_conn *c, const uint8_t *p, size_t n)
     switch (c->cover) {
     case COVER_PLAIN: c->callbacks.received(c->owner, p, n); break;
     case COVER_UNKNOWN: find_cover(c, p, n); break;
-    case COVER_SHAKING:
-        uv_read_stop((uv_stream_t *)&c->tcp);
-        net_tls_shake(c->tls, p, n);
-        break;
+    case COVER_SHAKING: continue_handshake(c, p, n); break;
     case COVER_TLS: receive_sealed(c, p, n); break;
     }
 }
@@ -748,7 +756,7 @@ void env_net_protection(struct env_conn *c, struct env_protection *ret_protectio
 {
     assert(c->magic == CONN_MAGIC);
     if (c->cover == COVER_TLS) {
-        *ret_protection = c->tls->protection;
+        *ret_protection = c->protection;
     } else {
         *ret_protection = (struct env_protection){.possible = c->net->encrypts};
     }

@@ -30,8 +30,8 @@ enum {
     RETRY_MS = 1,
 };
 
-/* The index of the writer thread, after those of enum env_thread and the TLS thread. */
-enum { WRITER = NET_TLS_THREAD + 1, THREADS };
+/* The index of the writer thread, after those of enum env_thread and enum tls_step_thread. */
+enum { WRITER = TLS_STEP_CLIENTS + 1, THREADS };
 
 /* The states of the env's shutdown:
  *
@@ -589,10 +589,11 @@ static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
     static const char *const names[THREADS] = {
         [ENV_APPLY] = "quorate-apply",       [ENV_READER] = "quorate-reader",
         [ENV_WORKER] = "quorate-worker",     [ENV_SCAN] = "quorate-scan",
-        [ENV_BACKUP] = "quorate-backup",     [NET_TLS_THREAD] = "quorate-tls",
+        [ENV_BACKUP] = "quorate-backup",     [TLS_STEP_PEERS] = "quorate-tls",
         [WRITER] = "quorate-writer",         [ENV_REQUEST] = "quorate-request",
         [ENV_TRANSACTION] = "quorate-begin", [ENV_ARCHIVE] = "quorate-archive",
         [ENV_TRIAL] = "quorate-trial",       [ENV_SIDE_TRIAL] = "quorate-side",
+        [TLS_STEP_CLIENTS] = "quorate-tls",
     };
 
     for (unsigned i = 0; i < THREADS; i++) {
@@ -608,7 +609,8 @@ static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
             .owner = u,
         };
 
-        if ((i != NET_TLS_THREAD || u->net.encrypts) && (i != WRITER || u->ring_readable.data == NULL)) {
+        if ((i < ENV_THREADS || i == WRITER || u->net.encrypts) &&
+            (i != WRITER || u->ring_readable.data == NULL)) {
             TRY(thread_init(&u->threads[i], &config, e));
         }
     }

@@ -338,6 +338,7 @@ static int open_http(struct quorate *node, struct error *e)
         .connections_max = process_watch_clients_max(&node->watch, o),
         .crowded = on_crowded,
         .tls = node->certificates[PORT_HTTP] != NULL ? node->certificates[PORT_HTTP]->context : NULL,
+        .env = env_uv_env(node->env),
         .refused = on_refused,
         .pipeline_max = HTTP_PIPELINE_MAX,
         .target_max = HTTP_TARGET_MAX,

@@ -32,21 +32,12 @@ struct http_server {
 
 /* ---- closing the server ---- */
 
-static void on_tls_closed(void *ctx);
-
 static void server_finish(struct http_server *s)
 {
-    struct tls_streams *tls = s->all.tls;
-
-    if (!s->closing || !list_empty(&s->all.list)) {
-        return;
-    }
-    if (tls != NULL) {
-        s->all.tls = NULL;
-        tls_streams_free(tls, on_tls_closed, s);
-    } else if (s->handles == 0) {
+    if (s->closing && list_empty(&s->all.list) && s->handles == 0) {
         void (*closed)(void *) = s->closed;
         void *ctx = s->all.config.ctx;
+        tls_streams_free(s->all.tls);
         http_memory_free(s->all.memory);
         s->magic = 0;
         free(s);
@@ -56,16 +47,11 @@ static void server_finish(struct http_server *s)
     }
 }
 
-static void on_tls_closed(void *ctx)
-{
-    struct http_server *s = CAST(struct http_server, ctx, SERVER_MAGIC);
-    s->handles--;
-    server_finish(s);
-}
-
 static void on_handle_closed(uv_handle_t *handle)
 {
-    on_tls_closed(handle->data);
+    struct http_server *s = CAST(struct http_server, handle->data, SERVER_MAGIC);
+    s->handles--;
+    server_finish(s);
 }
 
 /* ---- accepting connections ---- */
@@ -208,9 +194,8 @@ static int listen_on(struct http_server *s, const struct sockaddr_storage *addre
         return error_set(e, Q_IO, "HTTP address %s: %s", s->all.config.address, uv_strerror(rc));
     }
     if (config->tls != NULL) {
-        TRY(tls_streams_new(config->loop, s->all.memory, config->tls,
+        TRY(tls_streams_new(config->env, s->all.memory, config->tls,
                             config->connections_max / SERVER_HANDSHAKES + 1, &s->all.tls, e));
-        s->handles++;
     }
     return 0;
 }

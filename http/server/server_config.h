@@ -35,6 +35,7 @@ struct http_server_config {
     /* Reports that connections_max is reached, at most once in SERVER_CROWDED_MS. May be NULL. */
     void (*crowded)(void *ctx, unsigned connections);
     struct tls_context *tls; /* NULL: plain HTTP; see http_server_set_tls() */
+    struct env *env;         /* with TLS: an env_uv on LOOP with TLS, which runs the handshakes */
     /* Called when the client at ADDRESS cannot be served: its TLS handshake failed, or only one side uses
      * TLS. May be NULL. */
     void (*refused)(void *ctx, const char *address, const char *why);

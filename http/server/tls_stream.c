@@ -4,15 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "env/env_thread.h"
+#include "env/tls_step.h"
 
 enum {
-    STREAMS_MAGIC = 0x48545331,
     STREAM_MAGIC = 0x48545332,
     READ_MAX = 64 * 1024, /* most bytes of one read from the socket */
     /* Most plaintext bytes from one socket read, which may complete an earlier partial record. */
     PLAIN_MAX = READ_MAX + TLS_RECORD_MAX,
-    HANDSHAKE_OUT_MAX = 256 * 1024, /* most output of a handshake step; certificates may be long */
     /* Size limit of the output buffer: one encrypted record, plus TLS protocol messages. */
     RECORD_OUT_MAX = TLS_RECORD_MAX + 4096,
     /* Maximum number of connections that keep their TLS buffers allocated between reads and writes. */
@@ -36,38 +34,18 @@ static const struct metric metric_table[COUNTS] = {
 };
 
 struct tls_streams {
-    OBJECT_MAGIC;
+    struct env *env;
     struct http_memory *memory;
     struct tls_context *context;
     unsigned handshakes_max;
-    struct thread thread;
     struct list waiting; /* streams that wait to start their handshake */
     unsigned under_way;
     /* Number of connections that keep their TLS buffers allocated between reads and writes. */
     unsigned buffered;
     struct metric metrics[COUNTS];
-    void (*closed)(void *ctx);
-    void *closed_ctx;
     struct buf out;                   /* holds ciphertext until it is written to the socket */
     uint8_t gathered[TLS_RECORD_MAX]; /* collects short pieces of plaintext into one record */
     uint8_t plain[PLAIN_MAX];
-};
-
-enum phase {
-    PHASE_LISTENING, /* the TLS stream waits for input from the client */
-    PHASE_WAITING,   /* the handshake waits because too many others are in progress */
-    PHASE_THREAD,    /* a step of the TLS handshake is running on the handshake thread */
-};
-
-/* The state that a stream needs only until it is open. */
-struct handshake {
-    enum phase phase;
-    struct list link; /* entry in the handshake thread's queue, or in the list of waiting handshakes */
-    struct buf in, out;
-    size_t used; /* input bytes that the handshake has consumed */
-    bool placed; /* true if this handshake counts towards handshakes_max */
-    enum tls_result result;
-    struct error e;
 };
 
 /* A pending write. Its plaintext is borrowed from the caller until DONE is called. */
@@ -88,11 +66,11 @@ struct tls_stream {
     OBJECT_MAGIC;
     struct tls_streams *shared;
     uv_stream_t *tcp;
-    struct tls_session *session; /* the TLS session; NULL until the handshake starts */
+    struct tls_step *step; /* its session is NULL until the handshake starts */
+    struct list link;      /* in the list of waiting handshakes */
+    bool placed;           /* true while the handshake counts towards handshakes_max */
     bool buffered;
     enum tls_stream_state state;
-    struct handshake shake;
-    bool freed;    /* true if tls_stream_free() was called while the handshake thread was using this stream */
     bool stepping; /* true while tls_stream_resume() runs */
     bool broken;   /* true once a write to the connection has failed; all later writes then fail */
     unsigned late; /* number of writes of ciphertext that still wait for room in the socket */
@@ -112,40 +90,38 @@ static void leave_place(struct tls_stream *s)
     struct tls_streams *t = s->shared;
     struct list *next;
 
-    buf_close(&s->shake.in);
-    buf_close(&s->shake.out);
-    if (!s->shake.placed) {
+    if (!s->placed) {
         return;
     }
-    s->shake.placed = false;
+    s->placed = false;
     t->under_way--;
     metric_set(&t->metrics[COUNT_UNDER_WAY], t->under_way);
     next = list_pop(&t->waiting);
     if (next != NULL) {
-        begin_handshake(CONTAINER_OF(next, struct tls_stream, shake.link));
+        begin_handshake(CONTAINER_OF(next, struct tls_stream, link));
     }
 }
 
-static int make_session(struct tls_stream *s)
+static void make_session(struct tls_stream *s)
 {
     struct tls_streams *t = s->shared;
 
     if (!http_memory_take(t->memory, TLS_SESSION_BYTES)) {
         http_memory_refused(t->memory);
-        return error_set(&s->shake.e, Q_NOMEM, "http-memory has no room for another TLS connection");
+        error_set(&s->step->why, Q_NOMEM, "http-memory has no room for another TLS connection");
+        return;
     }
-    if (tls_session_new(t->context, TLS_SERVER, NULL, &s->session, &s->shake.e) != 0) {
+    if (tls_session_new(t->context, TLS_SERVER, NULL, &s->step->session, &s->step->why) != 0) {
         http_memory_give(t->memory, TLS_SESSION_BYTES);
-        return Q_NOMEM;
+        return;
     }
     s->buffered = t->buffered < BUFFERED_MAX &&
                   http_memory_has(t->memory, (size_t)BUFFERED_MAX * TLS_BUFFER_BYTES) &&
                   http_memory_take(t->memory, TLS_BUFFER_BYTES);
     if (s->buffered) {
         t->buffered++;
-        tls_keep_buffers(s->session);
+        tls_keep_buffers(s->step->session);
     }
-    return 0;
 }
 
 /* Starts the handshake of the stream S. Even without memory for a TLS session, S goes to the handshake
@@ -154,31 +130,11 @@ static void begin_handshake(struct tls_stream *s)
 {
     struct tls_streams *t = s->shared;
 
-    s->shake.placed = true;
+    s->placed = true;
     t->under_way++;
     metric_set(&t->metrics[COUNT_UNDER_WAY], t->under_way);
-    s->shake.result = make_session(s) == 0 ? TLS_WANTS_INPUT : TLS_FAILED;
-    s->shake.phase = PHASE_THREAD;
-    thread_submit(&t->thread, &s->shake.link);
-}
-
-/* ---- the handshake thread ---- */
-
-static void serve(struct thread *thread, struct list *taken, unsigned brief_ms)
-{
-    struct list *item;
-
-    (void)brief_ms;
-    while ((item = list_pop(taken)) != NULL) {
-        struct tls_stream *s = CONTAINER_OF(item, struct tls_stream, shake.link);
-        struct cursor in = cursor_of(s->shake.in.data, s->shake.in.len);
-
-        if (s->session != NULL) {
-            s->shake.result = tls_handshake(s->session, &in, &s->shake.out, &s->shake.e);
-        }
-        s->shake.used = s->shake.in.len - cursor_left(&in);
-        thread_finish(thread, item);
-    }
+    make_session(s);
+    tls_step_run(s->step);
 }
 
 /* ---- encrypting and sending data ---- */
@@ -234,7 +190,7 @@ static bool is_broken(const struct tls_stream *s)
 /* True if the next record must wait for room in the socket, or for the rest of a TLS message. */
 static bool is_blocked(const struct tls_stream *s)
 {
-    return !is_broken(s) && (s->late > 0 || !tls_writable(s->session));
+    return !is_broken(s) && (s->late > 0 || !tls_writable(s->step->session));
 }
 
 /* Encrypts and sends at most one record, from byte SKIP of PARTS. Returns the number of plaintext bytes, or 0
@@ -259,7 +215,7 @@ static size_t send_record(struct tls_stream *s, const uv_buf_t *parts, unsigned 
         }
         n += part;
     }
-    s->broken = is_broken(s) || tls_write(s->session, from, n, &t->out, NULL) != 0;
+    s->broken = is_broken(s) || tls_write(s->step->session, from, n, &t->out, NULL) != 0;
     /* Empty the output buffer also after a failure, because other streams share it. */
     return send_out(s, &t->out) ? n : 0;
 }
@@ -346,7 +302,7 @@ void tls_stream_resume(struct tls_stream *s)
 
 bool tls_stream_needs_input(const struct tls_stream *s)
 {
-    return !is_broken(s) && !tls_writable(s->session);
+    return !is_broken(s) && !tls_writable(s->step->session);
 }
 
 size_t tls_stream_queued(const struct tls_stream *s)
@@ -357,7 +313,7 @@ size_t tls_stream_queued(const struct tls_stream *s)
 void tls_stream_end(struct tls_stream *s)
 {
     if (!is_broken(s) && list_empty(&s->writes)) {
-        tls_end(s->session, &s->shared->out);
+        tls_end(s->step->session, &s->shared->out);
         send_out(s, &s->shared->out); /* ignore a failed write: the client only misses close_notify */
     }
 }
@@ -371,11 +327,11 @@ static struct cursor decrypt(struct tls_stream *s, struct cursor in)
     enum tls_result result;
 
     do {
-        result = tls_read(s->session, &in, &t->out, t->plain + len, PLAIN_MAX - len, &n, &s->shake.e);
+        result = tls_read(s->step->session, &in, &t->out, t->plain + len, PLAIN_MAX - len, &n, &s->step->why);
         len += result == TLS_OK ? n : 0;
-    } while (result == TLS_OK && (cursor_left(&in) > 0 || tls_pending(s->session)));
+    } while (result == TLS_OK && (cursor_left(&in) > 0 || tls_pending(s->step->session)));
     if (!send_out(s, &t->out) && result != TLS_FAILED) {
-        error_set(&s->shake.e, Q_CLOSED, "the client has closed the connection");
+        error_set(&s->step->why, Q_CLOSED, "the client has closed the connection");
         result = TLS_FAILED;
     }
     if (result == TLS_FAILED) {
@@ -385,60 +341,31 @@ static struct cursor decrypt(struct tls_stream *s, struct cursor in)
     return cursor_of(t->plain, len);
 }
 
-/* Runs on the loop after the handshake thread has finished a step of a TLS handshake. */
-static void on_step(struct thread *thread, struct list *item)
+static void on_step(void *owner)
 {
-    struct tls_stream *s =
-        CAST(struct tls_stream, CONTAINER_OF(item, struct tls_stream, shake.link), STREAM_MAGIC);
+    struct tls_stream *s = CAST(struct tls_stream, owner, STREAM_MAGIC);
     struct tls_streams *t = s->shared;
+    struct tls_step *step = s->step;
     struct cursor plain = cursor_of(NULL, 0);
 
-    (void)thread;
-    s->shake.phase = PHASE_LISTENING;
-    if (s->freed) {
-        s->freed = false;
-        tls_stream_free(s);
-        return;
+    if (!send_out(s, &step->out) && step->result != TLS_FAILED) {
+        error_set(&step->why, Q_CLOSED, "the client has closed the connection");
+        step->result = TLS_FAILED;
     }
-    if (!send_out(s, &s->shake.out) && s->shake.result != TLS_FAILED) {
-        error_set(&s->shake.e, Q_CLOSED, "the client has closed the connection");
-        s->shake.result = TLS_FAILED;
-    }
-    if (s->shake.result == TLS_OK) {
+    if (step->result == TLS_OK) {
         s->state = TLS_STREAM_OPEN;
         metric_add(&t->metrics[COUNT_DONE], 1);
-        plain = decrypt(s, cursor_of(s->shake.in.data + s->shake.used, s->shake.in.len - s->shake.used));
-    } else if (s->shake.result == TLS_FAILED) {
+        plain = decrypt(s, step->rest);
+    } else if (step->result == TLS_FAILED) {
         s->state = TLS_STREAM_FAILED;
         metric_add(&t->metrics[COUNT_FAILED], 1);
     }
-    buf_clear(&s->shake.in);
-    if (s->shake.result != TLS_WANTS_INPUT) {
+    if (step->result != TLS_WANTS_INPUT) {
+        buf_close(&step->in);
+        buf_close(&step->out);
         leave_place(s);
     }
     s->turned(s->ctx, plain);
-}
-
-static void on_thread_closed(uv_handle_t *thread)
-{
-    struct tls_streams *t = CAST(struct tls_streams, thread->data, STREAMS_MAGIC);
-    void (*closed)(void *) = t->closed;
-    void *ctx = t->closed_ctx;
-
-    buf_close(&t->out);
-    tls_context_release(t->context);
-    t->magic = 0;
-    free(t);
-    closed(ctx);
-}
-
-static void on_settled(void *owner)
-{
-    struct tls_streams *t = CAST(struct tls_streams, owner, STREAMS_MAGIC);
-
-    if (t->closed != NULL) {
-        thread_close(&t->thread, on_thread_closed);
-    }
 }
 
 struct cursor tls_stream_receive(struct tls_stream *s, const void *p, size_t n)
@@ -455,24 +382,20 @@ struct cursor tls_stream_receive(struct tls_stream *s, const void *p, size_t n)
         return cursor_of(NULL, 0);
     }
     assert(!tls_stream_busy(s) && n > 0);
-    buf_put_bytes(&s->shake.in, p, n);
-    if (buf_check(&s->shake.in, "the client's part of the handshake", &s->shake.e) != 0) {
-        s->state = TLS_STREAM_FAILED;
-    } else if (s->shake.placed) {
-        s->shake.phase = PHASE_THREAD;
-        thread_submit(&t->thread, &s->shake.link);
+    buf_put_bytes(&s->step->in, p, n);
+    if (s->placed) {
+        tls_step_run(s->step);
     } else if (t->under_way < t->handshakes_max) {
         begin_handshake(s);
     } else {
-        s->shake.phase = PHASE_WAITING;
-        list_push(&t->waiting, &s->shake.link);
+        list_push(&t->waiting, &s->link);
     }
     return cursor_of(NULL, 0);
 }
 
 bool tls_stream_busy(const struct tls_stream *s)
 {
-    return s->shake.phase != PHASE_LISTENING;
+    return s->step->is_running || !list_empty(&s->link);
 }
 
 enum tls_stream_state tls_stream_state(const struct tls_stream *s)
@@ -482,12 +405,12 @@ enum tls_stream_state tls_stream_state(const struct tls_stream *s)
 
 const struct error *tls_stream_error(const struct tls_stream *s)
 {
-    return &s->shake.e;
+    return &s->step->why;
 }
 
 const struct tls_session *tls_stream_session(const struct tls_stream *s)
 {
-    return s->state == TLS_STREAM_OPEN ? s->session : NULL;
+    return s->state == TLS_STREAM_OPEN ? s->step->session : NULL;
 }
 
 /* ---- creating and freeing streams ---- */
@@ -497,17 +420,17 @@ struct tls_stream *tls_stream_new(struct tls_streams *t, uv_stream_t *tcp,
 {
     struct tls_stream *s = calloc(1, sizeof *s);
 
-    if (s != NULL) {
-        s->magic = STREAM_MAGIC;
-        s->shared = t;
-        s->tcp = tcp;
-        s->turned = turned;
-        s->ctx = ctx;
-        list_init(&s->shake.link);
-        list_init(&s->writes);
-        buf_init(&s->shake.in, READ_MAX);
-        buf_init(&s->shake.out, HANDSHAKE_OUT_MAX);
+    if (s == NULL || (s->step = tls_step_new(t->env, TLS_STEP_CLIENTS, on_step, s)) == NULL) {
+        free(s);
+        return NULL;
     }
+    s->magic = STREAM_MAGIC;
+    s->shared = t;
+    s->tcp = tcp;
+    s->turned = turned;
+    s->ctx = ctx;
+    list_init(&s->link);
+    list_init(&s->writes);
     return s;
 }
 
@@ -518,45 +441,30 @@ void tls_stream_free(struct tls_stream *s)
     if (s == NULL) {
         return;
     }
-    if (CAST(struct tls_stream, s, STREAM_MAGIC)->shake.phase == PHASE_THREAD) {
-        s->freed = true; /* on_step() frees the stream when the handshake thread is done */
-        return;
-    }
+    assert(s->magic == STREAM_MAGIC);
     while ((item = list_pop(&s->writes)) != NULL) {
         give_back(CONTAINER_OF(item, struct waiting_write, link), UV_ECANCELED);
     }
-    list_remove(&s->shake.link);
+    list_remove(&s->link);
     leave_place(s);
-    if (s->session != NULL) {
-        tls_session_free(s->session);
+    if (s->step->session != NULL) {
         http_memory_give(s->shared->memory, TLS_SESSION_BYTES + (s->buffered ? (size_t)TLS_BUFFER_BYTES : 0));
         s->shared->buffered -= s->buffered;
     }
+    tls_step_free(s->step);
     s->magic = 0;
     free(s);
 }
 
-int tls_streams_new(uv_loop_t *loop, struct http_memory *memory, struct tls_context *context,
+int tls_streams_new(struct env *env, struct http_memory *memory, struct tls_context *context,
                     unsigned handshakes_max, struct tls_streams **ret_streams, struct error *e)
 {
     struct tls_streams *t = calloc(1, sizeof *t);
-    const struct thread_config thread = {
-        .loop = loop,
-        .name = "quorate-tls",
-        .serve = serve,
-        .done = on_step,
-        .settled = on_settled,
-        .owner = t,
-    };
 
     if (t == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for TLS");
     }
-    if (thread_init(&t->thread, &thread, e) != 0) {
-        free(t);
-        return Q_IO;
-    }
-    t->magic = STREAMS_MAGIC;
+    t->env = env;
     t->memory = memory;
     t->handshakes_max = handshakes_max;
     t->context = tls_context_keep(context);
@@ -579,11 +487,12 @@ void tls_streams_metrics(struct tls_streams *t, struct metrics *metrics)
     metrics_register(metrics, t->metrics, COUNTS);
 }
 
-void tls_streams_free(struct tls_streams *t, void (*closed)(void *ctx), void *ctx)
+void tls_streams_free(struct tls_streams *t)
 {
-    t->closed = closed;
-    t->closed_ctx = ctx;
-    if (t->thread.in_flight == 0) {
-        on_settled(t);
+    if (t != NULL) {
+        assert(t->under_way == 0);
+        buf_close(&t->out);
+        tls_context_release(t->context);
+        free(t);
     }
 }

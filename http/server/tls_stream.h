@@ -2,8 +2,8 @@
  *
  *     first bytes -> queued for a handshake -> handshake on a thread <-> further bytes -> open
  *
- * All handshakes run on one separate thread, so that many clients that connect at once do not hold up the
- * loop, and at most HANDSHAKES_MAX are under way; the bytes of further clients wait.
+ * All handshakes run on one separate thread (env/tls_step.h), so that many clients that connect at once do
+ * not hold up the loop, and at most HANDSHAKES_MAX are under way; the bytes of further clients wait.
  *
  * A stream's socket must not be read while tls_stream_busy(). After the handshake, all input is decrypted at
  * once, so no plaintext waits in the stream for the next read. Written plaintext is encrypted a record at a
@@ -14,6 +14,7 @@
 #include <uv.h>
 
 #include "base/buf.h"
+#include "base/env.h"
 #include "base/metrics.h"
 #include "env/tls.h"
 #include "http/server/memory.h"
@@ -23,15 +24,14 @@
 struct tls_streams;
 
 /* Creates the shared TLS state of a server. HANDSHAKES_MAX limits the concurrent handshakes. Each client is
- * charged TLS_SESSION_BYTES in the budget MEMORY, which must outlive the streams. Errors: Q_NOMEM; Q_IO if
- * the handshake thread cannot start. */
-[[nodiscard]] int tls_streams_new(uv_loop_t *loop, struct http_memory *memory, struct tls_context *context,
+ * charged TLS_SESSION_BYTES in the budget MEMORY, which must outlive the streams. Errors: Q_NOMEM. */
+[[nodiscard]] int tls_streams_new(struct env *env, struct http_memory *memory, struct tls_context *context,
                                   unsigned handshakes_max, struct tls_streams **ret_streams, struct error *e);
 /* Sets the TLS context for clients that connect from now on. */
 void tls_streams_set_context(struct tls_streams *t, struct tls_context *context);
 void tls_streams_metrics(struct tls_streams *t, struct metrics *metrics);
-/* Frees T asynchronously, and then calls CLOSED. All streams of T must be freed first. */
-void tls_streams_free(struct tls_streams *t, void (*closed)(void *ctx), void *ctx);
+/* All streams of T must be freed first. Accepts NULL. */
+void tls_streams_free(struct tls_streams *t);
 
 /* ---- one client ---- */
 

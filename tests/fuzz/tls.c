@@ -167,6 +167,7 @@ static void open_https(void)
                                         .routes = &route,
                                         .route_count = 1,
                                         .admit = admit,
+                                        .env = server.env,
                                         .connections_max = 4,
                                         .pipeline_max = PIPELINE_MAX,
                                         .head_max = 2048,
@@ -371,8 +372,8 @@ static void run(const uint8_t *p, size_t n)
     if (server.env == NULL) {
         signal(SIGPIPE, SIG_IGN);
         uv_loop_init(&server.loop);
-        open_https();
         open_peers();
+        open_https();
     }
     dial(&c);
     for (unsigned i = 0; i < ACTS_MAX && c.fd >= 0 && cursor_left(&input) >= 2; i++) {

@@ -41,6 +41,10 @@ void world_init(struct http_world *w, const struct http_route *routes, unsigned 
         .write_ms = WORLD_WAIT_MS,
     };
     if (getenv("WORLD_TLS") != NULL) {
+        const struct env_uv_config env = {.loop = &w->loop, .readers = 1, .tls = ENV_UV_TLS};
+
+        assert_int_equal(env_uv_new(&env, &w->env, NULL), 0);
+        w->config.env = env_uv_env(w->env);
         w->config.tls = w->tls = relay_server_context();
     }
 }
@@ -90,6 +94,9 @@ void world_close(struct http_world *w)
     world_stop(w);
     relays_close();
     tls_context_release(w->tls);
+    if (w->env != NULL) {
+        env_uv_close(w->env, NULL, NULL);
+    }
     while (uv_run(&w->loop, UV_RUN_NOWAIT) != 0) {
         assert_true(world_ms() < end);
         poll(NULL, 0, 1);

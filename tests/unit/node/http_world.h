@@ -4,6 +4,7 @@
 #ifndef QUORATE_TESTS_UNIT_NODE_HTTP_WORLD_H
 #define QUORATE_TESTS_UNIT_NODE_HTTP_WORLD_H
 
+#include "env/env_uv.h"
 #include "http/server/server.h"
 #include "tests/unit/test.h"
 
@@ -14,6 +15,7 @@ struct http_world {
     struct http_server_config config; /* with short deadlines; a test changes it before world_open() */
     struct http_server *server;
     struct tls_context *tls; /* NULL: plain HTTP */
+    struct env_uv *env;      /* runs the handshakes */
 };
 
 void world_init(struct http_world *w, const struct http_route *routes, unsigned count, void *ctx);
