@@ -12,7 +12,6 @@
 
 #include "backup/make/backups.h"
 #include "backup/restore/restore_schedule.h"
-#include "backup/s3/credentials.h"
 #include "base/log_line.h"
 #include "base/memory_budget.h"
 #include "base/object.h"
@@ -20,7 +19,6 @@
 #include "base/whole_file.h"
 #include "cluster/directory/recovery.h"
 #include "cluster/directory/restoring.h"
-#include "cluster/transport/node_identity.h"
 #include "env/env_listener.h"
 #include "env/env_thread.h"
 #include "env/env_uv.h"
@@ -32,12 +30,12 @@
 #include "http/service.h"
 #include "http/status/health_api.h"
 #include "http/status/status_api.h"
-#include "node/credentials/certificates.h"
 #include "node/credentials/encryption.h"
-#include "node/credentials/reload.h"
+#include "node/credentials/node_credentials.h"
 #include "node/feature_list.h"
 #include "node/host/call_limits.h"
 #include "node/host/caller_files.h"
+#include "node/host/caller_reads.h"
 #include "node/joining.h"
 #include "node/options/bootstrap_options.h"
 #include "node/options/paths.h"
@@ -56,7 +54,6 @@
 #include "node/watch/lost_files.h"
 #include "node/watch/process_watch.h"
 #include "node/watch/stamp.h"
-#include "storage/execute/gate.h"
 #include "storage/sql/build.h"
 #include "storage/sqlite/memory_watch.h"
 #include "storage/sqlite/vfs_layer.h"
@@ -74,9 +71,6 @@ enum {
     TICK_MS = PROCESS_WATCH_TICK_MS,
     CONDITION_TICKS = 20, /* between two looks for conditions, if no client asks */
 };
-
-/* The ports that can have a certificate. */
-enum port { PORT_HTTP, PORT_PEERS, PORTS };
 
 /* A node that has failed shuts down in these steps, while its host program keeps running:
  *
@@ -118,14 +112,7 @@ struct quorate {
     /* The node owns the accounts until service_new() takes them. They are NULL without the option auth. */
     struct accounts *accounts;
     struct backups *backups; /* the state of scheduled backups; NULL if there are none */
-    /* A port's entry is NULL if it has no configured certificate. The HTTP port then uses no TLS, and the
-     * peer port uses a self-signed certificate. */
-    struct certificates *certificates[PORTS];
-    struct reload *reload;
-    /* True if the node has files that it can reload while it runs, such as accounts or certificates. */
-    bool has_reloads;
-    /* True if node_reload(), on any thread, has requested that files such as certificates be read again. */
-    atomic_bool reload_asked;
+    struct node_credentials credentials;
     struct metrics metrics;
     struct node_metrics *own_metrics;
     struct bootstrap_options bootstrap_options;
@@ -138,11 +125,7 @@ struct quorate {
     struct loop_queue_item stop;
     /* The node's reference count: one for each node_hold(), and one for the program until node_stop(). */
     atomic_uint holders;
-    uv_prepare_t before_wait;
-    struct gate reading; /* guards READABLE_REPLICA; reads on caller threads hold it shared */
-    /* Threads of the host program use this replica for reads that bypass the event loop. It is NULL while
-     * such reads are disabled. */
-    struct replica *readable_replica;
+    struct caller_reads caller_reads;
     struct caller_files caller_files;
     int http_port;
 
@@ -258,71 +241,46 @@ static void on_certificates(void *ctx, bool is_node, struct tls_context *context
     }
 }
 
-/* Checks that this node's certificate for the peer port names this node's id. A node without an id adopts the
- * id in the certificate. The check always runs after the replica is opened. If the id is configured or the
- * node joins, it also runs before. */
-static int check_certified_id(struct quorate *node, struct error *e)
+static void on_accounts(void *ctx, struct accounts *accounts)
 {
-    const struct certificates *certificates = node->certificates[PORT_PEERS];
-    uint64_t *id = &node->settings.replica.id;
-    struct node_identity identity;
+    struct quorate *node = node_of(ctx);
 
-    if (certificates == NULL || !node_identity_read(certificates->identity, &identity)) {
-        return 0;
+    if (node->api != NULL) {
+        service_set_accounts(node->api, accounts);
+    } else { /* there is no HTTP service yet, because the node is still starting */
+        accounts_release(node->accounts);
+        node->accounts = accounts;
     }
-    if (*id == 0 && node->settings.replaces == identity.id) {
-        return error_set(e, Q_INVALID,
-                         "%s is the certificate of node %" PRIu64
-                         ", which this machine replaces: it needs one for a new id (quorate setup DIR "
-                         "--replace NAME makes it)",
-                         options_text(&node->options, OPTION_node_cert), identity.id);
-    }
-    if (*id == 0) {
-        *id = identity.id;
-    }
-    return *id == identity.id
-               ? 0
-               : error_set(e, Q_INVALID,
-                           "%s is the certificate of node %" PRIu64 " (%s), but this is node %" PRIu64,
-                           options_text(&node->options, OPTION_node_cert), identity.id,
-                           certificates->identity, *id);
 }
 
-/* Loads the TLS certificates of both ports. Runs before the node contacts its peers, because a member whose
- * client port cannot open is of no use to them. */
-static int open_certificates(struct quorate *node, struct error *e)
+static void on_secrets(void *ctx)
 {
-    static const enum option files[PORTS][3] = {
-        [PORT_HTTP] = {OPTION_http_cert, OPTION_http_key, OPTION_http_ca_cert},
-        [PORT_PEERS] = {OPTION_node_cert, OPTION_node_key, OPTION_node_ca_cert},
+    const struct quorate *node = node_of(ctx);
+
+    replica_set_secrets(node->replica, &node->settings.secrets);
+}
+
+static int open_credentials(struct quorate *node, struct error *e)
+{
+    const struct node_credentials_config config = {
+        .env = env_uv_env(node->env),
+        .options = &node->options,
+        .settings = &node->settings,
+        .metrics = &node->metrics,
+        .certificate_changed = on_certificates,
+        .accounts_changed = on_accounts,
+        .secrets_changed = on_secrets,
+        .log = on_log,
+        .ctx = node,
     };
-    const struct options *o = &node->options;
 
-    for (unsigned i = options_text(o, OPTION_http)[0] != '\0' ? PORT_HTTP : PORT_PEERS; i < PORTS; i++) {
-        const struct certificates_config config = {
-            .env = env_uv_env(node->env),
-            .certificate = options_text(o, files[i][0]),
-            .key = options_text(o, files[i][1]),
-            .ca = options_text(o, files[i][2]),
-            .is_node = i == PORT_PEERS,
-            .must_show = options_number(o, OPTION_http_verify_client) != 0,
-            .changed = on_certificates,
-            .log = on_log,
-            .ctx = node,
-        };
-
-        if (config.certificate[0] != '\0') {
-            TRY(certificates_new(&config, &node->certificates[i], e));
-            metrics_register(&node->metrics, &node->certificates[i]->metric, 1);
-            certificates_watch(node->certificates[i], node->reload);
-            node->has_reloads = true;
-        }
+    TRY(node_credentials_open(&node->credentials, &config, e));
+    if (node->credentials.peers != NULL) {
+        env_uv_certify(node->env, node->credentials.peers->context);
     }
-    if (node->certificates[PORT_PEERS] == NULL) {
-        return 0;
-    }
-    env_uv_certify(node->env, node->certificates[PORT_PEERS]->context);
-    return node->settings.replica.id != 0 || node->settings.joins > 0 ? check_certified_id(node, e) : 0;
+    /* Otherwise the directory has the id, and open_replica() checks it. */
+    bool needs_id = node->settings.replica.id != 0 || node->settings.joins > 0;
+    return needs_id ? node_credentials_check_id(&node->credentials, e) : 0;
 }
 
 static int open_http(struct quorate *node, struct error *e)
@@ -337,7 +295,7 @@ static int open_http(struct quorate *node, struct error *e)
         .sink = service_sink,
         .connections_max = process_watch_clients_max(&node->watch, o),
         .crowded = on_crowded,
-        .tls = node->certificates[PORT_HTTP] != NULL ? node->certificates[PORT_HTTP]->context : NULL,
+        .tls = node->credentials.http != NULL ? node->credentials.http->context : NULL,
         .env = env_uv_env(node->env),
         .refused = on_refused,
         .pipeline_max = HTTP_PIPELINE_MAX,
@@ -537,7 +495,7 @@ static int open_replica(struct quorate *node, struct error *e)
     TRY(rv);
     node->settings.replica.id = replica_id(node->replica);
     TRY(feature_list_attach(node->replica, settings->backup_role, e));
-    TRY(check_certified_id(node, e));
+    TRY(node_credentials_check_id(&node->credentials, e));
     warn_if_replace_ignored(node);
     return settings->joins > 0 ? incarnation_forget(config.env, config.dir, e) : 0;
 }
@@ -585,32 +543,6 @@ static void watch_start(struct quorate *node)
 
 /* ---- reads on the threads of the host program ---- */
 
-static void on_before_wait(uv_prepare_t *before_wait)
-{
-    replica_permit_reads(node_of(before_wait->data)->replica);
-}
-
-static void open_reading(struct quorate *node)
-{
-    uv_prepare_init(&node->loop, &node->before_wait);
-    node->before_wait.data = node;
-    uv_prepare_start(&node->before_wait, on_before_wait);
-    gate_lock_exclusive(&node->reading);
-    node->readable_replica = node->replica;
-    gate_unlock(&node->reading);
-}
-
-/* Disables reads on the threads of the host program, and waits for the running ones, which are short. */
-static void close_reading(struct quorate *node)
-{
-    if (node->readable_replica != NULL) {
-        gate_lock_exclusive(&node->reading);
-        node->readable_replica = NULL;
-        gate_unlock(&node->reading);
-        uv_close((uv_handle_t *)&node->before_wait, NULL);
-    }
-}
-
 bool node_reads_on_callers(const struct quorate *node)
 {
     return options_number(&node->options, OPTION_caller_reads) != 0;
@@ -619,23 +551,17 @@ bool node_reads_on_callers(const struct quorate *node)
 int node_read_on_caller_thread(struct quorate *node, struct cursor command, uint64_t min_index,
                                unsigned brief_ms, struct buf *result, uint64_t *ret_index)
 {
-    int rv = Q_BUSY;
-
-    if (is_own_process(node)) {
-        gate_lock_shared(&node->reading);
-        if (node->readable_replica != NULL) {
-            rv = replica_read_on_caller_thread(node->readable_replica, command, min_index, brief_ms, result,
-                                               ret_index);
-        }
-        gate_unlock(&node->reading);
-    }
-    return rv;
+    return is_own_process(node)
+               ? caller_reads_run(&node->caller_reads, command, min_index, brief_ms, result, ret_index)
+               : Q_BUSY;
 }
 
 /* ---- shutdown, on the loop: first HTTP and the library's calls, then the replica, then the env ---- */
 
 static void free_replica(struct quorate *node)
 {
+    /* Nothing can reach the replica any more: no client, no call of the library, no thread of the program. */
+    assert(node->http == NULL && node->loop_queue.closed && node->caller_reads.replica == NULL);
     service_free(node->api);
     free(node->own_metrics);
     replica_free(node->replica);
@@ -661,13 +587,12 @@ static void close_interfaces(struct quorate *node)
 {
     directory_watch_stop(&node->directory_watch);
     end_start_watch(node);
-    close_reading(node);
+    caller_reads_end(&node->caller_reads);
     caller_files_end(&node->caller_files);
     encryption_stop(node->encryption);
     backups_free(node->backups);
     node->backups = NULL;
-    reload_free(node->reload);
-    node->reload = NULL;
+    node_credentials_stop(&node->credentials);
     if (!node->loop_queue.closed) {
         loop_queue_close(&node->loop_queue, NULL);
     }
@@ -735,6 +660,7 @@ static void shut_down_after_failure(void *ctx)
 {
     struct quorate *node = node_of(ctx);
 
+    assert(node->ended);
     if (node->has_failed) {
         return;
     }
@@ -774,14 +700,7 @@ static void on_tick(void *ctx)
         metric_history_tick(&node->metric_history, &node->metrics, env_wall_ms(env));
         leader_latency_tick(&node->leader_latency, &node->metric_history, node->replica, env_wall_ms(env));
     }
-    if (atomic_exchange(&node->reload_asked, false) && node->reload != NULL) {
-        reload_now(node->reload);
-    }
-    for (unsigned i = 0; i < PORTS; i++) {
-        if (node->certificates[i] != NULL) {
-            certificates_tick(node->certificates[i]);
-        }
-    }
+    node_credentials_tick(&node->credentials);
     process_watch_tick(&node->watch, &env_uv_disk(node->env)->descriptors, node->settings.replica.dir,
                        env_now_ms(env));
     encryption_tick(node->encryption);
@@ -790,19 +709,6 @@ static void on_tick(void *ctx)
         json_decref(node_conditions(node));
     }
     env_timer_start(env, node->tick, env_now_us(env) + TICK_MS * UINT64_C(1000));
-}
-
-static void put_secrets(const struct quorate *node, struct json *j)
-{
-    const struct peers_secrets *secrets = &node->settings.secrets;
-    char id[SECRET_ID_MAX];
-
-    js_put_array(j, "secrets");
-    for (unsigned i = 0; i < secrets->count; i++) {
-        secret_id(&secrets->secret[i], id);
-        js_string(j, id);
-    }
-    js_end_array(j);
 }
 
 static void put_status(void *ctx, struct json *j)
@@ -824,14 +730,9 @@ static void put_status(void *ctx, struct json *j)
         backups_put_status(node->backups, j);
         restore_schedule_put_status(node->replica, j);
     }
-    for (unsigned i = 0; i < PORTS; i++) {
-        if (node->certificates[i] != NULL) {
-            certificates_put_status(node->certificates[i], j);
-        }
-    }
-    put_secrets(node, j);
+    node_credentials_put_status(&node->credentials, j);
     encryption_put_status(node->encryption, j);
-    reload_put_status(node->reload, j);
+    reload_put_status(node->credentials.reload, j);
     jobs_put_status(node->replica, j);
     descriptors_count(&open, &limit);
     js_put_object(j, "descriptors");
@@ -862,89 +763,6 @@ static void put_events(void *ctx, struct json *j, uint64_t after)
     events_put(node_of(ctx)->events, j, after);
 }
 
-/* Reads the cluster's shared secrets for a reload, on another thread than the loop. */
-static int read_secrets(void *ctx, void **ret_secrets, struct error *e)
-{
-    struct peers_secrets *secrets = malloc(sizeof *secrets);
-    int rv = secrets != NULL ? settings_secrets(&node_of(ctx)->options, secrets, e)
-                             : error_set(e, Q_NOMEM, "out of memory for the secrets");
-
-    if (rv != 0) {
-        free(secrets);
-        return rv;
-    }
-    *ret_secrets = secrets;
-    return 0;
-}
-
-static void drop_secrets(void *secrets)
-{
-    explicit_bzero(secrets, sizeof(struct peers_secrets));
-    free(secrets);
-}
-
-static void take_secrets(void *ctx, void *content)
-{
-    struct quorate *node = node_of(ctx);
-    const struct peers_secrets *secrets = content;
-
-    node->settings.secrets = *secrets;
-    if (secrets->count > 0) {
-        replica_set_secrets(node->replica, secrets);
-    }
-    drop_secrets(content);
-}
-
-/* Watches the secret files for a reload, but only if the option secret-file-2 is set. Without that option, an
- * operator may replace secret-file long before the restart that should use the new secret. */
-static int watch_secrets(struct quorate *node, UNUSED struct error *e)
-{
-    const char *first = options_text(&node->options, OPTION_secret_file);
-    const struct reload_set set = {
-        .name = "secrets",
-        .path = {options_text(&node->options, OPTION_secret_file_2), first[0] != '\0' ? first : NULL},
-        .read = read_secrets,
-        .take = take_secrets,
-        .drop = drop_secrets,
-        .ctx = node,
-    };
-    void *secrets;
-
-    if (set.path[0][0] != '\0') {
-        reload_add(node->reload, &set);
-        node->has_reloads = true;
-        /* Read the secret files again: they may have changed before the node began to watch them. */
-        if (read_secrets(node, &secrets, NULL) == 0) {
-            take_secrets(node, secrets);
-        }
-    }
-    return 0;
-}
-
-static int check_credentials(void *ctx, void **ret_content, struct error *e)
-{
-    struct credentials credentials;
-    int rv =
-        credentials_read(options_text(&node_of(ctx)->options, OPTION_backup_credentials), &credentials, e);
-
-    explicit_bzero(&credentials, sizeof credentials);
-    *ret_content = ctx;
-    return rv;
-}
-
-/* Logs when FILE, which the option backup-credentials names, becomes invalid. The object store clients read
- * the file themselves, and keep their previous keys in that case. Does nothing if FILE is "", or names a
- * cloud role such as role:ec2. */
-static void watch_credentials(struct quorate *node, const char *file)
-{
-    const struct reload_set set = {
-        .name = "backup-credentials", .path = {file}, .read = check_credentials, .ctx = node};
-
-    if (file[0] != '\0' && !credentials_is_role(file)) {
-        reload_add(node->reload, &set);
-    }
-}
-
 static int open_backups(struct quorate *node, struct error *e)
 {
     const struct options *o = &node->options;
@@ -966,7 +784,6 @@ static int open_backups(struct quorate *node, struct error *e)
     if (config.every_ms > 0) {
         TRY(backups_new(&config, &node->backups, e));
         backups_metrics(node->backups, &node->metrics);
-        watch_credentials(node, config.credentials_file);
     }
     restore_schedule_start(node->replica, node->backups,
                            (uint64_t)options_number(o, OPTION_backup_test_every), &node->metrics);
@@ -997,63 +814,6 @@ static void log_started(struct quorate *node)
 static int check_limits(struct quorate *node, struct error *e)
 {
     return process_watch_check_limits(&node->watch, &node->options, e);
-}
-
-static int read_accounts(void *ctx, void **ret_accounts, struct error *e)
-{
-    struct accounts *accounts = NULL;
-    const struct options *o = &node_of(ctx)->options;
-    int rv = accounts_read(options_text(o, OPTION_auth), &accounts, e);
-
-    if (rv == 0 && accounts->has_certificates && options_text(o, OPTION_http_ca_cert)[0] == '\0') {
-        accounts_release(accounts);
-        accounts = NULL;
-        rv = error_set(
-            e, Q_INVALID,
-            "%s: accounts with \"certificate\" need the option http-ca-cert, the CA that signs these",
-            options_text(o, OPTION_auth));
-    }
-    *ret_accounts = accounts;
-    return rv;
-}
-
-static void take_accounts(void *ctx, void *accounts)
-{
-    struct quorate *node = node_of(ctx);
-
-    if (node->api != NULL) {
-        service_set_accounts(node->api, accounts);
-    } else { /* there is no HTTP service yet, because the node is still joining its cluster */
-        accounts_release(node->accounts);
-        node->accounts = accounts;
-    }
-}
-
-static void drop_accounts(void *accounts)
-{
-    accounts_release(accounts);
-}
-
-static int open_accounts(struct quorate *node, struct error *e)
-{
-    const struct reload_set set = {
-        .name = "accounts",
-        .path = {options_text(&node->options, OPTION_auth)},
-        .read = read_accounts,
-        .take = take_accounts,
-        .drop = drop_accounts,
-        .ctx = node,
-    };
-    void *accounts = NULL;
-    int rv = 0;
-
-    if (set.path[0][0] != '\0') {
-        reload_add(node->reload, &set);
-        node->has_reloads = true;
-        rv = read_accounts(node, &accounts, e);
-    }
-    node->accounts = accounts;
-    return rv;
 }
 
 static int open_events(struct quorate *node, UNUSED struct error *e)
@@ -1106,8 +866,7 @@ static int open_env(struct quorate *node, struct error *e)
     disk_calls_watch(&env_uv_disk(node->env)->calls, node->settings.replica.dir);
     node->tick = env_timer_new(env_uv_env(node->env), on_tick, node);
     node->failure_timer = env_timer_new(env_uv_env(node->env), shut_down_after_failure, node);
-    node->reload = reload_new(env_uv_env(node->env), on_log, node);
-    return node->tick != NULL && node->failure_timer != NULL && node->reload != NULL
+    return node->tick != NULL && node->failure_timer != NULL
                ? 0
                : error_set(e, Q_NOMEM, "out of memory for a timer");
 }
@@ -1143,10 +902,12 @@ static int open_api(struct quorate *node, struct error *e)
 
 static int start_replica(struct quorate *node, struct error *e)
 {
+    assert(node->http != NULL || options_text(&node->options, OPTION_http)[0] == '\0');
     watch_start(node);
     TRY(replica_start(node->replica, e));
     replica_metrics(node->replica, &node->metrics);
-    node->has_reloads |= encryption_start(node->encryption, node->replica, node->reload, &node->metrics);
+    node->credentials.has_reloads |=
+        encryption_start(node->encryption, node->replica, node->credentials.reload, &node->metrics);
     return node_metrics_new(node->settings.replica.dir, node->replica, &node->metrics, &node->own_metrics, e);
 }
 
@@ -1154,9 +915,8 @@ static int start_replica(struct quorate *node, struct error *e)
 static int open_parts(struct quorate *node, struct error *e)
 {
     static int (*const steps[])(struct quorate *, struct error *) = {
-        check_limits,  open_env,     open_accounts,    open_certificates, open_encryption,
-        open_replica,  open_events,  watch_lost_files, open_api,          open_http,
-        start_replica, open_backups, watch_secrets,
+        check_limits,     open_env, open_credentials, open_encryption, open_replica, open_events,
+        watch_lost_files, open_api, open_http,        start_replica,   open_backups,
     };
     int rv = 0;
 
@@ -1168,11 +928,12 @@ static int open_parts(struct quorate *node, struct error *e)
     if (rv != 0) {
         return rv;
     }
+    node_credentials_start(&node->credentials);
     if (node->ended) {
         return error_copy(e, &node->why);
     }
     if (node_reads_on_callers(node)) {
-        open_reading(node);
+        caller_reads_begin(&node->caller_reads, &node->loop, node->replica);
     }
     caller_files_begin(&node->caller_files, encryption_env(node->encryption), node->settings.replica.dir);
     log_started(node);
@@ -1199,6 +960,7 @@ static void undo_start(struct quorate *node)
 static void publish_start(struct quorate *node, int rv, const struct error *e)
 {
     pthread_mutex_lock(&node->lock);
+    assert(!node->started);
     node->started = true;
     node->start_rv = rv;
     if (rv != 0) {
@@ -1296,7 +1058,8 @@ static struct quorate *node_new(void)
 {
     struct quorate *node = calloc(1, sizeof *node);
 
-    if (node != NULL && (gate_init(&node->reading) != 0 || !caller_files_init(&node->caller_files))) {
+    if (node != NULL &&
+        (gate_init(&node->caller_reads.gate) != 0 || !caller_files_init(&node->caller_files))) {
         free(node);
         node = NULL;
     }
@@ -1317,12 +1080,11 @@ static struct quorate *node_new(void)
 /* Frees the resources of a stopped node, except the state that a late call of node_run_on_loop() needs. */
 static void node_close(struct quorate *node)
 {
+    assert(node->replica == NULL && node->http == NULL);
     if (node->lines != NULL) {
         log_lines_tick(node->lines, node->settings.replica.id, clock_ms(), true);
     }
-    for (unsigned i = 0; i < PORTS; i++) {
-        certificates_free(node->certificates[i]);
-    }
+    node_credentials_close(&node->credentials);
     log_lines_close(node->lines);
     events_free(node->events);
     temporary_free(node->temporary);
@@ -1334,7 +1096,7 @@ static void node_free(struct quorate *node)
     options_close(&node->options);
     pthread_cond_destroy(&node->changed);
     pthread_mutex_destroy(&node->lock);
-    gate_close(&node->reading);
+    gate_close(&node->caller_reads.gate);
     caller_files_close(&node->caller_files);
     node->magic = 0;
     free(node);
@@ -1442,7 +1204,9 @@ void node_stop(struct quorate *node)
 
 void node_hold(struct quorate *node)
 {
-    atomic_fetch_add(&node->holders, 1);
+    unsigned before = atomic_fetch_add(&node->holders, 1);
+
+    assert(before > 0);
 }
 
 void node_release(struct quorate *node)
@@ -1482,10 +1246,7 @@ int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_w
 
 bool node_reload(struct quorate *node)
 {
-    if (node->has_reloads) {
-        atomic_store(&node->reload_asked, true);
-    }
-    return node->has_reloads;
+    return node_credentials_ask_reload(&node->credentials);
 }
 
 int node_http_port(const struct quorate *node)

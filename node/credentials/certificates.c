@@ -133,6 +133,9 @@ static void certificates_tell(struct certificates *c, int64_t seconds)
 
 void certificates_tick(struct certificates *c)
 {
+    if (c == NULL) {
+        return;
+    }
     uint64_t now = env_now_ms(c->config.env);
     int64_t seconds = c->end.expires - (int64_t)(env_wall_ms(c->config.env) / 1000);
 
@@ -266,6 +269,9 @@ void certificates_free(struct certificates *c)
 
 void certificates_put_status(const struct certificates *c, struct json *j)
 {
+    if (c == NULL) {
+        return;
+    }
     js_put_object(j, c->config.is_node ? "node_certificate" : "certificate");
     js_put_string(j, "file", c->config.certificate);
     js_put_unsigned(j, "expires_ms", (uint64_t)c->end.expires * 1000);

@@ -57,11 +57,11 @@ struct certificates {
  * may be NULL. */
 void certificates_free(struct certificates *c);
 void certificates_watch(struct certificates *c, struct reload *reload);
-/* Call it regularly. Logs once a day if the certificate expires soon or has expired. */
+/* Call it regularly. Logs once a day if the certificate expires soon or has expired. Accepts NULL. */
 void certificates_tick(struct certificates *c);
 
 /* Appends the object "certificate" or "node_certificate" to J, with the certificate's path, its expiry time,
- * and the error of the last reload. */
+ * and the error of the last reload. Appends nothing if C is NULL. */
 void certificates_put_status(const struct certificates *c, struct json *j);
 
 #endif
