@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "backup/format/archive_reader.h"
-#include "backup/time_text.h"
 #include "base/shorten.h"
+#include "base/time_text.h"
 #include "cluster/directory/replay.h"
 #include "cluster/directory/seed.h"
 #include "snapshots/stage.h"

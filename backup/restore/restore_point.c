@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "backup/format/archive_reader.h"
-#include "backup/time_text.h"
+#include "base/time_text.h"
 
 /* ---- what a directory has ---- */
 

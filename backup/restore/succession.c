@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/time_text.h"
+#include "base/time_text.h"
 
 static bool had_begun(const struct place_history *h, uint64_t at_ms)
 {

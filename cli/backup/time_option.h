@@ -9,7 +9,7 @@
 #ifndef QUORATE_CLI_BACKUP_TIME_OPTION_H
 #define QUORATE_CLI_BACKUP_TIME_OPTION_H
 
-#include "backup/time_text.h"
+#include "base/time_text.h"
 #include "cli/common/clock.h"
 #include "cli/terminal/args.h"
 

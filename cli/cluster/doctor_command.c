@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/time_text.h"
 #include "base/object.h"
 #include "base/shorten.h"
+#include "base/time_text.h"
 #include "cli/access/access.h"
 #include "cli/access/answer_print.h"
 #include "cli/cluster/doctor_cluster.h"

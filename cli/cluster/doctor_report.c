@@ -4,8 +4,8 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "backup/time_text.h"
 #include "base/shorten.h"
+#include "base/time_text.h"
 #include "clients/c/answer.h"
 #include "clients/c/memory.h"
 

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "backup/time_text.h"
+#include "base/time_text.h"
 #include "cli/common/clock.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "backup/time_text.h"
 #include "base/object.h"
+#include "base/time_text.h"
 #include "cli/access/access.h"
 #include "cli/access/answer_print.h"
 #include "cli/common/clock.h"

@@ -1,4 +1,4 @@
-#include "backup/time_text.h"
+#include "base/time_text.h"
 
 #include <stdio.h>
 #include <time.h>

@@ -1,6 +1,6 @@
 /* time_text: a point in time, as messages about backups show it. Threads: any. */
-#ifndef QUORATE_BACKUP_TIME_TEXT_H
-#define QUORATE_BACKUP_TIME_TEXT_H
+#ifndef QUORATE_BASE_TIME_TEXT_H
+#define QUORATE_BASE_TIME_TEXT_H
 
 #include <stdint.h>
 
