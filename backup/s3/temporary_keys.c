@@ -7,6 +7,7 @@
 
 #include "backup/s3/aws_role.h"
 #include "backup/s3/s3_xml.h"
+#include "base/time_text.h"
 #include "env/clock.h"
 #include "env/shell_command.h"
 #include "stores/json_tree.h"
@@ -46,18 +47,14 @@ static int take_field(const struct document *d, const char *name, bool required,
                : error_set(e, Q_IO, "the answer has no valid %s", name);
 }
 
-/* RFC 3339, such as 2030-01-02T03:04:05.678+01:00. */
 static int parse_expiration(const char *text, time_t *ret_time, struct error *e)
 {
-    struct tm tm = {.tm_isdst = 0};
-    const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
+    struct time_text_value t;
 
-    rest = rest != NULL ? strptime(rest + strspn(rest, ".0123456789"), "%z", &tm) : NULL;
-    if (rest == NULL || *rest != '\0') {
+    if (!time_text_read(text, &t) || !t.has_clock || !t.has_zone) {
         return error_set(e, Q_IO, "the answer has no valid Expiration, such as 2030-01-02T03:04:05Z");
     }
-    long offset = tm.tm_gmtoff;
-    *ret_time = timegm(&tm) - offset;
+    *ret_time = t.seconds;
     return 0;
 }
 

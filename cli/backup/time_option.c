@@ -7,10 +7,11 @@
 #include <strings.h>
 #include <time.h>
 
+#include "base/text.h"
 #include "cli/import/records/moment.h"
 #include "clients/c/memory.h"
 
-enum { TEXT_MAX = 80, DATE_BYTES = sizeof "2026-03-05" - 1, DAY_MS = 86400 * 1000 };
+enum { TEXT_MAX = 80, DAY_MS = 86400 * 1000 };
 
 /* The limit of all times: the start of the year 10000, in Unix milliseconds. */
 static const double end_of_time_ms = 253402300800000.0;
@@ -74,49 +75,22 @@ static bool read_ago(const char *p, uint64_t now_ms, double *ret_ms)
     return false;
 }
 
-/* Returns the offset from UTC that TEXT ends with, such as +01, +0100 or -05:30; 0 if it has none. */
-static int64_t offset_ms_of(const char *text)
-{
-    const char *sign = strpbrk(text, "+-");
-    struct tm zone = {};
-
-    return sign != NULL && strptime(sign, "%z", &zone) != NULL ? zone.tm_gmtoff * 1000 : 0;
-}
-
-/* Rewrites TEXT for moment_read(): "today" and "yesterday" become dates in the zone of TEXT, UTC becomes Z,
- * and a day without a time gets 00:00. */
-static void spell_out(const char *text, uint64_t now_ms, char ret_text[2 * TEXT_MAX])
-{
-    size_t day = strcspn(text, " "), n = strlen(text);
-    bool today = day == strlen("today") && strncasecmp(text, "today", day) == 0;
-    bool yesterday = day == strlen("yesterday") && strncasecmp(text, "yesterday", day) == 0;
-    struct time_text date = time_text(now_ms + (uint64_t)offset_ms_of(text) - (yesterday ? DAY_MS : 0));
-
-    if (!today && !yesterday) {
-        day = n < DATE_BYTES ? n : DATE_BYTES;
-        snprintf(date.text, sizeof date.text, "%.*s", (int)day, text);
-    }
-    const char *rest = text + day;
-    bool has_clock = rest[0] != '\0' && strchr("Tt ", rest[0]) != NULL && isdigit((unsigned char)rest[1]);
-    bool utc = n >= day + 3 && strcasecmp(text + n - 3, "UTC") == 0;
-    snprintf(ret_text, 2 * (size_t)TEXT_MAX, "%.*s%s%.*s%s", DATE_BYTES, date.text, has_clock ? "" : " 00:00",
-             (int)(n - day - (utc ? 3 : 0)), rest, utc ? "Z" : "");
-}
-
 static bool read_date(const char *text, uint64_t now_ms, double *ret_ms, bool *ret_has_zone)
 {
-    char whole[2 * TEXT_MAX];
-    struct moment m;
+    struct cursor word = cursor_of(text, strcspn(text, " "));
+    bool yesterday = text_is(word, "yesterday"), is_relative = yesterday || text_is(word, "today");
+    char on_first_day[2 * TEXT_MAX];
+    struct time_text_value t;
 
-    spell_out(text, now_ms, whole);
-    json_t *value = memory_or_end(json_string_nocheck(whole));
-    bool valid = moment_read(value, &m) && m.kind == MOMENT_TIME;
-    json_decref(value);
-    if (valid) {
-        *ret_ms = (double)m.whole * 1000 + (double)(int)(m.fraction * 1000 + 1e-7);
-        *ret_has_zone = strpbrk(whole + DATE_BYTES, "Zz+-") != NULL;
+    snprintf(on_first_day, sizeof on_first_day, "1970-01-01%s", text + cursor_left(&word));
+    if (!time_text_read(is_relative ? on_first_day : text, &t)) {
+        return false;
     }
-    return valid;
+    /* Today is the day that it is in the zone of TEXT. */
+    int64_t days = is_relative ? ((int64_t)now_ms + t.offset_s * INT64_C(1000)) / DAY_MS - yesterday : 0;
+    *ret_ms = (double)(days * DAY_MS + t.seconds * 1000 + (int)(t.fraction * 1000 + 1e-7));
+    *ret_has_zone = t.has_zone;
+    return true;
 }
 
 static bool read_any(const char *text, uint64_t now_ms, double *ret_ms, bool *ret_has_zone)

@@ -1,6 +1,6 @@
 /* time_option: parses a point in time as an operator types it.
  *
- *     2026-03-05[ 14:03[:10[.25]]][Z | UTC | +01 | +0100 | +01:00]     T may stand for the blank
+ *     2026-03-05 14:03:10 UTC, and the other forms of base/time_text.h
  *     today, yesterday, each with or without [ 14:03[:10[.25]]][zone]
  *     now, 90s ago, 10 minutes ago, 2h ago, 1 day ago
  *     @1772719390[.25]                                                 Unix time

@@ -14,6 +14,7 @@
 #include "base/shorten.h"
 #include "base/spelling.h"
 #include "base/text.h"
+#include "base/time_text.h"
 #include "base/word.h"
 #include "env/text_file.h"
 #include "env/tls.h"
@@ -55,24 +56,16 @@ static int no_memory(struct error *e)
 
 /* ---- parsing one account ---- */
 
-/* Parses a date, or a date and time, in UTC. */
+/* A time of day without a zone is refused: its writer may mean local time. */
 static bool read_time(const char *text, uint64_t *ret_ms)
 {
-    static const char *const formats[] = {"%Y-%m-%d", "%Y-%m-%dT%H:%M:%SZ"};
+    struct time_text_value t;
 
-    for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
-        struct tm tm = {0};
-        const char *end = strptime(text, formats[i], &tm);
-        int day = tm.tm_mday;
-        time_t seconds = end != NULL && *end == '\0' ? timegm(&tm) : 0;
-
-        /* Reject a day such as February 31, which timegm() changes. */
-        if (seconds > 0 && tm.tm_mday == day) {
-            *ret_ms = (uint64_t)seconds * 1000;
-            return true;
-        }
+    if (!time_text_read(text, &t) || t.seconds <= 0 || t.has_clock != t.has_zone) {
+        return false;
     }
-    return false;
+    *ret_ms = (uint64_t)t.seconds * 1000;
+    return true;
 }
 
 /* Returns the number after the first NAME in HASH, such as "$m=", or UINT32_MAX if NAME is absent. */

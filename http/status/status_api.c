@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/time_text.h"
 #include "cluster/replica/committed_log.h"
 #include "cluster/replica/member_status.h"
 #include "cluster/replica/replica_long_writes.h"
@@ -379,19 +380,6 @@ static void put_quorate(struct json *j, struct api *api, const struct replica_st
     json_decref(conditions);
 }
 
-/* Writes a time in RFC 3339, as Go does. */
-static void put_time(struct json *j, const char *key, uint64_t wall_ms)
-{
-    time_t seconds = (time_t)(wall_ms / 1000);
-    char text[40];
-    struct tm tm;
-
-    gmtime_r(&seconds, &tm);
-    size_t n = strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &tm);
-    snprintf(text + n, sizeof text - n, ".%03uZ", (unsigned)(wall_ms % 1000));
-    js_put_string(j, key, text);
-}
-
 /* Writes "uptime" in Go's format for durations: 1h2m3.456s. */
 static void put_uptime(struct json *j, uint64_t ms)
 {
@@ -470,7 +458,7 @@ static void put_status(struct json *j, struct api *api, const struct replica_sta
     js_end_object(j);
     js_end_object(j);
     js_put_object(j, "node");
-    put_time(j, "start_time", api->started_wall_ms);
+    js_put_string(j, "start_time", time_text(api->started_wall_ms).text);
     put_uptime(j, env_now_ms(api->config.env) - api->started_ms);
     js_key(j, "uptime_s");
     js_real(j, (double)(env_now_ms(api->config.env) - api->started_ms) / 1000);

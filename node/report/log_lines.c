@@ -14,6 +14,7 @@
 
 #include "base/list.h"
 #include "base/shorten.h"
+#include "base/time_text.h"
 #include "env/env_thread.h"
 #include "node/host/call_limits.h"
 #include "node/host/public_error.h"
@@ -91,20 +92,15 @@ static void write_stderr(struct log_lines *l, const struct line *line)
 {
     size_t n = strlen(line->text) + STAMP_MAX, at;
     char *text = malloc(n), node[24] = "-";
-    time_t seconds = (time_t)(line->wall_ms / 1000);
-    struct tm tm;
 
     if (text == NULL || !has_room(l)) {
         free(text);
         return;
     }
-    gmtime_r(&seconds, &tm);
-    at = strftime(text, n, "%Y-%m-%dT%H:%M:%S", &tm);
     if (line->node != 0) {
         snprintf(node, sizeof node, "%" PRIu64, line->node);
     }
-    at += (size_t)snprintf(text + at, n - at, ".%03uZ node=%s %s\n", (unsigned)(line->wall_ms % 1000), node,
-                           line->text);
+    at = (size_t)snprintf(text, n, "%s node=%s %s\n", time_text(line->wall_ms).text, node, line->text);
     if (write(STDERR_FILENO, text, at) < 0) {
         /* A failed write to stderr is ignored, because there is no other place to report it. */
     }

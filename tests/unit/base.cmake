@@ -7,4 +7,5 @@ quorate_test(base_memory_budget_test LABEL unit SOURCES base/memory_budget_test.
 quorate_test(base_metrics_test LABEL unit SOURCES base/metrics_test.c LINKS quorate_base)
 quorate_test(base_pace_test LABEL unit SOURCES base/pace_test.c LINKS quorate_base)
 quorate_test(base_shorten_test LABEL unit SOURCES base/shorten_test.c LINKS quorate_base)
+quorate_test(base_time_text_test LABEL unit SOURCES base/time_text_test.c LINKS quorate_base)
 quorate_test(base_word_test LABEL unit SOURCES base/word_test.c LINKS quorate_base)

@@ -1,7 +1,5 @@
-/* moment: parses and compares values that say when a row was written. These forms are accepted:
- *
- *     2024-03-05[T10:00[:00[.123456789]]][ ][Z | +01 | +0100 | +01:00]    T may be a blank; default: UTC
- *     1709632800, 7, "1709632800.5"                                       numbers in any unit, or counters */
+/* moment: parses and compares values that say when a row was written. They are times as in base/time_text.h,
+ * or numbers in any unit, also counters and as text: 1709632800, 7, "1709632800.5". */
 #ifndef QUORATE_CLI_IMPORT_RECORDS_MOMENT_H
 #define QUORATE_CLI_IMPORT_RECORDS_MOMENT_H
 

@@ -62,6 +62,8 @@ TEST_CASE(what_is_no_time_or_of_another_kind_is_refused)
                                          "\"2024-03-05T24:00\"",
                                          "\"2024-03-05T10:00+1\"",
                                          "\"2024-03-05T10:00 CET\"",
+                                         "\"2024-03-05-10\"",
+                                         "\"24-03-05\"",
                                          "\"2024-03-05T\""};
 
     for (unsigned i = 0; i < sizeof values / sizeof values[0]; i++) {
