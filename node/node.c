@@ -119,8 +119,6 @@ struct quorate {
     bool is_directory_copy;
     bool is_directory_trusted; /* true if the node renews its stamp; false while a copy is checked */
     struct last_start last_start;
-    /* This libuv handle updates the startup statistics in each loop iteration, until they are final. */
-    uv_prepare_t start_watch;
     struct loop_queue loop_queue;
     struct loop_queue_item stop;
     /* The node's reference count: one for each node_hold(), and one for the program until node_stop(). */
@@ -194,23 +192,6 @@ void node_explain(const struct quorate *node, struct error *e)
     } else if (node->ended && was.code == Q_CLOSED) {
         error_set(e, Q_CLOSED, "this node has stopped: %s", node->why.text);
         error_because(e, QUORATE_NODE_FAILED, 0);
-    }
-}
-
-/* Writes the node's HTTP URL to TO. If the configured port is 0, the URL has PORT instead: the port that was
- * actually bound, or 0 before the bind. */
-static void put_api_address(const struct options *o, int port, char to[PEERS_ADDRESS_MAX + 1])
-{
-    const char *advertise = options_text(o, OPTION_http_advertise), *http = options_text(o, OPTION_http);
-    const char *url = advertise[0] != 0 ? advertise : http, *colon = strrchr(url, ':');
-    const char *scheme = options_text(o, OPTION_http_cert)[0] != 0 ? "https" : "http";
-
-    if (url[0] == 0 || strstr(url, "://") != NULL) {
-        snprintf(to, PEERS_ADDRESS_MAX + 1, "%s", url);
-    } else if (port != 0 && colon != NULL && strtol(colon + 1, NULL, 10) == 0) {
-        snprintf(to, PEERS_ADDRESS_MAX + 1, "%s://%.*s:%d", scheme, (int)(colon - url), url, port);
-    } else {
-        snprintf(to, PEERS_ADDRESS_MAX + 1, "%s://%s", scheme, url);
     }
 }
 
@@ -322,7 +303,7 @@ static int open_http(struct quorate *node, struct error *e)
     config.routes = api_routes(&config.route_count);
     TRY(http_server_open(&config, &node->http, e));
     node->http_port = http_server_port(node->http);
-    put_api_address(o, node->http_port, url);
+    settings_http_url(o, node->http_port, url);
     replica_set_api_address(node->replica, url);
     api_find_address(node->api);
     http_server_metrics(node->http, &node->metrics);
@@ -469,7 +450,7 @@ static int open_replica(struct quorate *node, struct error *e)
     if (settings->joins + settings->replica.elsewhere_count > 0) {
         TRY(join_cluster(node, e));
     }
-    put_api_address(&node->options, 0, api);
+    settings_http_url(&node->options, 0, api);
     config = settings->replica;
     config.has_accounts = options_text(&node->options, OPTION_auth)[0] != '\0';
     config.env = encryption_env(node->encryption);
@@ -500,45 +481,9 @@ static int open_replica(struct quorate *node, struct error *e)
     return settings->joins > 0 ? incarnation_forget(config.env, config.dir, e) : 0;
 }
 
-/* ---- startup statistics (last_start.h) ----
- *
- * The statistics are updated each time before the loop waits for I/O, so they need no timer. */
-
-static void end_start_watch(struct quorate *node)
-{
-    if (node->start_watch.data != NULL) {
-        node->start_watch.data = NULL;
-        uv_close((uv_handle_t *)&node->start_watch, NULL);
-    }
-}
-
 const struct start_figures *node_start_figures(struct quorate *node)
 {
-    struct replica_status status;
-
-    if (node->start_watch.data != NULL) {
-        replica_status(node->replica, &status);
-        if (last_start_update(&node->last_start, &status, clock_ms())) {
-            end_start_watch(node);
-        }
-    }
-    return &node->last_start.figures;
-}
-
-static void on_start_watch(uv_prepare_t *watch)
-{
-    node_start_figures(node_of(watch->data));
-}
-
-static void watch_start(struct quorate *node)
-{
-    struct replica_role role;
-
-    replica_role(node->replica, &role);
-    last_start_begin(&node->last_start, &role, &node->metrics);
-    uv_prepare_init(&node->loop, &node->start_watch);
-    node->start_watch.data = node;
-    uv_prepare_start(&node->start_watch, on_start_watch);
+    return last_start_figures(&node->last_start);
 }
 
 /* ---- reads on the threads of the host program ---- */
@@ -586,7 +531,7 @@ static void on_replica_stopped(void *ctx)
 static void close_interfaces(struct quorate *node)
 {
     directory_watch_stop(&node->directory_watch);
-    end_start_watch(node);
+    last_start_end(&node->last_start);
     caller_reads_end(&node->caller_reads);
     caller_files_end(&node->caller_files);
     encryption_stop(node->encryption);
@@ -903,7 +848,7 @@ static int open_api(struct quorate *node, struct error *e)
 static int start_replica(struct quorate *node, struct error *e)
 {
     assert(node->http != NULL || options_text(&node->options, OPTION_http)[0] == '\0');
-    watch_start(node);
+    last_start_begin(&node->last_start, &node->loop, node->replica, &node->metrics);
     TRY(replica_start(node->replica, e));
     replica_metrics(node->replica, &node->metrics);
     node->credentials.has_reloads |=
@@ -1256,7 +1201,7 @@ int node_http_port(const struct quorate *node)
 
 void node_http_url(const struct quorate *node, char ret_url[PEERS_ADDRESS_MAX + 1])
 {
-    put_api_address(&node->options, node->http_port, ret_url);
+    settings_http_url(&node->options, node->http_port, ret_url);
 }
 
 uint64_t node_request_timeout_ms(const struct quorate *node)

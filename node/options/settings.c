@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -481,4 +482,19 @@ int settings_make(const struct options *o, struct settings *ret_settings, struct
     }
     explicit_bzero(&made, sizeof made);
     return rv;
+}
+
+void settings_http_url(const struct options *o, int port, char ret_url[PEERS_ADDRESS_MAX + 1])
+{
+    const char *advertise = options_text(o, OPTION_http_advertise), *http = options_text(o, OPTION_http);
+    const char *url = advertise[0] != 0 ? advertise : http, *colon = strrchr(url, ':');
+    const char *scheme = options_text(o, OPTION_http_cert)[0] != 0 ? "https" : "http";
+
+    if (url[0] == 0 || strstr(url, "://") != NULL) {
+        snprintf(ret_url, PEERS_ADDRESS_MAX + 1, "%s", url);
+    } else if (port != 0 && colon != NULL && strtol(colon + 1, NULL, 10) == 0) {
+        snprintf(ret_url, PEERS_ADDRESS_MAX + 1, "%s://%.*s:%d", scheme, (int)(colon - url), url, port);
+    } else {
+        snprintf(ret_url, PEERS_ADDRESS_MAX + 1, "%s://%s", scheme, url);
+    }
 }

@@ -45,5 +45,8 @@ int64_t settings_body_max(const struct options *o);
  * malformed, heartbeat-interval is not well below election-timeout, the secret's file is missing, ...), Q_IO
  * (that file cannot be read), Q_DENIED (other users can read it). */
 [[nodiscard]] int settings_make(const struct options *o, struct settings *ret_settings, struct error *e);
+/* Gives the node's HTTP URL; "" without HTTP. If the configured port is 0, the URL has PORT instead: the port
+ * that was bound, or 0 before the bind. */
+void settings_http_url(const struct options *o, int port, char ret_url[PEERS_ADDRESS_MAX + 1]);
 
 #endif
