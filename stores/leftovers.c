@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/percent.h"
 #include "base/text.h"
 #include "storage/command/result.h"
 #include "storage/command/statement_error.h"
@@ -178,10 +179,8 @@ static void put_queries(struct buf query[QUERIES], const uint8_t *p, size_t n)
 static void put_spellings(struct buf spelling[SPELLINGS], const uint8_t *p, size_t n)
 {
     buf_put_bytes(&spelling[AS_GIVEN], p, n);
+    percent_put(&spelling[IN_URL], p, n);
     for (size_t i = 0; i < n; i++) {
-        bool is_plain = p[i] < 0x80 && (isalnum(p[i]) || strchr("-._~", p[i]) != NULL);
-
-        buf_printf(&spelling[IN_URL], is_plain ? "%c" : "%%%02X", p[i]);
         buf_printf(&spelling[IN_JSON], p[i] == '"' || p[i] == '\\' ? "\\%c" : "%c", p[i]);
     }
 }

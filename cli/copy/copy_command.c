@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/percent.h"
 #include "cli/access/download.h"
 #include "cli/common/input.h"
 #include "cli/import/records/text_input.h"

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/percent.h"
 #include "base/utf8.h"
 #include "cli/common/clock.h"
 #include "cli/copy/copy_command.h"

@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/percent.h"
 #include "base/utf8.h"
 #include "cli/access/download.h"
 #include "cli/terminal/command.h"

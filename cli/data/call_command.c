@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/percent.h"
 #include "cli/access/answer_print.h"
 #include "cli/access/interrupt.h"
 #include "cli/common/input.h"

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
+#include "base/percent.h"
 #include "cli/common/json_text.h"
 #include "cli/terminal/command.h"
 #include "clients/c/answer.h"

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/percent.h"
 #include "cli/access/answer_print.h"
 #include "cli/common/input.h"
 #include "cli/terminal/command.h"

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/base64.h"
+#include "base/percent.h"
 #include "cli/access/answer_print.h"
 #include "cli/common/clock.h"
 #include "cli/common/json_outline.h"

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/percent.h"
 #include "cli/access/answer_print.h"
 #include "cli/common/clock.h"
 #include "cli/common/text_reader.h"

@@ -1,5 +1,7 @@
 #include "clients/c/answer.h"
 
+#include "base/percent.h"
+
 enum { TARGET_MAX = 64 * 1024 };
 
 json_t *answer_read(const struct client_response *response)

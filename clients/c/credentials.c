@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/percent.h"
 #include "clients/file/login.h"
 
 static char *header; /* the Authorization header of all requests of this process */
@@ -84,32 +85,21 @@ void credentials_clear_environment(void)
     }
 }
 
-/* Percent-decodes the N bytes at P into TO. Returns false for an invalid escape or %00. */
-static bool credentials_decode(const char *p, size_t n, char to[CREDENTIALS_TEXT_MAX])
+enum { ENCODED_MAX = 3 * CREDENTIALS_TEXT_MAX };
+
+/* Percent-decodes the N bytes at P into the string TO. Returns false for an invalid escape or %00. */
+static bool credentials_decode(const char *p, size_t n, char to[ENCODED_MAX])
 {
-    size_t used = 0;
-
-    for (size_t i = 0; i < n && used < CREDENTIALS_TEXT_MAX - 1; i++) {
-        unsigned byte = (unsigned char)p[i];
-        char digits[3] = "", *end;
-
-        if (p[i] == '%') {
-            snprintf(digits, sizeof digits, "%.*s", n - i > 2 ? 2 : 0, p + i + 1);
-            byte = (unsigned)strtoul(digits, &end, 16);
-            if (end != digits + 2 || byte == 0) {
-                return false;
-            }
-            i += 2;
-        }
-        to[used++] = (char)byte;
+    if (n >= ENCODED_MAX || !percent_decode(p, n, to, &n)) {
+        return false;
     }
-    to[used] = '\0';
-    return true;
+    to[n] = '\0';
+    return strlen(to) == n;
 }
 
 int credentials_take_url(const char *text, size_t n, struct error *e)
 {
-    char name[CREDENTIALS_TEXT_MAX], password[CREDENTIALS_TEXT_MAX];
+    char name[ENCODED_MAX], password[ENCODED_MAX];
     const char *colon = memchr(text, ':', n);
     size_t first = colon != NULL ? (size_t)(colon - text) : n;
 

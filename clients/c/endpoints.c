@@ -143,19 +143,3 @@ void endpoint_split(const char *url, char ret_host[ENDPOINT_MAX], char ret_port[
     }
     snprintf(ret_port, 8, "%s", port);
 }
-
-void percent_put(struct buf *b, const void *p, size_t n)
-{
-    char *text = n > 0 ? memory_or_end(curl_easy_escape(NULL, p, (int)n)) : NULL;
-
-    buf_put_text(b, text != NULL ? text : "");
-    curl_free(text);
-}
-
-void percent_add(struct buf *b, const char *before, const char *text)
-{
-    if (text != NULL) {
-        buf_put_text(b, before);
-        percent_put(b, text, strlen(text));
-    }
-}

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/log_line.h"
+#include "base/percent.h"
 #include "base/utf8.h"
 #include "env/address.h"
 #include "http/access/login.h"
@@ -34,7 +35,7 @@ static size_t read_called(struct http_request *r, char ret_name[CALLED_MAX])
     const char *path = api_path_rest(r);
     size_t n = strlen(path);
 
-    return n < CALLED_MAX && http_decode_segment(path, n, ret_name, &n) ? n : 0;
+    return n < CALLED_MAX && percent_decode(path, n, ret_name, &n) ? n : 0;
 }
 
 /* True if RIGHTS allow calling the stored procedure in request R's path; a permission for just that procedure

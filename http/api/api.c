@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/percent.h"
 #include "base/utf8.h"
 #include "cluster/replica/replica_status.h"
 #include "http/api/waiting.h"
@@ -100,7 +101,7 @@ bool api_read_name(struct http_request *r, size_t max, char *ret_name)
     char decoded[3 * API_NAME_MAX]; /* each byte of the name may be encoded as %XX */
 
     assert(max <= API_NAME_MAX);
-    if (n > 3 * max || !http_decode_segment(segment, n, decoded, &n) || n == 0 || n > max ||
+    if (n > 3 * max || !percent_decode(segment, n, decoded, &n) || n == 0 || n > max ||
         memchr(decoded, '\0', n) != NULL || !utf8_valid(decoded, n)) {
         return false;
     }

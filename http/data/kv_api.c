@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "base/base64.h"
+#include "base/percent.h"
 #include "base/utf8.h"
 #include "http/api/exchange.h"
 #include "http/api/params.h"
@@ -51,10 +52,10 @@ static int read_path(const char *ns, struct kv_path *path, struct error *e)
         return error_set(e, Q_NOMEM, "out of memory for a key");
     }
     if (path->has_key &&
-        !http_decode_segment(ns + slash + 1, strlen(ns + slash + 1), path->bytes + slash, &key_len)) {
+        !percent_decode(ns + slash + 1, strlen(ns + slash + 1), path->bytes + slash, &key_len)) {
         return error_set(e, Q_INVALID, "the key has a malformed percent escape");
     }
-    if (!http_decode_segment(ns, slash, path->bytes, &ns_len)) {
+    if (!percent_decode(ns, slash, path->bytes, &ns_len)) {
         return error_set(e, Q_INVALID, "the namespace has a malformed percent escape");
     }
     path->ns = cursor_of(path->bytes, ns_len);

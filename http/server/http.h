@@ -52,9 +52,6 @@ const uint8_t *http_body(const struct http_request *r, size_t *ret_len);
  * read. */
 const char *http_query_error(const struct http_request *r);
 
-/* Decodes %XX in N bytes of a path segment; TO needs N bytes. False on a malformed escape. */
-bool http_decode_segment(const char *from, size_t n, char *to, size_t *ret_len);
-
 /* Sets a header of the answer, in place of an earlier one of that name. Name and value are copied; control
  * characters in the value become blanks. */
 void http_set_header(struct http_request *r, const char *name, const char *value);
@@ -139,12 +136,6 @@ void http_set_body(struct http_request *r, struct buf *body, void (*answered)(vo
 /* Returns the announced length of the body, or UINT64_MAX if it is not known in advance. */
 uint64_t http_body_announced(const struct http_request *r);
 
-struct http_status {
-    int status;
-    const char *text;
-    const char *help; /* explains the status in docs/reference, in Markdown; NULL if the status is unused */
-};
-
 /* The decision on whether a request is allowed. */
 enum http_admission {
     HTTP_ADMITTED,
@@ -165,9 +156,6 @@ void *http_kept(const struct http_request *r);
 /* Stores KEPT for all requests of R's connection, and releases the old value. KEPT is released when the
  * connection closes. The client must not have left. */
 void http_keep(struct http_request *r, void *kept, void (*release)(void *kept));
-
-/* Returns all statuses that an answer may have. */
-const struct http_status *http_statuses(unsigned *ret_count);
 
 typedef void (*http_handler)(void *ctx, struct http_request *r);
 

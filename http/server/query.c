@@ -3,50 +3,21 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/hex.h"
+#include "base/percent.h"
 #include "base/shorten.h"
-
-/* Decodes N bytes into TO. Returns -1 on success, or the offset of a malformed escape. */
-static ptrdiff_t query_decode(const char *from, size_t n, bool plus_is_space, char *to, size_t *ret_len)
-{
-    size_t len = 0;
-    for (size_t i = 0; i < n; i++) {
-        char c = from[i];
-        if (c == '%') {
-            int high = i + 2 < n ? hex_digit(from[i + 1]) : -1;
-            int low = high >= 0 ? hex_digit(from[i + 2]) : -1;
-            if (low < 0) {
-                return (ptrdiff_t)i;
-            }
-            c = (char)(high << 4 | low);
-            i += 2;
-        } else if (c == '+' && plus_is_space) {
-            c = ' ';
-        }
-        to[len++] = c;
-    }
-    *ret_len = len;
-    return -1;
-}
-
-bool http_decode_segment(const char *from, size_t n, char *to, size_t *ret_len)
-{
-    return query_decode(from, n, false, to, ret_len) < 0;
-}
 
 /* Appends one decoded string; false (and nothing appended) on a malformed escape. */
 static bool put_decoded(struct buf *b, const char *p, size_t n, char *error, size_t error_max)
 {
     uint8_t *to = buf_reserve(b, n + 5);
-    size_t len;
-    ptrdiff_t bad;
+    size_t len, bad;
 
     if (to == NULL) {
         return false;
     }
-    bad = query_decode(p, n, true, (char *)to + 4, &len);
-    if (bad >= 0) {
-        size_t left = n - (size_t)bad;
+    bad = percent_decode_form(p, n, (char *)to + 4, &len);
+    if (bad < n) {
+        size_t left = n - bad;
         if (error[0] == '\0') {
             shorten_printf(error, error_max, "invalid URL escape \"%.*s\"", (int)(left < 3 ? left : 3),
                            p + bad);

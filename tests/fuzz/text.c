@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/json.h"
+#include "base/percent.h"
 #include "base/utf8.h"
 #include "clients/c/endpoints.h"
 #include "env/address.h"
@@ -46,7 +47,7 @@ static void check_percent(const uint8_t *p, size_t n)
     percent_put(&text, p, n);
     back = malloc(text.len + 1);
     FUZZ_CHECK(back != NULL, "there is memory");
-    FUZZ_CHECK(http_decode_segment((const char *)text.data, text.len, back, &len) && len == n &&
+    FUZZ_CHECK(percent_decode((const char *)text.data, text.len, back, &len) && len == n &&
                    (n == 0 || memcmp(back, p, n) == 0),
                "the node reads what the command line writes");
     free(back);
@@ -54,8 +55,7 @@ static void check_percent(const uint8_t *p, size_t n)
 
     back = malloc(n > 0 ? n : 1);
     FUZZ_CHECK(back != NULL, "there is memory");
-    FUZZ_CHECK(!http_decode_segment((const char *)p, n, back, &len) || len <= n,
-               "decoding makes nothing longer");
+    FUZZ_CHECK(!percent_decode((const char *)p, n, back, &len) || len <= n, "decoding makes nothing longer");
     free(back);
 }
 

@@ -17,6 +17,7 @@
 #include "http/access/accounts.h"
 #include "http/api/routes.h"
 #include "http/conditions/conditions.h"
+#include "http/server/statuses.h"
 #include "node/options/options.h"
 #include "node/quorate.h"
 #include "node/report/log_events.h"
@@ -144,7 +145,7 @@ static json_t *statuses(void)
 {
     json_t *all = json_array();
     unsigned count;
-    const struct http_status *status = http_statuses(&count);
+    const struct http_status *status = statuses_all(&count);
 
     for (unsigned i = 0; i < count; i++, status++) {
         if (status->help != NULL) {

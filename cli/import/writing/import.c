@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/percent.h"
 #include "cli/common/clock.h"
 #include "cli/common/json_outline.h"
 #include "clients/c/answer.h"

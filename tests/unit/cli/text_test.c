@@ -1,4 +1,5 @@
 /* The small codecs: endpoints, percent, and the set of what was seen. */
+#include "base/percent.h"
 #include "cli/import/records/seen.h"
 #include "clients/c/endpoints.h"
 #include "tests/unit/test.h"

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/percent.h"
 #include "http/server/connection.h"
 #include "tests/unit/node/http_fixture.h"
 
@@ -245,13 +246,13 @@ HTTP_TEST(segments_are_decoded_strictly)
 {
     char to[16];
     size_t n = 99;
-    assert_true(http_decode_segment("a%2Fb+c%00", 10, to, &n));
+    assert_true(percent_decode("a%2Fb+c%00", 10, to, &n));
     assert_int_equal(n, 6);
     assert_memory_equal(to, "a/b+c\0", 6);
-    assert_false(http_decode_segment("a%2", 3, to, &n));
-    assert_false(http_decode_segment("%", 1, to, &n));
-    assert_false(http_decode_segment("%g0", 3, to, &n));
-    assert_true(http_decode_segment("%411", 3, to, &n));
+    assert_false(percent_decode("a%2", 3, to, &n));
+    assert_false(percent_decode("%", 1, to, &n));
+    assert_false(percent_decode("%g0", 3, to, &n));
+    assert_true(percent_decode("%411", 3, to, &n));
     assert_int_equal(n, 1);
 }
 
