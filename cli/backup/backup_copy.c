@@ -32,7 +32,7 @@ enum {
     STAY_MS = 20000,
     CONNECTIONS = 4,
     DEPTH = 2,
-    FETCHES = CONNECTIONS * DEPTH + CHUNK_BATCH_MAX,
+    FETCHES = CONNECTIONS * DEPTH,
     CHUNK_TRIES = 4, /* The maximum number of downloads of a snapshot chunk that keeps arriving damaged. */
     TURN_MS = 100,
     RETRY_MS = 100,
@@ -54,7 +54,6 @@ struct fetch {
     bool delta, whole;
     uint32_t chunk;
     unsigned tries;
-    struct buf answer; /* This buffer holds the node's response until the chunk is stored. */
 };
 
 struct copy {
@@ -85,9 +84,6 @@ struct copy {
     /* The next fields hold the state of the download of the snapshot's chunks. */
     struct wire *wire;
     struct fetch fetch[FETCHES];
-    /* The downloaded chunks that wait to be written to the backup in one batch. */
-    struct fetch *arrived[CHUNK_BATCH_MAX];
-    unsigned arrived_count;
     uint32_t next; /* the index of the next chunk to consider for download */
     uint64_t answered_ms, try_at_ms, checked_ms;
     struct pace pace;
@@ -513,51 +509,16 @@ static void end_fetch(struct copy *c, struct fetch *one, struct error *e)
     }
 }
 
-static void store_arrived(struct copy *c)
-{
-    struct backup_piece pieces[CHUNK_BATCH_MAX];
-
-    if (c->arrived_count == 0) {
-        return;
-    }
-    for (unsigned i = 0; i < c->arrived_count; i++) {
-        const struct fetch *one = c->arrived[i];
-
-        pieces[i] = (struct backup_piece){
-            .chunk = one->chunk, .is_delta = one->delta, .p = one->answer.data, .n = one->answer.len};
-    }
-    backup_put_many(c->backup, pieces, c->arrived_count);
-    c->answered_ms = clock_ms(); /* The time spent storing chunks must not count toward the node's timeout. */
-    for (unsigned i = 0; i < c->arrived_count; i++) {
-        end_fetch(c, c->arrived[i], &pieces[i].failed);
-    }
-    c->arrived_count = 0;
-}
-
 static void backup_create_take(struct copy *c, struct fetch *one, const struct reply *reply)
 {
-    c->answered_ms = clock_ms();
+    struct error e;
+
     c->fetched += reply->len;
     pace_spend(&c->pace, reply->len);
-    buf_clear(&one->answer);
-    buf_put_bytes(&one->answer, reply->body, reply->len);
-    if (buf_check(&one->answer, "a chunk", &c->failed) == 0) {
-        c->arrived[c->arrived_count++] = one;
-    }
-    if (c->arrived_count == CHUNK_BATCH_MAX) {
-        store_arrived(c);
-    }
-}
-
-/* True if another chunk is likely to arrive soon: a request is in flight, and the node answered recently. */
-static bool expects_more(const struct copy *c)
-{
-    unsigned sent = 0;
-
-    for (unsigned i = 0; i < FETCHES; i++) {
-        sent += c->fetch[i].used && !c->fetch[i].waiting;
-    }
-    return sent > c->arrived_count && clock_ms() - c->answered_ms < TURN_MS;
+    e.code = (enum error_code)backup_put(c->backup, one->chunk, one->delta, reply->body, reply->len, &e);
+    c->answered_ms =
+        clock_ms(); /* The time spent storing a chunk must not count toward the node's timeout. */
+    end_fetch(c, one, &e);
 }
 
 /* True if the node refuses connections, or has been silent for as long as a request may take. */
@@ -611,7 +572,7 @@ static struct fetch *next_fetch(struct copy *c)
         return NULL;
     }
     c->next = chunk + 1;
-    *unused = (struct fetch){.used = true, .waiting = true, .chunk = chunk, .answer = unused->answer};
+    *unused = (struct fetch){.used = true, .waiting = true, .chunk = chunk};
     return unused;
 }
 
@@ -700,9 +661,7 @@ static int fetch_chunks(struct copy *c, struct error *e)
                                        .ctx = c};
     int rv = endpoints_add(&one, c->url, e);
 
-    for (unsigned i = 0; i < FETCHES; i++) {
-        c->fetch[i] = (struct fetch){.answer.max = SIZE_MAX};
-    }
+    memset(c->fetch, 0, sizeof c->fetch);
     c->next = 0;
     c->try_at_ms = 0;
     c->answered_ms = clock_ms();
@@ -721,15 +680,8 @@ static int fetch_chunks(struct copy *c, struct error *e)
         if (rv == 0) {
             rv = wire_poll(c->wire, TURN_MS, e);
         }
-        if (!expects_more(c)) {
-            store_arrived(c);
-        }
         check_alive(c);
         progress_show(&c->progress, clock_us());
-    }
-    store_arrived(c);
-    for (unsigned i = 0; i < FETCHES; i++) {
-        buf_close(&c->fetch[i].answer);
     }
     progress_end(&c->progress);
     wire_free(c->wire);
