@@ -1,5 +1,5 @@
-/* signature: the headers that sign a request to S3 (AWS Signature Version 4). libcurl can sign, too, but its
- * releases disagree about paths and queries that need escapes.
+/* signature: the headers that sign a request to S3 (AWS Signature Version 4). libcurl can sign, too, but that
+ * of Debian 12 puts the two headers for a key of KMS in the wrong order.
  *
  * Threads: any thread. */
 #ifndef QUORATE_BACKUP_S3_SIGNATURE_H
