@@ -1,158 +1,199 @@
 #include "backup/s3/s3_xml.h"
 
 #include <ctype.h>
+#include <expat.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <strings.h>
+#include <sys/param.h>
 
-enum { TAG_MAX = 40, ENTITY_MAX = 12 };
+#include "base/object.h"
 
-static const uint8_t *find_text(const struct cursor *in, const char *text)
+enum { TAG_MAX = 40, PROLOG_MAX = 1024 };
+
+/* One pass over a document. The caller sets the first four fields. */
+struct walk {
+    /* Called at the end of each element, with its text in TEXT. False stops the walk. May be NULL. */
+    bool (*on_element)(struct walk *w, const char *name);
+    void *ctx;
+    char *text;
+    size_t room;
+
+    char root[TAG_MAX], section[TAG_MAX]; /* the names of the root, and of its open child */
+    size_t len;
+    bool is_cut; /* TEXT has only the beginning */
+    unsigned depth;
+    XML_Parser parser;
+};
+
+static void on_start(void *ctx, const char *name, UNUSED const char **attributes)
 {
-    return cursor_left(in) == 0 ? NULL : memmem(in->p, cursor_left(in), text, strlen(text));
+    struct walk *w = ctx;
+
+    if (++w->depth <= 2) {
+        snprintf(w->depth == 1 ? w->root : w->section, TAG_MAX, "%s", name);
+    }
+    w->text[0] = '\0';
+    w->len = 0;
+    w->is_cut = false;
 }
 
-/* Finds the content of the next element NAME, and moves IN past that element. Only the root has
- * attributes. */
-static bool next_element(struct cursor *in, const char *name, struct cursor *ret_content)
+static void on_text(void *ctx, const char *p, int n)
 {
-    char tag[TAG_MAX];
+    struct walk *w = ctx;
+    size_t fits = MIN((size_t)n, w->room - 1 - w->len);
 
-    snprintf(tag, sizeof tag, "<%s>", name);
-    const uint8_t *begin = find_text(in, tag);
-    if (begin == NULL) {
-        return false;
-    }
-    in->p = begin + strlen(tag);
-    snprintf(tag, sizeof tag, "</%s>", name);
-    const uint8_t *end = find_text(in, tag);
-    if (end == NULL) {
-        return false;
-    }
-    *ret_content = cursor_of(in->p, (size_t)(end - in->p));
-    in->p = end + strlen(tag);
-    return true;
+    memcpy(w->text + w->len, p, fits);
+    w->len += fits;
+    w->text[w->len] = '\0';
+    w->is_cut = w->is_cut || fits < (size_t)n;
 }
 
-/* Parses the entity after an &. Returns its character, or 0. */
-static unsigned long take_entity(struct cursor *in)
+static void on_end(void *ctx, const char *name)
 {
-    static const char *const named[] = {"&amp", "<lt", ">gt", "\"quot", "'apos"};
-    char name[ENTITY_MAX] = "";
+    struct walk *w = ctx;
 
-    for (size_t n = 0; n + 1 < sizeof name && cursor_left(in) > 0 && *in->p != ';'; n++) {
-        name[n] = (char)cursor_u8(in);
+    if (w->on_element != NULL && !w->on_element(w, name)) {
+        XML_StopParser(w->parser, XML_FALSE);
     }
-    if (cursor_u8(in) != ';') {
-        return 0;
-    }
-    for (size_t i = 0; i < sizeof named / sizeof named[0]; i++) {
-        if (strcmp(name, named[i] + 1) == 0) {
-            return (unsigned char)named[i][0];
-        }
-    }
-    if (name[0] != '#') {
-        return 0;
-    }
-    return name[1] == 'x' ? strtoul(name + 2, NULL, 16) : strtoul(name + 1, NULL, 10);
+    w->depth--;
 }
 
-/* Encodes C as UTF-8. Returns the length, or 0 if C is not a character. */
-static size_t encode_character(unsigned long c, uint8_t ret_bytes[4])
+/* Only a DTD can define entities. */
+static void on_doctype(void *ctx, UNUSED const char *name, UNUSED const char *system_id,
+                       UNUSED const char *public_id, UNUSED int has_subset)
 {
-    static const uint8_t first[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    size_t n = 1U + (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
+    XML_StopParser(((struct walk *)ctx)->parser, XML_FALSE);
+}
 
-    if (c == 0 || c > 0x10ffff) {
-        return 0;
+/* S3 sends blanks before a slow response, to keep the connection alive. XML allows none there. */
+static struct cursor skip_blanks(struct cursor in)
+{
+    while (cursor_left(&in) > 0 && isspace(*in.p)) {
+        in.p++;
     }
-    for (size_t i = n - 1; i > 0; i--, c >>= 6) {
-        ret_bytes[i] = (uint8_t)(0x80 | (c & 0x3f));
+    return in;
+}
+
+/* A DTD is an error, and so is a stop by the callback. */
+static enum XML_Error walk(struct walk *w, struct cursor in)
+{
+    w->parser = XML_ParserCreate("UTF-8");
+    if (w->parser == NULL) {
+        return XML_ERROR_NO_MEMORY;
     }
-    ret_bytes[0] = (uint8_t)(first[n] | c);
-    return n;
+    XML_SetUserData(w->parser, w);
+    XML_SetElementHandler(w->parser, on_start, on_end);
+    XML_SetCharacterDataHandler(w->parser, on_text);
+    XML_SetStartDoctypeDeclHandler(w->parser, on_doctype);
+    in = skip_blanks(in);
+    XML_Parse(w->parser, (const char *)in.p, (int)MIN(cursor_left(&in), INT_MAX), XML_TRUE);
+    enum XML_Error result = XML_GetErrorCode(w->parser);
+    XML_ParserFree(w->parser);
+    return result;
+}
+
+/* The context is the name that is wanted, and becomes NULL when it is found. */
+static bool until_wanted(struct walk *w, const char *name)
+{
+    const char **wanted = (const char **)w->ctx;
+
+    if (strcmp(name, *wanted) == 0) {
+        *wanted = NULL;
+    }
+    return *wanted != NULL;
 }
 
 bool s3_xml_text(struct cursor in, const char *name, char *ret_text, size_t room)
 {
-    struct cursor content;
-    size_t len = 0;
+    struct walk w = {.on_element = until_wanted, .ctx = (void *)&name, .text = ret_text, .room = room};
 
-    ret_text[0] = '\0';
-    if (!next_element(&in, name, &content)) {
-        return false;
+    walk(&w, in);
+    if (name != NULL) {
+        ret_text[0] = '\0';
     }
-    while (cursor_left(&content) > 0) {
-        uint8_t bytes[4] = {cursor_u8(&content)};
-        size_t n = bytes[0] == '&' ? encode_character(take_entity(&content), bytes) : bytes[0] != 0;
-
-        if (n == 0 || len + n >= room) {
-            return false;
-        }
-        memcpy(ret_text + len, bytes, n);
-        len += n;
-        ret_text[len] = '\0';
-    }
-    return true;
+    return name == NULL && !w.is_cut;
 }
+
+struct page {
+    const char *prefix;
+    void (*each)(void *ctx, const char *name);
+    void *ctx;
+    char *token;
+    enum { UNSAID, COMPLETE, TRUNCATED } flag;
+    bool has_marker, is_token_cut;
+    const char *fault; /* what is wrong with a key, or NULL */
+};
 
 static bool is_file_name(const char *name)
 {
     return name[0] != '\0' && strlen(name) <= NAME_MAX && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
 }
 
-/* Each element OUTER has its key in an element INNER. */
-static int list_entries(struct cursor in, const char *outer, const char *inner, const char *prefix,
-                        void (*each)(void *ctx, const char *name), void *ctx, struct error *e)
+static void take_key(struct page *page, char *key)
 {
-    struct cursor entry;
-    char key[S3_KEY_MAX];
-
-    while (next_element(&in, outer, &entry)) {
-        if (!s3_xml_text(entry, inner, key, sizeof key)) {
-            continue;
-        }
-        if (strncmp(key, prefix, strlen(prefix)) != 0) {
-            return error_set(e, Q_IO, "its listing has keys outside of the prefix");
-        }
-        char *name = key + strlen(prefix);
-        size_t n = strlen(name);
-        if (n > 0 && name[n - 1] == '/') {
-            name[n - 1] = '\0';
-        }
-        if (strchr(name, '/') != NULL) { /* the folder of that key would go unnoticed */
-            return error_set(e, Q_IO, "its listing ignores the delimiter, and so shows no folders");
-        }
-        if (is_file_name(name)) {
-            each(ctx, name);
-        }
+    if (strncmp(key, page->prefix, strlen(page->prefix)) != 0) {
+        page->fault = "has keys outside of the prefix";
+        return;
     }
-    return 0;
+    char *name = key + strlen(page->prefix);
+    size_t n = strlen(name);
+    if (n > 0 && name[n - 1] == '/') {
+        name[n - 1] = '\0';
+    }
+    if (strchr(name, '/') != NULL) { /* the folder of that key would go unnoticed */
+        page->fault = "ignores the delimiter, and so shows no folders";
+    } else if (is_file_name(name)) {
+        page->each(page->ctx, name);
+    }
+}
+
+static bool on_page_element(struct walk *w, const char *name)
+{
+    struct page *page = w->ctx;
+
+    if ((strcmp(w->section, "Contents") == 0 && strcmp(name, "Key") == 0) ||
+        (strcmp(w->section, "CommonPrefixes") == 0 && strcmp(name, "Prefix") == 0)) {
+        if (w->len < S3_KEY_MAX) {
+            take_key(page, w->text);
+        }
+    } else if (strcmp(name, "IsTruncated") == 0 && w->len > 0) {
+        page->flag = strcasecmp(w->text, "false") == 0 ? COMPLETE : TRUNCATED;
+    } else if (strcmp(name, "NextContinuationToken") == 0) {
+        memcpy(page->token, w->text, w->len + 1);
+        page->is_token_cut = w->is_cut;
+    } else if (strcmp(name, "NextMarker") == 0) {
+        page->has_marker = w->len > 0;
+    }
+    return page->fault == NULL;
 }
 
 int s3_xml_listing(const void *p, size_t n, const char *prefix, void (*each)(void *ctx, const char *name),
                    void *ctx, char ret_token[S3_TOKEN_MAX], struct error *e)
 {
-    struct cursor in = cursor_of(p, n);
-    char truncated[8] = "";
+    struct page page = {.prefix = prefix, .each = each, .ctx = ctx, .token = ret_token};
+    char text[S3_TOKEN_MAX];
+    struct walk w = {.on_element = on_page_element, .ctx = &page, .text = text, .room = sizeof text};
 
-    if (find_text(&in, "<ListBucketResult") == NULL || find_text(&in, "</ListBucketResult>") == NULL) {
+    ret_token[0] = '\0';
+    enum XML_Error result = walk(&w, cursor_of(p, n));
+    if (strcmp(w.root, "ListBucketResult") != 0) {
         return error_set(e, Q_IO, "its answer is no listing of S3: check host, port and bucket");
     }
-    ret_token[0] = '\0';
-    s3_xml_text(in, "IsTruncated", truncated, sizeof truncated);
+    if (page.fault != NULL) {
+        return error_set(e, Q_IO, "its listing %s", page.fault);
+    }
+    if (result != XML_ERROR_NONE) {
+        return error_set(e, Q_IO, "its answer is no listing in valid XML: %s", XML_ErrorString(result));
+    }
     /* A token means that more names may follow, whatever IsTruncated says. */
-    bool is_usable = s3_xml_text(in, "NextContinuationToken", ret_token, S3_TOKEN_MAX);
-    bool claims_more =
-        truncated[0] != '\0' ? strcasecmp(truncated, "false") != 0 : find_text(&in, "<NextMarker>") != NULL;
-    if (ret_token[0] != '\0' ? !is_usable : claims_more) {
+    bool claims_more = page.flag == UNSAID ? page.has_marker : page.flag == TRUNCATED;
+    if (ret_token[0] != '\0' ? page.is_token_cut : claims_more) {
         return error_set(
             e, Q_IO,
             "its listing is truncated, but has no usable continuation token: it lacks ListObjectsV2");
     }
-    TRY(list_entries(in, "Contents", "Key", prefix, each, ctx, e));
-    return list_entries(in, "CommonPrefixes", "Prefix", prefix, each, ctx, e);
+    return 0;
 }
 
 void s3_xml_make_printable(char *text)
@@ -164,24 +205,17 @@ void s3_xml_make_printable(char *text)
     }
 }
 
-/* Skips white space. Returns true if TEXT follows. */
-static bool continues_with(struct cursor *in, const char *text)
-{
-    while (cursor_left(in) > 0 && isspace(*in->p)) {
-        in->p++;
-    }
-    return cursor_left(in) >= strlen(text) && memcmp(in->p, text, strlen(text)) == 0;
-}
-
+/* Each response passes here, so a chunk gets no parser, and a listing is not parsed twice. */
 bool s3_xml_is_refusal(const void *p, size_t n)
 {
-    struct cursor in = cursor_of(p, n);
-    const uint8_t *end = continues_with(&in, "<?xml") ? find_text(&in, "?>") : NULL;
+    struct cursor in = skip_blanks(cursor_of(p, n));
+    char text[1];
+    struct walk w = {.text = text, .room = sizeof text};
 
-    if (end != NULL) {
-        in.p = end + strlen("?>");
+    if (cursor_left(&in) > 0 && *in.p == '<') {
+        walk(&w, cursor_of(in.p, MIN(cursor_left(&in), PROLOG_MAX)));
     }
-    return continues_with(&in, "<Error");
+    return strcmp(w.root, "Error") == 0 || strcmp(w.root, "ErrorResponse") == 0;
 }
 
 void s3_xml_refusal(const void *p, size_t n, struct s3_refusal *ret_refusal)

@@ -1,5 +1,6 @@
-/* s3_xml: parses the two kinds of XML that S3 returns: a page of a listing, and an error response. It
- * supports only elements with text and entities. The input may be any bytes.
+/* s3_xml: reads the XML that S3 returns, with Expat: a page of a listing, an error response, or one element.
+ * The input may be any bytes. Parsing stops at the first error, and at a DTD, so no document can define an
+ * entity.
  *
  * Threads: any thread. */
 #ifndef QUORATE_BACKUP_S3_S3_XML_H

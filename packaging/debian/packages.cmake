@@ -47,7 +47,7 @@ log. With this library a program is one of its nodes.")
 set(CPACK_DEBIAN_DEV_PACKAGE_NAME libquorate-dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 # The others have the libraries that pkg-config --static names.
-set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libquorate0 (= ${CPACK_DEBIAN_PACKAGE_VERSION}), libcrypt-dev, libhttp-parser-dev, libjansson-dev, \
+set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libquorate0 (= ${CPACK_DEBIAN_PACKAGE_VERSION}), libcrypt-dev, libexpat1-dev, libhttp-parser-dev, libjansson-dev, \
 liblz4-dev, libpcre2-dev, libsodium-dev, libssl-dev, liburing-dev, libuv1-dev, libxxhash-dev, zlib1g-dev")
 set(CPACK_DEBIAN_DEV_DESCRIPTION "replicated SQLite database inside a program (development files)
 Quorate keeps one SQLite database identical on several machines through a Raft

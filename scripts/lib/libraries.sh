@@ -5,7 +5,7 @@ is_debian_12() { grep -qsx VERSION_CODENAME=bookworm /etc/os-release; }
 # library_packages: the libraries that a build links. It makes libraft itself, unless the system has it.
 library_packages() {
     echo libsqlite3-dev libuv1-dev liburing-dev libxxhash-dev liblz4-dev libssl-dev libsodium-dev libcrypt-dev \
-        libjansson-dev zlib1g-dev libcurl4-openssl-dev libedit-dev libbson-dev libpcre2-dev libhttp-parser-dev
+        libjansson-dev libexpat1-dev zlib1g-dev libcurl4-openssl-dev libedit-dev libbson-dev libpcre2-dev libhttp-parser-dev
 }
 
 has_header() { user_cc -E -include "$1" -x c /dev/null; }
@@ -47,6 +47,7 @@ describe_package() {
     libssl-dev)            fedora=openssl-devel          probe='pkg-config libssl' ;;
     libcrypt-dev)          fedora=libxcrypt-devel        probe='pkg-config libxcrypt' ;;
     libjansson-dev)        fedora=jansson-devel          probe='pkg-config jansson' ;;
+    libexpat1-dev)         fedora=expat-devel            probe='pkg-config expat' ;;
     zlib1g-dev)            fedora=zlib-devel             probe='pkg-config zlib' ;;
     libcurl4-openssl-dev)  fedora=libcurl-devel          probe='pkg-config libcurl' ;;
     libbson-dev)           fedora=libbson-devel          probe='pkg-config bson2 || pkg-config libbson-1.0' ;;

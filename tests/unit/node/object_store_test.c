@@ -363,3 +363,33 @@ TEST_CASE(any_token_continues_a_listing)
          &e);
     assert_string_equal(token, "c");
 }
+
+TEST_CASE(a_listing_may_have_blanks_before_it_and_any_form_of_xml)
+{
+    must(list(" \n<?xml version='1.0'?><!-- <Key>p/x</Key> -->" LISTING(
+             "<Contents a='b'><Key><![CDATA[p/a&]]></Key></Contents><NextMarker/>")),
+         &e);
+    assert_string_equal(names, "a&,");
+}
+
+TEST_CASE(a_listing_with_a_dtd_or_an_unknown_entity_is_refused)
+{
+    must_fail(list("<!DOCTYPE a [<!ENTITY x 'p/a'>]>" LISTING(OBJECT("&x;"))), &e, Q_IO, "no listing");
+    assert_string_equal(names, "");
+    must_fail(list(LISTING(OBJECT("p/&x;"))), &e, Q_IO, "entity");
+    must_fail(list(LISTING(OBJECT("p/&#1;"))), &e, Q_IO, "valid XML");
+}
+
+TEST_CASE(a_refusal_gives_its_fields_up_to_the_first_error)
+{
+    static const char xml[] = "\n<?xml version='1.0'?>\n<Error><Code>Slow&#10;</Code><Message>a & b";
+    struct s3_refusal refusal;
+
+    s3_xml_refusal(xml, strlen(xml), &refusal);
+
+    assert_true(s3_xml_is_refusal(xml, strlen(xml)));
+    assert_string_equal(refusal.code, "Slow ");
+    assert_string_equal(refusal.message, "");
+    assert_false(s3_xml_is_refusal(LISTING("<Error/>"), strlen(LISTING("<Error/>"))));
+    assert_false(s3_xml_is_refusal(NULL, 0));
+}
