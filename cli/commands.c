@@ -5,7 +5,7 @@
 #include "base/shorten.h"
 #include "base/word.h"
 #include "cli/access/answer_print.h"
-#include "cli/local/local_cluster.h"
+#include "cli/setup/local_cluster.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
 #include "clients/c/credentials.h"

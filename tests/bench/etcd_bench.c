@@ -23,7 +23,7 @@
 #include "base/rng.h"
 #include "cli/bench/latencies.h"
 #include "cli/common/clock.h"
-#include "cli/local/process.h"
+#include "cli/setup/process.h"
 #include "cli/terminal/args.h"
 #include "clients/c/endpoints.h"
 

@@ -1,4 +1,4 @@
-#include "cli/local/local_cluster.h"
+#include "cli/setup/local_cluster.h"
 
 #include <stdio.h>
 #include <stdlib.h>

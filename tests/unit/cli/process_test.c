@@ -1,4 +1,4 @@
-#include "cli/local/process.h"
+#include "cli/setup/process.h"
 
 #include <limits.h>
 #include <signal.h>

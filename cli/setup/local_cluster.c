@@ -1,4 +1,4 @@
-#include "cli/local/local_cluster.h"
+#include "cli/setup/local_cluster.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -15,7 +15,7 @@
 
 #include "base/shorten.h"
 #include "cli/common/files.h"
-#include "cli/local/process.h"
+#include "cli/setup/process.h"
 #include "cli/setup/setup_files.h"
 #include "cli/terminal/command.h"
 #include "clients/c/answer.h"

@@ -1,4 +1,4 @@
-#include "cli/local/process.h"
+#include "cli/setup/process.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -3,8 +3,8 @@
  * A process counts as the daemon if its executable is EXE and one of its arguments is MARK, a path unique to
  * that daemon. Signals and waits use a pidfd that was opened before this check, so they cannot reach another
  * process that got the same pid in between. */
-#ifndef QUORATE_CLI_LOCAL_PROCESS_H
-#define QUORATE_CLI_LOCAL_PROCESS_H
+#ifndef QUORATE_CLI_SETUP_PROCESS_H
+#define QUORATE_CLI_SETUP_PROCESS_H
 
 #include <stdint.h>
 #include <sys/types.h>

@@ -18,8 +18,8 @@
  *
  * HOME/.quorate_local has the directory of the HTTPS cluster that was started last. Commands without an
  * endpoint use that cluster, accept its CA, and log in as its administrator. */
-#ifndef QUORATE_CLI_LOCAL_LOCAL_CLUSTER_H
-#define QUORATE_CLI_LOCAL_LOCAL_CLUSTER_H
+#ifndef QUORATE_CLI_SETUP_LOCAL_CLUSTER_H
+#define QUORATE_CLI_SETUP_LOCAL_CLUSTER_H
 
 #include <limits.h>
 
