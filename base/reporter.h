@@ -14,9 +14,12 @@ struct reporter_step {
     const char *done;  /* what has happened to them, such as "copied" */
     const char *stage; /* for work that is measured only in bytes, such as "sending" */
     uint64_t units, bytes;
-    uint64_t bytes_total; /* 0 if it is unknown */
-    uint64_t waited_ms;   /* how long a request has had no response, or 0 */
-    bool is_running;      /* a node says that it works on that request */
+    uint64_t bytes_total;  /* 0 if it is unknown */
+    uint64_t bytes_before; /* what an earlier run has done of BYTES_TOTAL; for work with a unit */
+    uint64_t retried;      /* the number of requests that were sent again */
+    uint64_t begun_us;     /* on the monotonic clock, if the work began before its first step; or 0 */
+    uint64_t waited_ms;    /* how long a request has had no response, or 0 */
+    bool is_running;       /* a node says that it works on that request */
 };
 
 struct reporter {

@@ -22,6 +22,7 @@
 #include "cli/terminal/command.h"
 #include "cli/terminal/node_directory.h"
 #include "cli/terminal/progress.h"
+#include "clients/c/answer.h"
 #include "clients/c/memory.h"
 #include "clients/c/trust.h"
 #include "cluster/directory/members.h"
@@ -458,21 +459,45 @@ static int copy_tables(void *table, const char *path, struct error *e)
     return restore_table_run(table, path, e);
 }
 
-static void report_tables(void *table, json_t *object)
+static void print_table(const json_t *table, const char *as)
 {
-    if (object != NULL) {
-        restore_table_put_json(table, object);
-    } else {
-        restore_table_print(table);
+    printf("restored table %s%s%s%s: %" PRIu64 " rows, %" PRIu64 " indexes, %" PRIu64 " triggers\n",
+           answer_text(table, "table"), as != NULL ? " as " : "", as != NULL ? as : "",
+           answer_flag(table, "replaced") ? " in place of the present one" : "", answer_number(table, "rows"),
+           answer_number(table, "indexes"), answer_number(table, "triggers"));
+}
+
+static void report_tables(void *ctx, json_t *object)
+{
+    const struct restore_table *r = ctx;
+
+    if (object == NULL) {
+        for (size_t i = 0; i < json_array_size(r->restored); i++) {
+            print_table(json_array_get(r->restored, i), r->as);
+        }
+        for (size_t i = 0; i < json_array_size(r->rebuilt); i++) {
+            printf("rebuilt the full text index %s\n", json_string_value(json_array_get(r->rebuilt, i)));
+        }
+        return;
     }
+    if (r->as != NULL) {
+        json_object_set_new(json_array_get(r->restored, 0), "table", json_string(r->as));
+    }
+    if (json_array_size(r->restored) == 1) {
+        json_object_update(object, json_array_get(r->restored, 0));
+    }
+    json_object_set(object, "tables", r->restored);
+    json_object_set(object, "rebuilt", r->rebuilt);
 }
 
 static int to_table(struct job *job, struct error *e)
 {
     const struct args *a = job->args;
     const char **names = memory_or_end(calloc(a->value_count + 1, sizeof *names));
-    struct restore_table table = {
-        .tables = names, .as = args_text(a, "as"), .replace = args_flag(a, "replace")};
+    struct restore_table table = {.tables = names,
+                                  .as = args_text(a, "as"),
+                                  .replace = args_flag(a, "replace"),
+                                  .reporter = progress_reporter()};
 
     while ((names[table.count] = args_value(a, "table", table.count)) != NULL) {
         table.count++;

@@ -1,15 +1,13 @@
 #include "cli/import/completeness.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/import/records/sqlite_records.h"
-#include "cli/terminal/command.h"
-#include "clients/c/answer.h"
+#include "cli/import/writing/results.h"
+#include "clients/c/memory.h"
 #include "storage/sql/schema_list.h"
 #include "storage/stores/inventory.h"
-#include "storage/transfer/dump.h"
 
 static int check_no_store_table(const char *path, const char *tables, struct error *e)
 {
@@ -32,20 +30,14 @@ static int check_no_store_table(const char *path, const char *tables, struct err
 /* SETTING has the form "NAME = VALUE". It belongs to the whole database, to which an import only adds. */
 static int check_setting(struct client *client, const char *setting, struct error *e)
 {
-    char body[64];
-    int n = snprintf(body, sizeof body, "[\"PRAGMA %.*s\"]", (int)strcspn(setting, " "), setting);
-    const struct client_request request = {.method = "POST",
-                                           .target = "/db/query?level=linearizable",
-                                           .body = body,
-                                           .len = (size_t)n,
-                                           .policy = CLIENT_REPEATABLE,
-                                           .reads = true};
-    json_t *root = nullptr;
-    json_int_t value = 0;
+    char *name = memory_or_end(strndup(setting, strcspn(setting, " ")));
+    json_t *results = nullptr;
+    int rv = results_query(client, &results, e, "PRAGMA %s", name);
+    long long value = results_integer(results_row(results, 0), 0);
 
-    TRY(answer_fetch(client, &request, &root, e));
-    (void)json_unpack(root, "{s:[{s:[[I]]}]}", "results", "values", &value);
-    json_decref(root);
+    json_decref(results);
+    free(name);
+    TRY(rv);
     if (value == strtoll(strchr(setting, '=') + 1, nullptr, 10)) {
         return 0;
     }
@@ -56,40 +48,29 @@ static int check_setting(struct client *client, const char *setting, struct erro
         setting, value, setting);
 }
 
-static int check_settings(const struct args *a, const char *path, struct error *e)
+static int check_settings(struct client *client, const char *path, struct error *e)
 {
     struct buf settings = {.max = SIZE_MAX};
-    struct client *client = nullptr;
     int rv = sqlite_records_list_settings(path, &settings, e);
 
-    if (rv == 0 && settings.len > 0) {
-        rv = command_client(a, &client, e);
-    }
     for (size_t at = 0; rv == 0 && at < settings.len; at += strlen((const char *)settings.data + at) + 1) {
         rv = check_setting(client, (const char *)settings.data + at, e);
     }
-    client_free(client);
     buf_close(&settings);
     return rv;
 }
 
-const char *completeness_tables(const struct args *a)
-{
-    const char *tables = args_text(a, "table");
-
-    return tables != nullptr && strcmp(tables, DUMP_ALL_TABLES) != 0 ? tables : nullptr;
-}
-
-int completeness_check(const struct args *a, const char *path, bool merges, struct error *e)
+int completeness_check(struct client *client, const char *path, const char *tables, bool merges,
+                       struct error *e)
 {
     struct error unreadable; /* the import reports that in its own words */
     unsigned items;
 
-    if (args_given(a, "namespace") || sqlite_records_inventory(path, &items, &unreadable) != 0) {
+    if (sqlite_records_inventory(path, &items, &unreadable) != 0) {
         return 0;
     }
-    if (args_given(a, "table")) {
-        return check_no_store_table(path, args_text(a, "table"), e);
+    if (tables != nullptr) {
+        return check_no_store_table(path, tables, e);
     }
     /* A merge by rows would mix the messages, positions and pages of two stores. */
     unsigned left_out = items & (INVENTORY_HIDDEN_DATA | (merges ? INVENTORY_STORES : 0u));
@@ -100,5 +81,5 @@ int completeness_check(const struct args *a, const char *path, bool merges, stru
             "take with --table '*', --table A,B or --namespace NS",
             merges ? "a merge" : "an import", inventory_text(left_out).text);
     }
-    return args_flag(a, "dry-run") ? 0 : check_settings(a, path, e);
+    return client == nullptr ? 0 : check_settings(client, path, e);
 }

@@ -16,10 +16,16 @@ enum {
 };
 
 static bool quiet;
+static uint64_t line_every_ms = LINE_EVERY_MS;
 
 void progress_be_quiet(void)
 {
     quiet = true;
+}
+
+void progress_set_interval(uint64_t every_ms)
+{
+    line_every_ms = every_ms;
 }
 
 bool progress_is_shown(FILE *beside)
@@ -108,7 +114,7 @@ void progress_init(struct progress *p, FILE *to, bool bar, uint64_t every_ms, ui
 
 void progress_begin(struct progress *p, const char *unit, const char *done)
 {
-    progress_init(p, stderr, isatty(STDERR_FILENO) == 1, LINE_EVERY_MS, clock_us());
+    progress_init(p, stderr, isatty(STDERR_FILENO) == 1, line_every_ms, clock_us());
     p->facts.unit = unit;
     p->facts.done = done;
 }
@@ -208,6 +214,9 @@ static void on_step(struct reporter *r, const struct reporter_step *step)
         }
         d->work.facts.unit = step->unit;
         d->work.facts.done = step->done;
+        d->work.facts.bytes_before = step->bytes_before;
+        d->work.facts.retried = step->retried;
+        d->work.begun_us = step->begun_us != 0 ? step->begun_us : d->work.begun_us;
         progress_step(&d->work, step->units, step->bytes, step->bytes_total);
     }
 }

@@ -41,6 +41,8 @@ void progress_format(const struct progress_facts *f, bool bar, char line[PROGRES
 
 /* From now on neither progress nor notes are shown, in the whole process. */
 void progress_be_quiet(void);
+/* Sets the time between lines of progress, in the whole process. */
+void progress_set_interval(uint64_t every_ms);
 /* True if standard error is a terminal and progress is not suppressed. BESIDE is the stream for the command's
  * output, or NULL. If it is a terminal too, returns false, because the two would mix. */
 bool progress_is_shown(FILE *beside);

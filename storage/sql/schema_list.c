@@ -126,12 +126,12 @@ int schema_check_width(sqlite3 *db, const char *table, int columns, struct error
 
 /* What is known of a table's columns while they are read. */
 struct columns {
-    bool hides[3]; /* True for each of rowid_names[] that a column hides. */
+    bool hides[SCHEMA_ROWID_NAMES]; /* True for each of schema_rowid_names[] that a column hides. */
     unsigned keys;
     struct buf sql;
 };
 
-static const char *const rowid_names[] = {"rowid", "_rowid_", "oid"};
+const char *const schema_rowid_names[SCHEMA_ROWID_NAMES] = {"rowid", "_rowid_", "oid"};
 
 bool schema_is_listed(const char *list, const char *name)
 {
@@ -164,8 +164,8 @@ static int read_columns(sqlite3 *db, const char *table, struct columns *c, struc
 
     while (statement_next(rows, "reading the columns", &rv, e)) {
         const char *name = (const char *)sqlite3_column_text(rows, 0);
-        for (unsigned i = 0; name != NULL && i < 3; i++) {
-            c->hides[i] = c->hides[i] || sqlite3_stricmp(name, rowid_names[i]) == 0;
+        for (unsigned i = 0; name != NULL && i < SCHEMA_ROWID_NAMES; i++) {
+            c->hides[i] = c->hides[i] || sqlite3_stricmp(name, schema_rowid_names[i]) == 0;
         }
         c->keys += sqlite3_column_int(rows, 2) > 0;
         if (sqlite3_column_int(rows, 1) != 0) {
@@ -203,8 +203,8 @@ static int find_rowid(sqlite3 *db, const struct schema_object *table, const stru
     if (c->keys == 1) {
         TRY(find_alias(db, table->name, &alias, e));
     }
-    for (unsigned i = 0; !alias && r->rowid == NULL && i < 3; i++) {
-        r->rowid = c->hides[i] ? NULL : rowid_names[i];
+    for (unsigned i = 0; !alias && r->rowid == NULL && i < SCHEMA_ROWID_NAMES; i++) {
+        r->rowid = c->hides[i] ? NULL : schema_rowid_names[i];
     }
     return 0;
 }

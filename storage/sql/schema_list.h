@@ -49,9 +49,14 @@ void schema_put_name(struct buf *b, const char *name, size_t n);
  * its rowid, and SQLite limits the columns of a result. */
 [[nodiscard]] int schema_check_width(sqlite3 *db, const char *table, int columns, struct error *e);
 
+/* The names of the rowid. A copy uses the first one that no column hides. The stream of a load stores their
+ * positions (load.h). */
+enum { SCHEMA_ROWID_NAMES = 3 };
+extern const char *const schema_rowid_names[SCHEMA_ROWID_NAMES];
+
 /* How the rows of a table are read, and written again. */
 struct schema_rows {
-    /* A static name for the rowid. NULL if a column is its alias, or if the table has no rowid that can be
+    /* One of schema_rowid_names[]. NULL if a column is its alias, or if the table has no rowid that can be
      * named. */
     const char *rowid;
     unsigned columns;     /* the writable columns, without generated columns */

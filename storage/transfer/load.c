@@ -451,7 +451,7 @@ static bool read_table(struct cursor *c, struct table *ret_table)
     t.rowid = cursor_u8(c);
     t.columns = cursor_u16(c);
     *ret_table = t;
-    return !c->bad && t.rowid <= 3 && t.columns + t.rowid > 0 && t.columns < VALUES_MAX;
+    return !c->bad && t.rowid <= SCHEMA_ROWID_NAMES && t.columns + t.rowid > 0 && t.columns < VALUES_MAX;
 }
 
 static int empty_table(struct stream *s, struct cursor name, struct error *e)
@@ -473,13 +473,12 @@ static int empty_table(struct stream *s, struct cursor name, struct error *e)
 static int begin_rows(struct stream *s, const struct table *t, struct cursor into, struct cursor *c,
                       struct error *e)
 {
-    static const char *const rowids[] = {"", "rowid", "_rowid_", "oid"};
     struct buf insert = {.max = SIZE_MAX};
 
     /* The table's own ON CONFLICT could drop rows for which this SQLite computes other values. */
     buf_printf(&insert, "INSERT %sINTO main.", sql_can(s->w, ABILITY_WIDER_GUARDS) ? "OR ABORT " : "");
     schema_put_name(&insert, (const char *)into.p, cursor_left(&into));
-    buf_printf(&insert, "(%s", rowids[t->rowid]);
+    buf_printf(&insert, "(%s", t->rowid > 0 ? schema_rowid_names[t->rowid - 1] : "");
     for (unsigned i = 0; i < t->columns; i++) {
         struct cursor name = cursor_blob(c);
         buf_put_bytes(&insert, ",", i > 0 || t->rowid > 0);

@@ -238,13 +238,12 @@ static int put_header(struct load_source *s, struct buf *out, struct error *e)
 /* The number that stands for the name of the rowid in a TABLE record. */
 static uint8_t rowid_code(const char *rowid)
 {
-    if (rowid == NULL) {
-        return 0;
+    uint8_t code = SCHEMA_ROWID_NAMES;
+
+    while (code > 0 && rowid != schema_rowid_names[code - 1]) {
+        code--;
     }
-    if (strcmp(rowid, "rowid") == 0) {
-        return 1;
-    }
-    return strcmp(rowid, "_rowid_") == 0 ? 2 : 3;
+    return code;
 }
 
 static void put_table(const char *name, const struct schema_rows *rows, struct buf *out)

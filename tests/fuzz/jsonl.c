@@ -160,11 +160,6 @@ int import_entry(struct import *im, const void *key, size_t key_len, const void 
     return 0;
 }
 
-int import_flush(struct import *im, struct error *e)
-{
-    return 0;
-}
-
 int import_drain(struct import *im, struct error *e)
 {
     return 0;
@@ -221,7 +216,6 @@ static void run(const uint8_t *p, size_t n)
         return;
     }
     entries = 0;
-    progress_be_quiet();
     FUZZ_CHECK(sqlite3_open(":memory:", &db) == SQLITE_OK, "there is memory");
     FUZZ_CHECK((choice & EXISTING) == 0 ||
                    sqlite3_exec(db, "CREATE TABLE t (a UNIQUE, id TEXT CHECK (id <> 'x'))", NULL, NULL,

@@ -5,6 +5,7 @@ quorate_test(cli_splitter_test LABEL unit SOURCES cli/splitter_test.c LINKS quor
 foreach(test cell deb822 doctor history insert local moment parameters)
     quorate_test(cli_${test}_test LABEL unit SOURCES cli/${test}_test.c LINKS quorate_cli PkgConfig::JANSSON)
 endforeach()
+quorate_test(cli_importer_test LABEL unit SOURCES cli/importer_test.c cli/fake_node.c LINKS quorate_cli PkgConfig::JANSSON Threads::Threads)
 quorate_test(cli_loader_test LABEL unit SOURCES cli/loader_test.c cli/fake_node.c LINKS quorate_cli PkgConfig::JANSSON Threads::Threads)
 quorate_test(cli_sql_stream_test LABEL unit SOURCES cli/sql_stream_test.c cli/fake_node.c LINKS quorate_cli PkgConfig::JANSSON Threads::Threads)
 quorate_test(cli_wire_test LABEL unit SOURCES cli/wire_test.c cli/fake_node.c LINKS quorate_cli Threads::Threads ${CMAKE_DL_LIBS})

@@ -6,19 +6,16 @@
 #include "cli/import/merge/digest_set.h"
 #include "cli/import/records/moment.h"
 #include "cli/import/records/quoting.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
-
-enum { SHOWN_EVERY = 4096 }; /* The number of records compared between two updates of the progress display. */
 
 struct comparison_run {
     const struct comparison *c;
     struct target *target;
     struct digest_set keys; /* the keys of the records read from the imported file */
     struct buf before, behind, all_keys;
-    struct value_rows rows;
+    struct insert rows;
     /* For each row of the batch that is being compared, its line number in the input file. */
-    uint64_t lines[VALUE_ROWS_MAX];
+    uint64_t lines[TARGET_ROWS_MAX];
     unsigned sent, answered;
 };
 
@@ -73,13 +70,19 @@ static int compare_times(const struct target *t, const struct target_difference 
  * "cluster" if ORDER < 0, or else "neither". Returns NULL if such a difference makes the merge fail. */
 static const char *winner_name(const struct comparison *c, int order)
 {
-    if (c->rule == CONFLICT_FAIL) {
+    if (c->options->rule == CONFLICT_FAIL) {
         return NULL;
     }
     if (order == 0) {
         return "neither";
     }
     return order > 0 ? "file" : "cluster";
+}
+
+static int list_difference(const struct comparison *c, struct difference d, struct error *e)
+{
+    d.in = c->counts;
+    return c->options->list != NULL && !d.in->is_new ? c->options->list(c->options->ctx, &d, e) : 0;
 }
 
 /* For a key that is in both the imported file and the cluster, counts the two rows as equal or different, and
@@ -89,14 +92,18 @@ static int comparison_judge(const struct comparison_run *r, const json_t *row, j
 {
     const struct comparison *c = r->c;
     struct target_difference d;
-    int order = c->rule == CONFLICT_REPLACE ? 1 : -1, rv = 0;
+    int order = c->options->rule == CONFLICT_REPLACE ? 1 : -1, rv = 0;
 
     r->target->read_difference(r->target, row, TARGET_KEY_AT + r->target->key_count + 1, &d);
     c->counts->rows[d.differs ? DIFFERENT : EQUAL]++;
     if (d.differs) {
-        rv = c->rule == CONFLICT_NEWER ? compare_times(r->target, &d, key, &order, e) : 0;
+        rv = c->options->rule == CONFLICT_NEWER ? compare_times(r->target, &d, key, &order, e) : 0;
         if (rv == 0) {
-            rv = differences_add(c->report, c->counts, DIFFERENT, key, d.columns, winner_name(c, order), e);
+            rv = list_difference(
+                c,
+                (struct difference){
+                    .state = DIFFERENT, .key = key, .columns = d.columns, .winner = winner_name(c, order)},
+                e);
         }
     }
     *ret_replaces = d.differs && order > 0;
@@ -120,13 +127,13 @@ static int on_compared(void *ctx, const json_t *row, struct error *e)
     }
     uint64_t line = r->lines[r->answered++];
     json_t *key = key_of(r, row);
-    int rv = digest_set_find(&r->keys, import_text_at(row, TARGET_IDENTITY_AT), true, &is_twice, e);
+    int rv = digest_set_find(&r->keys, results_text(row, TARGET_IDENTITY_AT), true, &is_twice, e);
     if (rv == 0 && is_twice) {
         rv = error_set(e, Q_INVALID, "line %" PRIu64 " has the key %s a second time", line,
                        show(key, JSON_EMBED, shown));
     } else if (rv == 0 && guard == NULL) {
         c->counts->rows[ONLY_IN_FILE]++;
-        rv = differences_add(c->report, c->counts, ONLY_IN_FILE, key, NULL, NULL, e);
+        rv = list_difference(c, (struct difference){.state = ONLY_IN_FILE, .key = key}, e);
     } else if (rv == 0) {
         rv = comparison_judge(r, row, key, &replaces, e);
     }
@@ -147,7 +154,7 @@ static int compare_rows(struct comparison_run *r, struct error *e)
 
     r->sent = r->rows.count;
     r->answered = 0;
-    int rv = value_rows_finish(&r->rows, &r->before, &r->behind, &body, e);
+    int rv = insert_put_between(&r->rows, &r->before, &r->behind, &body, e);
     if (rv == 0) {
         rv = import_select(r->target->im, &body, on_compared, r, e);
     }
@@ -158,70 +165,35 @@ static int compare_rows(struct comparison_run *r, struct error *e)
     return rv;
 }
 
-static int survey(struct comparison_run *r, struct records *from, struct error *e)
+static int survey_record(void *ctx, const struct record *record, struct error *e)
 {
-    struct records_place begin = from->place;
-    struct progress progress;
-    struct record record;
-    uint64_t count = 0, bytes = 0;
-    bool end = false;
-    int rv = 0;
+    struct target *t = ctx;
 
-    begin.at = ftello(from->from);
-    progress_begin(&progress, "records", "checked");
-    while (rv == 0 && (rv = records_next(from, &record, &end, e)) == 0 && !end) {
-        bytes += record.bytes;
-        rv = r->target->survey(r->target, &record, e);
-        if (++count % SHOWN_EVERY == 0) {
-            progress_step(&progress, count, bytes, 0);
-        }
-    }
-    progress_end(&progress);
-    if (rv != 0) {
-        return rv;
-    }
-    TRY(digest_set_init(&r->keys, count, e));
-    return records_return(from, &begin, e);
+    return t->survey(t, record, e);
 }
 
-static int compare_records(struct comparison_run *r, struct records *from, struct error *e)
+static int compare_record(void *ctx, const struct record *record, struct error *e)
 {
-    struct progress progress;
-    struct record record;
-    uint64_t count = 0, bytes = 0;
-    bool end = false;
-    int rv = 0;
+    struct comparison_run *r = ctx;
 
-    progress_begin(&progress, "records", "compared");
-    while (rv == 0 && (rv = records_next(from, &record, &end, e)) == 0 && !end) {
-        r->lines[r->rows.count] = record.line;
-        bytes += record.bytes;
-        value_rows_begin(&r->rows);
-        value_rows_put_integer(&r->rows, (int64_t)++count);
-        rv = r->target->put_given(r->target, &record, &r->rows, e);
-        if (rv == 0 && value_rows_is_full(&r->rows)) {
-            rv = compare_rows(r, e);
-            progress_step(&progress, count, bytes, 0);
-        }
-    }
-    progress_end(&progress);
-    if (rv == 0 && r->rows.count > 0) {
-        return compare_rows(r, e);
-    }
-    return rv;
+    r->lines[r->rows.count] = record->line;
+    insert_begin_row(&r->rows);
+    insert_add_value(&r->rows, &(struct insert_value){.type = INSERT_INTEGER, .integer = r->rows.count});
+    TRY(r->target->put_given(r->target, record, &r->rows, e));
+    return insert_is_full(&r->rows, TARGET_ROWS_MAX, TARGET_BYTES_MAX) ? compare_rows(r, e) : 0;
 }
 
 static int on_key(void *ctx, const json_t *row, struct error *e)
 {
     struct comparison_run *r = ctx;
     bool in_file;
-    int rv = digest_set_find(&r->keys, import_text_at(row, TARGET_IDENTITY_AT), false, &in_file, e);
+    int rv = digest_set_find(&r->keys, results_text(row, TARGET_IDENTITY_AT), false, &in_file, e);
 
     if (rv == 0 && !in_file) {
         json_t *key = key_of(r, row);
 
         r->c->counts->rows[ONLY_IN_CLUSTER]++;
-        rv = differences_add(r->c->report, r->c->counts, ONLY_IN_CLUSTER, key, NULL, NULL, e);
+        rv = list_difference(r->c, (struct difference){.state = ONLY_IN_CLUSTER, .key = key}, e);
         json_decref(key);
     }
     return rv;
@@ -231,14 +203,30 @@ static int compare_keys(struct comparison_run *r, struct error *e)
 {
     struct buf body = {.max = INSERT_BODY_MAX};
 
-    buf_put_u8(&r->all_keys, 0);
-    done_or_end(r->all_keys.failed == Q_OK);
-    int rv = insert_statement(&body, e, "%s", (const char *)r->all_keys.data);
+    int rv = insert_statement(&body, e, "%s", insert_end_text(&r->all_keys));
     if (rv == 0) {
         rv = import_select(r->target->im, &body, on_key, r, e);
     }
     buf_close(&body);
     return rv;
+}
+
+static int compare_all(struct comparison_run *r, struct records *from, struct error *e)
+{
+    struct target *t = r->target;
+    const struct records_scan survey = {survey_record, t, UINT64_MAX, t->im->reporter, "checked", 0};
+    const struct records_scan compare = {compare_record, r, UINT64_MAX, t->im->reporter, "compared", 0};
+    uint64_t count;
+
+    TRY(records_scan(from, &survey, &count, e));
+    TRY(digest_set_init(&r->keys, count, e));
+    /* A stored date that release 0.2 formatted differently still equals the file's date. With
+     * --on-conflict replace it counts as different, so that it is rewritten in the current format. */
+    t->takes_former = r->c->options->rule != CONFLICT_REPLACE;
+    t->put_selects(t, &r->before, &r->behind, &r->all_keys);
+    TRY(records_scan(from, &compare, NULL, e));
+    TRY(r->rows.count > 0 ? compare_rows(r, e) : 0);
+    return t->is_new ? 0 : compare_keys(r, e);
 }
 
 int comparison_run(const struct comparison *c, struct records *from, struct error *e)
@@ -248,20 +236,10 @@ int comparison_run(const struct comparison *c, struct records *from, struct erro
                                .before = {.max = SIZE_MAX},
                                .behind = {.max = SIZE_MAX},
                                .all_keys = {.max = SIZE_MAX}};
-    int rv = survey(&r, from, e);
-
-    if (rv == 0) {
-        /* A stored date that release 0.2 formatted differently still equals the file's date. With
-         * --on-conflict replace it counts as different, so that it is rewritten in the current format. */
-        c->target->takes_former = c->rule != CONFLICT_REPLACE;
-        c->target->put_selects(c->target, &r.before, &r.behind, &r.all_keys);
-        rv = compare_records(&r, from, e);
-    }
-    if (rv == 0 && !c->target->is_new) {
-        rv = compare_keys(&r, e);
-    }
+    insert_init(&r.rows);
+    int rv = compare_all(&r, from, e);
     digest_set_close(&r.keys);
-    value_rows_close(&r.rows);
+    insert_close(&r.rows);
     buf_close(&r.before);
     buf_close(&r.behind);
     buf_close(&r.all_keys);

@@ -6,17 +6,13 @@
 #include "cli/import/merge/differences.h"
 #include "cli/import/merge/target.h"
 
-/* The rule for a key that has different values in the file and in the cluster. */
-enum conflict_rule { CONFLICT_FAIL, CONFLICT_KEEP, CONFLICT_REPLACE, CONFLICT_NEWER };
-
 /* The comparison writes one line for each record to a temporary file, and starts it with one of these bytes.
  * After DECISION_REPLACE comes the stored row's timestamp or version, to detect a concurrent change. */
 enum decision { DECISION_NONE = '-', DECISION_ADD = '+', DECISION_REPLACE = '=' };
 
 struct comparison {
     struct target *target;
-    enum conflict_rule rule;
-    struct differences *report;
+    const struct merge_options *options;
     /* Receives the counts of imported records that equal the cluster's rows, and that differ from them. */
     struct difference_counts *counts;
     /* An output file with one line per imported record, which says whether the merge writes that record. */

@@ -1,11 +1,9 @@
-/* differences: reports how an imported file differs from the cluster's data that it is merged into, as text
- * or as one line of JSON. The list of differing keys is buffered in a temporary file, so a failure does not
- * print a partial list. */
+/* differences: what a caller tells a merge about differences between a file and the cluster, and what the
+ * merge reports about them. */
 #ifndef QUORATE_CLI_IMPORT_MERGE_DIFFERENCES_H
 #define QUORATE_CLI_IMPORT_MERGE_DIFFERENCES_H
 
 #include <jansson.h>
-#include <stdio.h>
 
 #include "base/error.h"
 
@@ -24,27 +22,32 @@ struct difference_counts {
     uint64_t replaced;
 };
 
-/* The report of merging an imported file into the cluster's data. The caller sets the first three fields and
- * zeroes the rest. */
-struct differences {
-    bool json;
-    bool is_dry_run; /* With --dry-run, the report also lists the keys that differ. */
-    /* True if a conflict rule (--on-conflict) decides whether the file or the cluster wins. */
-    bool has_rule;
-    /* The remaining fields are private to this module. */
-    FILE *list;
+/* One key that is not EQUAL. All pointers are borrowed. */
+struct difference {
+    const struct difference_counts *in;
+    enum difference_state state;
+    json_t *key, *columns; /* arrays; COLUMNS may be NULL */
+    const char *winner;    /* "file", "cluster", "neither" for equal timestamps, or NULL */
 };
 
-void differences_close(struct differences *d);
-/* Adds a differing KEY of the table or namespace IN to the merge report; STATE must not be EQUAL. KEY and
- * COLUMNS are JSON arrays. WINNER names the version that prevails: "file", "cluster", or "neither" for equal
- * timestamps. COLUMNS and WINNER may be NULL. Errors: Q_IO, Q_NO_SPACE. */
-[[nodiscard]] int differences_add(struct differences *d, const struct difference_counts *in,
-                                  enum difference_state state, json_t *key, json_t *columns,
-                                  const char *winner, struct error *e);
-/* Prints the merge report: the list of differing keys, and the counts for each table or namespace. IS_WRITTEN
- * is true if the merge has written its changes to the cluster. */
-[[nodiscard]] int differences_print(struct differences *d, const struct difference_counts *counts,
-                                    unsigned count, bool is_written, struct error *e);
+/* The rule for a key that has different values in the file and in the cluster. */
+enum conflict_rule { CONFLICT_FAIL, CONFLICT_KEEP, CONFLICT_REPLACE, CONFLICT_NEWER };
+
+struct merge_options {
+    enum conflict_rule rule;
+    const char *time; /* the timestamp column that decides a conflict if the newer row is to win */
+    bool is_dry_run;
+    /* Optional. Gets each difference, except in new tables. An error ends the merge before it writes. */
+    int (*list)(void *ctx, const struct difference *d, struct error *e);
+    void *ctx;
+};
+
+struct merge_result {
+    struct difference_counts *counts; /* one for each table or namespace; their texts are the source's */
+    unsigned count;
+    /* True if the counts are worth a report: after success, and if a conflict has prevented all writes. */
+    bool is_complete;
+    bool is_written, differs;
+};
 
 #endif

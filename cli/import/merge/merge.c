@@ -5,12 +5,11 @@
 #include <string.h>
 
 #include "cli/common/clock.h"
-#include "cli/copy/copy_command.h"
-#include "cli/import/completeness.h"
 #include "cli/import/records/sqlite_records.h"
-#include "cli/terminal/progress.h"
+#include "cli/import/writing/upload.h"
 #include "clients/c/memory.h"
 #include "env/temporary_file.h"
+#include "storage/transfer/dump.h"
 
 /* One step of a merge: one table, collection or file of the source goes into one table or namespace. */
 struct step {
@@ -24,35 +23,15 @@ struct step {
 struct merge {
     struct import *im;
     struct source *source;
-    const struct args *a;
+    const char *key;
     const struct merge_options *options;
-    struct differences report;
+    bool adds_views; /* true for a whole SQLite file */
     FILE *decisions;
     /* The number of steps in the merge's plan, which is the length of steps[] and counts[]. */
     unsigned count;
     struct step *steps;
     struct difference_counts *counts;
 };
-
-int merge_read_rule(const char *text, struct merge_options *ret_options, struct error *e)
-{
-    static const char *const names[] = {
-        [CONFLICT_FAIL] = "fail", [CONFLICT_KEEP] = "keep", [CONFLICT_REPLACE] = "replace"};
-    static const char newer[] = "newer=";
-
-    for (enum conflict_rule rule = CONFLICT_FAIL; rule < CONFLICT_NEWER; rule++) {
-        if (strcmp(text, names[rule]) == 0) {
-            *ret_options = (struct merge_options){.rule = rule};
-            return 0;
-        }
-    }
-    if (strncmp(text, newer, strlen(newer)) != 0 || text[strlen(newer)] == 0) {
-        return error_set(e, Q_INVALID,
-                         "unknown --on-conflict \"%s\" (known: fail, keep, replace, newer=COLUMN)", text);
-    }
-    *ret_options = (struct merge_options){.rule = CONFLICT_NEWER, .time = text + strlen(newer)};
-    return 0;
-}
 
 static uint64_t total(const struct merge *m, enum difference_state state)
 {
@@ -76,11 +55,8 @@ static int name_target(const struct target *t, struct error *e)
  * plan, which takes ownership of TARGET. */
 static int compare(struct merge *m, unsigned part, struct target *target, struct error *e)
 {
-    const struct comparison c = {.target = target,
-                                 .rule = m->options->rule,
-                                 .report = &m->report,
-                                 .counts = &m->counts[m->count],
-                                 .decisions = m->decisions};
+    const struct comparison c = {
+        .target = target, .options = m->options, .counts = &m->counts[m->count], .decisions = m->decisions};
     struct records *records;
 
     *c.counts = (struct difference_counts){
@@ -100,7 +76,7 @@ static int discard(void *ctx, const void *p, size_t n, struct error *e)
     return 0;
 }
 
-/* Counts the rows of a table that the cluster lacks, by reading the table as import_sqlite() will. */
+/* Counts the rows of a table that the cluster lacks, by reading the table as upload_tables() will. */
 static int count_new_table(struct merge *m, unsigned part, struct error *e)
 {
     const char *name = source_name(m->source, part);
@@ -123,7 +99,7 @@ static int compare_part(struct merge *m, unsigned part, struct error *e)
 {
     const struct source *s = m->source;
     struct import *im = m->im;
-    const char *name = source_name(s, part), *key = args_given(m->a, "key") ? args_text(m->a, "key") : s->key;
+    const char *name = source_name(s, part), *key = m->key != NULL ? m->key : s->key;
     const char *table = im->table;
     struct target *target;
     bool has_table = true;
@@ -182,21 +158,27 @@ static int write_step(struct merge *m, const struct step *step, const struct dif
     return rv == 0 ? 0 : name_target(t, e);
 }
 
+/* Copies the tables and views NAMES, each followed by a comma, from the SQLite file. */
+static int copy_listed(const struct merge *m, struct buf *names, struct error *e)
+{
+    struct client *client = m->im->client;
+    const struct upload u = {.client = client, .path = m->source->path, .timeout_ms = client->timeout_ms};
+    struct upload_totals ignored;
+
+    return upload_tables(&u, insert_end_text(names), &ignored, e);
+}
+
 /* Copies tables that the cluster lacks from the SQLite file: the table of m->steps[*AT], and the new tables
  * that directly follow it. Advances *AT past them. Uses one transaction, because their foreign keys may refer
  * to each other. */
 static int add_new_tables(struct merge *m, unsigned *at, struct error *e)
 {
     struct buf names = {.max = SIZE_MAX};
-    struct dump_file_facts facts;
-    uint64_t bytes;
 
     for (; *at < m->count && m->steps[*at].target == NULL; ++*at) {
         buf_printf(&names, "%s,", m->counts[*at].name);
     }
-    buf_put_u8(&names, 0);
-    done_or_end(names.failed == Q_OK);
-    int rv = import_sqlite(m->a, m->source->path, (const char *)names.data, &facts, &bytes, e);
+    int rv = copy_listed(m, &names, e);
     buf_close(&names);
     return rv;
 }
@@ -205,10 +187,7 @@ static int add_new_tables(struct merge *m, unsigned *at, struct error *e)
 static int add_new_views(struct merge *m, struct error *e)
 {
     struct buf views = {.max = SIZE_MAX}, names = {.max = SIZE_MAX};
-    struct dump_file_facts facts;
-    uint64_t bytes;
-    bool is_whole = m->source->kind == SOURCE_SQLITE && completeness_tables(m->a) == NULL;
-    int rv = is_whole ? sqlite_records_list_views(m->source->path, &views, e) : 0;
+    int rv = m->adds_views ? sqlite_records_list_views(m->source->path, &views, e) : 0;
 
     for (size_t at = 0; rv == 0 && at < views.len; at += strlen((const char *)views.data + at) + 1) {
         bool exists = true;
@@ -219,9 +198,7 @@ static int add_new_views(struct merge *m, struct error *e)
         }
     }
     if (rv == 0 && names.len > 0) {
-        buf_put_u8(&names, 0);
-        done_or_end(names.failed == Q_OK);
-        rv = import_sqlite(m->a, m->source->path, (const char *)names.data, &facts, &bytes, e);
+        rv = copy_listed(m, &names, e);
     }
     buf_close(&views);
     buf_close(&names);
@@ -235,7 +212,7 @@ static int write_all(struct merge *m, struct error *e)
     int rv = 0;
 
     /* Restart the clock for --rate, to exclude the time spent comparing the input with the cluster. */
-    im->begin_us = im->progress.begun_us = clock_us();
+    im->begin_us = clock_us();
     for (unsigned i = 0; rv == 0 && i < m->count;) {
         if (m->steps[i].target == NULL) {
             rv = add_new_tables(m, &i, e);
@@ -244,7 +221,7 @@ static int write_all(struct merge *m, struct error *e)
         rv = write_step(m, &m->steps[i], &m->counts[i], e);
         unmet += m->steps[i++].target->unmet;
     }
-    progress_end(&im->progress);
+    reporter_end(im->reporter);
     if (rv != 0 || add_new_views(m, e) != 0) {
         return error_append(e, "; what was written before stays: remove the cause and repeat the command");
     }
@@ -256,7 +233,7 @@ static int write_all(struct merge *m, struct error *e)
                                   unmet);
 }
 
-static int run_merge(struct merge *m, struct error *e)
+static int run_merge(struct merge *m, struct merge_result *result, struct error *e)
 {
     int rv = m->decisions != NULL ? 0 : error_errno(e, errno, "creating a temporary file");
 
@@ -270,13 +247,13 @@ static int run_merge(struct merge *m, struct error *e)
         return error_append(e, "; nothing was changed");
     }
     uint64_t different = total(m, DIFFERENT);
-    bool writes = !m->report.is_dry_run && (m->options->rule != CONFLICT_FAIL || different == 0);
+    bool writes = !m->options->is_dry_run && (m->options->rule != CONFLICT_FAIL || different == 0);
     if (writes) {
         TRY(write_all(m, e));
     }
-    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): merge_run() frees the steps and the counts */
-    TRY(differences_print(&m->report, m->counts, m->count, writes, e));
-    if (writes || m->report.is_dry_run) {
+    result->is_complete = true;
+    result->is_written = writes;
+    if (writes || m->options->is_dry_run) {
         return 0;
     }
     return error_set(e, Q_CONFLICT,
@@ -286,27 +263,26 @@ static int run_merge(struct merge *m, struct error *e)
                      different, different == 1 ? " has" : "s have");
 }
 
-int merge_run(struct import *im, struct source *source, const struct args *a,
-              const struct merge_options *options, bool *ret_differs, struct error *e)
+int merge_run(struct import *im, struct source *source, const char *key, const struct merge_options *options,
+              struct merge_result *ret_result, struct error *e)
 {
     /* Allocate two plan steps for each imported table or collection, because it may be merged into both an
      * SQL table and a key-value namespace. */
     size_t most = 2 * (size_t)source->count;
     struct merge m = {.im = im,
                       .source = source,
-                      .a = a,
+                      .key = key,
                       .options = options,
-                      .report = {.json = args_flag(a, "json"),
-                                 .is_dry_run = args_flag(a, "dry-run"),
-                                 .has_rule = options->rule != CONFLICT_FAIL},
+                      .adds_views = source->kind == SOURCE_SQLITE && im->table == NULL,
                       .steps = memory_or_end(calloc(most, sizeof *m.steps)),
                       .counts = memory_or_end(calloc(most, sizeof *m.counts)),
                       .decisions = temporary_file()};
-    int rv = run_merge(&m, e);
-
-    *ret_differs = total(&m, ONLY_IN_CLUSTER) + total(&m, ONLY_IN_FILE) + total(&m, DIFFERENT) > 0;
+    *ret_result = (struct merge_result){.counts = m.counts};
+    int rv = run_merge(&m, ret_result, e);
+    ret_result->count = m.count;
+    ret_result->differs = total(&m, ONLY_IN_CLUSTER) + total(&m, ONLY_IN_FILE) + total(&m, DIFFERENT) > 0;
     for (unsigned i = 0; i < m.count; i++) {
-        *ret_differs = *ret_differs || (m.steps[i].target == NULL);
+        ret_result->differs = ret_result->differs || (m.steps[i].target == NULL);
         if (m.steps[i].target != NULL) {
             m.steps[i].target->free(m.steps[i].target);
         }
@@ -314,8 +290,6 @@ int merge_run(struct import *im, struct source *source, const struct args *a,
     if (m.decisions != NULL) {
         fclose(m.decisions);
     }
-    differences_close(&m.report);
     free(m.steps);
-    free(m.counts);
     return rv;
 }

@@ -12,18 +12,12 @@
 #include "cli/import/merge/comparison.h"
 #include "cli/import/records/source.h"
 
-struct merge_options {
-    enum conflict_rule rule;
-    const char *time; /* the timestamp column that decides a conflict if the newer row is to win */
-};
-
-/* Parses TEXT, the value of --on-conflict. RET_OPTIONS may point into TEXT. Errors: Q_INVALID. */
-[[nodiscard]] int merge_read_rule(const char *text, struct merge_options *ret_options, struct error *e);
-/* Runs the merge and prints its report. Each table or collection of SOURCE goes to the table of the same
- * name, or to IM's namespace if there is one. A is the parsed command line. Sets RET_DIFFERS if source and
- * cluster differed. Errors: those of comparison_run() and of the writes; Q_CONFLICT if --on-conflict forbids
- * a difference, or if rows changed after the comparison. */
-[[nodiscard]] int merge_run(struct import *im, struct source *source, const struct args *a,
-                            const struct merge_options *options, bool *ret_differs, struct error *e);
+/* Runs the merge. Each table or collection of SOURCE goes to the table of the same name, or to IM's namespace
+ * if there is one. KEY is as for target_open_table(); NULL also stands for the key that SOURCE defines. The
+ * caller frees ret_result->counts, also after an error. Errors: those of comparison_run() and of the writes;
+ * Q_CONFLICT if the rule forbids a difference, or if rows changed after the comparison. */
+[[nodiscard]] int merge_run(struct import *im, struct source *source, const char *key,
+                            const struct merge_options *options, struct merge_result *ret_result,
+                            struct error *e);
 
 #endif

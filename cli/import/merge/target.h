@@ -7,7 +7,9 @@
 #define QUORATE_CLI_IMPORT_MERGE_TARGET_H
 
 #include "cli/import/writing/import.h"
-#include "cli/import/writing/value_rows.h"
+
+/* The limits of the records in one statement. */
+enum { TARGET_ROWS_MAX = 500, TARGET_BYTES_MAX = 512 * 1024 };
 
 /* The result columns of the two SELECTs that put_selects() builds. Both start with the whole key encoded as
  * one text, followed by the KEY_COUNT key values. The SELECT that compares records returns a row for each
@@ -50,7 +52,7 @@ struct target {
      * stored keys. */
     void (*put_selects)(struct target *t, struct buf *before, struct buf *behind, struct buf *keys);
     /* Appends the values of RECORD to the current row of ROWS, after the row's number. */
-    int (*put_given)(struct target *t, const struct record *record, struct value_rows *rows, struct error *e);
+    int (*put_given)(struct target *t, const struct record *record, struct insert *rows, struct error *e);
     /* Fills RET_DIFFERENCE from ROW, a result row of the SELECT that compares imported records with stored
      * rows. AT is the index of the first column that describes the difference. */
     void (*read_difference)(const struct target *t, const json_t *row, size_t at,

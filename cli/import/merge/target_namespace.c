@@ -41,7 +41,7 @@ static int survey(struct target *t, const struct record *record, struct error *e
                            KV_KEY_MAX);
 }
 
-static int put_given(struct target *t, const struct record *record, struct value_rows *rows, struct error *e)
+static int put_given(struct target *t, const struct record *record, struct insert *rows, struct error *e)
 {
     const struct entries *x = (const struct entries *)t;
     struct insert_value former = {.type = INSERT_NULL};
@@ -52,9 +52,9 @@ static int put_given(struct target *t, const struct record *record, struct value
             .type = INSERT_TEXT, .text = record->former->text, .len = record->former->text_len};
     }
     if (rv == 0) {
-        value_rows_put_text(rows, (const char *)x->key.data, x->key.len);
-        value_rows_put_text(rows, record->text, record->text_len);
-        value_rows_put(rows, &former);
+        insert_add_text(rows, (const char *)x->key.data, x->key.len);
+        insert_add_text(rows, record->text, record->text_len);
+        insert_add_value(rows, &former);
     }
     return rv;
 }

@@ -11,7 +11,6 @@
 #include "cli/import/merge/target.h"
 #include "cli/import/writing/destination.h"
 #include "cli/import/writing/key_forms.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 #include "storage/statement/sql_text.h"
 
@@ -20,7 +19,6 @@ enum {
     /* A long chain of || is put into parentheses in groups of this size, because SQLite limits the depth of
      * an expression. */
     TERMS_TOGETHER = 50,
-    INSERTS_BYTES = 512 * 1024,
     /* SQLite names the columns of a VALUES clause column1, column2 and so on. A record's values begin at
      * column2. column1 has the record's number or, in an UPDATE, the timestamp that the row must still
      * have. */
@@ -59,7 +57,7 @@ struct table {
     /* For each column, true if the INSERT that is being built includes it. */
     bool is_added[INSERT_COLUMNS_MAX];
     /* The rows that the merge has yet to send: those to insert, and those to update. */
-    struct value_rows added, replaced;
+    struct insert added, replaced;
     /* INSERT statements that are complete but not yet sent. A new one begins when a row has other columns
      * than the previous row. */
     struct buf inserts;
@@ -117,13 +115,6 @@ static void put_keys(struct buf *sql, const struct table *x, const char *format)
     }
 }
 
-static const char *text_of(struct buf *sql)
-{
-    buf_put_u8(sql, 0);
-    done_or_end(sql->failed == Q_OK);
-    return (const char *)sql->data;
-}
-
 static int check_unique(const struct table *x, struct error *e)
 {
     const struct target *t = &x->target;
@@ -132,7 +123,7 @@ static int check_unique(const struct table *x, struct error *e)
 
     put_keys(&texts, x, "%Q");
     put_keys(&names, x, "%w");
-    const char *keys = text_of(&texts);
+    const char *keys = insert_end_text(&texts);
     int64_t count = t->key_count;
     int rv = import_statement(
         t->im, &results, e,
@@ -142,10 +133,10 @@ static int check_unique(const struct table *x, struct error *e)
         "AND NOT l.partial) GROUP BY "
         "i HAVING count(*) = %d AND sum(name IN (%s)) = %d",
         t->name, t->name, count, keys, count);
-    if (rv == 0 && import_result_row(results, 0) == NULL) {
+    if (rv == 0 && results_row(results, 0) == NULL) {
         rv = error_set(e, Q_INVALID,
                        "the key is not unique in it: first run CREATE UNIQUE INDEX \"%s_key\" ON \"%s\" (%s)",
-                       t->name, t->name, text_of(&names));
+                       t->name, t->name, insert_end_text(&names));
     }
     json_decref(results);
     buf_close(&texts);
@@ -165,13 +156,13 @@ static int read_table(struct table *x, const char *key, struct error *e)
         "type = 'table' AND name = %Q COLLATE NOCASE), '') FROM temp.pragma_table_xinfo(%Q) ORDER BY pk, cid",
         t->name, t->name);
 
-    t->is_new = import_result_row(results, 0) == NULL;
-    for (size_t i = 0; rv == 0 && (row = import_result_row(results, i)) != NULL; i++) {
-        x->drops_rows = x->drops_rows || sql_text_has_pair(sql_text_whole(import_text_at(row, 7)), "conflict",
-                                                           "ignore replace");
+    t->is_new = results_row(results, 0) == NULL;
+    for (size_t i = 0; rv == 0 && (row = results_row(results, i)) != NULL; i++) {
+        x->drops_rows = x->drops_rows ||
+                        sql_text_has_pair(sql_text_whole(results_text(row, 7)), "conflict", "ignore replace");
         rv = destination_take_column(&x->cluster, t->name, row, e);
-        if (rv == 0 && key == NULL && import_integer_at(row, 5) > 0) {
-            rv = add_key(x, import_text_at(row, 1), e);
+        if (rv == 0 && key == NULL && results_integer(row, 5) > 0) {
+            rv = add_key(x, results_text(row, 1), e);
         }
     }
     json_decref(results);
@@ -251,7 +242,7 @@ static int survey(struct target *t, const struct record *record, struct error *e
     return rv;
 }
 
-static void put_remarks(const struct table *x, struct value_rows *rows)
+static void put_remarks(const struct table *x, struct insert *rows)
 {
     json_t *remarks = memory_or_end(json_object());
 
@@ -267,18 +258,18 @@ static void put_remarks(const struct table *x, struct value_rows *rows)
         }
     }
     char *text = json_text(remarks);
-    value_rows_put_text(rows, text, strlen(text));
+    insert_add_text(rows, text, strlen(text));
     free(text);
     json_decref(remarks);
 }
 
-static int put_given(struct target *t, const struct record *record, struct value_rows *rows, struct error *e)
+static int put_given(struct target *t, const struct record *record, struct insert *rows, struct error *e)
 {
     struct table *x = (struct table *)t;
     int rv = survey(t, record, e);
 
     for (unsigned i = 0; rv == 0 && i < x->count; i++) {
-        value_rows_put(rows, &x->values[x->columns[i]]);
+        insert_add_value(rows, &x->values[x->columns[i]]);
     }
     if (rv == 0 && x->has_remarks) {
         put_remarks(x, rows);
@@ -310,12 +301,13 @@ static void choose_columns(struct table *x)
             x->has_remarks = x->has_remarks || x->is_left[i] || x->has_former[i];
         }
         if (!in_file[i] && f->count > 0 && strcmp(f->columns[i], IMPORT_LINE_COLUMN) != 0) {
-            progress_note(
+            reporter_note(
+                t->im->reporter,
                 "table %s: the file has no column %s, so its values are neither compared nor changed",
                 t->name, f->columns[i]);
         } else if (i >= x->cluster.existing && !t->is_new) {
-            progress_note("table %s: only the file has the column %s, which a merge adds", t->name,
-                          f->columns[i]);
+            reporter_note(t->im->reporter, "table %s: only the file has the column %s, which a merge adds",
+                          t->name, f->columns[i]);
         }
     }
 }
@@ -432,7 +424,7 @@ static void read_difference(const struct target *t, const json_t *row, size_t at
                             struct target_difference *ret_difference)
 {
     const struct table *x = (const struct table *)t;
-    const char *digits = import_text_at(row, at);
+    const char *digits = results_text(row, at);
     json_t *columns = memory_or_end(json_array());
 
     for (unsigned i = t->key_count; i < x->count && *digits != 0; i++) {
@@ -463,7 +455,8 @@ static int target_table_create(struct table *x, struct error *e)
     }
     buf_put_text(&sql, "PRIMARY KEY (");
     put_keys(&sql, x, "%w");
-    int rv = import_statement(t->im, NULL, e, "CREATE TABLE IF NOT EXISTS %w (%s))", t->name, text_of(&sql));
+    int rv = import_statement(t->im, NULL, e, "CREATE TABLE IF NOT EXISTS %w (%s))", t->name,
+                              insert_end_text(&sql));
     buf_close(&sql);
     return rv;
 }
@@ -503,7 +496,7 @@ static void put_update(struct buf *before, struct buf *behind, const struct tabl
 }
 
 /* Appends the INSERT or UPDATE for ROWS to BODY, and empties ROWS. */
-static int finish_rows(struct table *x, struct value_rows *rows, struct buf *body, struct error *e)
+static int finish_rows(struct table *x, struct insert *rows, struct buf *body, struct error *e)
 {
     struct buf before = {.max = SIZE_MAX}, behind = {.max = SIZE_MAX};
 
@@ -511,7 +504,7 @@ static int finish_rows(struct table *x, struct value_rows *rows, struct buf *bod
         return 0;
     }
     (rows == &x->added ? put_insert : put_update)(&before, &behind, x);
-    int rv = value_rows_finish(rows, &before, &behind, body, e);
+    int rv = insert_put_between(rows, &before, &behind, body, e);
     buf_close(&before);
     buf_close(&behind);
     return rv;
@@ -520,7 +513,7 @@ static int finish_rows(struct table *x, struct value_rows *rows, struct buf *bod
 static int finish_added(struct table *x, struct error *e)
 {
     x->inserts_rows += x->added.count;
-    x->inserts_bytes += x->added.bytes;
+    x->inserts_bytes += x->added.values.len;
     return finish_rows(x, &x->added, &x->inserts, e);
 }
 
@@ -530,19 +523,16 @@ static int send_rows(struct table *x, const struct buf *body, unsigned count, si
 {
     unsigned attempts = 0;
     json_t *results = NULL;
-    json_int_t written = 0;
 
     if (count == 0) {
         return 0;
     }
     int rv = import_ask(x->target.im, body, &results, &attempts, e);
-    for (size_t i = 0; i < json_array_size(results); i++) {
-        written += json_integer_value(json_object_get(json_array_get(results, i), "rows_affected"));
-    }
+    uint64_t written = results_changes(results);
     /* Rows that are missing from rows_affected count as skipped only if the request was sent once. If it was
      * retried, an earlier attempt whose answer was lost may have written them. */
     if (rv == 0 && attempts == 1 && written < count) {
-        x->target.unmet += count - (uint64_t)written;
+        x->target.unmet += count - written;
     }
     json_decref(results);
     if (rv != 0) {
@@ -555,7 +545,7 @@ static int send_rows(struct table *x, const struct buf *body, unsigned count, si
 static int send_pending_rows(struct table *x, struct buf *update, struct error *e)
 {
     unsigned count = x->replaced.count;
-    size_t bytes = x->replaced.bytes;
+    size_t bytes = x->replaced.values.len;
 
     TRY(finish_rows(x, &x->replaced, update, e));
     TRY(send_rows(x, update, count, bytes, e));
@@ -585,11 +575,11 @@ static int add_record(struct table *x, const struct record *record, struct error
     for (unsigned i = 0; rv == 0 && i < x->count; i++) {
         rv = x->is_added[x->columns[i]] == leaves(x, x->columns[i]) ? finish_added(x, e) : 0;
     }
-    value_rows_begin(&x->added);
+    insert_begin_row(&x->added);
     for (unsigned i = 0; rv == 0 && i < x->count; i++) {
         x->is_added[x->columns[i]] = !leaves(x, x->columns[i]);
         if (x->is_added[x->columns[i]]) {
-            value_rows_put(&x->added, &x->values[x->columns[i]]);
+            insert_add_value(&x->added, &x->values[x->columns[i]]);
         }
     }
     return rv;
@@ -602,15 +592,16 @@ static int write_row(struct target *t, const struct record *record, const char *
 
     x->cluster.existing = x->cluster.fields.column_count;
     if (rv == 0 && guard != NULL) {
-        value_rows_begin(&x->replaced);
-        value_rows_put_text(&x->replaced, guard, strlen(guard));
+        insert_begin_row(&x->replaced);
+        insert_add_text(&x->replaced, guard, strlen(guard));
         rv = put_given(t, record, &x->replaced, e);
     } else if (rv == 0) {
         rv = add_record(x, record, e);
     }
-    const struct value_rows *rows = guard != NULL ? &x->replaced : &x->added;
+    const struct insert *rows = guard != NULL ? &x->replaced : &x->added;
     unsigned count = rows->count + (guard != NULL ? 0 : x->inserts_rows);
-    bool is_full = value_rows_is_full(rows) || count >= VALUE_ROWS_MAX || x->inserts.len >= INSERTS_BYTES;
+    bool is_full = insert_is_full(rows, TARGET_ROWS_MAX, TARGET_BYTES_MAX) || count >= TARGET_ROWS_MAX ||
+                   x->inserts.len >= TARGET_BYTES_MAX;
     if (rv == 0 && (is_full || count == t->im->rate)) {
         return target_table_flush(t, e);
     }
@@ -624,8 +615,8 @@ static void table_free(struct target *t)
     struct table *x = (struct table *)t;
 
     destination_close(&x->cluster);
-    value_rows_close(&x->added);
-    value_rows_close(&x->replaced);
+    insert_close(&x->added);
+    insert_close(&x->replaced);
     buf_close(&x->inserts);
     free(x);
 }
@@ -649,7 +640,9 @@ int target_open_table(struct import *im, const char *table, const char *key, con
     x->cluster.im = im;
     x->time = -1;
     buf_init(&x->inserts, INSERT_BODY_MAX);
-    fields_init(&x->cluster.fields);
+    insert_init(&x->added);
+    insert_init(&x->replaced);
+    fields_init(&x->cluster.fields, im->reporter);
     if (read_table(x, key, e) != 0) {
         table_free(&x->target);
         return error_wrap(e, "table %s", table);
@@ -664,7 +657,7 @@ int target_has_table(struct import *im, const char *table, bool *ret_has, struct
     int rv = import_statement(im, &results, e, "SELECT 1 FROM sqlite_schema WHERE name = %Q COLLATE NOCASE",
                               table);
 
-    *ret_has = import_result_row(results, 0) != NULL;
+    *ret_has = results_row(results, 0) != NULL;
     json_decref(results);
     return rv;
 }

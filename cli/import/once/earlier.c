@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 /* The number of records compared between two updates of the progress display. */
@@ -53,20 +52,20 @@ static struct earlier entry_of(const json_t *row)
 {
     bool described = json_is_integer(json_array_get(row, 4));
 
-    return (struct earlier){.number = import_integer_at(row, 0),
-                            .records = (uint64_t)import_integer_at(row, 1),
-                            .digest = import_text_at(row, 2),
-                            .time = import_text_at(row, 3),
+    return (struct earlier){.number = results_integer(row, 0),
+                            .records = (uint64_t)results_integer(row, 1),
+                            .digest = results_text(row, 2),
+                            .time = results_text(row, 3),
                             .described = described,
-                            .owner = import_integer_at(row, described ? 4 : 0),
-                            .path = import_text_at(row, 5),
-                            .content = import_text_at(row, 6),
-                            .options = import_text_at(row, 7),
-                            .types = (uint64_t)import_integer_at(row, 8),
-                            .sample = fingerprint_sample_read(import_text_at(row, 9)),
-                            .stopped = import_integer_at(row, 10) != 0,
-                            .located = import_integer_at(row, 11) != 0,
-                            .last_row = import_text_at(row, 12)};
+                            .owner = results_integer(row, described ? 4 : 0),
+                            .path = results_text(row, 5),
+                            .content = results_text(row, 6),
+                            .options = results_text(row, 7),
+                            .types = (uint64_t)results_integer(row, 8),
+                            .sample = fingerprint_sample_read(results_text(row, 9)),
+                            .stopped = results_integer(row, 10) != 0,
+                            .located = results_integer(row, 11) != 0,
+                            .last_row = results_text(row, 12)};
 }
 
 int earlier_read(const struct history *h, struct earlier_list *all, struct error *e)
@@ -78,12 +77,12 @@ int earlier_read(const struct history *h, struct earlier_list *all, struct error
         "WHERE tbl = %Q ORDER BY records, n",
         h->table->im->table);
 
-    while (rv == 0 && import_result_row(all->results, all->count) != NULL) {
+    while (rv == 0 && results_row(all->results, all->count) != NULL) {
         all->count++;
     }
     all->entry = memory_or_end(calloc(all->count + 1, sizeof *all->entry));
     for (size_t i = 0; i < all->count; i++) {
-        all->entry[i] = entry_of(import_result_row(all->results, i));
+        all->entry[i] = entry_of(results_row(all->results, i));
         all->entry[i].alone = all->count == 1;
         all->last = all->entry[i].number > all->last ? all->entry[i].number : all->last;
     }
@@ -156,14 +155,12 @@ int earlier_compare(const struct history *h, struct earlier_list *all, struct hi
     struct earlier *next = all->entry, *end = all->entry + all->count;
     struct fingerprint print = at->print;
     char digest[FINGERPRINT_TEXT];
-    struct progress progress;
     struct record record;
     bool ended = false;
     size_t count;
     struct sampled *samples = sort_samples(all, &count);
     int rv = records_return(h->from, &at->place, e);
 
-    progress_begin(&progress, "records", "compared");
     while (rv == 0 && (rv = records_next(h->from, &record, &ended, e)) == 0 && !ended) {
         mark_shared(samples, count, fingerprint_add(&print, &record));
         for (; next < end && next->records <= print.records; next++) {
@@ -172,15 +169,19 @@ int earlier_compare(const struct history *h, struct earlier_list *all, struct hi
             next->same_types = next->types == print.types;
             if (next->begins) {
                 *ret_longest = next;
-                *at = (struct history_position){.place = h->from->place, .print = print};
-                at->place.at = ftello(h->from->from);
+                *at = (struct history_position){.place = records_here(h->from), .print = print};
             }
         }
         if (print.records % COMPARED_SHOWN == 0) {
-            progress_step(&progress, print.records, (uint64_t)h->from->before.at, h->table->im->bytes_total);
+            reporter_step(h->table->im->reporter,
+                          (struct reporter_step){.unit = "records",
+                                                 .done = "compared",
+                                                 .units = print.records,
+                                                 .bytes = (uint64_t)h->from->before.at,
+                                                 .bytes_total = h->table->im->bytes_total});
         }
     }
-    progress_end(&progress);
+    reporter_end(h->table->im->reporter);
     free(samples);
     /* Ignore a malformed record. It lies beyond --limit, because all records up to the limit were already
      * checked. */

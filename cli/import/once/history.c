@@ -98,7 +98,7 @@ int history_is_at(const struct history *h, const struct fingerprint *to, bool *r
     TRY(import_statement(h->table->im, &results, e, "SELECT digest FROM _imports WHERE tbl = %Q AND n = %d",
                          h->table->im->table, h->number));
     fingerprint_digest(to, digest);
-    *ret_is = strcmp(import_text_at(import_result_row(results, 0), 0), digest) == 0;
+    *ret_is = strcmp(results_text(results_row(results, 0), 0), digest) == 0;
     json_decref(results);
     return 0;
 }
@@ -121,7 +121,7 @@ int history_hash_last_row(const struct history *h, int64_t number, char ret_text
         im, &results, e,
         "SELECT * FROM %w WHERE %s = (SELECT max(last) FROM _import_rows WHERE tbl = %Q AND n = %d)",
         im->table, h->facts.rowid, im->table, number));
-    char *row = json_text(import_result_row(results, 0));
+    char *row = json_text(results_row(results, 0));
 
     fingerprint_text(row, ret_text);
     free(row);

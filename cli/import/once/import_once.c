@@ -9,7 +9,6 @@
 
 #include "base/shorten.h"
 #include "cli/import/once/resume.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 enum {
@@ -203,7 +202,7 @@ static void skip_record(struct once *x, const struct record *record, const struc
     if (x->batch.end.print.records > x->refused) {
         x->refused = x->batch.end.print.records;
         x->im->skipped++;
-        progress_note("left out: %s", why->text);
+        reporter_note(x->im->reporter, "left out: %s", why->text);
     }
 }
 
@@ -241,8 +240,7 @@ static int read_batch(struct once *x, const struct history_position *from, struc
         }
         add_row(x, &record);
     }
-    b->end.place = x->from->place;
-    b->end.place.at = ftello(x->from->from);
+    b->end.place = records_here(x->from);
     return rv;
 }
 
@@ -291,7 +289,7 @@ static int look_for_bad_row(struct once *x, const struct sending *s, struct erro
                          "the command, or leave such rows out with --skip-bad",
                          s->batch.first_line, why, x->im->table);
     }
-    progress_note("left out: line %" PRIu64 ": %s", s->batch.first_line, why);
+    reporter_note(x->im->reporter, "left out: line %" PRIu64 ": %s", s->batch.first_line, why);
     x->im->skipped++;
     x->done = s->batch.end;
     return 0;
@@ -407,9 +405,9 @@ static void settle_empty_rows(struct once *x)
         from->skips_empty = from->skips_empty || x->table.fields.needs_value[x->column_of[i]];
     }
     if (from->empty_rows > 0) {
-        progress_note("line %" PRIu64 " has no values: each such line is %s", from->empty_line,
-                      from->skips_empty ? "left out"
-                                        : "a row of NULLs (--empty-rows skip --replace leaves them out)");
+        reporter_note(
+            x->im->reporter, "line %" PRIu64 " has no values: each such line is %s", from->empty_line,
+            from->skips_empty ? "left out" : "a row of NULLs (--empty-rows skip --replace leaves them out)");
     }
     uint64_t rows = from->rows - (from->skips_empty ? from->empty_rows : 0);
     x->history.records = rows < x->im->limit ? rows : x->im->limit;
@@ -419,13 +417,8 @@ static void settle_empty_rows(struct once *x)
  * cluster. */
 static int survey(struct once *x, struct error *e)
 {
-    int rv = records_keep(x->from, e);
-
-    x->begin.place = x->from->place;
-    x->begin.place.at = ftello(x->from->from);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(records_keep(x->from, e));
+    x->begin.place = records_here(x->from);
     TRY(destination_read(&x->table, x->from, e));
     if (x->from->columns.count > 0) {
         TRY(match_file(x, e));

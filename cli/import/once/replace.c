@@ -1,6 +1,5 @@
 #include "cli/import/once/replace.h"
 
-#include "cli/terminal/progress.h"
 #include <string.h>
 
 /* The approximate number of rows that --replace deletes in one transaction. */
@@ -144,8 +143,8 @@ static int check_apart(const struct history *h, const struct earlier_list *all, 
         "%d AND b.tbl = %Q AND b.n > a.n AND a.first <= b.last AND b.first <= a.last",
         table, one->number, table));
     int rv = 0;
-    for (size_t i = 0; rv == 0 && (row = import_result_row(results, i)) != NULL; i++) {
-        const struct earlier *other = entry_numbered(all, import_integer_at(row, 0));
+    for (size_t i = 0; rv == 0 && (row = results_row(results, i)) != NULL; i++) {
+        const struct earlier *other = entry_numbered(all, results_integer(row, 0));
         rv = other != NULL && !other->goes ? unlocated(h, e) : 0;
     }
     json_decref(results);
@@ -164,8 +163,8 @@ static int delete_some(const struct history *h, int64_t number, const json_t *ra
     uint64_t rows = 0;
     int rv = 0;
 
-    for (; rv == 0 && rows < DELETED_AT_ONCE && (row = import_result_row(ranges, *at)) != NULL; ++*at) {
-        int64_t first = import_integer_at(row, 0), last = import_integer_at(row, 1);
+    for (; rv == 0 && rows < DELETED_AT_ONCE && (row = results_row(ranges, *at)) != NULL; ++*at) {
+        int64_t first = results_integer(row, 0), last = results_integer(row, 1);
 
         rows += (uint64_t)last - (uint64_t)first + 1;
         rv = insert_statement(
@@ -177,10 +176,7 @@ static int delete_some(const struct history *h, int64_t number, const json_t *ra
     if (rv == 0) {
         rv = import_ask(im, &body, &results, NULL, e);
     }
-    for (size_t i = 0; i < json_array_size(results); i++) {
-        im->replaced +=
-            (uint64_t)json_integer_value(json_object_get(json_array_get(results, i), "rows_affected"));
-    }
+    im->replaced += results_changes(results);
     json_decref(results);
     buf_close(&body);
     return rv;
@@ -189,20 +185,19 @@ static int delete_some(const struct history *h, int64_t number, const json_t *ra
 static int delete_rows(const struct history *h, const struct earlier *one, struct error *e)
 {
     struct import *im = h->table->im;
-    struct progress progress;
     json_t *ranges = NULL;
     int rv =
         import_statement(im, &ranges, e, "SELECT first, last FROM _import_rows WHERE tbl = %Q AND n = %d",
                          im->table, one->number);
 
-    progress_note("the rows that %s brought at %s UTC are replaced",
+    reporter_note(im->reporter, "the rows that %s brought at %s UTC are replaced",
                   one->path[0] != 0 ? one->path : "this file", one->time);
-    progress_begin(&progress, "rows", "deleted");
-    for (size_t at = 0; rv == 0 && import_result_row(ranges, at) != NULL;) {
+    for (size_t at = 0; rv == 0 && results_row(ranges, at) != NULL;) {
         rv = delete_some(h, one->number, ranges, &at, e);
-        progress_step(&progress, im->replaced, 0, 0);
+        reporter_step(im->reporter,
+                      (struct reporter_step){.unit = "rows", .done = "deleted", .units = im->replaced});
     }
-    progress_end(&progress);
+    reporter_end(im->reporter);
     json_decref(ranges);
     return rv;
 }
@@ -267,7 +262,8 @@ int replace_rows(struct history *h, const struct earlier_list *all, struct earli
     } else if (has_undescribed(all)) {
         return unlocated(h, e);
     } else if (h->facts.has_rows) {
-        progress_note("table %s has no rows of this file to replace: all its rows are added", im->table);
+        reporter_note(im->reporter, "table %s has no rows of this file to replace: all its rows are added",
+                      im->table);
     }
     if (other_options || !h->facts.has_rows) {
         TRY(destination_refit(h->table, h->from, e));

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "cli/import/once/replace.h"
-#include "cli/terminal/progress.h"
 #include "storage/sql/own_tables.h"
 
 static int refuse_conflict(const struct history *h, const struct earlier *one, struct error *e)
@@ -39,7 +38,7 @@ static int explain_unknown_rows(const struct history *h, bool *ret_by_line, stru
         "SELECT tbl FROM _imports WHERE tbl NOT IN (SELECT name FROM sqlite_schema WHERE %s) GROUP BY tbl "
         "HAVING %d BETWEEN max(records) AND sum(records)",
         OWN_TABLES_WITH_STORES, h->facts.last));
-    *ret_by_line = import_result_row(results, 0) == NULL && !h->facts.never_reuses && h->table->line == 0 &&
+    *ret_by_line = results_row(results, 0) == NULL && !h->facts.never_reuses && h->table->line == 0 &&
                    h->from->columns.count == 0;
     json_decref(results);
     return *ret_by_line
@@ -61,7 +60,8 @@ static int go_on_with(struct history *h, const struct earlier *one, const struct
     snprintf(h->digest, sizeof h->digest, "%s", one->digest);
     im->present_bytes = (uint64_t)at->place.at;
     im->present = one->records < im->limit ? one->records : im->limit;
-    progress_note("%" PRIu64
+    reporter_note(im->reporter,
+                  "%" PRIu64
                   " records of this file were added to table %s before (%s UTC): only others are added now "
                   "(--replace replaces them, --append adds all again)",
                   one->records, im->table, one->time);
@@ -91,7 +91,7 @@ static int resume_choose(struct history *h, struct earlier_list *all, struct his
         return go_on_with(h, longest, at, e);
     }
     if (all->count > 0) {
-        progress_note("table %s has rows already: all rows of this file are added", im->table);
+        reporter_note(im->reporter, "table %s has rows already: all rows of this file are added", im->table);
     }
     return 0;
 }

@@ -7,7 +7,6 @@
 
 #include "base/text.h"
 #include "cli/import/records/numeral.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 enum {
@@ -690,12 +689,15 @@ void column_type_explain(struct column_type *c, const char *again, int likely_de
     done_or_end(fclose(l.to) == 0);
 }
 
-void column_facts_tell(const struct column_facts *facts, const char *name, bool is_text, unsigned *told)
+void column_facts_tell(const struct column_facts *facts, const char *name, bool is_text, unsigned *told,
+                       struct reporter *reporter)
 {
     if (facts->note[0] != 0 && ++*told <= NOTES_MAX) {
-        progress_note("column %s %s %s", name, is_text ? "is text, since" : "has numbers, and", facts->note);
+        reporter_note(reporter, "column %s %s %s", name, is_text ? "is text, since" : "has numbers, and",
+                      facts->note);
     } else if (facts->note[0] != 0 && *told == NOTES_MAX + 1) {
-        progress_note(
+        reporter_note(
+            reporter,
             "more columns have such values: --type COLUMN=TYPE sets the type of one, --type TYPE of all");
     }
 }

@@ -15,6 +15,7 @@
 #ifndef QUORATE_CLI_IMPORT_RECORDS_COLUMN_TYPE_H
 #define QUORATE_CLI_IMPORT_RECORDS_COLUMN_TYPE_H
 
+#include "base/reporter.h"
 #include "cli/import/records/insert.h"
 #include "cli/import/records/quoting.h"
 
@@ -107,8 +108,9 @@ const struct column_facts *column_type_facts(const struct column_type *c);
  * separator to assume for a value such as 1,234. IS_EXPORT is true if the file has the form of `quorate sql
  * --csv`. */
 void column_type_explain(struct column_type *c, const char *again, int likely_decimal, bool is_export);
-/* Prints the note of FACTS, if any, for the column NAME. *TOLD counts the notes of a file, to limit them. */
-void column_facts_tell(const struct column_facts *facts, const char *name, bool is_text, unsigned *told);
+/* Reports the note of FACTS, if any, for the column NAME. *TOLD counts the notes of a file, to limit them. */
+void column_facts_tell(const struct column_facts *facts, const char *name, bool is_text, unsigned *told,
+                       struct reporter *reporter);
 
 /* True if X is a number, a date, a time, an address or a UUID, which a column name rarely is. */
 bool column_cell_is_figure(struct column_cell x);

@@ -10,6 +10,7 @@
 #include "base/hex.h"
 #include "base/utf8.h"
 #include "cli/common/json_text.h"
+#include "clients/c/memory.h"
 #include "storage/command/command.h"
 
 enum { STATEMENTS_AT = 4 }; /* offset of the statement count in a command, after version, op and flags */
@@ -90,6 +91,23 @@ void insert_add(struct insert *in, const struct insert_value *values)
 {
     insert_put_values(&in->values, values, in->columns);
     in->count++;
+}
+
+void insert_begin_row(struct insert *in)
+{
+    in->count++;
+    in->columns = 0;
+}
+
+void insert_add_value(struct insert *in, const struct insert_value *value)
+{
+    insert_put_values(&in->values, value, 1);
+    in->columns++;
+}
+
+void insert_add_text(struct insert *in, const char *p, size_t n)
+{
+    insert_add_value(in, &(struct insert_value){.type = INSERT_TEXT, .text = p, .len = n});
 }
 
 bool insert_is_full(const struct insert *in, unsigned rows, size_t bytes)
@@ -211,6 +229,13 @@ void insert_format(struct buf *sql, const char *format, ...)
     va_start(args, format);
     put_sql(sql, format, args);
     va_end(args);
+}
+
+const char *insert_end_text(struct buf *text)
+{
+    buf_put_u8(text, 0);
+    done_or_end(text->failed == Q_OK);
+    return (const char *)text->data;
 }
 
 /* Appends FORMAT for each column except number BUT, with commas between. FORMAT may use the name twice. */
@@ -370,8 +395,8 @@ int insert_finish(struct insert *in, unsigned parts, struct buf *to, struct erro
     return rv;
 }
 
-int insert_put_between(const struct insert *in, const struct buf *before, const struct buf *behind,
-                       struct buf *to, struct error *e)
+int insert_put_between(struct insert *in, const struct buf *before, const struct buf *behind, struct buf *to,
+                       struct error *e)
 {
     struct buf sql = {.max = SIZE_MAX}, json = {.max = SIZE_MAX};
     bool packed = insert_is_packed(to);
@@ -385,6 +410,7 @@ int insert_put_between(const struct insert *in, const struct buf *before, const 
         before->failed != Q_OK || behind->failed != Q_OK || json.failed != Q_OK ? Q_NOMEM : sql.failed;
     int rv = add_statement(to, &sql, packed ? &in->values : &json, e);
     buf_close(&json);
+    drop_rows(in);
     return rv;
 }
 

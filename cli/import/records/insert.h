@@ -83,6 +83,11 @@ void insert_begin(struct insert *in, const char *table, const char *const *names
                   unsigned key, enum insert_conflict conflict);
 /* Adds a row to the INSERT. VALUES has one element for each column. */
 void insert_add(struct insert *in, const struct insert_value *values);
+/* Begins a row for insert_put_between(), which needs no insert_begin(). The next two functions add its
+ * values. All rows must get the same number of values. */
+void insert_begin_row(struct insert *in);
+void insert_add_value(struct insert *in, const struct insert_value *value);
+void insert_add_text(struct insert *in, const char *p, size_t n);
 /* Appends COUNT VALUES to TO in the binary encoding of a command. */
 void insert_put_values(struct buf *to, const struct insert_value *values, unsigned count);
 /* True if another row would exceed the limits of one statement, or if IN has ROWS rows or BYTES bytes. */
@@ -91,10 +96,10 @@ bool insert_is_full(const struct insert *in, unsigned rows, size_t bytes);
  * enum insert_part, selects the SELECT that compares them with the table, the INSERT, or both. Errors:
  * Q_NOMEM and Q_TOO_BIG, also from earlier insert_add() calls; Q_INVALID if a name is not UTF-8. */
 [[nodiscard]] int insert_finish(struct insert *in, unsigned parts, struct buf *to, struct error *e);
-/* Appends the statement "BEFORE VALUES (...), (...) BEHIND" with the rows of IN to the request body TO. IN
- * needs only its values, columns and count. Errors: as insert_finish(). */
-[[nodiscard]] int insert_put_between(const struct insert *in, const struct buf *before,
-                                     const struct buf *behind, struct buf *to, struct error *e);
+/* Appends the statement "BEFORE VALUES (...), (...) BEHIND" with the rows of IN to the request body TO, and
+ * discards the rows. IN needs only its values, columns and count. Errors: as insert_finish(). */
+[[nodiscard]] int insert_put_between(struct insert *in, const struct buf *before, const struct buf *behind,
+                                     struct buf *to, struct error *e);
 
 /* Starts a packed (binary, not JSON) request for /db/request in the empty BODY. Such a request cannot hold
  * the SELECT that compares rows with the table (INSERT_COMPARISON). */
@@ -106,6 +111,8 @@ unsigned insert_count(const struct buf *body);
 /* Appends formatted SQL. In FORMAT, %w is a quoted identifier, %Q a quoted string, %s unquoted text, and %d
  * an int64_t. */
 void insert_format(struct buf *sql, const char *format, ...);
+/* Ends TEXT with a NUL, and returns it. Ends the process if TEXT has run out of memory. */
+const char *insert_end_text(struct buf *text);
 /* Appends a statement without parameters to the body TO. FORMAT is as for insert_format(). Errors: as
  * insert_finish(). */
 [[nodiscard]] int insert_statement(struct buf *to, struct error *e, const char *format, ...);

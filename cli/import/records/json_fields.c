@@ -11,7 +11,6 @@
 #include "cli/import/records/mongo.h"
 #include "cli/import/records/numeral.h"
 #include "cli/import/records/quoting.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 #define ID_FIELD "doc_id"
@@ -104,7 +103,8 @@ static void replace_words(struct json_fields *f, const char *text, size_t n)
             buf_put_text(&f->finite, "null");
             next = p + 3;
             if (is_first(f, NOTE_NAN)) {
-                progress_note("line %" PRIu64 " has NaN, which is no value of SQL: each becomes NULL",
+                reporter_note(f->options.reporter,
+                              "line %" PRIu64 " has NaN, which is no value of SQL: each becomes NULL",
                               f->line);
             }
         } else if (left >= 8 && memcmp(p, "Infinity", 8) == 0) {
@@ -181,13 +181,15 @@ static bool read_number(struct json_fields *f, const char *p, size_t n, struct i
          exact = is_real && numeral_is_exact(&x);
     if (!exact && (!is_real || !isnormal(x.real))) {
         if (is_first(f, NOTE_TOO_LONG)) {
-            progress_note("line %" PRIu64 " has %s, which no number holds exactly: such values are text",
+            reporter_note(f->options.reporter,
+                          "line %" PRIu64 " has %s, which no number holds exactly: such values are text",
                           f->line, quoting_excerpt(p, n, shown));
         }
         return false;
     }
     if (!exact && is_first(f, NOTE_ROUNDED)) {
-        progress_note("line %" PRIu64 " has %s: such numbers are rounded to the 15 to 17 digits of a REAL",
+        reporter_note(f->options.reporter,
+                      "line %" PRIu64 " has %s: such numbers are rounded to the 15 to 17 digits of a REAL",
                       f->line, quoting_excerpt(p, n, shown));
     }
     *v = (struct insert_value){
@@ -287,7 +289,8 @@ static int add_fields(struct json_fields *f, bool has_id, struct error *e)
         if (has_id && json_scan_is(name, own_id)) {
             name = cursor_of(renamed, strlen(renamed));
             if (is_first(f, NOTE_OWN_ID)) {
-                progress_note("line %" PRIu64 " has a field " ID_FIELD " of its own: its column is %s",
+                reporter_note(f->options.reporter,
+                              "line %" PRIu64 " has a field " ID_FIELD " of its own: its column is %s",
                               f->line, renamed);
             }
         }
@@ -361,7 +364,8 @@ static int read_fields(struct json_fields *f, const char *text, size_t n, const 
     TRY(buf_check(&f->labels, "an object", e));
     set_pointers(f);
     if (f->unwrapped && !f->options.is_bson && is_first(f, NOTE_MONGO)) {
-        progress_note("the file is an export of MongoDB: $oid and $date become text, $numberLong and the "
+        reporter_note(f->options.reporter,
+                      "the file is an export of MongoDB: $oid and $date become text, $numberLong and the "
                       "like numbers, $binary a BLOB "
                       "(--plain-json%s keeps them as JSON)",
                       f->options.again);

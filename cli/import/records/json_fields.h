@@ -2,7 +2,7 @@
  *
  * true and false become 1 and 0. An array or object becomes its text without white space. A number that fits
  * neither an integer nor a double becomes text. Python's NaN becomes null, and its Infinity a number.
- * MongoDB's values are unwrapped (mongo.h). A note on standard error reports the first case of each kind. */
+ * MongoDB's values are unwrapped (mongo.h). A note reports the first case of each kind. */
 #ifndef QUORATE_CLI_IMPORT_RECORDS_JSON_FIELDS_H
 #define QUORATE_CLI_IMPORT_RECORDS_JSON_FIELDS_H
 

@@ -6,7 +6,6 @@
 
 #include "cli/common/json_stream.h"
 #include "cli/import/records/quoting.h"
-#include "cli/terminal/progress.h"
 
 enum { NAME_MAX_BYTES = 200, LIST_MAX = 200 };
 
@@ -26,7 +25,6 @@ struct survey {
     const struct records_json_options *options;
     struct json_stream stream;
     struct buf name;
-    struct progress progress;
     uint64_t values;
     bool is_closed;  /* true if the file's top-level object was read to its end */
     bool has_other;  /* true if the value of some top-level field is not an object */
@@ -63,7 +61,7 @@ static bool read_table(struct survey *v, struct table *t)
             return false;
         }
         t->rows++;
-        records_show_progress(v->records, &v->progress, ++v->values);
+        records_show_progress(v->records, v->options->reporter, ++v->values);
         c = json_stream_next(s);
     }
     return (c == ',' ? json_stream_next(s) : c) == closer;
@@ -137,11 +135,13 @@ static int choose_tinydb(const struct survey *v, const struct table **ret_table,
                          v->list, quoting_for_shell(t->name, word));
     }
     if (v->filled > 1) {
-        progress_note("the file is a database of TinyDB with the tables %s: only %s is read, with the number "
+        reporter_note(v->options->reporter,
+                      "the file is a database of TinyDB with the tables %s: only %s is read, with the number "
                       "of each document as doc_id (--rows NAME reads another)",
                       v->list, t->name);
     } else {
-        progress_note("the file is a database of TinyDB: each document of its table %s is a row, with its "
+        reporter_note(v->options->reporter,
+                      "the file is a database of TinyDB: each document of its table %s is a row, with its "
                       "number as doc_id (--plain-json%s reads the file as one row)",
                       t->name, v->options->again);
     }
@@ -173,7 +173,8 @@ static int choose_json_tables(const struct survey *v, bool whole, const struct t
     if (o->rows != NULL) {
         *ret_table = &v->named;
         if (is_tinydb) {
-            progress_note("the file is a database of TinyDB: each document of its table %s is a row, with "
+            reporter_note(v->options->reporter,
+                          "the file is a database of TinyDB: each document of its table %s is a row, with "
                           "its number as doc_id",
                           o->rows);
         }
@@ -189,11 +190,13 @@ static int choose_json_tables(const struct survey *v, bool whole, const struct t
                          RECORD_MAX_BYTES, quoting_for_shell(v->first.name, word));
     }
     if (v->filled > 0 && !o->is_plain) {
-        progress_note(
+        reporter_note(
+            v->options->reporter,
             "the file is one object, so it is one row: --rows %s%s makes a row of each object in that field",
             quoting_for_shell(v->first.name, word), o->again);
     } else if (!v->has_other && v->values > 0 && !o->is_plain) {
-        progress_note("the file is one object, so it is one row: several rows are an array of objects, as "
+        reporter_note(v->options->reporter,
+                      "the file is one object, so it is one row: several rows are an array of objects, as "
                       "pandas writes with orient=\"records\"");
     }
     return 0;
@@ -209,9 +212,8 @@ int json_tables_choose(struct records *r, const struct records_json_options *opt
     const struct table none = {.place = {.at = ftello(r->from), .line = r->place.line}}, *t = &none;
 
     buf_init(&v.name, RECORD_MAX_BYTES);
-    progress_begin(&v.progress, NULL, "checked");
     bool whole = read_file(&v);
-    progress_end(&v.progress);
+    reporter_end(options->reporter);
     buf_close(&v.name);
     int rv = ferror(r->from) ? records_read_error(v.stream.line, e) : choose_json_tables(&v, whole, &t, e);
     *ret_closer = t->closer;

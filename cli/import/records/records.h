@@ -10,7 +10,6 @@
 
 #include "cli/import/records/column_type.h"
 #include "cli/import/records/insert.h"
-#include "cli/terminal/progress.h"
 
 enum { RECORD_MAX_BYTES = 4 * 1024 * 1024, RECORDS_NULLS_MAX = 16 };
 
@@ -94,6 +93,7 @@ struct records_json_options {
     /* Points to a bit mask, initially 0, of the notes already shown for this file. The reader keeps the
      * pointer, which may be NULL. */
     unsigned *told;
+    struct reporter *reporter; /* may be NULL */
 };
 
 /* Opens a reader for JSON objects: one per line, spread over lines, in an array, or in a table within a
@@ -125,7 +125,7 @@ struct records_csv_options {
     /* Whether a row without values is a row of NULLs (1), or skipped (-1). 0: it is a row in a file that has
      * the form of `quorate sql --csv`. */
     int empty_rows;
-    bool has_table;     /* If true, the caller prints the notes on types, since they depend on the table. */
+    bool has_table;     /* If true, the caller reports the notes on types, since they depend on the table. */
     bool skip_bad;      /* If true, malformed CSV rows are skipped instead of causing an error. */
     bool wants_text;    /* If true, the reader also returns each CSV row as a JSON object, in record.text. */
     uint64_t last_line; /* CSV rows that begin after this line number are not imported; 0 means no limit. */
@@ -139,10 +139,11 @@ struct records_csv_options {
     /* The column types that the user chose. The array must outlive the reader. */
     const struct records_type *types;
     unsigned type_count;
+    struct reporter *reporter; /* may be NULL */
 };
 
 /* Creates a CSV reader. It scans the whole file first, so a malformed row fails before any record is
- * returned, and each column has one type. Notes on standard error say what it decided and left out. FROM must
+ * returned, and each column has one type. Notes say what it decided and left out. FROM must
  * outlive the reader. */
 [[nodiscard]] int records_csv_new(FILE *from, const struct records_csv_options *options,
                                   struct records **ret_records, struct error *e);
@@ -154,13 +155,30 @@ void records_free(struct records *r);
 /* Copies input that is not seekable into a temporary file, so that records_return() can seek back in it. Call
  * it before reading the first record. */
 [[nodiscard]] int records_keep(struct records *r, struct error *e);
-/* Seeks back to PLACE, an earlier value of r->before, so that records_next() returns that record again. */
+/* Returns the current read position. Its offset is negative in a pipe. */
+struct records_place records_here(const struct records *r);
+/* Seeks back to PLACE, from records_here() or r->before, so that records_next() returns that record again. */
 [[nodiscard]] int records_return(struct records *r, const struct records_place *place, struct error *e);
+
+/* A pass over the records that writes none of them. */
+struct records_scan {
+    int (*each)(void *ctx, const struct record *record, struct error *e);
+    void *ctx;
+    uint64_t limit; /* the most records to read */
+    struct reporter *reporter;
+    const char *done;     /* for the progress, such as "checked" */
+    uint64_t bytes_total; /* 0 if it is unknown */
+};
+
+/* Calls scan->each() for the remaining records of a seekable input, and seeks back. RET_COUNT may be NULL.
+ * Errors also: those of scan->each(). */
+[[nodiscard]] int records_scan(struct records *r, const struct records_scan *scan, uint64_t *ret_count,
+                               struct error *e);
 
 /* ---- helpers for the readers of each format ---- */
 
-/* Updates PROGRESS. A reader that scans the file before it returns any record calls this for each row. */
-void records_show_progress(const struct records *r, struct progress *progress, uint64_t rows);
+/* Reports progress. A reader that scans the file before it returns any record calls this for each row. */
+void records_show_progress(const struct records *r, struct reporter *reporter, uint64_t rows);
 /* Sets E from errno for a read that failed in line LINE, and returns its code. */
 [[nodiscard]] int records_read_error(uint64_t line, struct error *e);
 

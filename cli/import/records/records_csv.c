@@ -14,7 +14,6 @@
 #include "cli/import/records/column_type.h"
 #include "cli/import/records/csv_layout.h"
 #include "cli/import/records/records.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 enum { NAME_MAX_BYTES = 1000 };
@@ -355,8 +354,8 @@ static int add_column(struct table *t, struct column_cell x, struct error *e)
         snprintf(name, sizeof name, "%s_%u", plain, i);
     }
     if (strcmp(name, plain) != 0) {
-        progress_note("line %" PRIu64 " has the column %s again: this one is called %s", t->header_line,
-                      plain, name);
+        reporter_note(t->options.reporter, "line %" PRIu64 " has the column %s again: this one is called %s",
+                      t->header_line, plain, name);
     }
     c->name = memory_or_end(strdup(name));
     c->title = memory_or_end(strndup(x.p, x.len));
@@ -544,12 +543,10 @@ static int records_csv_refuse(const struct table *t, const struct error *first, 
 static int scan(struct table *t, struct error *e)
 {
     struct error first = {0}, now;
-    struct progress progress;
     uint64_t line_before = 0;
     bool end, bad;
     int rv;
 
-    progress_begin(&progress, NULL, "checked");
     while ((rv = next_row(t, &end, &bad, &now)) == 0 && !end) {
         if (!bad) {
             learn_row(t);
@@ -559,12 +556,11 @@ static int scan(struct table *t, struct error *e)
             first = now;
         }
         if (bad && t->options.skip_bad) {
-            progress_end(&progress);
-            progress_note("left out: %s", now.text);
+            reporter_note(t->options.reporter, "left out: %s", now.text);
         }
-        records_show_progress(&t->records, &progress, t->records.rows + t->records.skipped);
+        records_show_progress(&t->records, t->options.reporter, t->records.rows + t->records.skipped);
     }
-    progress_end(&progress);
+    reporter_end(t->options.reporter);
     if (rv != 0) {
         return error_copy(e, &now);
     }
@@ -656,14 +652,15 @@ static void tell_of_columns(const struct table *t, const char *again)
         const struct column *c = &t->columns[i];
         column_type_explain(c->type, again, decimal, t->is_export);
         if (!t->options.has_table) {
-            column_facts_tell(t->values[i].facts, c->name, t->types[i][0] != 0, &told);
+            column_facts_tell(t->values[i].facts, c->name, t->types[i][0] != 0, &told, t->options.reporter);
         }
         if (t->header_line > 0 && c->title[0] == 0 && c->first_line > 0 && unnamed++ == 0) {
             first_unnamed = c;
         }
     }
     if (first_unnamed != NULL) {
-        progress_note("line %" PRIu64 " has no name for %u %s with values: line %" PRIu64
+        reporter_note(t->options.reporter,
+                      "line %" PRIu64 " has no name for %u %s with values: line %" PRIu64
                       " has one in %s (--header N names another line)",
                       t->header_line, unnamed, unnamed == 1 ? "column" : "columns", first_unnamed->first_line,
                       first_unnamed->name);
@@ -677,7 +674,8 @@ static void tell_of_footer(const struct table *t, const char *again)
     const struct footer *f = t->sum.line > 0 ? &t->sum : &t->below_gap;
 
     if (t->sum.line > 0 || below_gap) {
-        progress_note(
+        reporter_note(
+            t->options.reporter,
             "line %" PRIu64
             " (\"%s\") %s, and is imported as a row: if the table ends above it, --last-line %" PRIu64
             "%s leaves out the rest",
@@ -691,32 +689,36 @@ static void records_csv_tell(const struct table *t)
     const char *again = t->options.again != NULL ? t->options.again : "";
 
     if (t->layout.title[0] != 0) {
-        progress_note("the column names are in line %" PRIu64
+        reporter_note(t->options.reporter,
+                      "the column names are in line %" PRIu64
                       "; what stands above (\"%s\") is left out (--header N "
                       "names another line)",
                       t->header_line, t->layout.title);
     }
     if (t->records.rows + t->records.skipped == 0 && t->header_line > 0) {
-        progress_note("the file has only column names (--header 0 reads them as a row)");
+        reporter_note(t->options.reporter, "the file has only column names (--header 0 reads them as a row)");
     }
     tell_of_columns(t, again);
     if (t->short_rows.count > 0) {
-        progress_note("%" PRIu64 " %s fewer fields than there are columns, the first in line %" PRIu64
+        reporter_note(t->options.reporter,
+                      "%" PRIu64 " %s fewer fields than there are columns, the first in line %" PRIu64
                       ": the missing ones are NULL",
                       t->short_rows.count, t->short_rows.count == 1 ? "row has" : "rows have",
                       t->short_rows.first_line);
     }
     if (t->empty_within > 0) {
-        progress_note("%" PRIu64 " empty %s left out, the first in line %" PRIu64, t->empty_within,
-                      t->empty_within == 1 ? "row is" : "rows are", t->empty.first_line);
+        reporter_note(t->options.reporter, "%" PRIu64 " empty %s left out, the first in line %" PRIu64,
+                      t->empty_within, t->empty_within == 1 ? "row is" : "rows are", t->empty.first_line);
     }
     if (t->joined.count > 0) {
-        progress_note("line %" PRIu64 " has a quoted field whose lines look like rows: if quotes are "
+        reporter_note(t->options.reporter,
+                      "line %" PRIu64 " has a quoted field whose lines look like rows: if quotes are "
                       "ordinary text in this file, give --quote none%s",
                       t->joined.first_line, again);
     }
     if (t->headers.count > 0) {
-        progress_note("%" PRIu64 " more %s the column names and %s left out, the first in line %" PRIu64
+        reporter_note(t->options.reporter,
+                      "%" PRIu64 " more %s the column names and %s left out, the first in line %" PRIu64
                       " (--header 0 reads all lines as rows)",
                       t->headers.count, t->headers.count == 1 ? "line has" : "lines have",
                       t->headers.count == 1 ? "is" : "are", t->headers.first_line);

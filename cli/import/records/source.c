@@ -309,7 +309,7 @@ static int open_tinydb_table(struct source *s, const char *name, struct error *e
     /* Turn off the JSON reader's TinyDB detection, or it would tell the user again for each table that the
      * file is a TinyDB database. */
     const struct records_json_options options = {
-        .rows = name, .is_plain = true, .again = "", .told = &s->told};
+        .rows = name, .is_plain = true, .again = "", .told = &s->told, .reporter = s->options->json.reporter};
 
     rewind(s->tinydb);
     return records_json_open(s->tinydb, &options, &s->records, e);
@@ -408,18 +408,47 @@ const char *source_name(const struct source *s, unsigned part)
     return s->parts != NULL ? s->parts[part] : NULL;
 }
 
+static int open_text(const struct text_input *input, enum import_format format,
+                     const struct records_options *options, struct records **ret_records, struct error *e)
+{
+    struct records_csv_options csv = options->csv;
+
+    if (format == FORMAT_UNKNOWN && input->markup != NULL) {
+        return error_set(e, Q_INVALID,
+                         "the file is %s, whatever its name says: open it in a spreadsheet program, and save "
+                         "the sheet as CSV "
+                         "(--format csv reads its lines as they are)",
+                         input->markup);
+    }
+    if (format == FORMAT_TSV && csv.separator == 0) {
+        csv.separator = '\t';
+    }
+    format = format != FORMAT_UNKNOWN ? format : input->suggested;
+    if (format == FORMAT_JSON) {
+        return records_json_open(input->text.from, &options->json, ret_records, e);
+    }
+    if (format == FORMAT_DEB822) {
+        *ret_records = records_deb822_new(input->text.from);
+        return 0;
+    }
+    /* For a TSV file the tab is only the preferred separator, because the file extension may be wrong. */
+    csv.likely_separator = format == FORMAT_TSV ? '\t' : 0;
+    csv.for_spreadsheets = input->text.marked;
+    return records_csv_new(input->text.from, &csv, ret_records, e);
+}
+
 static int open_part(struct source *s, const char *name, struct error *e)
 {
     int rv = 0;
 
     switch (s->kind) {
-    case SOURCE_TEXT: return records_open(s->input, s->format, s->options, &s->records, e);
+    case SOURCE_TEXT: return open_text(s->input, s->format, s->options, &s->records, e);
     case SOURCE_BSON: return open_bson(s, s->path, e);
     case SOURCE_MONGODUMP: return open_collection(s, name, e);
     case SOURCE_TINYDB: return open_tinydb_table(s, name, e);
-    case SOURCE_SQLITE: rv = sqlite_records_of_table(s->path, name, &s->records, e); break;
+    case SOURCE_SQLITE: rv = sqlite_records_open(s->path, name, false, &s->records, e); break;
     case SOURCE_KEYS:
-        rv = sqlite_records_of_namespace(s->path, (const char *)s->names.data, &s->records, e);
+        rv = sqlite_records_open(s->path, (const char *)s->names.data, true, &s->records, e);
         break;
     }
     return rv == 0 ? 0 : error_wrap(e, "%s", s->path);
@@ -438,8 +467,7 @@ int source_read(struct source *s, unsigned part, bool again, struct records **re
     if (again) {
         TRY(records_keep(s->records, e));
     }
-    s->begin = s->records->place;
-    s->begin.at = ftello(s->records->from);
+    s->begin = records_here(s->records);
     *ret_records = s->records;
     return 0;
 }

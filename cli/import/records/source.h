@@ -7,9 +7,15 @@
 #ifndef QUORATE_CLI_IMPORT_RECORDS_SOURCE_H
 #define QUORATE_CLI_IMPORT_RECORDS_SOURCE_H
 
-#include "cli/import/records/records_options.h"
+#include "cli/import/records/records.h"
+#include "cli/import/records/text_input.h"
 
 enum source_kind { SOURCE_TEXT, SOURCE_BSON, SOURCE_MONGODUMP, SOURCE_TINYDB, SOURCE_SQLITE, SOURCE_KEYS };
+
+struct records_options {
+    struct records_csv_options csv;
+    struct records_json_options json;
+};
 
 /* The input of an import. The caller sets the first five fields and zeroes the rest. */
 struct source {
@@ -40,6 +46,12 @@ struct source {
 enum source_kind source_kind_of(const char *path);
 /* True if PATH is a regular file with a TinyDB database, or a damaged file that starts like one. */
 bool source_is_tinydb(const char *path, const char *encoding);
+
+/* True if S is a whole database of MongoDB or TinyDB, which defines its own table names and keys. */
+static inline bool source_is_database(const struct source *s)
+{
+    return s->kind == SOURCE_MONGODUMP || s->kind == SOURCE_TINYDB;
+}
 
 /* Finds the tables or collections to import from the source S. CHOSEN is a comma-separated list of their
  * names, or NULL for all; for a dump's key-value entries (SOURCE_KEYS) it is the namespace. The caller closes

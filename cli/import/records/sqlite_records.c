@@ -14,17 +14,18 @@
 #include "storage/sqlite/statement.h"
 #include "storage/stores/inventory.h"
 #include "storage/stores/store_tables.h"
+#include <assert.h>
 
 struct rows {
     /* This member must be first, because the reader's callbacks cast its pointer to the enclosing struct. */
     struct records records;
     sqlite3 *db;
-    sqlite3_stmt *select;
+    struct schema_rows table; /* For key-value entries, only its SELECT and the number of columns are set. */
     /* True if the reader returns key-value entries. Its SELECT then has the entry's value as an extra last
      * column. */
     bool has_text;
-    struct buf labels, blobs;
-    const char *names[INSERT_COLUMNS_MAX];
+    struct buf blobs;
+    char *names[INSERT_COLUMNS_MAX];
     struct insert_value values[INSERT_COLUMNS_MAX];
 };
 
@@ -54,8 +55,6 @@ int sqlite_records_list_tables(const char *path, struct buf *names, struct error
     struct buf stores = {.max = SIZE_MAX};
 
     store_tables_put_select(&stores);
-    buf_put_u8(&stores, 0);
-    done_or_end(stores.failed == Q_OK);
     int rv = sqlite_records_list(
         path,
         "WITH RECURSIVE own AS (SELECT name FROM temp.pragma_table_list WHERE schema = 'main' AND type IN "
@@ -66,7 +65,7 @@ int sqlite_records_list_tables(const char *path, struct buf *names, struct error
         "child COLLATE NOCASE), level(name, n) AS (SELECT name, 0 FROM own UNION SELECT child, n + 1 FROM "
         "level, refers WHERE parent = name COLLATE NOCASE AND n < (SELECT count(*) FROM refers)) SELECT "
         "name FROM level GROUP BY name ORDER BY max(n), name",
-        (const char *)stores.data, names, e);
+        insert_end_text(&stores), names, e);
     buf_close(&stores);
     return rv;
 }
@@ -87,9 +86,7 @@ int sqlite_records_list_store_tables(const char *path, struct buf *names, struct
 
     store_tables_put_select(&sql);
     buf_put_text(&sql, " AND name NOT GLOB '_import*'");
-    buf_put_u8(&sql, 0);
-    done_or_end(sql.failed == Q_OK);
-    int rv = sqlite_records_list(path, "%s", (const char *)sql.data, names, e);
+    int rv = sqlite_records_list(path, "%s", insert_end_text(&sql), names, e);
     buf_close(&sql);
     return rv;
 }
@@ -115,9 +112,11 @@ static void rows_free(struct records *records)
 {
     struct rows *r = (struct rows *)records;
 
-    sqlite3_finalize(r->select);
+    for (unsigned i = 0; i < records->columns.count; i++) {
+        free(r->names[i]);
+    }
+    schema_rows_close(&r->table);
     sqlite3_close(r->db);
-    buf_close(&r->labels);
     buf_close(&r->blobs);
     free(r);
 }
@@ -142,7 +141,7 @@ static int read_values(struct rows *r, size_t *bytes, struct error *e)
     for (unsigned i = 0; i < count; i++) {
         struct value v;
 
-        TRY(schema_read_value(r->select, (int)i, &v, e));
+        TRY(schema_read_value(r->table.select, (int)i, &v, e));
         size_t n = cursor_left(&v.bytes);
         r->values[i] = (struct insert_value){.type = types[v.type],
                                              .is_exact = true,
@@ -174,9 +173,9 @@ static int rows_next(struct records *records, struct record *ret_record, bool *r
     struct rows *r = (struct rows *)records;
 
     if (records->place.records == 0) {
-        sqlite3_reset(r->select);
+        sqlite3_reset(r->table.select);
     }
-    int rc = sqlite3_step(r->select);
+    int rc = sqlite3_step(r->table.select);
     *ret_end = rc != SQLITE_ROW;
     if (*ret_end) {
         return rc == SQLITE_DONE ? 0 : unreadable(r->db, e);
@@ -188,7 +187,7 @@ static int rows_next(struct records *records, struct record *ret_record, bool *r
     if (r->has_text) {
         struct value text;
 
-        TRY(schema_read_value(r->select, (int)records->columns.count, &text, e));
+        TRY(schema_read_value(r->table.select, (int)records->columns.count, &text, e));
         ret_record->text = text_of(&text);
         ret_record->text_len = cursor_left(&text.bytes);
     }
@@ -198,90 +197,77 @@ static int rows_next(struct records *records, struct record *ret_record, bool *r
                            RECORD_MAX_BYTES);
 }
 
-/* Opens a reader for TABLE of the file PATH. The buffer SQL holds the SELECT to run. Takes ownership of SQL
- * and of LABELS, the field names. */
-static int open_rows(const char *path, const char *table, struct buf *labels, struct buf *sql, bool has_text,
-                     struct records **ret_records, struct error *e)
+static int select_table(struct rows *r, const char *name, struct error *e)
 {
-    struct rows *r = memory_or_end(calloc(1, sizeof *r));
-    struct records *records = &r->records;
+    /* Rows are matched by their keys, so the rowid is not read. */
+    char *copy = memory_or_end(strdup(name));
+    int rv = schema_rows_open(r->db, &(struct schema_object){.name = copy}, &r->table, e);
 
-    *records = (struct records){.columns = {.names = r->names}, .next = rows_next, .free = rows_free};
-    r->has_text = has_text;
-    r->labels = *labels;
-    buf_init(&r->blobs, SIZE_MAX);
-    for (size_t at = 0; at < labels->len && records->columns.count < INSERT_COLUMNS_MAX;
-         at += strlen((const char *)labels->data + at) + 1) {
-        r->names[records->columns.count++] = (const char *)labels->data + at;
-    }
-    done_or_end(sql->failed == Q_OK);
-    int rv = connection_open_immutable(path, NULL, &r->db, e);
-    if (rv == 0) {
-        rv = sqlite3_prepare_v2(r->db, (const char *)sql->data, (int)sql->len, &r->select, NULL) == SQLITE_OK
-                 ? page_scan_table(r->db, table, strlen(table), e)
-                 : unreadable(r->db, e);
-    }
-    buf_close(sql);
-    if (rv == 0) {
-        /* Open the SQLite file as a stream too, because records.c calls ftello() on a reader's stream. */
-        records->from = fopen(path, "rbe");
-        records->owns_from = records->from != NULL;
-        rv = records->from != NULL ? 0 : error_errno(e, errno, "%s", path);
-    }
-    if (rv != 0) {
-        records_free(records);
-        return rv;
-    }
-    *ret_records = records;
-    return 0;
+    free(copy);
+    return rv == 0 || rv == Q_INVALID ? rv : unreadable(r->db, e);
 }
 
-int sqlite_records_of_table(const char *path, const char *table, struct records **ret_records,
-                            struct error *e)
+static int select_entries(struct rows *r, const char *ns, struct error *e)
 {
-    struct buf labels = {.max = SIZE_MAX}, sql = {.max = SIZE_MAX};
-    int rv = sqlite_records_list(path, "SELECT name FROM temp.pragma_table_info(%Q)", table, &labels, e);
+    struct buf sql = {.max = SIZE_MAX};
+    int64_t tables;
 
-    if (rv != 0) {
-        buf_close(&labels);
-        return rv;
+    if (statement_ask(r->db,
+                      "SELECT count(*) FROM sqlite_schema WHERE name IN ('quorate_kv', 'quorate_kv_expiry')",
+                      NULL, &tables, e) != 0) {
+        return unreadable(r->db, e);
     }
-    for (size_t at = 0; at < labels.len; at += strlen((const char *)labels.data + at) + 1) {
-        insert_format(&sql, at == 0 ? "SELECT %w" : ", %w", (const char *)labels.data + at);
+    if (tables == 0) {
+        return error_set(e, Q_INVALID, "it has no keys: --namespace needs a file of quorate dump");
     }
-    insert_format(&sql, " FROM %w", table);
-    return open_rows(path, table, &labels, &sql, false, ret_records, e);
-}
-
-int sqlite_records_of_namespace(const char *path, const char *ns, struct records **ret_records,
-                                struct error *e)
-{
-    static const char fields[] = SQLITE_RECORDS_KEY "\0ttl";
-    struct buf labels = {.max = SIZE_MAX}, sql = {.max = SIZE_MAX};
-    int rv = sqlite_records_list(
-        path, "SELECT name FROM sqlite_schema WHERE name IN ('quorate_kv', 'quorate_kv_expiry')", NULL,
-        &labels, e);
-    struct timespec now;
-    bool expires = labels.len > sizeof "quorate_kv";
-
-    if (rv == 0 && labels.len == 0) {
-        rv = error_set(e, Q_INVALID, "it has no keys: --namespace needs a file of quorate dump");
-    }
-    if (rv != 0) {
-        buf_close(&labels);
-        return rv;
-    }
-    buf_clear(&labels);
-    buf_put_bytes(&labels, fields, sizeof fields);
     /* Put a fixed time into the query, so that every pass over the SQLite file agrees on which key-value
      * entries have expired. */
-    clock_gettime(CLOCK_REALTIME, &now);
+    insert_format(&sql, "SELECT CAST(key AS TEXT) AS %w, ", SQLITE_RECORDS_KEY);
     insert_format(&sql,
-                  expires ? "SELECT CAST(key AS TEXT), (SELECT until - %d FROM quorate_kv_expiry AS e WHERE "
-                            "e.ns = k.ns AND e.key = k.key)"
-                          : "SELECT CAST(key AS TEXT), NULL",
-                  (int64_t)now.tv_sec * 1000);
+                  tables > 1
+                      ? "(SELECT until - %d FROM quorate_kv_expiry AS e WHERE e.ns = k.ns AND e.key = k.key)"
+                      : "NULL",
+                  (int64_t)time(NULL) * 1000);
     insert_format(
         &sql, " AS ttl, CAST(value AS BLOB) FROM quorate_kv AS k WHERE ns = %Q AND ifnull(ttl, 1) > 0", ns);
-    return open_rows(path, "quorate_kv", &labels, &sql, true, ret_records, e);
+    int rv = statement_new(r->db, insert_end_text(&sql), &r->table.select, e) == 0 ? 0 : unreadable(r->db, e);
+    buf_close(&sql);
+    r->table.columns = SQLITE_RECORDS_TTL_AT + 1;
+    return rv;
+}
+
+static int open_rows(struct rows *r, const char *path, const char *name, struct error *e)
+{
+    const char *table = r->has_text ? "quorate_kv" : name;
+
+    TRY(connection_open_immutable(path, NULL, &r->db, e));
+    TRY(r->has_text ? select_entries(r, name, e) : select_table(r, name, e));
+    TRY(page_scan_table(r->db, table, strlen(table), e));
+    assert(r->table.columns <= INSERT_COLUMNS_MAX);
+    for (unsigned i = 0; i < r->table.columns; i++) {
+        r->names[r->records.columns.count++] =
+            memory_or_end(strdup(sqlite3_column_name(r->table.select, (int)i)));
+    }
+    /* Open the SQLite file as a stream too, because records.c calls ftello() on a reader's stream. */
+    r->records.from = fopen(path, "rbe");
+    r->records.owns_from = r->records.from != NULL;
+    return r->records.from != NULL ? 0 : error_errno(e, errno, "%s", path);
+}
+
+int sqlite_records_open(const char *path, const char *name, bool is_namespace, struct records **ret_records,
+                        struct error *e)
+{
+    struct rows *r = memory_or_end(calloc(1, sizeof *r));
+
+    r->records = (struct records){
+        .columns.names = (const char *const *)r->names, .next = rows_next, .free = rows_free};
+    r->has_text = is_namespace;
+    buf_init(&r->blobs, SIZE_MAX);
+    int rv = open_rows(r, path, name, e);
+    if (rv != 0) {
+        records_free(&r->records);
+        return rv;
+    }
+    *ret_records = &r->records;
+    return 0;
 }

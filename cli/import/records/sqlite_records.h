@@ -18,19 +18,14 @@
 /* Finds the items of the file (storage/stores/inventory.h). */
 [[nodiscard]] int sqlite_records_inventory(const char *path, unsigned *ret_items, struct error *e);
 
-/* Opens a reader for the rows of TABLE, without generated columns. It leaves `text` in each struct record
- * unset. */
-[[nodiscard]] int sqlite_records_of_table(const char *path, const char *table, struct records **ret_records,
-                                          struct error *e);
-
 /* A record for a key-value entry has two fields: the key, then the milliseconds until it expires (NULL:
  * never). The entry's value is in the record's `text`. */
 #define SQLITE_RECORDS_KEY "key"
 enum { SQLITE_RECORDS_TTL_AT = 1 };
 
-/* Opens a reader for the unexpired entries of the namespace NS in a dump of a cluster. The text of each
- * record is the entry's value. */
-[[nodiscard]] int sqlite_records_of_namespace(const char *path, const char *ns, struct records **ret_records,
-                                              struct error *e);
+/* Opens a reader for the rows of the table NAME, without generated columns and without a record's `text`.
+ * With IS_NAMESPACE, it reads the unexpired entries of the namespace NAME in a dump of a cluster instead. */
+[[nodiscard]] int sqlite_records_open(const char *path, const char *name, bool is_namespace,
+                                      struct records **ret_records, struct error *e);
 
 #endif

@@ -7,16 +7,9 @@
 #include "clients/c/memory.h"
 #include "storage/statement/definition.h"
 
-const char *object_text(const json_t *object, enum object_column column)
-{
-    const char *text = json_string_value(json_array_get(object, column));
-
-    return text != NULL ? text : "";
-}
-
 static bool is_of_type(const json_t *object, const char *type)
 {
-    return strcmp(object_text(object, OBJECT_TYPE), type) == 0;
+    return strcmp(results_text(object, OBJECT_TYPE), type) == 0;
 }
 
 /* True if the view NAME may read TABLE, also indirectly. SEEN flags visited views, which may form a cycle. */
@@ -27,15 +20,15 @@ static bool reads(const json_t *objects, const char *name, const char *table, bo
     for (size_t i = 0; sql == NULL && i < json_array_size(objects); i++) {
         const json_t *view = json_array_get(objects, i);
 
-        if (!seen[i] && is_of_type(view, "view") && strcasecmp(object_text(view, OBJECT_NAME), name) == 0) {
+        if (!seen[i] && is_of_type(view, "view") && strcasecmp(results_text(view, OBJECT_NAME), name) == 0) {
             seen[i] = true;
-            sql = object_text(view, OBJECT_SQL);
+            sql = results_text(view, OBJECT_SQL);
         }
     }
     bool found = sql != NULL && sql_text_has_name(sql_text_whole(sql), table);
     for (size_t i = 0; sql != NULL && !found && i < json_array_size(objects); i++) {
         const json_t *view = json_array_get(objects, i);
-        const char *other = object_text(view, OBJECT_NAME);
+        const char *other = results_text(view, OBJECT_NAME);
 
         found = !seen[i] && is_of_type(view, "view") && sql_text_has_name(sql_text_whole(sql), other) &&
                 reads(objects, other, table, seen);
@@ -45,7 +38,7 @@ static bool reads(const json_t *objects, const char *name, const char *table, bo
 
 bool full_text_indexes(const json_t *objects, const json_t *object, const char *table)
 {
-    const char *sql = object_text(object, OBJECT_SQL);
+    const char *sql = results_text(object, OBJECT_SQL);
     char *content = memory_or_end(strdup(sql));
     bool *seen = memory_or_end(calloc(json_array_size(objects), sizeof *seen));
     bool found = definition_content(sql, content) == CONTENT_EXTERNAL &&
@@ -58,14 +51,14 @@ bool full_text_indexes(const json_t *objects, const json_t *object, const char *
 
 bool full_text_is_fed_by(const json_t *objects, const json_t *object, const char *table)
 {
-    bool is_full_text = definition_is_full_text(object_text(object, OBJECT_SQL));
+    bool is_full_text = definition_is_full_text(results_text(object, OBJECT_SQL));
 
     for (size_t i = 0; is_full_text && i < json_array_size(objects); i++) {
         const json_t *trigger = json_array_get(objects, i);
 
-        if (is_of_type(trigger, "trigger") && strcasecmp(object_text(trigger, OBJECT_TABLE), table) == 0 &&
-            sql_text_has_name(sql_text_whole(object_text(trigger, OBJECT_SQL)),
-                              object_text(object, OBJECT_NAME))) {
+        if (is_of_type(trigger, "trigger") && strcasecmp(results_text(trigger, OBJECT_TABLE), table) == 0 &&
+            sql_text_has_name(sql_text_whole(results_text(trigger, OBJECT_SQL)),
+                              results_text(object, OBJECT_NAME))) {
             return true;
         }
     }

@@ -3,13 +3,10 @@
 #ifndef QUORATE_CLI_IMPORT_TABLES_FULL_TEXT_H
 #define QUORATE_CLI_IMPORT_TABLES_FULL_TEXT_H
 
-#include <jansson.h>
+#include "cli/import/writing/results.h"
 
 /* The columns of a row of sqlite_schema, which is a JSON array. */
 enum object_column { OBJECT_TYPE, OBJECT_NAME, OBJECT_TABLE, OBJECT_SQL };
-
-/* Returns the text in COLUMN of the row OBJECT, or "" if that is NULL. */
-const char *object_text(const json_t *object, enum object_column column);
 
 /* True if OBJECT, one of the schema rows OBJECTS, is a full text table that indexes TABLE: its content=
  * option names TABLE, or a view that may read TABLE. */

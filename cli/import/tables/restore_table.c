@@ -9,9 +9,6 @@
 #include "cli/import/tables/full_text.h"
 #include "cli/import/tables/table_definition.h"
 #include "cli/import/tables/table_source.h"
-#include "cli/sql/sql_result.h"
-#include "cli/terminal/progress.h"
-#include "clients/c/answer.h"
 #include "clients/c/memory.h"
 #include "storage/command/command.h"
 #include "storage/command/foreign_keys_default.h"
@@ -91,16 +88,6 @@ static struct buf new_request(void)
     return body;
 }
 
-/* Returns the number of statement results in RESPONSE, the answer to an SQL request. */
-static size_t count_results(const struct client_response *response)
-{
-    json_t *root = answer_read(response);
-    size_t count = json_array_size(json_object_get(root, "results"));
-
-    json_decref(root);
-    return count;
-}
-
 /* Runs the statements of BODY in one transaction. After Q_SQL, E->number is the number of the failed
  * statement, from 1, or 0 if the commit failed. */
 static int execute(struct client *client, const struct buf *body, enum client_policy policy,
@@ -123,55 +110,11 @@ static int execute(struct client *client, const struct buf *body, enum client_po
     if (response.reason != REASON_ALREADY_DONE) {
         rv = client_refusal(&response, e);
         if (rv == 0) {
-            rv = sql_result_check(&response.body, e);
+            rv = results_read(&response.body, NULL, e);
         }
     }
-    /* Q_IO in an answer with HTTP status 200 means that the transaction's commit failed. */
-    if (rv == Q_IO && response.status == 200) {
-        const struct error whole = *e;
-        rv = statement_error_of(e, whole.text);
-        error_because(e, e->reason, 0);
-    } else if (rv == Q_SQL) {
-        error_because(e, e->reason, count_results(&response));
-    }
     client_response_close(&response);
     return rv;
-}
-
-/* Runs the queries in the JSON text BODY. The caller releases *RET_RESULTS, which has one result for each. */
-static int query(struct client *client, const char *body, size_t len, json_t **ret_results, struct error *e)
-{
-    const struct client_request request = {.method = "POST",
-                                           .target = "/db/query?level=linearizable",
-                                           .body = body,
-                                           .len = len,
-                                           .policy = CLIENT_REPEATABLE,
-                                           .reads = true};
-    struct client_response response;
-    int rv = client_ask(client, &request, &response, e);
-
-    if (rv != 0) {
-        return rv;
-    }
-    rv = sql_result_check(&response.body, e);
-    if (rv == 0) {
-        json_t *root = answer_read(&response);
-
-        *ret_results = json_incref(json_object_get(root, "results"));
-        json_decref(root);
-    }
-    client_response_close(&response);
-    return rv;
-}
-
-static json_t *rows_of(const json_t *results, size_t statement)
-{
-    return json_object_get(json_array_get(results, statement), "values");
-}
-
-static json_int_t number_of(const json_t *results, size_t statement)
-{
-    return json_integer_value(json_array_get(json_array_get(rows_of(results, statement), 0), 0));
 }
 
 /* ---- the schema of the cluster ---- */
@@ -185,16 +128,16 @@ static int read_schema(struct client *client, struct cluster_schema *schema, str
         "[\"SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE tbl_name NOT LIKE 'quorate\\\\_%' "
         "ESCAPE '\\\\'\", \"PRAGMA foreign_keys\", \"PRAGMA " FOREIGN_KEYS_DEFAULT_PRAGMA "\"]";
     json_t *results = NULL;
-    int rv = query(client, body, strlen(body), &results, e);
+    int rv = results_fetch(client, body, strlen(body), &results, e);
 
     if (rv == 0) {
-        const char *keys = json_string_value(json_array_get(json_array_get(rows_of(results, 2), 0), 0));
+        const char *keys = json_string_value(json_array_get(json_array_get(results_rows(results, 2), 0), 0));
 
         json_decref(schema->objects);
-        *schema = (struct cluster_schema){.objects = json_incref(rows_of(results, 0)),
-                                          .foreign_keys = number_of(results, 1) != 0,
-                                          .keys_by_client = keys != NULL && foreign_keys_default_read(keys) ==
-                                                                                KEYS_BY_CLIENT};
+        *schema = (struct cluster_schema){
+            .objects = json_incref(results_rows(results, 0)),
+            .foreign_keys = results_integer(json_array_get(results_rows(results, 1), 0), 0) != 0,
+            .keys_by_client = keys != NULL && foreign_keys_default_read(keys) == KEYS_BY_CLIENT};
     }
     json_decref(results);
     return rv;
@@ -209,8 +152,8 @@ static const json_t *find_object(const struct cluster_schema *schema, const char
 
     json_array_foreach(schema->objects, i, object)
     {
-        if (sqlite3_stricmp(object_text(object, OBJECT_NAME), name) == 0 &&
-            (strcmp(object_text(object, OBJECT_TYPE), "trigger") == 0) == trigger) {
+        if (sqlite3_stricmp(results_text(object, OBJECT_NAME), name) == 0 &&
+            (strcmp(results_text(object, OBJECT_TYPE), "trigger") == 0) == trigger) {
             return object;
         }
     }
@@ -261,11 +204,11 @@ static int check_free(const struct cluster_schema *schema, const char *name, boo
     const json_t *object = find_object(schema, name, false);
 
     if (object != NULL) {
-        TRY(check_not_of_store(object_text(object, OBJECT_NAME), object_text(object, OBJECT_SQL), e));
+        TRY(check_not_of_store(results_text(object, OBJECT_NAME), results_text(object, OBJECT_SQL), e));
     }
-    if (object != NULL && strcmp(object_text(object, OBJECT_TYPE), "table") != 0) {
+    if (object != NULL && strcmp(results_text(object, OBJECT_TYPE), "table") != 0) {
         return error_set(e, Q_CONFLICT, "%s %s exists in the cluster: drop it, or use --as with another name",
-                         object_text(object, OBJECT_TYPE), name);
+                         results_text(object, OBJECT_TYPE), name);
     }
     if (object != NULL && !replace) {
         return error_set(e, Q_CONFLICT,
@@ -341,17 +284,18 @@ static int drop_leftovers(struct table_runs *all, struct error *e)
 
     for (size_t i = 0; rv == 0 && i < json_array_size(all->cluster.objects); i++) {
         const json_t *object = json_array_get(all->cluster.objects, i);
-        const char *name = object_text(object, OBJECT_NAME);
+        const char *name = results_text(object, OBJECT_NAME);
 
-        if (!is_staging(name) || strcmp(object_text(object, OBJECT_TYPE), "table") != 0) {
+        if (!is_staging(name) || strcmp(results_text(object, OBJECT_TYPE), "table") != 0) {
             continue;
         }
         if (run_of(all, name + STAGING_HEAD) != NULL) {
-            progress_note("dropping %s, which an earlier restore has left", name);
+            reporter_note(all->r->reporter, "dropping %s, which an earlier restore has left", name);
             rv = drop_table(all->r->client, name, e);
             dropped = true;
         } else {
-            progress_note("table %s is from another restore: drop it if that one has ended", name);
+            reporter_note(all->r->reporter, "table %s is from another restore: drop it if that one has ended",
+                          name);
         }
     }
     if (rv == 0 && dropped) {
@@ -362,16 +306,15 @@ static int drop_leftovers(struct table_runs *all, struct error *e)
 }
 
 /* Uses OR ABORT, so that a conflict clause of the table cannot drop rows silently. */
-static int send_batch(const struct table_run *run, struct error *e)
+static int send_batch(struct table_run *run, struct error *e)
 {
-    const struct table_source *s = &run->source;
+    struct table_source *s = &run->source;
     const char *rowid = s->rows.rowid;
-    const struct insert rows = {.values = s->batch, .columns = s->rows.columns + (rowid != NULL)};
     struct buf sql = {.max = SIZE_MAX}, body = new_request();
 
     insert_format(&sql, "INSERT OR ABORT INTO %w(%s%s%s) ", run->staging, rowid != NULL ? rowid : "",
                   rowid != NULL ? "," : "", s->rows.columns_sql);
-    int rv = insert_put_between(&rows, &sql, &(struct buf){0}, &body, e);
+    int rv = insert_put_between(&s->batch, &sql, &(struct buf){0}, &body, e);
     if (rv == 0) {
         rv = execute(run->all->r->client, &body, CLIENT_KEYED, BATCH_MS, e);
     }
@@ -384,18 +327,20 @@ static int send_batch(const struct table_run *run, struct error *e)
 static int fill_staging(struct table_run *run, struct error *e)
 {
     struct table_source *source = &run->source;
-    struct progress progress;
-    uint64_t bytes = 0;
+    struct reporter_step step = {.unit = "rows", .done = "copied"};
     int rv = 0;
 
-    progress_begin(&progress, NULL, "copied");
-    while (rv == 0 && source->batch.len > 0 && (rv = send_batch(run, e)) == 0) {
-        bytes += source->batch.len;
-        double expected = (double)bytes * (double)source->rows_all / (double)source->rows_read;
-        progress_step(&progress, source->rows_read, bytes, (uint64_t)expected);
-        rv = table_source_next(source, e);
+    while (rv == 0 && source->batch.count > 0) {
+        step.units = source->rows_read;
+        step.bytes += source->batch.values.len;
+        step.bytes_total = (uint64_t)((double)step.bytes * (double)source->rows_all / (double)step.units);
+        rv = send_batch(run, e);
+        if (rv == 0) {
+            reporter_step(run->all->r->reporter, step);
+            rv = table_source_next(source, e);
+        }
     }
-    progress_end(&progress);
+    reporter_end(run->all->r->reporter);
     return rv;
 }
 
@@ -409,10 +354,7 @@ static int put_definition(struct table_run *run, const struct schema_object *o, 
     run->definition.name = name;
     run->definition.table = body == &run->first ? run->staging : run->name;
     table_definition_put(&sql, o, &run->definition);
-    int rv = buf_check(&sql, "a statement", e);
-    if (rv == 0) {
-        rv = insert_statement(body, e, "%s", sql.data);
-    }
+    int rv = insert_statement(body, e, "%s", insert_end_text(&sql));
     buf_close(&sql);
     return rv;
 }
@@ -494,7 +436,7 @@ static bool is_taken(const struct table_run *run, const char *name, bool trigger
     const json_t *object = find_object(&run->all->cluster, name, trigger);
 
     return (!trigger && run_of(run->all, name) != NULL) ||
-           (object != NULL && sqlite3_stricmp(object_text(object, OBJECT_TABLE), run->name) != 0);
+           (object != NULL && sqlite3_stricmp(results_text(object, OBJECT_TABLE), run->name) != 0);
 }
 
 /* Adds the CREATE statement of the index or trigger O. If the table is restored under a new name, say t2, the
@@ -513,7 +455,8 @@ static int put_dependent(struct table_run *run, const struct schema_object *o, b
         return error_set(e, Q_NOMEM, "out of memory for a name");
     }
     if (number > 1) {
-        progress_note("%s %s is named %s: its name is taken in the cluster", o->type, o->name, name);
+        reporter_note(run->all->r->reporter, "%s %s is named %s: its name is taken in the cluster", o->type,
+                      o->name, name);
     }
     /* SQLite cannot rename an index. So if the old table still has an index of this name, the new index is
      * built in the final transaction. */
@@ -629,26 +572,14 @@ static int check_restored_child(const struct table_run *run, struct error *e)
     return rv;
 }
 
-static int query_one(struct client *client, const char *sql, const char *name, json_t **ret_results,
-                     struct error *e)
-{
-    json_t *body = memory_or_end(json_pack("[[s,s]]", sql, name));
-    char *text = memory_or_end(json_dumps(body, JSON_COMPACT));
-    int rv = query(client, text, strlen(text), ret_results, e);
-
-    free(text);
-    json_decref(body);
-    return rv;
-}
-
 /* For a table of the cluster that is not restored, which may keep its present orphans. */
 static int check_other_child(struct table_runs *all, const char *child, struct error *e)
 {
     json_t *results = NULL;
 
-    TRY(query_one(all->r->client, ORPHANS_SQL "(?1)", child, &results, e));
-    const json_t *orphans = json_array_get(json_array_get(rows_of(results, 0), 0), 1);
-    int rv = put_orphan_check(&all->last, child, number_of(results, 0), json_string_value(orphans), e);
+    TRY(results_query(all->r->client, &results, e, ORPHANS_SQL "(%Q)", child));
+    const json_t *row = results_row(results, 0);
+    int rv = put_orphan_check(&all->last, child, results_integer(row, 0), results_text(row, 1), e);
 
     json_decref(results);
     return rv;
@@ -666,7 +597,7 @@ static int put_key_checks(struct table_runs *all, const struct table_run *run, s
 {
     static const char children_sql[] =
         "SELECT DISTINCT s.name FROM sqlite_schema AS s, temp.pragma_foreign_key_list(s.name) AS k "
-        "WHERE s.type = 'table' AND k.\"table\" = ?1 COLLATE NOCASE";
+        "WHERE s.type = 'table' AND k.\"table\" = %Q COLLATE NOCASE";
     json_t *results = NULL;
     const json_t *row;
     size_t i;
@@ -675,8 +606,8 @@ static int put_key_checks(struct table_runs *all, const struct table_run *run, s
         return 0;
     }
     TRY(run->source.parents.len > 0 ? unless_mismatch(check_restored_child(run, e), e) : 0);
-    int rv = query_one(all->r->client, children_sql, run->name, &results, e);
-    json_array_foreach(rows_of(results, 0), i, row)
+    int rv = results_query(all->r->client, &results, e, children_sql, run->name);
+    json_array_foreach(results_rows(results, 0), i, row)
     {
         const char *child = json_string_value(json_array_get(row, 0));
 
@@ -703,7 +634,7 @@ static void choose_rebuilds(const struct table_runs *all)
         while (run != NULL && !full_text_indexes(objects, object, run->name)) {
             run = run->next;
         }
-        if (run != NULL && run_of(all, object_text(object, OBJECT_NAME)) == NULL) {
+        if (run != NULL && run_of(all, results_text(object, OBJECT_NAME)) == NULL) {
             done_or_end(json_array_append(all->r->rebuilt, json_array_get(object, OBJECT_NAME)) == 0);
         }
     }
@@ -787,7 +718,7 @@ static int check_same_words(const struct table_source *s, const char *name, stru
 static int check_fed_table(const struct table_run *run, const json_t *object, struct error *e)
 {
     const json_t *objects = run->all->cluster.objects;
-    const char *name = object_text(object, OBJECT_NAME);
+    const char *name = results_text(object, OBJECT_NAME);
     bool was_fed = full_text_is_fed_by(objects, object, run->name), is_fed = feeds(run, name);
 
     if (was_fed && !is_fed) {
@@ -812,7 +743,7 @@ static int check_feeding_table(const struct table_run *run, const json_t *object
 {
     const json_t *objects = run->all->cluster.objects,
                  *own = find_object(&run->all->cluster, run->name, false);
-    const char *name = object_text(object, OBJECT_NAME);
+    const char *name = results_text(object, OBJECT_NAME);
 
     if (own == NULL || run->source.content != TABLE_HAS_ROWS || !full_text_is_fed_by(objects, own, name)) {
         return 0;
@@ -839,9 +770,9 @@ static int check_full_text(const struct table_runs *all, struct error *e)
         for (size_t i = 0; i < json_array_size(objects); i++) {
             const json_t *object = json_array_get(objects, i);
 
-            if (strcmp(object_text(object, OBJECT_TYPE), "table") == 0 &&
-                run_of(all, object_text(object, OBJECT_NAME)) == NULL) {
-                TRY(definition_is_full_text(object_text(object, OBJECT_SQL))
+            if (strcmp(results_text(object, OBJECT_TYPE), "table") == 0 &&
+                run_of(all, results_text(object, OBJECT_NAME)) == NULL) {
+                TRY(definition_is_full_text(results_text(object, OBJECT_SQL))
                         ? check_fed_table(run, object, e)
                         : check_feeding_table(run, object, e));
             }
@@ -882,27 +813,29 @@ static void abandon_staging(const struct table_run *run, int failure)
 
     if (failure == Q_NO_LEADER || failure == Q_UNKNOWN ||
         (drop_table(run->all->r->client, run->staging, &ignored) != 0 && failure != Q_DENIED)) {
-        progress_note("table %s may be left: drop it, or repeat the command", run->staging);
+        reporter_note(run->all->r->reporter, "table %s may be left: drop it, or repeat the command",
+                      run->staging);
     }
 }
 
 /* Warns if the table's stored generated columns will get values that differ from those in the backup file. It
  * only warns, because an error would keep the user from restoring any row of the table. */
-static int warn_of_stored_columns(const struct table_source *s, struct error *e)
+static int warn_of_stored_columns(const struct table_runs *all, const struct table_source *s, struct error *e)
 {
     int rv = stored_columns_compare(s->db, s->table, LINKED_SQLITE, e);
 
     if (rv != Q_MISMATCH) {
         return rv;
     }
-    progress_note("warning: %s, and the restored table gets those", e->text);
+    reporter_note(all->r->reporter, "warning: %s, and the restored table gets those", e->text);
     return 0;
 }
 
 static int stage(struct table_run *run, struct error *e)
 {
     if (run->source.rows_all >= MANY_ROWS && (!run->renames || run->late_indexes > 0)) {
-        progress_note("when the %" PRIu64 " rows are copied, one transaction builds %s: other writes "
+        reporter_note(run->all->r->reporter,
+                      "when the %" PRIu64 " rows are copied, one transaction builds %s: other writes "
                       "wait for it, and may time out",
                       run->source.rows_all, run->renames ? "the indexes" : "the table");
     }
@@ -933,40 +866,40 @@ static int copy_tables(struct table_runs *all, struct error *e)
     return (int)e->code;
 }
 
-/* Prints a note if the table has retention rules: they apply to the restored rows, too, unless the table is
+/* Reports a note if the table has retention rules: they apply to the restored rows, too, unless the table is
  * restored under another name. Errors are ignored, because the account may lack the permission to read the
  * rules. */
 static void note_rules(const struct table_run *run)
 {
-    struct buf body = {.max = SIZE_MAX};
     json_t *results = NULL;
     struct error ignored;
 
     if (find_object(&run->all->cluster, "stored_rules", false) != NULL &&
-        insert_statement(&body, &ignored,
-                         "SELECT count(*) FROM stored_rules WHERE source = %Q COLLATE NOCASE",
-                         run->source.table->name) == 0 &&
-        query(run->all->r->client, (const char *)body.data, body.len, &results, &ignored) == 0 &&
-        number_of(results, 0) > 0) {
-        progress_note(run->is_copy ? "the retention rules of %s and quorate forget do not apply to the copy"
+        results_query(run->all->r->client, &results, &ignored,
+                      "SELECT count(*) FROM stored_rules WHERE source = %Q COLLATE NOCASE",
+                      run->source.table->name) == 0 &&
+        results_integer(results_row(results, 0), 0) > 0) {
+        reporter_note(run->all->r->reporter,
+                      run->is_copy ? "the retention rules of %s and quorate forget do not apply to the copy"
                                    : "the retention rules of %s apply again at their next run; repeat each "
                                      "quorate forget since that moment",
                       run->source.table->name);
     }
     json_decref(results);
-    buf_close(&body);
 }
 
 static void note_differences(const struct table_run *run)
 {
     if (run->triggers_left_out > 0) {
-        progress_note("the copy has no triggers: %u left out", run->triggers_left_out);
+        reporter_note(run->all->r->reporter, "the copy has no triggers: %u left out", run->triggers_left_out);
     }
     if (run->definition.dropped > 0) {
-        progress_note("the copy has no foreign keys to other tables: %u left out", run->definition.dropped);
+        reporter_note(run->all->r->reporter, "the copy has no foreign keys to other tables: %u left out",
+                      run->definition.dropped);
     }
     if (run->source.content == TABLE_IS_INDEX) {
-        progress_note("%s was rebuilt from the present rows of its content table", run->name);
+        reporter_note(run->all->r->reporter, "%s was rebuilt from the present rows of its content table",
+                      run->name);
     }
     note_rules(run);
 }
@@ -1081,20 +1014,11 @@ static void report(const struct table_runs *all)
 
         /* If only one table is restored, report its name in the letter case that the user typed. */
         table = r->count == 1 && sqlite3_stricmp(r->tables[0], table) == 0 ? r->tables[0] : table;
-        json_array_append_new(
-            r->restored, json_pack("{s:s,s:I,s:i,s:i,s:b}", "table", r->as != NULL ? r->as : table, "rows",
-                                   (json_int_t)run->source.rows_read, "indexes", (int)run->indexes,
-                                   "triggers", (int)run->triggers, "replaced", replaced));
-        buf_printf(&r->lines, "restored table %s%s%s%s: %" PRIu64 " rows, %u indexes, %u triggers\n", table,
-                   r->as != NULL ? " as " : "", r->as != NULL ? r->as : "",
-                   replaced ? " in place of the present one" : "", run->source.rows_read, run->indexes,
-                   run->triggers);
+        json_array_append_new(r->restored,
+                              json_pack("{s:s,s:I,s:i,s:i,s:b}", "table", table, "rows",
+                                        (json_int_t)run->source.rows_read, "indexes", (int)run->indexes,
+                                        "triggers", (int)run->triggers, "replaced", replaced));
         note_differences(run);
-    }
-    for (size_t i = 0; i < json_array_size(r->rebuilt); i++) {
-        const char *name = json_string_value(json_array_get(r->rebuilt, i));
-
-        buf_printf(&r->lines, "rebuilt the full text index %s\n", name);
     }
 }
 
@@ -1110,7 +1034,7 @@ static int restore_all(struct table_runs *all, const char *path, struct error *e
     TRY(check_full_text(all, e));
     TRY(drop_leftovers(all, e));
     for (struct table_run *run = all->first; run != NULL; run = run->next) {
-        TRY(warn_of_stored_columns(&run->source, e));
+        TRY(warn_of_stored_columns(all, &run->source, e));
         TRY(choose_method(run, e));
     }
     TRY(put_transactions(all, e));
@@ -1127,7 +1051,6 @@ int restore_table_run(struct restore_table *r, const char *path, struct error *e
     assert(r->count > 0);
     r->restored = memory_or_end(json_array());
     r->rebuilt = memory_or_end(json_array());
-    buf_init(&r->lines, SIZE_MAX);
     int rv = restore_all(&all, path, e);
     if (rv == 0) {
         report(&all);
@@ -1147,19 +1070,4 @@ void restore_table_close(struct restore_table *r)
 {
     json_decref(r->restored);
     json_decref(r->rebuilt);
-    buf_close(&r->lines);
-}
-
-void restore_table_put_json(const struct restore_table *r, json_t *object)
-{
-    if (json_array_size(r->restored) == 1) {
-        json_object_update(object, json_array_get(r->restored, 0));
-    }
-    json_object_set(object, "tables", r->restored);
-    json_object_set(object, "rebuilt", r->rebuilt);
-}
-
-void restore_table_print(const struct restore_table *r)
-{
-    fwrite(r->lines.data, 1, r->lines.len, stdout);
 }

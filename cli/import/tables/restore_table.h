@@ -21,10 +21,12 @@ struct restore_table {
     unsigned count;
     const char *as; /* A new name for the restored table, if only one is restored; NULL keeps the name. */
     bool replace;   /* If true, the restored tables replace existing tables of the same names. */
+    struct reporter *reporter; /* may be NULL */
     /* The next fields hold the results of the restore. restore_table_close() releases them. */
-    json_t *restored; /* A JSON array with an object that describes each restored table. */
-    json_t *rebuilt;  /* an array with the names of the full text indexes that were rebuilt */
-    struct buf lines; /* The text for the user that lists the restored tables and rebuilt indexes. */
+    /* An array with an object for each restored table: "table" (its name in the file), "rows", "indexes",
+     * "triggers" and "replaced". */
+    json_t *restored;
+    json_t *rebuilt; /* an array with the names of the full text indexes that were rebuilt */
 };
 
 void restore_table_close(struct restore_table *r);
@@ -34,17 +36,10 @@ void restore_table_close(struct restore_table *r);
  * it is reserved; those of client_call(). */
 [[nodiscard]] int restore_table_check(const struct restore_table *r, struct error *e);
 /* Restores the tables from the file PATH, to which no process may write meanwhile. Call restore_table_check()
- * first. Progress and notes go to standard error. Errors: as restore_table_check(); Q_NOT_FOUND if the file
+ * first.  Errors: as restore_table_check(); Q_NOT_FOUND if the file
  * has no such table; Q_INVALID if the file cannot be read, or the table cannot be copied; Q_SQL if the
  * cluster refuses the table. After Q_UNKNOWN the cluster's tables may have changed; after other errors they
  * have not. */
 [[nodiscard]] int restore_table_run(struct restore_table *r, const char *path, struct error *e);
-
-/* After restore_table_run(), adds "tables" and "rebuilt" to OBJECT. Each table has "table", "rows",
- * "indexes", "triggers" and "replaced". If there is only one table, these members are also added to OBJECT
- * itself. */
-void restore_table_put_json(const struct restore_table *r, json_t *object);
-/* After restore_table_run(), prints a line for each table and each rebuilt index on standard output. */
-void restore_table_print(const struct restore_table *r);
 
 #endif

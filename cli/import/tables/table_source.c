@@ -9,6 +9,7 @@
 #include "storage/sqlite/statement.h"
 #include "storage/statement/definition.h"
 #include "storage/stores/store_tables.h"
+#include <assert.h>
 
 enum {
     LISTED_BYTES = 250, /* the length limit for the list of table names in an error message */
@@ -136,13 +137,15 @@ static int open_rows(struct table_source *s, struct error *e)
     if (rv != 0) {
         return rv;
     }
-    return schema_rows_open(s->db, s->table, &s->rows, e);
+    TRY(schema_rows_open(s->db, s->table, &s->rows, e));
+    s->batch.columns = s->rows.columns + (s->rows.rowid != NULL);
+    return 0;
 }
 
 int table_source_open(struct table_source *s, const char *path, const char *name, struct error *e)
 {
     *s = (struct table_source){
-        .settings = {.max = SIZE_MAX}, .parents = {.max = SIZE_MAX}, .batch = {.max = SIZE_MAX}};
+        .settings = {.max = SIZE_MAX}, .parents = {.max = SIZE_MAX}, .batch.values = {.max = SIZE_MAX}};
     TRY(input_check_alone(path, e));
     if (connection_open_immutable(path, NULL, &s->db, e)) {
         return error_wrap(e, "%s", path);
@@ -177,7 +180,7 @@ void table_source_close(struct table_source *s)
     schema_list_close(&s->list);
     buf_close(&s->settings);
     buf_close(&s->parents);
-    buf_close(&s->batch);
+    insert_close(&s->batch);
     sqlite3_close(s->db);
     s->db = NULL;
 }
@@ -186,13 +189,15 @@ int table_source_next(struct table_source *s, struct error *e)
 {
     int rv = 0;
 
-    buf_clear(&s->batch);
-    for (unsigned i = 0; rv == 0 && !s->at_end && i < BATCH_ROWS && s->batch.len < BATCH_BYTES; i++) {
+    assert(s->batch.count == 0);
+    /* Packed rows bind one row at a time, so the limit of parameters in insert_is_full() does not apply. */
+    while (rv == 0 && !s->at_end && s->batch.count < BATCH_ROWS && s->batch.values.len < BATCH_BYTES) {
         s->at_end = !statement_next(s->rows.select, "reading rows", &rv, e);
         if (!s->at_end) {
             s->rows_read++;
-            rv = schema_rows_put(&s->rows, &s->batch, e);
+            s->batch.count++;
+            rv = schema_rows_put(&s->rows, &s->batch.values, e);
         }
     }
-    return rv != 0 ? rv : buf_check(&s->batch, "a row", e);
+    return rv != 0 ? rv : buf_check(&s->batch.values, "a row", e);
 }

@@ -3,6 +3,7 @@
 #ifndef QUORATE_CLI_IMPORT_TABLES_TABLE_SOURCE_H
 #define QUORATE_CLI_IMPORT_TABLES_TABLE_SOURCE_H
 
+#include "cli/import/records/insert.h"
 #include "storage/sql/authorizer.h"
 #include "storage/sql/schema_list.h"
 
@@ -28,7 +29,7 @@ struct table_source {
     struct buf settings;
     /* The names of the tables that this table's foreign keys refer to, each NUL-terminated. */
     struct buf parents;
-    struct buf batch; /* The rows that the latest table_source_next() has read. */
+    struct insert batch; /* The rows that the latest table_source_next() has read. */
     sqlite3 *db;
     struct authorizer authorizer;
 };
@@ -41,8 +42,9 @@ struct table_source {
                                     struct error *e);
 void table_source_close(struct table_source *s);
 
-/* Reads the next rows, about 1 MiB, into S->batch, which is empty at the end. A row is a list of values
- * (command.h): the rowid if S->rows.rowid is set, then the columns. Errors: SQLite's; Q_NOMEM. */
+/* Reads the next rows, about 1 MiB, into S->batch, which must be empty, and stays so at the end. A row is a
+ * list of values (command.h): the rowid if S->rows.rowid is set, then the columns. Errors: SQLite's; Q_NOMEM.
+ */
 [[nodiscard]] int table_source_next(struct table_source *s, struct error *e);
 
 #endif

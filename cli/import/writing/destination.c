@@ -2,17 +2,15 @@
 
 #include <string.h>
 
-#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 #include "storage/sql/own_tables.h"
+#include "storage/sql/schema_list.h"
 #include "storage/statement/sql_text.h"
 
 /* The format of each column after the first in a CREATE TABLE. It matches the text that SQLite adds to the
  * stored schema for ALTER TABLE ADD COLUMN. */
 #define COLUMN_FORMAT         ", %w%s%s"
 #define COLUMN_OF(name, type) name, (type)[0] != 0 ? " " : "", type
-
-enum { SURVEY_SHOWN = 4096 }; /* The number of records scanned between two updates of the progress display. */
 
 void destination_close(struct destination *t)
 {
@@ -37,14 +35,14 @@ int destination_read_keys(struct destination *t, const char *table, unsigned col
                          "SELECT EXISTS (SELECT 1 FROM %w WHERE %w < '') * %d + "
                          "EXISTS (SELECT 1 FROM %w WHERE %w >= '' AND %w < x'') * %d",
                          table, name, (int64_t)STORED_NUMBERS, table, name, name, (int64_t)STORED_TEXTS));
-    t->fields.stored_keys[column] = (enum stored_keys)import_integer_at(import_result_row(types, 0), 0);
+    t->fields.stored_keys[column] = (enum stored_keys)results_integer(results_row(types, 0), 0);
     json_decref(types);
     return 0;
 }
 
 int destination_take_column(struct destination *t, const char *table, const json_t *row, struct error *e)
 {
-    const char *type = import_text_at(row, INFO_TYPE), *fallback = import_text_at(row, INFO_DEFAULT);
+    const char *type = results_text(row, INFO_TYPE), *fallback = results_text(row, INFO_DEFAULT);
     struct fields *f = &t->fields;
     unsigned column = f->column_count;
     json_t *strict;
@@ -52,20 +50,20 @@ int destination_take_column(struct destination *t, const char *table, const json
     if (!json_is_string(json_array_get(row, INFO_NAME))) {
         return error_set(e, Q_CORRUPT, "a column without a name");
     }
-    if (import_integer_at(row, INFO_HIDDEN) == HIDDEN_VIRTUAL) {
+    if (results_integer(row, INFO_HIDDEN) == HIDDEN_VIRTUAL) {
         return 0;
     }
-    TRY(fields_add_column(f, import_text_at(row, INFO_NAME), type, e));
-    f->is_key[column] = import_integer_at(row, INFO_KEY) != 0;
-    f->needs_value[column] = import_integer_at(row, INFO_NOT_NULL) != 0 || f->is_key[column];
+    TRY(fields_add_column(f, results_text(row, INFO_NAME), type, e));
+    f->is_key[column] = results_integer(row, INFO_KEY) != 0;
+    f->needs_value[column] = results_integer(row, INFO_NOT_NULL) != 0 || f->is_key[column];
     f->is_old[column] = !t->is_created;
-    f->is_generated[column] = import_integer_at(row, INFO_HIDDEN) != 0;
+    f->is_generated[column] = results_integer(row, INFO_HIDDEN) != 0;
     f->has_default[column] =
         f->is_generated[column] || (fallback[0] != 0 && strcasecmp(fallback, "NULL") != 0);
     if (strcasecmp(type, "ANY") == 0) {
         TRY(import_statement(t->im, &strict, e, "SELECT 1 FROM temp.pragma_table_list(%Q) WHERE strict",
                              table));
-        f->affinities[column] = import_result_row(strict, 0) != NULL ? AFFINITY_NONE : AFFINITY_OTHER;
+        f->affinities[column] = results_row(strict, 0) != NULL ? AFFINITY_NONE : AFFINITY_OTHER;
         json_decref(strict);
     }
     return f->is_key[column] ? destination_read_keys(t, table, column, e) : 0;
@@ -77,11 +75,10 @@ static int take_columns(struct destination *t, const json_t *rows, struct error 
     unsigned keys = 0;
     const json_t *row;
 
-    for (size_t i = 0; (row = import_result_row(rows, i)) != NULL; i++) {
+    for (size_t i = 0; (row = results_row(rows, i)) != NULL; i++) {
         TRY(destination_take_column(t, t->im->table, row, e));
-        if (import_integer_at(row, INFO_KEY) > 0) {
-            t->rowid =
-                ++keys == 1 && strcasecmp(import_text_at(row, INFO_TYPE), "INTEGER") == 0 ? (int)i : -1;
+        if (results_integer(row, INFO_KEY) > 0) {
+            t->rowid = ++keys == 1 && strcasecmp(results_text(row, INFO_TYPE), "INTEGER") == 0 ? (int)i : -1;
         }
     }
     return 0;
@@ -94,7 +91,7 @@ int destination_read(struct destination *t, const struct records *from, struct e
 
     TRY(import_statement(t->im, &results, e, "PRAGMA table_xinfo(%w)", t->im->table));
     fields_close(f);
-    fields_init(f);
+    fields_init(f, t->im->reporter);
     t->rowid = -1;
     int rv = take_columns(t, results, e);
     json_decref(results);
@@ -119,15 +116,24 @@ int destination_read(struct destination *t, const struct records *from, struct e
     return fields_reserve(f, reserved, t->key, e);
 }
 
-/* Fails if a column that may change values would change one of RECORD. COLUMN_OF is NULL if the names of the
- * fields lead to their columns. */
-static int check_values(struct destination *t, const struct record *record, const unsigned *column_of,
-                        struct error *e)
-{
-    struct fields *f = &t->fields;
+struct survey {
+    struct destination *table;
+    const unsigned *column_of; /* NULL if the names of the fields lead to their columns */
+    int (*check)(void *ctx, const struct record *record, struct error *e);
+    void *ctx;
+};
 
-    for (unsigned i = 0; t->existing > 0 && !t->im->skip_bad && i < record->count; i++) {
-        unsigned column = column_of != NULL ? column_of[i] : (unsigned)fields_column(f, record->names[i]);
+/* Also fails if a column that may change values would change one of RECORD. */
+static int survey_record(void *ctx, const struct record *record, struct error *e)
+{
+    const struct survey *s = ctx;
+    struct fields *f = &s->table->fields;
+
+    TRY(s->check != NULL ? s->check(s->ctx, record, e) : 0);
+    TRY(s->column_of == NULL ? fields_match(f, record->names, record->types, record->count, e) : 0);
+    for (unsigned i = 0; s->table->existing > 0 && !s->table->im->skip_bad && i < record->count; i++) {
+        unsigned column =
+            s->column_of != NULL ? s->column_of[i] : (unsigned)fields_column(f, record->names[i]);
         struct insert_value value = record->values[i];
 
         if (f->affinities[column] >= AFFINITY_OTHER &&
@@ -138,58 +144,32 @@ static int check_values(struct destination *t, const struct record *record, cons
     return 0;
 }
 
-static int survey_records(struct destination *t, struct records *from, const unsigned *column_of,
-                          int (*check)(void *ctx, const struct record *record, struct error *e), void *ctx,
-                          uint64_t *ret_records, struct error *e)
+static int survey_records(struct survey *s, struct records *from, uint64_t *ret_records, struct error *e)
 {
-    struct records_place begin = from->place;
-    struct progress progress;
-    struct record record;
-    uint64_t count = 0;
-    bool end = false;
-    int rv = 0;
+    const struct import *im = s->table->im;
+    const struct records_scan scan = {survey_record, s, im->limit, im->reporter, "checked", im->bytes_total};
 
-    begin.at = ftello(from->from);
-    progress_begin(&progress, "records", "checked");
-    while (rv == 0 && count < t->im->limit && (rv = records_next(from, &record, &end, e)) == 0 && !end) {
-        rv = check != NULL ? check(ctx, &record, e) : 0;
-        if (rv == 0 && column_of == NULL) {
-            rv = fields_match(&t->fields, record.names, record.types, record.count, e);
-        }
-        if (rv == 0) {
-            rv = check_values(t, &record, column_of, e);
-        }
-        if (++count % SURVEY_SHOWN == 0) {
-            progress_step(&progress, count, (uint64_t)from->before.at, t->im->bytes_total);
-        }
-    }
-    progress_end(&progress);
-    *ret_records = count;
-    if (rv != 0) {
-        return rv;
-    }
-    return records_return(from, &begin, e);
+    return records_scan(from, &scan, ret_records, e);
 }
 
 int destination_survey(struct destination *t, struct records *from,
                        int (*check)(void *ctx, const struct record *record, struct error *e), void *ctx,
                        uint64_t *ret_records, struct error *e)
 {
-    return survey_records(t, from, NULL, check, ctx, ret_records, e);
+    return survey_records(&(struct survey){.table = t, .check = check, .ctx = ctx}, from, ret_records, e);
 }
 
 int destination_check_values(struct destination *t, struct records *from, const unsigned *column_of,
                              struct error *e)
 {
     const struct record *known = &from->columns;
-    uint64_t records;
 
     for (unsigned i = 0; known->values != NULL && i < known->count; i++) {
         TRY(fields_check_column(&t->fields, column_of[i], known->values[i].facts, e));
     }
     for (unsigned i = 0; known->values != NULL && !t->im->skip_bad && i < known->count; i++) {
         if (affinity_may_refuse(t->fields.affinities[column_of[i]], known->values[i].facts)) {
-            return survey_records(t, from, column_of, NULL, NULL, &records, e);
+            return survey_records(&(struct survey){.table = t, .column_of = column_of}, from, NULL, e);
         }
     }
     return 0;
@@ -214,9 +194,7 @@ static int create_destination(struct destination *t, const struct records *from,
     for (unsigned i = 1; i < f->column_count; i++) {
         insert_format(&sql, COLUMN_FORMAT, COLUMN_OF(f->columns[i], f->types[i]));
     }
-    buf_put_u8(&sql, 0);
-    done_or_end(sql.failed == Q_OK);
-    int rv = import_statement(t->im, NULL, e, "%s)", (const char *)sql.data);
+    int rv = import_statement(t->im, NULL, e, "%s)", insert_end_text(&sql));
     buf_close(&sql);
     if (rv != 0) {
         return rv;
@@ -284,24 +262,23 @@ static int read_schema(const struct destination *t, json_t **ret_rows, struct er
 
 static bool has_word(const json_t *row, const char *word)
 {
-    return sql_text_has(sql_text_whole(import_text_at(row, 2)), word);
+    return sql_text_has(sql_text_whole(results_text(row, 2)), word);
 }
 
 static const char *name_of_rowid(const struct destination *t, const json_t *schema)
 {
-    static const char *const names[] = {"rowid", "_rowid_", "oid"};
-    const json_t *row = import_result_row(schema, 0);
-    bool tells = strcmp(import_text_at(row, 0), "table") == 0 && !has_word(row, "without");
+    const json_t *row = results_row(schema, 0);
+    bool tells = strcmp(results_text(row, 0), "table") == 0 && !has_word(row, "without");
 
     /* Do not identify imported rows by rowid if the table has ON CONFLICT IGNORE or a trigger with
      * RAISE(IGNORE), because a skipped row gets no rowid. */
-    for (size_t i = 0; (row = import_result_row(schema, i)) != NULL; i++) {
-        tells = tells && !(import_integer_at(row, 1) != 0 && has_word(row, "ignore") &&
+    for (size_t i = 0; (row = results_row(schema, i)) != NULL; i++) {
+        tells = tells && !(results_integer(row, 1) != 0 && has_word(row, "ignore") &&
                            (i == 0 || has_word(row, "raise")));
     }
-    for (unsigned i = 0; tells && i < sizeof names / sizeof names[0]; i++) {
-        if (fields_find_column(&t->fields, names[i]) < 0) {
-            return names[i];
+    for (unsigned i = 0; tells && i < SCHEMA_ROWID_NAMES; i++) {
+        if (fields_find_column(&t->fields, schema_rowid_names[i]) < 0) {
+            return schema_rowid_names[i];
         }
     }
     return NULL;
@@ -313,13 +290,13 @@ int destination_look(const struct destination *t, struct destination_facts *ret_
     json_t *results;
     TRY(read_schema(t, &results, e));
     facts.rowid = name_of_rowid(t, results);
-    facts.never_reuses = has_word(import_result_row(results, 0), "autoincrement");
+    facts.never_reuses = has_word(results_row(results, 0), "autoincrement");
     json_decref(results);
     TRY(import_statement(t->im, &results, e, "SELECT EXISTS (SELECT 1 FROM %w), (SELECT max(%s) FROM %w%s)",
                          t->im->table, facts.rowid != NULL ? facts.rowid : "0", t->im->table,
                          facts.rowid != NULL ? "" : " WHERE 0"));
-    facts.has_rows = import_integer_at(import_result_row(results, 0), 0) != 0;
-    facts.last = import_integer_at(import_result_row(results, 0), 1);
+    facts.has_rows = results_integer(results_row(results, 0), 0) != 0;
+    facts.last = results_integer(results_row(results, 0), 1);
     *ret_facts = facts;
     json_decref(results);
     return 0;
@@ -337,11 +314,11 @@ int destination_check_unreferenced(const struct destination *t, struct error *e)
     if (rv != 0) {
         return rv;
     }
-    if (import_result_row(results, 0) != NULL) {
+    if (results_row(results, 0) != NULL) {
         rv = error_set(e, Q_CONFLICT,
                        "--replace would delete rows that a foreign key of table %s refers to; nothing was "
                        "changed: give --key FIELD in place of it, if table %s has that as a unique column",
-                       import_text_at(import_result_row(results, 0), 0), t->im->table);
+                       results_text(results_row(results, 0), 0), t->im->table);
     }
     json_decref(results);
     return rv;
@@ -377,8 +354,8 @@ static bool is_used(const json_t *schema, const char *column)
 {
     const json_t *row;
 
-    for (size_t i = 1; (row = import_result_row(schema, i)) != NULL; i++) {
-        if (strcasestr(import_text_at(row, 2), column) != NULL) {
+    for (size_t i = 1; (row = results_row(schema, i)) != NULL; i++) {
+        if (strcasestr(results_text(row, 2), column) != NULL) {
             return true;
         }
     }
@@ -394,11 +371,9 @@ static const char *find_definition(const char *sql, size_t *ret_len, const char 
     struct buf text = {.max = SIZE_MAX};
 
     insert_format(&text, format, name, blank, type);
-    buf_put_u8(&text, 0);
-    done_or_end(text.failed == Q_OK);
-    *ret_len = text.len - 1;
-    while ((sql = strstr(sql, (const char *)text.data)) != NULL && sql[*ret_len] != ',' &&
-           sql[*ret_len] != ')') {
+    *ret_len = text.len;
+    const char *wanted = insert_end_text(&text);
+    while ((sql = strstr(sql, wanted)) != NULL && sql[*ret_len] != ',' && sql[*ret_len] != ')') {
         sql++;
     }
     buf_close(&text);
@@ -412,7 +387,7 @@ static bool put_refitted(struct buf *to, struct buf *kept, struct destination *t
                          const json_t *schema, bool has_rows)
 {
     const struct fields *f = &t->fields;
-    const char *sql = import_text_at(import_result_row(schema, 0), 2), *begin = sql;
+    const char *sql = results_text(results_row(schema, 0), 2), *begin = sql;
     size_t len;
 
     if (t->line < 0 &&
@@ -466,8 +441,8 @@ static int rebuild(const struct destination *t, const char *create_sql, const ch
         rv = insert_statement(
             &body, e, "INSERT INTO %w (%s) SELECT * FROM _import_copy; DROP TABLE _import_copy", table, kept);
     }
-    for (size_t i = 1; rv == 0 && (row = import_result_row(schema, i)) != NULL; i++) {
-        rv = import_integer_at(row, 1) != 0 ? insert_statement(&body, e, "%s", import_text_at(row, 2)) : 0;
+    for (size_t i = 1; rv == 0 && (row = results_row(schema, i)) != NULL; i++) {
+        rv = results_integer(row, 1) != 0 ? insert_statement(&body, e, "%s", results_text(row, 2)) : 0;
     }
     if (rv == 0) {
         rv = import_ask(t->im, &body, NULL, NULL, e);

@@ -35,7 +35,7 @@ void destination_close(struct destination *t);
 [[nodiscard]] int destination_read(struct destination *t, const struct records *from, struct error *e);
 /* Reads the records of FROM (at most --limit), collects their columns, and seeks back, so that an unreadable
  * record, or a value that its column would change, fails before anything is written. CHECK, unless NULL, may
- * refuse a record. Errors: those of records.h and of CHECK. */
+ * refuse a record. RET_RECORDS may be NULL. Errors: those of records.h and of CHECK. */
 [[nodiscard]] int destination_survey(struct destination *t, struct records *from,
                                      int (*check)(void *ctx, const struct record *record, struct error *e),
                                      void *ctx, uint64_t *ret_records, struct error *e);

@@ -4,14 +4,13 @@
 #include <string.h>
 
 #include "cli/import/records/quoting.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 enum { SUFFIX_MAX = 16, INTEGER_DIGITS = 19 };
 
-void fields_init(struct fields *f)
+void fields_init(struct fields *f, struct reporter *reporter)
 {
-    *f = (struct fields){.reserved = -1};
+    *f = (struct fields){.reserved = -1, .reporter = reporter};
 }
 
 void fields_close(struct fields *f)
@@ -43,7 +42,7 @@ static bool restores_types(const struct fields *f, unsigned column)
     return f->is_old[column] && !f->is_key[column] && (int)column != f->reserved;
 }
 
-/* Prints the note on the type of a CSV column, if that type is what COLUMN stores. */
+/* Reports the note on the type of a CSV column, if that type is what COLUMN stores. */
 static void tell_of_type(struct fields *f, unsigned column, const struct column_facts *facts)
 {
     enum affinity affinity = f->affinities[column];
@@ -58,11 +57,11 @@ static void tell_of_type(struct fields *f, unsigned column, const struct column_
     if (affinity >= AFFINITY_OTHER && !is_text && facts->note[0] != 0) {
         /* The note's advice does not help here, since the column would convert a text again. */
         const char *advice = strstr(facts->note, ": --type");
-        progress_note("column %s is %s, and %.*s", f->columns[column], f->types[column],
+        reporter_note(f->reporter, "column %s is %s, and %.*s", f->columns[column], f->types[column],
                       (int)(advice != NULL ? (size_t)(advice - facts->note) : strlen(facts->note)),
                       facts->note);
     } else if (applies || !f->is_old[column]) {
-        column_facts_tell(facts, f->columns[column], is_text, &f->notes);
+        column_facts_tell(facts, f->columns[column], is_text, &f->notes, f->reporter);
     }
 }
 
@@ -118,7 +117,8 @@ int fields_convert(struct fields *f, unsigned column, uint64_t line, struct inse
     char shown[QUOTING_EXCERPT_MAX];
 
     if (!f->has_begun[column] && f->is_generated[column]) {
-        progress_note("column %s is generated, so the file's values for it are left out", f->columns[column]);
+        reporter_note(f->reporter, "column %s is generated, so the file's values for it are left out",
+                      f->columns[column]);
     } else if (!f->has_begun[column] && value->facts != NULL) {
         TRY(fields_check_column(f, column, value->facts, e));
         tell_of_type(f, column, value->facts);
@@ -132,8 +132,9 @@ int fields_convert(struct fields *f, unsigned column, uint64_t line, struct inse
                                 : affinity_convert(f->affinities[column], restores_types(f, column), value);
     if (fit == FIT_AS_TEXT && !f->has_misfit[column]) {
         f->has_misfit[column] = true;
-        progress_note("line %" PRIu64 " has \"%s\" for the %s column %s: such values stay text", line,
-                      quoting_excerpt(value->text, value->len, shown), f->types[column], f->columns[column]);
+        reporter_note(f->reporter, "line %" PRIu64 " has \"%s\" for the %s column %s: such values stay text",
+                      line, quoting_excerpt(value->text, value->len, shown), f->types[column],
+                      f->columns[column]);
     }
     return fit <= FIT_AS_TEXT ? 0 : refuse_value(f, column, line, value, fit, e);
 }

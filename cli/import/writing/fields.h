@@ -35,9 +35,11 @@ struct fields {
     /* The number of field names seen in the input, and the index of the one that was last looked up. */
     unsigned count, last;
     uint64_t object;
+    struct reporter *reporter;
 };
 
-void fields_init(struct fields *f);
+/* REPORTER gets the notes on columns, and may be NULL. */
+void fields_init(struct fields *f, struct reporter *reporter);
 void fields_close(struct fields *f);
 
 /* Adds a column with its declared TYPE. Errors: Q_TOO_BIG beyond FIELDS_COLUMNS_MAX columns. */
@@ -45,7 +47,7 @@ void fields_close(struct fields *f);
 /* Errors: Q_INVALID if the numbers of a CSV column with these FACTS have two readings for COLUMN. */
 [[nodiscard]] int fields_check_column(const struct fields *f, unsigned column,
                                       const struct column_facts *facts, struct error *e);
-/* Converts VALUE, from line LINE, to what COLUMN stores (affinity.h), and prints the notes on that column
+/* Converts VALUE, from line LINE, to what COLUMN stores (affinity.h), and reports the notes on that column
  * once. Errors: Q_INVALID if the value would change, or may mean another. */
 [[nodiscard]] int fields_convert(struct fields *f, unsigned column, uint64_t line, struct insert_value *value,
                                  struct error *e);

@@ -9,7 +9,6 @@
 #include "clients/c/answer.h"
 #include "clients/c/cluster_view.h"
 #include "storage/command/command.h"
-#include "storage/command/statement_error.h"
 
 enum {
     BATCH_ROWS = 256,
@@ -45,7 +44,7 @@ static void look_for_leader(struct import *im, uint64_t now)
     cluster_view_close(&view);
 }
 
-/* Prints the last failure when no write has been acknowledged for SILENCE_US, once for each such stall. */
+/* Reports the last failure when no write has been acknowledged for SILENCE_US, once for each such stall. */
 static void explain_silence(struct import *im, uint64_t now)
 {
     const struct loader_totals *t = loader_totals(im->loader);
@@ -55,8 +54,7 @@ static void explain_silence(struct import *im, uint64_t now)
         im->silent = im->silent && now - since >= SILENCE_US;
     } else if (!im->silent) {
         im->silent = true;
-        progress_end(&im->progress);
-        progress_note("waiting for a node to acknowledge rows (last: %s)", t->reason);
+        reporter_note(im->reporter, "waiting for a node to acknowledge rows (last: %s)", t->reason);
     }
 }
 
@@ -102,7 +100,7 @@ static int look_for_refused_rows(struct import *im, const struct loader_job *job
             return error_append(e, "; other rows may be in table %s: correct the line and repeat the command",
                                 im->table);
         }
-        progress_note("left out: %s", e->text);
+        reporter_note(im->reporter, "left out: %s", e->text);
         im->skipped++;
         im->rows--;
         if (bad > rest.first) {
@@ -123,27 +121,18 @@ static int turn(struct import *im, uint64_t timeout_ms, struct error *e)
     const struct loader_totals *t = loader_totals(im->loader);
     uint64_t now = clock_us();
 
-    im->progress.facts = (struct progress_facts){.rows = t->rows,
-                                                 .bytes = t->bytes,
-                                                 .bytes_total = im->bytes_total,
-                                                 .bytes_before = im->present_bytes,
-                                                 .retried = t->retried};
     im->since_turn = 0;
     look_for_leader(im, now);
     explain_silence(im, now);
-    progress_show(&im->progress, now);
+    reporter_step(im->reporter, (struct reporter_step){.unit = "rows",
+                                                       .done = "acknowledged",
+                                                       .units = t->rows,
+                                                       .bytes = t->bytes,
+                                                       .bytes_total = im->bytes_total,
+                                                       .bytes_before = im->present_bytes,
+                                                       .retried = t->retried,
+                                                       .begun_us = im->begin_us});
     return rv;
-}
-
-/* Waits while the import is ahead of --rate. Sends pending rows first, even if their batch is not full. */
-static int keep_pace(struct import *im, struct error *e)
-{
-    while (im->rate != 0 &&
-           (double)(im->rows + im->entries) > (double)im->rate * (double)(clock_us() - im->begin_us) / 1e6) {
-        TRY(import_flush(im, e));
-        TRY(turn(im, PACE_MS, e));
-    }
-    return 0;
 }
 
 /* Finishes the URL of the write request JOB: appends timeout=, if a timeout is set, and a NUL. The timeout
@@ -170,7 +159,8 @@ static int take_job(struct import *im, struct loader_job **ret_job, struct error
     return rv;
 }
 
-int import_flush(struct import *im, struct error *e)
+/* Submits the pending rows, im->batch, to the loader. */
+static int import_flush(struct import *im, struct error *e)
 {
     struct loader_job *job;
     unsigned rows = im->batch.count;
@@ -199,6 +189,17 @@ int import_flush(struct import *im, struct error *e)
         loader_submit(im->loader, job);
     }
     return rv;
+}
+
+/* Waits while the import is ahead of --rate. Sends pending rows first, even if their batch is not full. */
+static int keep_pace(struct import *im, struct error *e)
+{
+    while (im->rate != 0 &&
+           (double)(im->rows + im->entries) > (double)im->rate * (double)(clock_us() - im->begin_us) / 1e6) {
+        TRY(import_flush(im, e));
+        TRY(turn(im, PACE_MS, e));
+    }
+    return 0;
 }
 
 int import_row(struct import *im, const struct insert *like, const struct insert_value *values, uint64_t line,
@@ -262,29 +263,6 @@ int import_drain(struct import *im, struct error *e)
     return rv;
 }
 
-/* Returns the first error in ROOT, the answer to a /db/ request, or 0. */
-static int check_answer(const json_t *root, struct error *e)
-{
-    const json_t *results = json_object_get(root, "results");
-    const char *failed = json_string_value(json_object_get(root, "error"));
-
-    if (!json_is_array(results)) {
-        return error_set(e, Q_CORRUPT, "the answer is not that of a quorated node: it has no results");
-    }
-    if (failed != NULL) {
-        return error_set(e, json_object_get(root, "outcome") != NULL ? Q_UNKNOWN : Q_IO, "%s", failed);
-    }
-    for (size_t i = 0; i < json_array_size(results); i++) {
-        failed = json_string_value(json_object_get(json_array_get(results, i), "error"));
-        if (failed != NULL) {
-            statement_error_of(e, failed);
-            error_because(e, e->reason, i + 1);
-            return Q_SQL;
-        }
-    }
-    return 0;
-}
-
 int import_ask(struct import *im, const struct buf *body, json_t **ret_results, unsigned *ret_attempts,
                struct error *e)
 {
@@ -307,7 +285,7 @@ int import_ask(struct import *im, const struct buf *body, json_t **ret_results, 
     json_t *root = answer_read(&response);
     int rv = client_refusal(&response, e);
     if (rv == 0) {
-        rv = check_answer(root, e);
+        rv = results_check(root, e);
     }
     if (rv == 0 && ret_results != NULL) {
         *ret_results = json_incref(json_object_get(root, "results"));
@@ -339,10 +317,9 @@ static int read_rows(FILE *answer, int (*each)(void *ctx, const json_t *row, str
     json_t *root = json_outline(answer, "values", e);
     struct json_elements rows;
     const json_t *row;
-    int rv = root != NULL ? check_answer(root, e) : (int)e->code;
+    int rv = root != NULL ? results_check(root, e) : (int)e->code;
 
-    json_elements_init(&rows, answer,
-                       json_object_get(json_array_get(json_object_get(root, "results"), 0), "values"));
+    json_elements_init(&rows, answer, results_rows(json_object_get(root, "results"), 0));
     while (rv == 0 && (rv = json_elements_next(&rows, &row, e)) == 0 && row != NULL) {
         rv = each(ctx, row, e);
     }
@@ -354,16 +331,11 @@ static int read_rows(FILE *answer, int (*each)(void *ctx, const json_t *row, str
 int import_select(struct import *im, const struct buf *body,
                   int (*each)(void *ctx, const json_t *row, struct error *e), void *ctx, struct error *e)
 {
-    const struct client_request request = {.method = "POST",
-                                           .target = "/db/query?level=linearizable",
-                                           .body = body->data,
-                                           .len = body->len,
-                                           .policy = CLIENT_REPEATABLE,
-                                           .reads = true,
-                                           .large = true};
+    struct client_request request = results_read_request(body->data, body->len);
     struct client_response response;
-    int rv = client_ask(im->client, &request, &response, e);
 
+    request.large = true;
+    int rv = client_ask(im->client, &request, &response, e);
     if (rv == 0) {
         rv = read_rows(client_response_file(&response), each, ctx, e);
         client_response_close(&response);

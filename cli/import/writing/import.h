@@ -11,12 +11,9 @@
 
 #include <jansson.h>
 
-#include "cli/import/records/insert.h"
-#include "cli/import/records/records.h"
 #include "cli/import/writing/fields.h"
 #include "cli/import/writing/loader.h"
-#include "cli/terminal/progress.h"
-#include "clients/c/client.h"
+#include "cli/import/writing/results.h"
 
 #define IMPORT_LINE_COLUMN "_line"
 
@@ -35,8 +32,8 @@ struct import {
     uint64_t bytes_total;  /* The size of the imported file in bytes, or 0 if it is unknown. */
     struct client *client; /* The client for the import's synchronous requests. The caller sets it. */
     struct loader *loader; /* The loader, which sends the import's writes concurrently. The caller sets it. */
-    struct row_batch batch; /* rows not yet submitted to the loader */
-    struct progress progress;
+    struct row_batch batch;    /* rows not yet submitted to the loader */
+    struct reporter *reporter; /* may be NULL */
     uint64_t begin_us;
     /* The number of records read, and of table rows and key-value entries made from them. */
     uint64_t read, rows, entries;
@@ -89,8 +86,6 @@ struct import_put {
  * PUT. */
 [[nodiscard]] int import_put(struct import *im, const void *key, size_t key_len, const void *value,
                              size_t len, const struct import_put *put, struct error *e);
-/* Submits the pending rows, im->batch, to the loader. */
-[[nodiscard]] int import_flush(struct import *im, struct error *e);
 /* Waits until the cluster has acknowledged all queued rows and key-value entries. */
 [[nodiscard]] int import_drain(struct import *im, struct error *e);
 /* Runs BODY synchronously as one transaction, which may be retried. Any thread may call this, but only one at
@@ -109,22 +104,6 @@ struct import_put {
                                 struct error *e);
 /* Counts ROWS that were written with import_ask(), shows the progress, and waits as --rate requires. */
 [[nodiscard]] int import_wrote(struct import *im, unsigned rows, size_t input_bytes, struct error *e);
-/* Returns row number ROW, borrowed, from the first result of import_ask(), or NULL if there is none. */
-static inline const json_t *import_result_row(const json_t *results, size_t row)
-{
-    return json_array_get(json_object_get(json_array_get(results, 0), "values"), row);
-}
-
-/* Return value I of a result row as an integer or as text; 0 or "" if the value has another type. */
-static inline int64_t import_integer_at(const json_t *row, size_t i)
-{
-    return json_integer_value(json_array_get(row, i));
-}
-
-static inline const char *import_text_at(const json_t *row, size_t i)
-{
-    return json_is_string(json_array_get(row, i)) ? json_string_value(json_array_get(row, i)) : "";
-}
 
 /* Imports the records of FROM as table rows or key-value entries, and waits until all are acknowledged. KEY
  * names the key field, unless the input format defines one. Without a key, import_once() skips the rows that

@@ -13,7 +13,6 @@
 
 #include "cli/import/writing/destination.h"
 #include "cli/import/writing/key_forms.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 enum { SEEN_MAX = 1 << 19 };
@@ -57,7 +56,8 @@ static int check_key(struct rows *r, struct error *e)
                          key, table);
     }
     if (rv == Q_SQL && e->reason == REASON_NO_UNIQUE_INDEX) {
-        progress_note("%s of table %s is not unique: rows are added, also if they are there already", key,
+        reporter_note(r->im->reporter,
+                      "%s of table %s is not unique: rows are added, also if they are there already", key,
                       table);
         rv = 0;
     }
@@ -99,7 +99,8 @@ static int refit(struct rows *r, struct error *e)
     TRY(match(r, &r->from->columns, e));
     const char *column = im->options[0] != 0 ? destination_text_for_numbers(&r->table, r->from) : NULL;
     if (column != NULL) {
-        progress_note("column %s of table %s is TEXT, so its numbers become texts%s", column, im->table,
+        reporter_note(r->im->reporter, "column %s of table %s is TEXT, so its numbers become texts%s", column,
+                      im->table,
                       im->replace ? "" : "; if import has created the table, --replace changes that");
     }
     return 0;
@@ -118,7 +119,7 @@ static int create_table(struct rows *r, struct error *e)
     }
     TRY(destination_create(t, r->from, e));
     TRY(import_statement(r->im, &results, e, "SELECT EXISTS (SELECT 1 FROM %w)", r->im->table));
-    r->im->table_has_rows = import_integer_at(import_result_row(results, 0), 0) != 0;
+    r->im->table_has_rows = results_integer(results_row(results, 0), 0) != 0;
     json_decref(results);
     return 0;
 }
@@ -163,7 +164,8 @@ static void note_null(struct rows *r, const char *column)
 {
     if (import_compares(r->im) && !r->told_null) {
         r->told_null = true;
-        progress_note("line %" PRIu64 " lacks the field %s, which other lines have: such fields become NULL, "
+        reporter_note(r->im->reporter,
+                      "line %" PRIu64 " lacks the field %s, which other lines have: such fields become NULL, "
                       "also in rows that exist",
                       r->now.line, column);
     }
@@ -217,7 +219,7 @@ static int take_row(struct rows *r, const struct insert_value *key, size_t bytes
     }
     int rv = set_values(r, key, e);
     if (rv != 0 && im->skip_bad) {
-        progress_note("left out: %s", e->text);
+        reporter_note(r->im->reporter, "left out: %s", e->text);
         im->skipped++;
         return 0;
     }
@@ -234,7 +236,8 @@ static void note_kept(const struct rows *r)
     for (unsigned i = 0; import_compares(r->im) && r->im->rows > 0 && i < f->column_count; i++) {
         if ((int)i != f->reserved && (int)i != r->table.line && !fields_have_given(f, i) &&
             !f->is_generated[i]) {
-            progress_note("table %s: the file has no column %s, so rows that exist keep its value",
+            reporter_note(r->im->reporter,
+                          "table %s: the file has no column %s, so rows that exist keep its value",
                           r->im->table, f->columns[i]);
         }
     }
@@ -334,12 +337,11 @@ static int check_spelling(void *ctx, const struct record *record, struct error *
 static int survey(struct rows *r, struct error *e)
 {
     unsigned column_of[INSERT_COLUMNS_MAX];
-    uint64_t records;
 
     TRY(destination_read(&r->table, r->from, e));
     TRY(match(r, &r->from->columns, e));
     if (r->from->columns.count == 0 && ftello(r->from->from) >= 0) {
-        return destination_survey(&r->table, r->from, check_record, r, &records, e);
+        return destination_survey(&r->table, r->from, check_record, r, NULL, e);
     }
     for (unsigned i = 0; i < r->from->columns.count; i++) {
         column_of[i] = (unsigned)fields_column(&r->table.fields, r->from->columns.names[i]);
@@ -350,29 +352,18 @@ static int survey(struct rows *r, struct error *e)
     if (key == NULL || !key->facts->has_spellings || key->facts->is_given) {
         return 0;
     }
-    return destination_survey(&r->table, r->from, check_spelling, r, &records, e);
+    return destination_survey(&r->table, r->from, check_spelling, r, NULL, e);
 }
+
 /* Checks the records in advance, so that a bad one fails before anything is written. Used when the import
  * fills a key-value namespace and no table. Does nothing for a pipe, which cannot be read twice, or if the
  * reader already knows the columns, as for CSV. */
 static int check_records(struct rows *r, struct error *e)
 {
-    struct records_place begin = r->from->place;
-    struct record record;
-    bool end = false;
+    const struct records_scan scan = {.each = check_record, .ctx = r, .limit = r->im->limit};
 
-    begin.at = ftello(r->from->from);
-    if (begin.at < 0 || r->from->columns.count > 0) {
-        return 0;
-    }
-    for (uint64_t i = 0; i < r->im->limit; i++) {
-        TRY(records_next(r->from, &record, &end, e));
-        if (end) {
-            break;
-        }
-        TRY(check_record(r, &record, e));
-    }
-    return records_return(r->from, &begin, e);
+    return ftello(r->from->from) < 0 || r->from->columns.count > 0 ? 0
+                                                                   : records_scan(r->from, &scan, NULL, e);
 }
 
 static int take_records(struct rows *r, struct error *e)
@@ -384,7 +375,8 @@ static int take_records(struct rows *r, struct error *e)
         TRY(im->table != NULL ? survey(r, e) : check_records(r, e));
     }
     if (r->by_line) {
-        progress_note(
+        reporter_note(
+            r->im->reporter,
             "warning: release 0.1 has filled table %s without a key, so each line of this file replaces the "
             "row with its number in " IMPORT_LINE_COLUMN " (--append adds all rows instead, from then on)",
             im->table);
@@ -418,7 +410,7 @@ static int import_keyed(struct import *im, struct records *from, const char *key
     r->key = r->table.key = key;
     r->from = from;
     r->by_line = by_line;
-    fields_init(&r->table.fields);
+    fields_init(&r->table.fields, im->reporter);
     int rv = take_records(r, e);
     destination_close(&r->table);
     seen_close(&r->seen);
@@ -459,6 +451,6 @@ int import_nothing(const struct import *im, struct error *e)
     if (im->replace) {
         return error_set(e, Q_INVALID, "the file has no rows, so it replaces none: nothing was changed");
     }
-    progress_note("the file has no rows: table %s is neither created nor changed", im->table);
+    reporter_note(im->reporter, "the file has no rows: table %s is neither created nor changed", im->table);
     return 0;
 }

@@ -5,7 +5,6 @@
 #include <xxhash.h>
 
 #include "cli/import/records/quoting.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 
 enum { FORMS_KEPT = 1 << 19 };
@@ -31,13 +30,13 @@ static int ask_for_former(struct former_keys *k, struct import *im, struct buf *
 {
     json_t *results = NULL;
 
-    buf_put_u8(keys, 0);
-    done_or_end(keys->failed == Q_OK);
-    int rv = import_statement(im, &results, e, "SELECT 1 FROM (%s) WHERE " IS_FORMER " LIMIT 1", keys->data);
+    int rv = import_statement(im, &results, e, "SELECT 1 FROM (%s) WHERE " IS_FORMER " LIMIT 1",
+                              insert_end_text(keys));
     k->is_known = rv == 0;
-    k->has = import_result_row(results, 0) != NULL;
+    k->has = results_row(results, 0) != NULL;
     if (k->has) {
-        progress_note("%s %s has keys with dates as release 0.2 wrote them: dates in keys keep that form",
+        reporter_note(im->reporter,
+                      "%s %s has keys with dates as release 0.2 wrote them: dates in keys keep that form",
                       kind, name);
     }
     json_decref(results);

@@ -31,7 +31,7 @@ static const char *columns_of(struct fields *f, const char *const *names)
 TEST_CASE(fields_that_differ_in_case_have_columns_of_their_own)
 {
     static struct fields f;
-    fields_init(&f);
+    fields_init(&f, NULL);
 
     assert_string_equal(columns_of(&f, OBJECT("Name", "name", "NAME", "name ")), "Name|name_2|NAME_3|name ");
     assert_string_equal(columns_of(&f, OBJECT("name")), "name_2"); /* also where they do not meet */
@@ -46,7 +46,7 @@ TEST_CASE(the_next_file_finds_the_columns_of_the_first_in_any_order)
 {
     static struct fields f;
     struct error e;
-    fields_init(&f);
+    fields_init(&f, NULL);
     (void)fields_add_column(&f, "Name", "", &e);
     (void)fields_add_column(&f, "name_2", "", &e);
 
@@ -58,7 +58,7 @@ TEST_CASE(the_next_file_finds_the_columns_of_the_first_in_any_order)
 TEST_CASE(a_numbered_column_does_not_take_the_name_of_a_later_field)
 {
     static struct fields f;
-    fields_init(&f);
+    fields_init(&f, NULL);
 
     assert_string_equal(columns_of(&f, OBJECT("Name", "name", "name_2")), "Name|name_3|name_2");
     fields_close(&f);
@@ -68,7 +68,7 @@ TEST_CASE(objects_may_spell_a_column_as_they_like)
 {
     static struct fields f;
     struct error e;
-    fields_init(&f);
+    fields_init(&f, NULL);
     (void)fields_add_column(&f, "ID", "", &e);
 
     assert_string_equal(columns_of(&f, OBJECT("id")), "ID");
@@ -81,13 +81,13 @@ TEST_CASE(the_key_s_column_is_for_the_key_alone)
 {
     static struct fields f;
     struct error e;
-    fields_init(&f);
+    fields_init(&f, NULL);
     (void)fields_add_column(&f, "_line", "", &e);
     assert_int_equal(fields_reserve(&f, 0, NULL, &e), 0);
     assert_string_equal(columns_of(&f, OBJECT("_line")), "_line_2");
     fields_close(&f);
 
-    fields_init(&f);
+    fields_init(&f, NULL);
     (void)fields_add_column(&f, "ID", "", &e);
     assert_int_equal(fields_reserve(&f, 0, "id", &e), 0);
     assert_string_equal(columns_of(&f, OBJECT("ID", "id")), "ID_2|ID");

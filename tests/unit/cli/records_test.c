@@ -7,7 +7,6 @@
 #include "cli/import/records/csv.h"
 #include "cli/import/records/numeral.h"
 #include "cli/import/records/text_input.h"
-#include "cli/terminal/progress.h"
 #include "tests/unit/node/scratch.h"
 
 static const struct records_csv_options plain = {.header = -1};
@@ -50,7 +49,6 @@ static const char *csv_with(const struct records_csv_options *options, const cha
     FILE *from = fmemopen((void *)(uintptr_t)text, strlen(text), "r");
     const char *all;
 
-    progress_be_quiet();
     assert_non_null(from);
     all = records_csv_new(from, options, &r, &e) == 0 ? read_all(r, &e) : e.text;
     fclose(from);
@@ -69,7 +67,6 @@ static const char *json_with(const struct records_json_options *options, const c
     FILE *from = fmemopen((void *)(uintptr_t)text, strlen(text), "r");
     const char *all;
 
-    progress_be_quiet();
     assert_non_null(from);
     struct records_json_options told = *options;
     told.again = "";

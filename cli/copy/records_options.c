@@ -1,4 +1,4 @@
-#include "cli/import/records/records_options.h"
+#include "cli/copy/records_options.h"
 
 #include <string.h>
 
@@ -44,7 +44,8 @@ static int read_type(const char *text, struct records_type *ret_type, struct err
     return error_set(e, Q_INVALID, "unknown type \"%s\" in --type (known: text, integer, real, any)", name);
 }
 
-static int read_lists(const struct args *a, struct records_options *o, struct error *e)
+static int read_lists(const struct args *a, struct records_options *o, struct records_type *types,
+                      struct error *e)
 {
     const char *text;
     int rv = 0;
@@ -58,29 +59,21 @@ static int read_lists(const struct args *a, struct records_options *o, struct er
         o->csv.null_texts[i] = args_value(a, "null", i);
     }
     while (rv == 0 && (text = args_value(a, "type", o->csv.type_count)) != NULL) {
-        rv = read_type(text, &o->types[o->csv.type_count++], e);
+        rv = read_type(text, &types[o->csv.type_count++], e);
     }
+    o->csv.types = types;
     return rv;
 }
 
-int records_options_read(const struct args *a, struct records_options *ret_options, struct error *e)
+int records_options_read(const struct args *a, struct records_type types[INSERT_COLUMNS_MAX],
+                         struct records_options *ret_options, struct error *e)
 {
     struct records_csv_options *csv = &ret_options->csv;
-    /* A message may suggest importing again with an option such as --decimal. By then the table has the rows
-     * of this run, so the message must also suggest --replace. */
-    const char *again = args_given(a, "table") ? " --replace" : "";
-
     *csv = (struct records_csv_options){.header = args_given(a, "header") ? args_number(a, "header") : -1,
                                         .last_line = (uint64_t)args_number(a, "last-line"),
-                                        .skip_bad = args_flag(a, "skip-bad"),
-                                        .has_table = args_given(a, "table"),
-                                        .wants_text = args_given(a, "namespace"),
-                                        .again = again};
-    ret_options->json = (struct records_json_options){.rows = args_text(a, "rows"),
-                                                      .table = args_text(a, "table"),
-                                                      .is_plain = args_flag(a, "plain-json"),
-                                                      .wants_text = csv->wants_text,
-                                                      .again = again};
+                                        .skip_bad = args_flag(a, "skip-bad")};
+    ret_options->json =
+        (struct records_json_options){.rows = args_text(a, "rows"), .is_plain = args_flag(a, "plain-json")};
     TRY(read_character(a, "separator", "tab", '\t', &csv->separator, e));
     TRY(read_character(a, "quote", "none", -1, &csv->quote, e));
     TRY(read_character(a, "escape", "none", 0, &csv->escape, e));
@@ -88,10 +81,7 @@ int records_options_read(const struct args *a, struct records_options *ret_optio
     if (csv->decimal != 0 && csv->decimal != '.' && csv->decimal != ',') {
         return error_set(e, Q_INVALID, "--decimal \"%c\" is neither . nor ,", csv->decimal);
     }
-    /* An empty row has no key. */
-    const char *empty =
-        args_given(a, "key") || args_given(a, "on-conflict") || args_given(a, "dry-run") ? "skip" : "";
-    empty = args_given(a, "empty-rows") ? args_text(a, "empty-rows") : empty;
+    const char *empty = args_given(a, "empty-rows") ? args_text(a, "empty-rows") : "";
     csv->empty_rows = (strcmp(empty, "keep") == 0) - (strcmp(empty, "skip") == 0);
     if (csv->empty_rows == 0 && args_given(a, "empty-rows")) {
         return error_set(e, Q_INVALID, "--empty-rows \"%s\" is neither keep nor skip", empty);
@@ -99,7 +89,7 @@ int records_options_read(const struct args *a, struct records_options *ret_optio
     if (csv->last_line > 0 && csv->header > (int64_t)csv->last_line) {
         return error_set(e, Q_INVALID, "--last-line is above the line of --header");
     }
-    return read_lists(a, ret_options, e);
+    return read_lists(a, ret_options, types, e);
 }
 
 int records_options_check(const struct args *a, enum import_format format, const char *path, struct error *e)
@@ -120,32 +110,18 @@ int records_options_check(const struct args *a, enum import_format format, const
     return 0;
 }
 
-int records_open(const struct text_input *input, enum import_format format,
-                 const struct records_options *options, struct records **ret_records, struct error *e)
+void records_options_put(const struct args *a, struct buf *to)
 {
-    struct records_csv_options csv = options->csv;
+    static const struct args_option reading[] = {{.name = "format"}, RECORDS_OPTIONS};
 
-    if (format == FORMAT_UNKNOWN && input->markup != NULL) {
-        return error_set(e, Q_INVALID,
-                         "the file is %s, whatever its name says: open it in a spreadsheet program, and save "
-                         "the sheet as CSV "
-                         "(--format csv reads its lines as they are)",
-                         input->markup);
+    for (unsigned i = 0; i < sizeof reading / sizeof reading[0]; i++) {
+        const char *name = reading[i].name, *value;
+
+        if (args_given(a, name) && strcmp(name, "skip-bad") != 0) {
+            buf_printf(to, "%s--%s", to->len > 0 ? " " : "", name);
+            for (unsigned k = 0; (value = args_value(a, name, k)) != NULL; k++) {
+                buf_printf(to, " %s", value);
+            }
+        }
     }
-    if (format == FORMAT_TSV && csv.separator == 0) {
-        csv.separator = '\t';
-    }
-    format = format != FORMAT_UNKNOWN ? format : input->suggested;
-    if (format == FORMAT_JSON) {
-        return records_json_open(input->text.from, &options->json, ret_records, e);
-    }
-    if (format == FORMAT_DEB822) {
-        *ret_records = records_deb822_new(input->text.from);
-        return 0;
-    }
-    csv.types = options->types;
-    /* For a TSV file the tab is only the preferred separator, because the file extension may be wrong. */
-    csv.likely_separator = format == FORMAT_TSV ? '\t' : 0;
-    csv.for_spreadsheets = input->text.marked;
-    return records_csv_new(input->text.from, &csv, ret_records, e);
 }

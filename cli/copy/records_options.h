@@ -1,10 +1,8 @@
-/* records_options: parses the options of import that say how to read a file, and opens the matching
- * reader. */
-#ifndef QUORATE_CLI_IMPORT_RECORDS_RECORDS_OPTIONS_H
-#define QUORATE_CLI_IMPORT_RECORDS_RECORDS_OPTIONS_H
+/* records_options: parses the options of import that say how to read a file. */
+#ifndef QUORATE_CLI_COPY_RECORDS_OPTIONS_H
+#define QUORATE_CLI_COPY_RECORDS_OPTIONS_H
 
-#include "cli/import/records/records.h"
-#include "cli/import/records/text_input.h"
+#include "cli/import/records/source.h"
 #include "cli/terminal/args.h"
 
 /* The options that say how to parse a file, as initializers of struct args_option. An option whose help
@@ -31,25 +29,14 @@
     {"plain-json", .help = "JSON: read files of MongoDB and TinyDB like any other"}
 /* clang-format on */
 
-struct records_options {
-    /* The options for reading CSV, except the column types, which records_open() adds. */
-    struct records_csv_options csv;
-    struct records_type types[INSERT_COLUMNS_MAX];
-    struct records_json_options json;
-};
-
-/* Reads the RECORDS_OPTIONS from the command line A, which must outlive RET_OPTIONS. The command must also
- * define --table, --namespace and the options for keys. Errors: Q_INVALID, with the name of the bad option.
- */
-[[nodiscard]] int records_options_read(const struct args *a, struct records_options *ret_options,
-                                       struct error *e);
+/* Reads the RECORDS_OPTIONS from the command line A. RET_OPTIONS points into A and TYPES. Errors: Q_INVALID,
+ * with the name of the bad option. */
+[[nodiscard]] int records_options_read(const struct args *a, struct records_type types[INSERT_COLUMNS_MAX],
+                                       struct records_options *ret_options, struct error *e);
 /* Returns Q_INVALID if A has an option that does not apply to FORMAT, the format of the file PATH. */
 [[nodiscard]] int records_options_check(const struct args *a, enum import_format format, const char *path,
                                         struct error *e);
-/* Opens a reader for INPUT. FORMAT must not be SQL or SQLite; FORMAT_UNKNOWN selects the detected format.
- * INPUT and OPTIONS must outlive the reader. Errors: those of records.h; Q_INVALID also for HTML and XML. */
-[[nodiscard]] int records_open(const struct text_input *input, enum import_format format,
-                               const struct records_options *options, struct records **ret_records,
-                               struct error *e);
+/* Appends --format and the RECORDS_OPTIONS of A as text, except for --skip-bad, which changes no value. */
+void records_options_put(const struct args *a, struct buf *to);
 
 #endif

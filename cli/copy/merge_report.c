@@ -1,4 +1,4 @@
-#include "cli/import/merge/differences.h"
+#include "cli/copy/merge_report.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -17,10 +17,10 @@ static const struct {
     [EQUAL] = {"equal", "equal"},
 };
 
-void differences_close(struct differences *d)
+void merge_report_close(struct merge_report *r)
 {
-    if (d->list != NULL) {
-        fclose(d->list);
+    if (r->list != NULL) {
+        fclose(r->list);
     }
 }
 
@@ -32,46 +32,42 @@ static void put_name(FILE *to, const char *name)
     }
 }
 
-static void put_line(FILE *to, const struct difference_counts *in, enum difference_state state,
-                     const json_t *key, const json_t *columns, const char *winner)
+static void put_line(FILE *to, const struct difference *d)
 {
-    put_name(to, in->name);
+    put_name(to, d->in->name);
     fputc(' ', to);
-    json_dumpf(key, to, JSON_COMPACT | JSON_EMBED);
-    fprintf(to, ": %s", states[state].words);
-    for (size_t i = 0; i < json_array_size(columns); i++) {
+    json_dumpf(d->key, to, JSON_COMPACT | JSON_EMBED);
+    fprintf(to, ": %s", states[d->state].words);
+    for (size_t i = 0; i < json_array_size(d->columns); i++) {
         fputs(i == 0 ? " in " : ", ", to);
-        put_name(to, json_string_value(json_array_get(columns, i)));
+        put_name(to, json_string_value(json_array_get(d->columns, i)));
     }
-    if (winner != NULL) {
-        fprintf(to, strcmp(winner, "neither") == 0 ? "; %s is newer" : "; the %s wins", winner);
+    if (d->winner != NULL) {
+        fprintf(to, strcmp(d->winner, "neither") == 0 ? "; %s is newer" : "; the %s wins", d->winner);
     }
     fputc('\n', to);
 }
 
-int differences_add(struct differences *d, const struct difference_counts *in, enum difference_state state,
-                    json_t *key, json_t *columns, const char *winner, struct error *e)
+int merge_report_add(void *ctx, const struct difference *d, struct error *e)
 {
-    bool is_first = d->list == NULL;
+    struct merge_report *r = ctx;
+    bool is_first = r->list == NULL;
 
-    if (!d->is_dry_run || in->is_new) {
-        return 0;
-    }
-    if (is_first && (d->list = temporary_file()) == NULL) {
+    if (is_first && (r->list = temporary_file()) == NULL) {
         return error_errno(e, errno, "creating a temporary file");
     }
-    if (d->json) {
-        json_t *one =
-            memory_or_end(json_pack("{s:s,s:O,s:s,s:O*,s:s*}", in->kind, in->name, "key", key, "state",
-                                    states[state].name, "columns", columns, "winner", winner));
+    if (r->json) {
+        json_t *one = memory_or_end(json_pack("{s:s,s:O,s:s,s:O*,s:s*}", d->in->kind, d->in->name, "key",
+                                              d->key, "state", states[d->state].name, "columns", d->columns,
+                                              "winner", d->winner));
 
-        fputs(is_first ? "" : ",", d->list);
-        json_dumpf(one, d->list, JSON_COMPACT);
+        fputs(is_first ? "" : ",", r->list);
+        json_dumpf(one, r->list, JSON_COMPACT);
         json_decref(one);
     } else {
-        put_line(d->list, in, state, key, columns, winner);
+        put_line(r->list, d);
     }
-    return ferror(d->list) ? error_errno(e, errno, "writing a temporary file") : 0;
+    return ferror(r->list) ? error_errno(e, errno, "writing a temporary file") : 0;
 }
 
 static void print_counts_as_json(const struct difference_counts *c)
@@ -110,41 +106,41 @@ static void print_counts(const struct difference_counts *c)
     putchar('\n');
 }
 
-int differences_print(struct differences *d, const struct difference_counts *counts, unsigned count,
-                      bool is_written, struct error *e)
+int merge_report_print(struct merge_report *r, const struct merge_options *options,
+                       const struct merge_result *result, struct error *e)
 {
     uint64_t added = 0, replaced = 0, kept = 0;
 
-    if (d->list != NULL && fseeko(d->list, 0, SEEK_SET) != 0) {
+    if (r->list != NULL && fseeko(r->list, 0, SEEK_SET) != 0) {
         return error_errno(e, errno, "writing a temporary file");
     }
-    if (d->json) {
-        fputs(d->is_dry_run ? "{\"differences\":[" : "{", stdout);
+    if (r->json) {
+        fputs(options->is_dry_run ? "{\"differences\":[" : "{", stdout);
     }
-    if (d->list != NULL && !input_copy(d->list, stdout, NULL) && ferror(d->list)) {
+    if (r->list != NULL && !input_copy(r->list, stdout, NULL) && ferror(r->list)) {
         return error_errno(e, errno, "reading a temporary file");
     }
-    if (d->json) {
-        fputs(d->is_dry_run ? "],\"counts\":[" : "\"counts\":[", stdout);
+    if (r->json) {
+        fputs(options->is_dry_run ? "],\"counts\":[" : "\"counts\":[", stdout);
     }
-    for (const struct difference_counts *c = counts; c < counts + count; c++) {
-        fputs(d->json && c > counts ? "," : "", stdout);
-        (d->json ? print_counts_as_json : print_counts)(c);
+    for (const struct difference_counts *c = result->counts; c < result->counts + result->count; c++) {
+        fputs(r->json && c > result->counts ? "," : "", stdout);
+        (r->json ? print_counts_as_json : print_counts)(c);
         added += c->rows[ONLY_IN_FILE];
         replaced += c->replaced;
         kept += c->rows[DIFFERENT] - c->replaced;
     }
-    fputs(d->json ? "]" : "", stdout);
-    if (is_written || (d->is_dry_run && d->has_rule)) {
-        if (d->json) {
+    fputs(r->json ? "]" : "", stdout);
+    if (result->is_written || (options->is_dry_run && options->rule != CONFLICT_FAIL)) {
+        if (r->json) {
             printf(",\"added\":%" PRIu64 ",\"replaced\":%" PRIu64 ",\"kept\":%" PRIu64, added, replaced,
                    kept);
-        } else if (is_written) {
+        } else if (result->is_written) {
             printf("added %" PRIu64 ", replaced %" PRIu64 ", kept %" PRIu64 "\n", added, replaced, kept);
         } else {
             printf("would add %" PRIu64 ", replace %" PRIu64 ", keep %" PRIu64 "\n", added, replaced, kept);
         }
     }
-    fputs(d->json ? "}\n" : "", stdout);
+    fputs(r->json ? "}\n" : "", stdout);
     return 0;
 }
