@@ -16,6 +16,7 @@
 #include "clients/c/answer.h"
 #include "clients/c/cluster_view.h"
 #include "clients/c/wire.h"
+#include "clients/retry/retry.h"
 
 enum {
     /* A follower that lags by more log entries than this is not chosen as the backup's source. */
@@ -84,7 +85,8 @@ struct copy {
     /* The next fields hold the state of the download of the snapshot's chunks. */
     struct wire *wire;
     struct fetch fetch[FETCHES];
-    uint32_t next; /* the index of the next chunk to consider for download */
+    uint32_t next;      /* the index of the next chunk to consider for download */
+    struct retry retry; /* one for all chunks, because they come from one node */
     uint64_t answered_ms, try_at_ms, checked_ms;
     struct pace pace;
     struct progress progress;
@@ -478,14 +480,16 @@ static int take_snapshot(struct copy *c, struct error *e)
 static void try_again(struct copy *c, struct fetch *one, const struct error *why)
 {
     uint64_t now = clock_ms();
+    struct error last;
 
     one->waiting = true;
     c->progress.facts.retried++;
-    c->try_at_ms = now + RETRY_MS;
-    if (now - c->answered_ms > GIVE_UP_MS) {
-        error_set(&c->failed, why->code, "nothing came for %.1f s (last: %s)",
-                  (double)(now - c->answered_ms) / 1e3, why->text);
+    c->retry.deadline_ms = c->answered_ms + GIVE_UP_MS;
+    if (!retry_after(&c->retry, (struct retry_attempt){.why = why}, now, &last)) {
+        error_set(&c->failed, last.code, "nothing came for %.1f s (last: %s)",
+                  (double)(now - c->answered_ms) / 1e3, last.text);
     }
+    c->try_at_ms = now + c->retry.pause_ms;
 }
 
 /* Finishes or retries the chunk download ONE, depending on E, the result of storing the chunk. */
@@ -543,11 +547,10 @@ static void on_done(void *ctx, unsigned connection, void *tag, const struct repl
     } else if (reply->status == 200) {
         backup_create_take(c, one, reply);
     } else {
-        bool again = reply->status == 503 || reply->status == 429;
         error_set(&e, reply->status == 404 ? Q_NOT_FOUND : Q_IO,
                   "node %" PRIu64 " does not give chunk %" PRIu32 ": status %d: %s", c->id, one->chunk,
                   reply->status, SHORTENED_N(reply->body, reply->len, 300));
-        if (again) {
+        if (retry_judge(reply->status, false) != Q_OK) {
             try_again(c, one, &e);
         } else {
             c->failed = e;
@@ -663,6 +666,7 @@ static int fetch_chunks(struct copy *c, struct error *e)
 
     memset(c->fetch, 0, sizeof c->fetch);
     c->next = 0;
+    c->retry = (struct retry){.is_repeatable = true, .endpoints = 1, .pause_max_ms = RETRY_MS};
     c->try_at_ms = 0;
     c->answered_ms = clock_ms();
     c->failed.code = Q_OK;
@@ -828,12 +832,13 @@ static bool may_try_again(int rv)
 
 static int try_often(struct copy *c, int (*step)(struct copy *c, struct error *e), struct error *e)
 {
-    int rv = step(c, e);
+    struct retry retry = {.is_repeatable = true, .endpoints = 1, .attempts_max = TRIES};
+    const struct retry_attempt failed = {.retry_after_ms = TRY_AGAIN_MS, .why = e};
+    int rv;
 
-    for (unsigned i = 1; i < TRIES && may_try_again(rv); i++) {
+    while (may_try_again(rv = step(c, e)) && retry_after(&retry, failed, clock_ms(), e)) {
         fprintf(stderr, "quorate: %s; once more\n", e->text);
-        clock_pause(TRY_AGAIN_MS);
-        rv = step(c, e);
+        clock_pause(retry.pause_ms);
     }
     return rv;
 }

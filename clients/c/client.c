@@ -14,15 +14,11 @@
 #include "env/clock.h"
 #include "env/temporary_file.h"
 #include "storage/command/command.h"
-#include "storage/command/unknown_outcome.h"
 #include "stores/json_tree.h"
 
 enum {
     CONNECT_MS = 2000,
-    PAUSE_FIRST_MS = 20,
     PAUSE_MAX_MS = 500,
-    RETRY_AFTER_MAX_MS = 1000,
-    ATTEMPT_LEAST_MS = 50,
     /* The client waits this much beyond a request's timeout, so that the node's timeout error can arrive. */
     LATE_MS = 500,
     /* The value that a node assumes if a request lacks the URL parameter linearizable_timeout. */
@@ -340,15 +336,6 @@ static bool is_patient_statement(const struct client *c, const struct client_req
     return c->patient && is_plain_statement(request);
 }
 
-/* True if no byte of the request was sent, so the node cannot have executed it. */
-static bool nothing_sent(CURL *curl, CURLcode code)
-{
-    curl_off_t sent_at = 0;
-    curl_easy_getinfo(curl, CURLINFO_PRETRANSFER_TIME_T, &sent_at);
-    return code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
-           curl_handshake_failed((int)code) || (code == CURLE_OPERATION_TIMEDOUT && sent_at == 0);
-}
-
 static int on_send(void *client, UNUSED char *to, UNUSED char *from, UNUSED int to_port, UNUSED int from_port)
 {
     ((struct client *)client)->sends++;
@@ -358,7 +345,7 @@ static int on_send(void *client, UNUSED char *to, UNUSED char *from, UNUSED int 
 /* True if libcurl resent an unanswered request during the transfer that ended with CODE. */
 static bool was_resent(const struct client *c, CURLcode code)
 {
-    bool last_began = !nothing_sent(c->curl, code) || curl_handshake_failed((int)code);
+    bool last_began = curl_failure(c->curl, (int)code, NULL).may_have_run || curl_handshake_failed((int)code);
     long redirects = 0;
 
     curl_easy_getinfo(c->curl, CURLINFO_REDIRECT_COUNT, &redirects);
@@ -450,10 +437,8 @@ void client_words(const struct buf *body, char *to, size_t max)
     json_decref(root);
 }
 
-static bool says_unknown(const struct client_response *response)
+bool client_says_unknown(const struct buf *body)
 {
-    const struct buf *body = &response->body;
-
     if (body->len > OUTCOME_BODY_MAX || body->len == 0 ||
         memmem(body->data, body->len, "\"outcome\"", 9) == NULL) {
         return false;
@@ -464,25 +449,23 @@ static bool says_unknown(const struct client_response *response)
     return unknown;
 }
 
-/* Returns 0 if RESPONSE is a final answer, Q_NO_LEADER if the node did not execute the request, or Q_UNKNOWN
- * if the request may or may not have taken effect. */
+/* Returns the result of retry_judge() for RESPONSE, and explains it in E. */
 static int client_judge(const struct client_request *request, const struct client_response *response,
                         struct error *e)
 {
-    bool unknown = says_unknown(response);
+    bool unknown = client_says_unknown(&response->body);
+    enum error_code code = retry_judge(response->status, unknown);
     char words[ERROR_TEXT_MAX];
 
     if (unknown && only_reads(request)) {
         return error_set(e, Q_NO_LEADER, "%s: the leader changed or was too slow", response->endpoint);
     }
-    if (!unknown && response->status != 503 && response->status != 429) {
-        return 0;
+    if (code != Q_OK) {
+        client_words(&response->body, words, sizeof words);
+        error_set(e, code, "%s: %s", response->endpoint, words[0] != 0 ? words : "not available");
+        error_because(e, unknown ? 0 : response->reason, 0);
     }
-    client_words(&response->body, words, sizeof words);
-    error_set(e, unknown ? Q_UNKNOWN : Q_NO_LEADER, "%s: %s", response->endpoint,
-              words[0] != 0 ? words : "not available");
-    error_because(e, unknown ? 0 : response->reason, 0);
-    return unknown ? Q_UNKNOWN : Q_NO_LEADER;
+    return (int)code;
 }
 
 int client_reason(void *curl)
@@ -565,16 +548,15 @@ static CURLcode follow(struct client *c, const struct client_request *request, c
     return code;
 }
 
-/* Sends REQUEST once to ENDPOINT. Errors: as client_judge(). */
+/* Sends REQUEST once to ENDPOINT. Errors: as client_judge(); RET_FAILED then describes the attempt. */
 static int attempt(struct client *c, const struct client_request *request, const char *endpoint,
-                   uint64_t timeout_ms, struct client_response *response, uint64_t *ret_retry_after_ms,
+                   uint64_t timeout_ms, struct client_response *response, struct retry_attempt *ret_failed,
                    struct error *e)
 {
     struct curl_slist *headers = make_headers(c, request, true);
     char *url = make_url(c, request, endpoint, timeout_ms);
     int rv = 0;
 
-    *ret_retry_after_ms = 0;
     response->status = 0;
     snprintf(response->endpoint, sizeof response->endpoint, "%s", endpoint);
     client_prepare(c->curl, request, url, headers, timeout_ms, response);
@@ -584,12 +566,15 @@ static int attempt(struct client *c, const struct client_request *request, const
     }
     if (code == CURLE_OK) {
         c->answered = true;
-        read_head(c->curl, response, ret_retry_after_ms);
+        *ret_failed = (struct retry_attempt){.contact = RETRY_RESPONDED, .why = e};
+        read_head(c->curl, response, &ret_failed->retry_after_ms);
         buf_put_u8(&response->body, 0);
         response->body.len -= response->body.failed == Q_OK;
         rv = client_judge(request, response, e);
+        ret_failed->may_have_run = rv == Q_UNKNOWN;
     } else if (check_body(response, e) == 0) {
-        rv = nothing_sent(c->curl, code) ? Q_NO_LEADER : Q_UNKNOWN;
+        *ret_failed = curl_failure(c->curl, (int)code, e);
+        rv = ret_failed->may_have_run ? Q_UNKNOWN : Q_NO_LEADER;
         int why = curl_explain(c->curl, (int)code, endpoint, (enum error_code)rv, e);
         error_because(e, why, 0);
     }
@@ -597,7 +582,6 @@ static int attempt(struct client *c, const struct client_request *request, const
         /* After an aborted request, close all cached connections, because they may be dead, too. */
         drop_connections(c);
     }
-    c->code = (int)code;
     curl_slist_free_all(headers);
     free(url);
     return rv;
@@ -605,13 +589,9 @@ static int attempt(struct client *c, const struct client_request *request, const
 
 /* ---- retrying a request across endpoints ---- */
 
+/* What a call knows beside its struct retry. */
 struct round {
-    uint64_t deadline_ms, pause_ms;
-    /* The number of attempts at this request. The client pauses each time it has tried all endpoints. */
-    unsigned tried;
-    bool maybe;          /* true if an earlier attempt at this request may have taken effect */
-    uint64_t certain_ms; /* the last time at which MAYBE was false */
-    struct error reason; /* the last error that a node returned; code Q_OK: none */
+    struct retry retry;
     /* The time since which nodes have been reporting that there is no leader; 0 if they have not. */
     uint64_t leaderless_ms;
     uint64_t majority_ms; /* when to check next whether a majority of voters answers */
@@ -619,14 +599,11 @@ struct round {
     struct error missing;
     /* The number of times that this call's timeout was restarted after a long SQL statement failed. */
     unsigned restarts;
-    /* A weighted count of consecutive connection failures: a refusal counts more than a closed connection. At
-     * a threshold, the client concludes that no node listens at any endpoint. */
-    unsigned vacant;
 };
 
 static uint64_t time_left(const struct round *round, uint64_t now_ms)
 {
-    return now_ms < round->deadline_ms ? round->deadline_ms - now_ms : 1;
+    return now_ms < round->retry.deadline_ms ? round->retry.deadline_ms - now_ms : 1;
 }
 
 /* Restarts the call's timeout after the request for a long statement has failed, so that retries have time to
@@ -636,12 +613,13 @@ static uint64_t time_left(const struct round *round, uint64_t now_ms)
 static void restart_timeout(const struct client *c, const struct client_response *response,
                             struct round *round, uint64_t waits_end_ms)
 {
-    bool only_waited = response->status != 0 && !says_unknown(response) &&
+    bool only_waited = response->status != 0 && !client_says_unknown(&response->body) &&
                        (response->reason == Q_BUSY || clock_ms() < waits_end_ms);
 
-    if (!only_waited && restarted_deadline_ms(c) > round->deadline_ms && round->restarts < RESTARTS_MAX) {
+    if (!only_waited && restarted_deadline_ms(c) > round->retry.deadline_ms &&
+        round->restarts < RESTARTS_MAX) {
         round->restarts++;
-        round->deadline_ms = restarted_deadline_ms(c);
+        round->retry.deadline_ms = restarted_deadline_ms(c);
     }
 }
 
@@ -652,66 +630,7 @@ static bool stays_locked(const struct client_response *response, const struct ro
     uint64_t now = clock_ms();
 
     return response->status != 0 && response->reason == Q_BUSY &&
-           now - asked_ms + ATTEMPT_LEAST_MS >= NODE_LEAST_MS && time_left(round, now) < NODE_LEAST_MS;
-}
-
-/* Sets the final error of a call. An error from a node takes precedence over a failure to reach a node. */
-static int client_give_up(const struct client *c, const struct client_request *request,
-                          const struct round *round, uint64_t timeout_ms, struct error *e)
-{
-    static const char unknown[] = "; the outcome is unknown: it may or may not have been done";
-    bool maybe = round->maybe && !only_reads(request), said = round->reason.code != Q_OK;
-    struct error last = *e;
-
-    if (round->missing.code != Q_OK) {
-        last = round->missing;
-    } else if (said) {
-        last = round->reason;
-    }
-    if (is_cancelled(c)) {
-        return error_set(e, maybe ? Q_UNKNOWN : Q_CLOSED, "cancelled%s", maybe ? unknown : "");
-    }
-    if (request->policy != CLIENT_REPEATABLE && maybe) {
-        return error_set(e, Q_UNKNOWN, "%s%s", last.text, unknown);
-    }
-    if (maybe) {
-        last.code = Q_UNKNOWN;
-    } else if (last.code == Q_UNKNOWN) {
-        last.code = Q_TIMEOUT;
-    }
-    if (clock_ms() + LATE_MS >= round->deadline_ms) {
-        return error_set(e, last.code,
-                         said ? "not done within %.1f s: %s%s"
-                              : "no node answered within %.1f s (last: %s)%s",
-                         (double)timeout_ms / 1000, last.text, maybe ? unknown : "");
-    }
-    /* The call gave up before its deadline, because waiting would not help. */
-    if (round->vacant > 0 && has_choice(c, request)) {
-        return error_set(e, last.code, "none of %u endpoints answers (last: %s)%s", c->endpoints.count,
-                         last.text, maybe ? unknown : "");
-    }
-    return error_set(e, last.code, "%s%s", last.text, maybe ? unknown : "");
-}
-
-/* Chooses the next endpoint, and pauses if all have been tried. Returns false if no time is left. */
-static bool client_go_on(struct client *c, const struct client_request *request, struct round *round,
-                         uint64_t retry_after_ms)
-{
-    unsigned count = request->endpoint != NULL ? 1 : c->endpoints.count;
-    uint64_t pause = round->pause_ms;
-
-    c->current = request->endpoint != NULL ? c->current : (c->current + 1) % count;
-    if (++round->tried % count == 0) {
-        retry_after_ms = retry_after_ms < RETRY_AFTER_MAX_MS ? retry_after_ms : RETRY_AFTER_MAX_MS;
-        pause = pause > retry_after_ms ? pause : retry_after_ms;
-        if (clock_ms() + pause >= round->deadline_ms) {
-            return false;
-        }
-        clock_pause(pause);
-        round->pause_ms = round->pause_ms * 2 < PAUSE_MAX_MS ? round->pause_ms * 2 : PAUSE_MAX_MS;
-    }
-    /* With less than ATTEMPT_LEAST_MS left, an attempt would only time out again. */
-    return clock_ms() + ATTEMPT_LEAST_MS < round->deadline_ms;
+           now - asked_ms + RETRY_ATTEMPT_LEAST_MS >= NODE_LEAST_MS && time_left(round, now) < NODE_LEAST_MS;
 }
 
 /* True if ROOT, an answer of /status, shows no leader and too few reachable voters to elect one. RET_WHY then
@@ -785,34 +704,6 @@ static bool says_no_leader(const struct client_response *response)
     return response->status == 503 && (response->reason == Q_NO_LEADER || response->reason == Q_NOT_LEADER);
 }
 
-/* True if the call should give up because no node listens at any endpoint. One refused connection proves that
- * for an endpoint. A connection that is accepted and then closed proves it only the second time, because the
- * first may have reached a node that was just stopping. */
-static bool nobody_there(struct client *c, const struct client_request *request, struct round *round)
-{
-    enum { SIGNS = 2 };
-    unsigned count = request->endpoint != NULL ? 1 : c->endpoints.count;
-    bool refused = c->code == CURLE_COULDNT_CONNECT || c->code == CURLE_COULDNT_RESOLVE_HOST;
-    bool closed = c->code == CURLE_GOT_NOTHING || curl_handshake_was_cut(c->code);
-
-    if (curl_handshake_failed(c->code) && !closed) {
-        /* After a failed TLS handshake, count the endpoint as unusable: a retry cannot fix a certificate. */
-        round->vacant += SIGNS;
-        return round->vacant >= SIGNS * count;
-    }
-    if (!c->hasty || c->answered || (refused && round->maybe)) {
-        return false;
-    }
-    if (refused) {
-        round->vacant += SIGNS;
-    } else if (closed) {
-        round->vacant++;
-    } else {
-        round->vacant = 0;
-    }
-    return round->vacant >= SIGNS * count;
-}
-
 int client_check_release(const char *endpoint, const char *release, struct error *e)
 {
     static const char oldest[] = "0.6.0";
@@ -830,7 +721,7 @@ int client_check_release(const char *endpoint, const char *release, struct error
  * Q_NO_LEADER if it does not; Q_MISMATCH if it would ignore an idempotency key, and so apply a retry again.
  */
 static int check_node(struct client *c, const struct client_request *request, const char *endpoint,
-                      uint64_t timeout_ms, struct error *e)
+                      uint64_t timeout_ms, struct retry_attempt *ret_failed, struct error *e)
 {
     const struct client_request question = {.method = "GET",
                                             .target = "/status?key=quorate.version",
@@ -838,13 +729,13 @@ static int check_node(struct client *c, const struct client_request *request, co
                                             .own_time = true,
                                             .endpoint = request->endpoint};
     struct client_response response = {0};
-    uint64_t retry_after_ms;
 
     buf_init(&response.body, OUTCOME_BODY_MAX);
-    int rv = attempt(c, &question, endpoint, timeout_ms, &response, &retry_after_ms, e);
+    int rv = attempt(c, &question, endpoint, timeout_ms, &response, ret_failed, e);
     if (rv != 0) {
         /* The caller's own request was not sent. */
         rv = e->code = Q_NO_LEADER;
+        ret_failed->may_have_run = false;
     } else if (request->policy == CLIENT_KEYED) {
         /* Only 0.1.0 ignores keys, and only its status lacks the release. */
         bool ignores_keys = response.status == 200 && response.body.failed == Q_OK &&
@@ -857,23 +748,6 @@ static int check_node(struct client *c, const struct client_request *request, co
     return rv;
 }
 
-/* Copies REQUEST to RET_REQUEST, and decides its retry policy and idempotency key. KEY is a fresh key for a
- * request that has none. Calls check_node() before the client's first keyed request, and before a request
- * that cannot be retried if there are other endpoints. Errors: those of check_node(). */
-static int client_settle(struct client *c, const struct client_request *request, const char *endpoint,
-                         uint64_t timeout_ms, char *key, struct client_request *ret_request, struct error *e)
-{
-    bool keyed = request->policy == CLIENT_KEYED;
-    bool checks = keyed ? !c->has_checked_node : request->policy == CLIENT_ONCE && has_choice(c, request);
-
-    *ret_request = *request;
-    if (keyed) {
-        ret_request->policy = CLIENT_REPEATABLE;
-        ret_request->key = request->key != NULL ? request->key : key;
-    }
-    return checks ? check_node(c, request, endpoint, timeout_ms, e) : 0;
-}
-
 void client_draw_key(char key[CLIENT_KEY_MAX])
 {
     uint8_t bytes[CLIENT_KEY_MAX / 2];
@@ -882,93 +756,117 @@ void client_draw_key(char key[CLIENT_KEY_MAX])
     sodium_bin2hex(key, CLIENT_KEY_MAX, bytes, sizeof bytes);
 }
 
-static int call(struct client *c, const struct client_request *asked, struct client_response *ret_response,
+/* Calls attempt(), and before it check_node(): for the client's first keyed request, and for a request that
+ * cannot be retried if there are other endpoints. ASKED is the caller's form of REQUEST. */
+static int attempt_checked(struct client *c, const struct client_request *asked,
+                           const struct client_request *request, const char *endpoint,
+                           const struct round *round, struct client_response *response,
+                           struct retry_attempt *ret_failed, struct error *e)
+{
+    bool checks = asked->policy == CLIENT_KEYED ? !c->has_checked_node
+                                                : asked->policy == CLIENT_ONCE && has_choice(c, asked);
+    uint64_t begun_ms = clock_ms(), left_ms = time_left(round, begun_ms);
+
+    response->status = 0;
+    TRY(checks ? check_node(c, asked, endpoint, left_ms, ret_failed, e) : 0);
+    left_ms = clock_ms() - begun_ms > RETRY_ATTEMPT_LEAST_MS ? time_left(round, clock_ms()) : left_ms;
+    c->resent = false;
+    int rv = attempt(c, request, endpoint, left_ms, response, ret_failed, e);
+    ret_failed->may_have_run |= c->resent;
+    return rv;
+}
+
+/* Learns from the RESPONSE, if any, of the failed attempt that began at ASKED_MS. Returns false if the call
+ * should end although the policy might allow a retry. */
+static bool may_continue(struct client *c, const struct client_request *request, struct round *round,
+                         const struct client_response *response, uint64_t asked_ms)
+{
+    if (is_patient_read(c, request) && response->status == 0 && response->attempts < c->endpoints.count) {
+        /* Restart the timeout for the next node, because this one may have run the query for a long time
+         * before it failed. */
+        round->retry.deadline_ms = clock_ms() + c->timeout_ms;
+    }
+    if (is_patient_statement(c, request)) {
+        restart_timeout(c, response, round, round->retry.deadline_ms + 2 * (uint64_t)NODE_LEAST_MS);
+    }
+    if (says_no_leader(response) && c->endpoints.count == 1) {
+        /* Reconnect, because a load balancer may send a new connection to another node. */
+        drop_connections(c);
+    }
+    return !is_cancelled(c) && request->policy != CLIENT_PROBE &&
+           !(request->statement && stays_locked(response, round, asked_ms)) &&
+           (!says_no_leader(response) || may_find_leader(c, request, round, response->endpoint, asked_ms));
+}
+
+static int give_up(const struct client *c, const struct round *round, uint64_t timeout_ms, struct error *e)
+{
+    struct retry retry = round->retry;
+
+    if (is_cancelled(c)) {
+        error_set(e, Q_CLOSED, "cancelled");
+        retry = (struct retry){.writes = retry.writes, .may_have_run = retry.may_have_run};
+    } else if (round->missing.code != Q_OK) {
+        *e = round->missing;
+    }
+    return retry_give_up(&retry, timeout_ms, "done", e);
+}
+
+/* Sends ASKED until there is a final RESPONSE, which the caller closes even after an error. */
+static int call(struct client *c, const struct client_request *asked, struct client_response *response,
                 struct error *e)
 {
     char key[CLIENT_KEY_MAX];
-    struct client_request sent = *asked, *request = &sent;
-    uint64_t timeout_ms = (request->timeout_ms != 0 ? request->timeout_ms : c->timeout_ms) + request->wait_ms;
-    uint64_t now = clock_ms(), wait_until_ms = now + request->wait_ms;
-    struct client_response response = {0};
-    struct round round = {.deadline_ms = now + timeout_ms, .pause_ms = PAUSE_FIRST_MS};
-    struct error last = {.code = Q_OK};
-    bool again = true;
+    struct client_request request = *asked;
+    uint64_t timeout_ms = (asked->timeout_ms != 0 ? asked->timeout_ms : c->timeout_ms) + asked->wait_ms;
+    uint64_t wait_until_ms = clock_ms() + asked->wait_ms;
+    bool is_fixed = asked->endpoint != NULL;
+    struct error why, last;
 
-    client_draw_key(key);
-    buf_init(&response.body, CLIENT_BODY_MAX);
-    while (again) {
-        const char *endpoint = request->endpoint != NULL ? request->endpoint : c->endpoints.url[c->current];
-        uint64_t left = time_left(&round, now), retry_after = 0;
-        int rv;
+    if (asked->policy == CLIENT_KEYED) {
+        client_draw_key(key);
+        request.policy = CLIENT_REPEATABLE;
+        request.key = asked->key != NULL ? asked->key : key;
+    }
+    struct round round = {.retry = {.writes = !only_reads(asked),
+                                    .is_repeatable = request.policy == CLIENT_REPEATABLE,
+                                    .endpoints = is_fixed ? 1 : c->endpoints.count,
+                                    .current = is_fixed ? 0 : c->current,
+                                    .deadline_ms = clock_ms() + timeout_ms,
+                                    .pause_max_ms = PAUSE_MAX_MS}};
+    for (;; clock_pause(round.retry.pause_ms)) {
+        const char *endpoint = is_fixed ? asked->endpoint : c->endpoints.url[c->current];
+        uint64_t now = clock_ms();
+        struct retry_attempt failed = {};
 
-        response.status = 0;
-        rv = client_settle(c, asked, endpoint, left, key, request, &last);
-        if (rv == Q_MISMATCH) {
-            client_response_close(&response);
+        if (asked->wait_ms > 0) {
+            request.wait_ms = wait_until_ms > now ? wait_until_ms - now : 1;
+        }
+        response->attempts++;
+        int rv = attempt_checked(c, asked, &request, endpoint, &round, response, &failed, &why);
+        if (rv == 0) {
+            round.retry.may_have_run |= c->resent;
+            TRY(check_body(response, e));
+            return retry_check_response(&round.retry, response->reason, e);
+        }
+        bool continues = rv != Q_MISMATCH && may_continue(c, &request, &round, response, now);
+        if (rv == Q_MISMATCH || asked->policy == CLIENT_PROBE) {
+            return error_copy(e, &why);
+        }
+        round.retry.is_hasty = c->hasty && !c->answered;
+        continues &= retry_after(&round.retry, failed, clock_ms(), &last);
+        c->current = is_fixed ? c->current : round.retry.current;
+        if (!continues) {
+            give_up(c, &round, timeout_ms, &last);
             return error_copy(e, &last);
         }
-        left = clock_ms() - now > ATTEMPT_LEAST_MS ? time_left(&round, clock_ms()) : left;
-        if (request->wait_ms > 0) {
-            request->wait_ms = wait_until_ms > now ? wait_until_ms - now : 1;
-        }
-        c->resent = false;
-        if (rv == 0) {
-            rv = attempt(c, request, endpoint, left, &response, &retry_after, &last);
-        }
-        response.attempts++;
-        if (rv == 0 && (rv = check_body(&response, e)) != 0) {
-            client_response_close(&response);
-            return rv;
-        }
-        if (rv == 0 && (round.maybe || c->resent) && !only_reads(request) && response.reason == Q_NO_SPACE) {
-            /* A full disk cannot record its refusal, so the earlier attempt may still arrive and succeed. */
-            client_response_close(&response);
-            return error_set(e, Q_UNKNOWN,
-                             "the outcome is unknown: an earlier attempt had no response, and the retry has "
-                             "found a full disk");
-        }
-        if (rv == 0) {
-            *ret_response = response;
-            return 0;
-        }
-        if (is_patient_read(c, request) && response.status == 0 && response.attempts < c->endpoints.count) {
-            /* Restart the timeout for the next node, because this one may have run the query for a long time
-             * before it failed. */
-            round.deadline_ms = clock_ms() + timeout_ms;
-        }
-        if (is_patient_statement(c, request)) {
-            restart_timeout(c, &response, &round, now + left + 2 * (uint64_t)NODE_LEAST_MS);
-        }
-        round.certain_ms = round.maybe ? round.certain_ms : clock_ms();
-        round.maybe = round.maybe || rv == Q_UNKNOWN || c->resent;
-        if (response.status != 0) {
-            round.reason = last;
-        }
-        if (says_no_leader(&response) && c->endpoints.count == 1) {
-            /* Reconnect, because a load balancer may send a new connection to another node. */
-            drop_connections(c);
-        }
-        again = !is_cancelled(c) && request->policy != CLIENT_PROBE &&
-                (only_reads(request) || clock_ms() - round.certain_ms < UNKNOWN_OUTCOME_RETRY_MS) &&
-                !(request->statement && stays_locked(&response, &round, now)) &&
-                (rv == Q_NO_LEADER || request->policy == CLIENT_REPEATABLE) &&
-                (!says_no_leader(&response) || may_find_leader(c, request, &round, endpoint, now)) &&
-                !nobody_there(c, request, &round) && client_go_on(c, request, &round, retry_after);
-        now = clock_ms();
     }
-    client_response_close(&response);
-    if (request->policy != CLIENT_PROBE) {
-        client_give_up(c, request, &round, timeout_ms, &last);
-        error_because(&last,
-                      round.missing.code == Q_OK && round.reason.code != Q_OK ? round.reason.reason : 0, 0);
-    }
-    return error_copy(e, &last);
 }
 
 int client_call(struct client *c, const struct client_request *request, struct client_response *ret_response,
                 struct error *e)
 {
     struct client_request whole = *request;
+    struct client_response response = {.body = {.max = CLIENT_BODY_MAX}};
     struct buf *path = request->path;
     char *text = NULL;
     int rv = 0;
@@ -985,8 +883,13 @@ int client_call(struct client *c, const struct client_request *request, struct c
     }
     if (rv == 0) {
         c->is_calling = 1;
-        rv = call(c, &whole, ret_response, e);
+        rv = call(c, &whole, &response, e);
         c->is_calling = 0;
+    }
+    if (rv == 0) {
+        *ret_response = response;
+    } else {
+        client_response_close(&response);
     }
     c->reason = rv == 0 ? ret_response->reason : 0;
     free(text);

@@ -1,26 +1,13 @@
 /* client: sends one HTTP request at a time to any node that answers, with retries. It need not know the
  * leader: every node forwards requests, and the client follows redirects.
  *
- * The policy of each request says when the client may retry it:
- *
- *     what happened                                    ONCE      REPEATABLE   PROBE
- *     connection refused, host unknown                 next      next         error
- *     silent before the request (silence.h)            next      next         UNKNOWN
- *     503 (nothing was done), 429                      next      next         error
- *     connection lost or silent after the request      UNKNOWN   next         UNKNOWN
- *     the node says itself that it does not know       UNKNOWN   next         UNKNOWN
- *     any other status                                 an answer
+ * Each request says whether it is safe to repeat, and clients/retry/retry.h decides the rest. A node that is
+ * silent (silence.h) counts as one that has not responded.
  *
  * The parameter timeout= makes the node give up slightly before the client does. So the node stops work that
  * the client no longer waits for, and can still report the outcome of a write.
  *
- * A KEYED request is a write with an idempotency key. The cluster applies it only once, so it is treated as
- * REPEATABLE.
- *
- * "next" means that the client tries the next endpoint, until the timeout. After each round of all endpoints
- * it pauses, longer each time. UNKNOWN is the error Q_UNKNOWN. A repeatable write also ends with it if time
- * runs out after an attempt with an unknown outcome. A read ends with Q_TIMEOUT or Q_NO_LEADER instead. If
- * too few voters answer to elect a leader, and no endpoint sees a majority, the client gives up after two
+ * If too few voters answer to elect a leader, and no endpoint sees a majority, the client gives up after two
  * seconds. */
 #ifndef QUORATE_CLIENTS_C_CLIENT_H
 #define QUORATE_CLIENTS_C_CLIENT_H
@@ -65,13 +52,17 @@ struct client {
     uint64_t timeout_ms;
     bool answered;         /* true once any node has answered a request of this client */
     bool has_checked_node; /* true once a node has passed the check before a keyed request */
-    int code;              /* libcurl's result code for the last attempt */
     /* The number of HTTP requests that libcurl began to send in its last transfer, including resends. */
     long sends;
     bool resent; /* true if libcurl resent the last attempt because a reused connection broke */
 };
 
-enum client_policy { CLIENT_ONCE, CLIENT_REPEATABLE, CLIENT_PROBE, CLIENT_KEYED };
+enum client_policy {
+    CLIENT_ONCE, /* sent again only if it was certainly not executed */
+    CLIENT_REPEATABLE,
+    CLIENT_PROBE, /* one attempt */
+    CLIENT_KEYED, /* a write that is repeatable because it has an idempotency key */
+};
 
 enum { CLIENT_HEADERS_MAX = 4, CLIENT_BODY_MAX = 1 << 30, CLIENT_KEY_MAX = 33 };
 
@@ -175,6 +166,8 @@ int client_explain_majority(unsigned answering, unsigned voters, struct error *w
 int client_reason(void *curl);
 /* Copies the node's message into TO, truncated to MAX bytes: the JSON member "error", or else all of BODY. */
 void client_words(const struct buf *body, char *to, size_t max);
+/* True if a node says in BODY that it does not know the outcome of the request. */
+bool client_says_unknown(const struct buf *body);
 /* Sets E to CODE for an HTTP error response that has no message. A 404 without a message means that the node
  * lacks the route. */
 int client_bare_refusal(const char *endpoint, long status, enum error_code code, struct error *e);

@@ -15,7 +15,7 @@
 #include "env/clock.h"
 #include "env/temporary_file.h"
 
-enum { STATUS_OK = 200, LOSSES_MAX = 3, ANSWER_MAX = 65536, TARGET_MAX = 8192 };
+enum { STATUS_OK = 200, LOSSES_MAX = 3, PAUSE_MAX_MS = 500, ANSWER_MAX = 65536, TARGET_MAX = 8192 };
 
 struct transfer {
     const struct transfer_config *config;
@@ -176,8 +176,10 @@ static bool has_no_leader(const struct transfer *t)
     return client_reason(t->curl) == Q_NO_LEADER || client_reason(t->curl) == Q_NOT_LEADER;
 }
 
-static int refused(struct transfer *t, const char *endpoint, struct error *e)
+/* Explains a response with an error status. Returns false if it is final. */
+static bool refused(struct transfer *t, const char *endpoint, struct retry_attempt *failed, struct error *e)
 {
+    enum error_code verdict = retry_judge(status_of(t), client_says_unknown(&t->answer));
     char words[ERROR_TEXT_MAX];
 
     client_words(&t->answer, words, sizeof words);
@@ -188,26 +190,32 @@ static int refused(struct transfer *t, const char *endpoint, struct error *e)
                   has_no_leader(t) ? " (quorate status shows which nodes answer)" : "");
     }
     error_because(e, client_reason(t->curl), 0);
-    return Q_IO;
+    failed->may_have_run = verdict == Q_UNKNOWN && t->sent >= t->size;
+    /* After a whole upload, only the lack of a leader proves that it had no effect. */
+    return verdict == Q_UNKNOWN || (verdict == Q_NO_LEADER && (may_repeat(t) || has_no_leader(t)));
 }
 
-static int broken(struct transfer *t, const char *endpoint, CURLcode rc, struct error *e)
+/* Explains an attempt that has ended with RC before the end of a response. Returns false if no retry can
+ * help. */
+static bool broken(struct transfer *t, const char *endpoint, CURLcode rc, struct retry_attempt *failed,
+                   struct error *e)
 {
     if (t->disk_failed != 0) {
-        return error_errno(e, t->disk_failed, "%s", t->config->file);
+        error_errno(e, t->disk_failed, "%s", t->config->file);
+        return false;
     }
     if (t->differs) {
-        return error_set(e, Q_CORRUPT,
-                         "%s is incomplete: a node broke off, and %s has other content by now; try again",
-                         t->config->file, endpoint);
+        error_set(e, Q_CORRUPT,
+                  "%s is incomplete: a node broke off, and %s has other content by now; try again",
+                  t->config->file, endpoint);
+        return false;
     }
-    if (t->from != NULL && status_of(t) == 0 && t->sent >= t->size) {
-        curl_explain(t->curl, (int)rc, endpoint, Q_UNKNOWN, e);
-        return error_append(e, "; the outcome is unknown: it may or may not have been %s",
-                            t->config->method != NULL ? "stored" : "loaded");
-    }
-    curl_explain(t->curl, (int)rc, endpoint, t->received > 0 ? Q_CORRUPT : Q_IO, e);
-    return (int)e->code;
+    *failed = curl_failure(t->curl, (int)rc, e);
+    enum error_code code = t->received > 0 ? Q_CORRUPT : Q_IO;
+    curl_explain(t->curl, (int)rc, endpoint, failed->may_have_run ? code : Q_NO_LEADER, e);
+    failed->contact = status_of(t) != 0 ? RETRY_RESPONDED : failed->contact;
+    failed->may_have_run &= t->sent >= t->size;
+    return true;
 }
 
 /* Resets T and its files for the next attempt. On failure, returns false with errno set. */
@@ -225,69 +233,65 @@ static bool start_over(struct transfer *t)
     return t->from == NULL || fseeko(t->from, t->start, SEEK_SET) == 0 || errno == ESPIPE;
 }
 
-/* Makes one attempt at ENDPOINT. After a failure, RET_AGAIN says whether another endpoint may be tried. */
-static int transfer_ask(struct transfer *t, const char *endpoint, bool *ret_again, struct error *e)
+/* Makes one attempt at ENDPOINT. Returns true if it has failed, as RET_FAILED describes, and is a matter for
+ * the retry policy. Otherwise E has the result of the transfer, which may be Q_OK. */
+static bool attempt_fails(struct transfer *t, const char *endpoint, struct retry_attempt *ret_failed,
+                          struct error *e)
 {
     char url[ENDPOINT_MAX + TARGET_MAX];
-    CURLcode rc;
 
-    *ret_again = false;
+    *ret_failed = (struct retry_attempt){.why = e};
     if (t->from != NULL && !t->config->repeats && t->config->endpoints->count > 1 &&
         silence_node_hangs(&t->silence, endpoint)) {
-        *ret_again = true;
-        return error_set(e, Q_NO_LEADER, "%s: the node does not respond", endpoint);
+        error_set(e, Q_NO_LEADER, "%s: the node does not respond", endpoint);
+        return true;
     }
     if (!start_over(t)) {
-        return error_errno(e, errno, "%s", t->config->file);
+        error_errno(e, errno, "%s", t->config->file);
+        return false;
     }
     snprintf(url, sizeof url, "%s%s", endpoint, t->config->target);
     trust_set(t->curl, url);
-    rc = curl_easy_perform(t->curl);
-    if (rc == CURLE_COULDNT_CONNECT || rc == CURLE_COULDNT_RESOLVE_HOST || curl_handshake_failed((int)rc)) {
-        *ret_again = true;
-        curl_explain(t->curl, (int)rc, endpoint, Q_NO_LEADER, e);
-        return Q_NO_LEADER;
+    CURLcode rc = curl_easy_perform(t->curl);
+    if (status_of(t) != 0 && status_of(t) != STATUS_OK) {
+        ret_failed->contact = RETRY_RESPONDED;
+        return refused(t, endpoint, ret_failed, e);
     }
-    bool is_refused = status_of(t) != 0 && status_of(t) != STATUS_OK;
-    t->differs = t->differs || (rc == CURLE_OK && !is_refused && t->received < t->written);
-    if (rc == CURLE_OK && !is_refused && !t->differs) {
-        return 0;
-    }
-    *ret_again = is_refused ? status_of(t) == 503 && (may_repeat(t) || has_no_leader(t))
-                            : may_repeat(t) && t->disk_failed == 0 && !t->differs;
-    return is_refused ? refused(t, endpoint, e) : broken(t, endpoint, rc, e);
+    t->differs = t->differs || (rc == CURLE_OK && t->received < t->written);
+    *e = (struct error){.code = Q_OK};
+    return (rc != CURLE_OK || t->differs) && broken(t, endpoint, rc, ret_failed, e);
 }
 
-/* Tries the endpoints in turn. An error from a node takes precedence over a failure to reach a node. */
+/* Tries the endpoints in turn. A transfer may take any time, so its attempts are counted. Several endpoints
+ * get two rounds, because the node that failed may have been the leader, and the others may have been busy
+ * electing a new one. */
 static int ask_in_turn(struct transfer *t, struct error *e)
 {
     const struct endpoints *all = t->config->endpoints;
-    unsigned first = silence_first_endpoint(all), attempts = all->count;
-    bool again = true, heard = false, is_alone = all->count == 1;
+    struct retry retry = {.writes = t->from != NULL,
+                          .is_repeatable = t->from == NULL || t->config->repeats,
+                          .is_hasty = true,
+                          .endpoints = all->count,
+                          .current = silence_first_endpoint(all),
+                          .attempts_max = all->count > 1 ? 2 * all->count : 1,
+                          .pause_max_ms = PAUSE_MAX_MS};
+    struct retry_attempt failed;
     struct error why;
 
-    for (unsigned i = 0; i < attempts && again; i++) {
-        if (transfer_ask(t, all->url[(first + i) % all->count], &again, &why) == 0) {
-            return 0;
-        }
-        bool answered = why.code != Q_NO_LEADER && status_of(t) != 0;
-        if (!heard || !again || answered || (why.code == Q_UNKNOWN && e->code != Q_UNKNOWN)) {
-            *e = why;
-        }
-        heard = heard || answered || why.code == Q_UNKNOWN;
-        if (all->count > 1 && attempts == all->count && why.code != Q_NO_LEADER) {
-            /* Allow a second round over all endpoints, because the node that failed may have been the leader,
-             * and the others may have been busy electing a new one. */
-            attempts *= 2;
-        }
-        if (is_alone && t->silence.is_lost && attempts < LOSSES_MAX &&
+    while (attempt_fails(t, all->url[retry.current], &failed, &why)) {
+        if (all->count == 1 && t->silence.is_lost && retry.attempts_max < LOSSES_MAX &&
             (t->from == NULL || ftello(t->from) >= 0)) {
             /* The node does not know of the request, so resend it on a new connection. An upload from a pipe
              * is not resent, because a pipe cannot be read again. */
-            attempts++;
+            retry.attempts_max++;
         }
+        if (!retry_after(&retry, failed, clock_ms(), e)) {
+            return retry_give_up(&retry, 0, t->config->method != NULL ? "stored" : "loaded", e);
+        }
+        clock_pause(retry.pause_ms);
     }
-    return (int)e->code;
+    TRY(retry_check_response(&retry, why.reason, e));
+    return why.code == Q_OK ? 0 : error_copy(e, &why);
 }
 
 /* Runs the upload or download T, with retries. BYTES is the size of the file to upload. The caller closes the

@@ -1,8 +1,8 @@
 /* transfer: uploads a file of any size to a node, or downloads one, over HTTP, and reports the progress.
  *
  * If a node is unreachable, answers 503, dies or stops responding (silence.h), the transfer moves to the next
- * endpoint, even midway. But an upload that was sent completely may have taken effect, so it is retried only
- * if the caller has set the field REPEATS. */
+ * endpoint, even midway (clients/retry/retry.h). But an upload that was sent completely may have taken
+ * effect, so it is retried only if the caller has set the field REPEATS. */
 #ifndef QUORATE_CLIENTS_C_TRANSFER_H
 #define QUORATE_CLIENTS_C_TRANSFER_H
 

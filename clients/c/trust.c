@@ -212,7 +212,8 @@ bool curl_handshake_failed(int code)
            code == CURLE_SSL_CERTPROBLEM || code == CURLE_SSL_CACERT_BADFILE;
 }
 
-bool curl_handshake_was_cut(int code)
+/* True if the handshake failed only because the connection ended, as when a node is killed. */
+static bool handshake_was_cut(int code)
 {
     static const char *const words[] = {"reset by peer", "Broken pipe", "SSL_ERROR_SYSCALL",
                                         "unexpected eof"};
@@ -223,6 +224,23 @@ bool curl_handshake_was_cut(int code)
         }
     }
     return false;
+}
+
+struct retry_attempt curl_failure(void *curl, int code, const struct error *why)
+{
+    struct retry_attempt a = {.why = why};
+    curl_off_t sent_at = 0;
+
+    curl_easy_getinfo(curl, CURLINFO_PRETRANSFER_TIME_T, &sent_at);
+    if (code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST) {
+        a.contact = RETRY_REFUSED;
+    } else if (curl_handshake_failed(code)) {
+        a.contact = handshake_was_cut(code) ? RETRY_CLOSED : RETRY_WRONG_SETTING;
+    } else {
+        a.contact = code == CURLE_GOT_NOTHING ? RETRY_CLOSED : RETRY_NO_RESPONSE;
+        a.may_have_run = code != CURLE_OPERATION_TIMEDOUT || sent_at != 0;
+    }
+    return a;
 }
 
 int curl_explain(void *curl, int code, const char *endpoint, enum error_code result, struct error *e)

@@ -3,7 +3,7 @@
 #ifndef QUORATE_CLIENTS_C_TRUST_H
 #define QUORATE_CLIENTS_C_TRUST_H
 
-#include "base/error.h"
+#include "clients/retry/retry.h"
 
 struct tls_context;
 
@@ -40,8 +40,8 @@ enum {
 
 /* Whether CODE says that the TLS handshake failed, so that nothing was sent. */
 bool curl_handshake_failed(int code);
-/* True if the handshake failed only because the connection ended, as when a node is killed. */
-bool curl_handshake_was_cut(int code);
+/* Describes the attempt on CURL that has ended with CODE, and without a response. WHY is kept. */
+struct retry_attempt curl_failure(void *curl, int code, const struct error *why);
 /* Sets E to RESULT, and says why a request to ENDPOINT got no answer, and what the user can check. CODE is
  * that of curl_easy_perform() on CURL. Returns a reason from REASON_NO_LISTENER to REASON_NO_TLS, or 0. */
 int curl_explain(void *curl, int code, const char *endpoint, enum error_code result, struct error *e);

@@ -1,6 +1,5 @@
 #include "clients/file/calls.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -14,10 +13,11 @@
 #include "base/hex.h"
 #include "base/object.h"
 #include "clients/file/process.h"
+#include "clients/retry/retry.h"
 
 /* An HTTP request to one node times out after ATTEMPT_MS plus 2 s for each MB sent. That timeout doubles when
  * the request has timed out on all nodes. */
-enum { ATTEMPT_MS = 1500, PAUSE_MS = 50, SEEK_MS = 5000, BYTES_MAX = 8 << 20 };
+enum { ATTEMPT_MS = 1500, PAUSE_MAX_MS = 50, SEEK_MS = 5000, BYTES_MAX = 8 << 20 };
 /* A node may delay its refusal of a wrong login, so the request after such a refusal gets this much more
  * time. */
 enum { WRONG_LOGIN_MS = 4000 };
@@ -150,7 +150,9 @@ static const char *address_of(const char *url)
 static int refusal(const struct calls *c, long status, int reason, struct error *e)
 {
     const char *text = (const char *)c->answer.data, *error = strstr(text, "\"error\":\"");
-    bool may_pass = status == 408 || status == 429 || (status >= 500 && status <= 504) ||
+    /* A program cannot retry a statement on another node itself, so a fault of one node is not final either.
+     */
+    bool may_pass = retry_judge(status, false) != Q_OK || status == 408 || status == 500 || status == 501 ||
                     error_is_retryable_if_idempotent(&(struct error){.code = (enum error_code)reason});
 
     if (status == 401 || reason == Q_DENIED) {
@@ -225,36 +227,41 @@ static int attempt(struct calls *c, const char *target, uint64_t timeout_ms, str
 
 /* Tries the nodes in turn until one answers or the timeout expires. Only wrong settings end the attempts
  * early, because a program may start before its nodes or its network. */
-static int repeat(struct calls *c, const char *target, long bytes, uint64_t timeout_ms, struct error *e)
+static int repeat(struct calls *c, const char *target, bool writes, long bytes, uint64_t timeout_ms,
+                  struct error *e)
 {
-    uint64_t end_ms = process_now_ms() + timeout_ms, limit_ms = ATTEMPT_MS + (uint64_t)bytes / 500;
-    unsigned nodes = process_settings()->nodes, slow = 0, wrong = 0, unsent = 0;
+    uint64_t limit_ms = ATTEMPT_MS + (uint64_t)bytes / 500 + (was_denied ? WRONG_LOGIN_MS : 0);
+    struct retry retry = {.writes = writes,
+                          .is_repeatable = true,
+                          .endpoints = process_settings()->nodes,
+                          .deadline_ms = process_now_ms() + timeout_ms,
+                          .pause_max_ms = PAUSE_MAX_MS};
+    struct error why;
 
-    /* There is at least one node: make_handle() fails earlier if no endpoint is configured. */
-    assert(nodes > 0);
-    limit_ms += was_denied ? WRONG_LOGIN_MS : 0;
-    for (unsigned tried = 1;; tried++) {
-        uint64_t began_ms = process_now_ms(), left_ms = end_ms > began_ms ? end_ms - began_ms : 1;
-        int rv = attempt(c, target, left_ms < limit_ms ? left_ms : limit_ms, e);
+    for (unsigned slow = 0;; process_pause(retry.pause_ms)) {
+        uint64_t began_ms = process_now_ms(),
+                 left_ms = retry.deadline_ms > began_ms ? retry.deadline_ms - began_ms : 1;
+        int rv = attempt(c, target, left_ms < limit_ms ? left_ms : limit_ms, &why);
 
         if (rv != Q_UNKNOWN && rv != Q_NO_LEADER && rv != Q_INVALID) {
             was_denied = rv == Q_DENIED;
-            return rv;
+            TRY(retry_check_response(&retry, rv, e));
+            return rv == 0 ? 0 : error_copy(e, &why);
         }
-        wrong += rv == Q_INVALID;
-        unsent += rv != Q_UNKNOWN;
-        bool is_late = process_now_ms() >= end_ms;
-        if (last_node < 0 && unsent == tried && (is_late || (wrong == nodes && tried == nodes))) {
-            e->code = Q_NO_LEADER;
-            return error_wrap(e, "cannot connect to any node of QUORATE_ENDPOINT");
+        /* Once a node has responded, the settings are right, and libcurl may have sent the request on a kept
+         * connection before it failed to open a new one. */
+        const struct retry_attempt failed = {.contact = rv == Q_INVALID && last_node < 0 ? RETRY_WRONG_SETTING
+                                                                                         : RETRY_NO_RESPONSE,
+                                             .may_have_run = rv == Q_UNKNOWN || last_node >= 0,
+                                             .why = &why};
+        retry.current = c->node;
+        if (!retry_after(&retry, failed, process_now_ms(), e)) {
+            e->code = retry.may_have_run ? Q_UNKNOWN : Q_NO_LEADER;
+            return retry.may_have_run ? error_wrap(e, "no answer within %" PRIu64 " ms", timeout_ms)
+                                      : error_wrap(e, "cannot connect to any node of QUORATE_ENDPOINT");
         }
-        if (is_late) {
-            e->code = Q_UNKNOWN;
-            return error_wrap(e, "no answer within %" PRIu64 " ms", timeout_ms);
-        }
-        limit_ms *= process_now_ms() - began_ms >= limit_ms && ++slow % nodes == 0 ? 2 : 1;
-        c->node = (c->node + 1) % nodes;
-        process_pause(tried % nodes == 0 ? PAUSE_MS : 0);
+        limit_ms *= process_now_ms() - began_ms >= limit_ms && ++slow % retry.endpoints == 0 ? 2 : 1;
+        c->node = retry.current;
     }
 }
 
@@ -287,9 +294,9 @@ int calls_send(struct calls *c, bool writes, uint64_t timeout_ms, struct error *
     curl->easy_setopt(c->easy, CURLOPT_HTTPHEADER, &headers);
     curl->easy_setopt(c->easy, CURLOPT_POSTFIELDSIZE, bytes);
     curl->easy_setopt(c->easy, CURLOPT_POSTFIELDS, c->request.data);
-    rv = is_refused[writes] ? Q_DENIED : repeat(c, targets[writes], bytes, timeout_ms, e);
+    rv = is_refused[writes] ? Q_DENIED : repeat(c, targets[writes], writes, bytes, timeout_ms, e);
     if (rv == Q_DENIED) {
-        rv = repeat(c, targets[2], bytes, timeout_ms, e);
+        rv = repeat(c, targets[2], writes, bytes, timeout_ms, e);
         is_refused[writes] = rv != Q_DENIED;
     }
     return rv;

@@ -10,28 +10,26 @@
 #include "storage/command/statement_error.h"
 
 enum {
-    TRY_EVERY_US = 10 * 1000,
-    /* After this many retries, the interval between retries grows from TRY_EVERY_US to TRY_SLOWLY_US. */
-    TRIES_QUICK = 300,
-    TRY_SLOWLY_US = 100 * 1000,
+    PAUSE_MAX_MS = 20, /* short, because all other writes wait for the one that is retried */
     TURN_MS = 10,
+    STATUS_TIMEOUT = 408,
     STATUS_CONDITION_FAILED = 412,
 };
 
 struct loader {
     struct loader_config config;
     struct wire *wire;
+    unsigned endpoints;
     struct loader_job *jobs;
     struct list unused, waiting, refused;
     /* The number of write requests in flight, and the index of the connection to try first for the next
      * one. */
     unsigned under_way, next;
     /* True if no write was acknowledged since the last failure. The loader then sends only one write request
-     * at a time (the field `trying`), and not before try_at_us. */
+     * at a time (the field `trying`), and not before try_at_ms. */
     bool failing;
     struct loader_job *trying;
-    uint64_t try_at_us;
-    unsigned tries;
+    uint64_t try_at_ms;
     char answering[ENDPOINT_MAX];
     struct loader_totals totals;
     struct error failed; /* the error that stopped the loader; its code is Q_OK while the loader runs */
@@ -57,19 +55,16 @@ uint64_t loader_replaced_by(const json_t *results)
     return rows;
 }
 
-/* Sets E if the answer to a /db/ request has an error. Sets *RET_AGAIN to true if the request must be retried
- * because its outcome is unknown. */
-static void judge_sql(const struct loader_job *job, const struct reply *reply, bool *ret_again,
-                      uint64_t *ret_replaced, struct error *e)
+/* Sets E if the answer to a /db/ request has an error. */
+static void judge_sql(const struct loader_job *job, const struct reply *reply, uint64_t *ret_replaced,
+                      struct error *e)
 {
     json_t *root = json_loadb(reply->body, reply->len, 0, NULL);
     const json_t *results = json_object_get(root, "results");
     const char *whole = json_string_value(json_object_get(root, "error"));
 
-    *ret_again = false;
     if (whole != NULL) {
-        *ret_again = json_object_get(root, "outcome") != NULL;
-        error_set(e, *ret_again ? Q_UNKNOWN : Q_SQL, "%s", whole);
+        error_set(e, json_object_get(root, "outcome") != NULL ? Q_UNKNOWN : Q_SQL, "%s", whole);
     } else if (!json_is_array(results)) {
         error_set(e, Q_CORRUPT, "the answer is not that of a quorated node: check --endpoint");
     }
@@ -84,23 +79,26 @@ static void judge_sql(const struct loader_job *job, const struct reply *reply, b
     json_decref(root);
 }
 
-static void loader_judge(const struct loader_job *job, const struct reply *reply, bool *ret_again,
-                         uint64_t *ret_replaced, struct error *e)
+/* Sets E if REPLY is no acknowledgement. Returns true if the request should be retried. */
+static bool loader_judge(const struct loader_job *job, const struct reply *reply, uint64_t *ret_replaced,
+                         struct error *e)
 {
-    *ret_again = reply->status == 503 || reply->status == 429 || reply->status == 408;
     if (reply->status == 200 && job->sql) {
-        judge_sql(job, reply, ret_again, ret_replaced, e);
-    } else if (reply->status < 200 || reply->status > 299) {
-        json_t *root = json_loadb(reply->body, reply->len, 0, NULL);
-        enum error_code code = *ret_again ? Q_NO_LEADER : Q_INVALID;
-
-        if (json_object_get(root, "outcome") != NULL) {
-            code = Q_UNKNOWN;
-        }
-        json_decref(root);
-        error_set(e, code, "status %d: %.*s", reply->status, (int)reply->len,
-                  reply->len > 0 ? reply->body : "");
+        judge_sql(job, reply, ret_replaced, e);
+        return e->code == Q_UNKNOWN && e->number == 0;
     }
+    if (reply->status / 100 == 2) {
+        return false;
+    }
+    json_t *root = json_loadb(reply->body, reply->len, 0, NULL);
+    enum error_code code = retry_judge(reply->status, json_object_get(root, "outcome") != NULL);
+
+    json_decref(root);
+    /* The node's timeout is shorter than the loader's. */
+    code = code == Q_OK && reply->status == STATUS_TIMEOUT ? Q_NO_LEADER : code;
+    error_set(e, code != Q_OK ? code : Q_INVALID, "status %d: %.*s", reply->status, (int)reply->len,
+              reply->len > 0 ? reply->body : "");
+    return code != Q_OK;
 }
 
 void loader_count(struct loader *l, unsigned rows, uint64_t bytes)
@@ -121,7 +119,6 @@ static void acknowledge(struct loader *l, struct loader_job *job, unsigned conne
 {
     loader_count(l, job->rows, job->bytes);
     l->failing = false;
-    l->tries = 0;
     snprintf(l->answering, sizeof l->answering, "%s", wire_endpoint(l->wire, connection));
     list_push(&l->unused, &job->link);
 }
@@ -129,18 +126,19 @@ static void acknowledge(struct loader *l, struct loader_job *job, unsigned conne
 /* Requeues JOB ahead of the jobs that were never sent. Fails the load if the job has timed out. */
 static void send_again(struct loader *l, struct loader_job *job, const struct error *why)
 {
-    uint64_t now = clock_us();
+    const struct retry_attempt failed = {.may_have_run = why->code == Q_UNKNOWN, .why = why};
+    uint64_t now = clock_ms();
+    struct error last;
 
     l->totals.failures++;
     shorten_printf(l->totals.reason, sizeof l->totals.reason, "%s", why->text);
-    if (now - job->first_us > l->config.timeout_ms * 1000) {
-        error_set(&l->failed, why->code, "a write was not acknowledged for %.1f s (last: %s)",
-                  (double)(now - job->first_us) / 1e6, why->text);
+    if (!retry_after(&job->retry, failed, now, &last)) {
+        error_set(&l->failed, retry_is_unknown(&job->retry) ? Q_UNKNOWN : last.code,
+                  "a write was not acknowledged for %.1f s (last: %s)", (double)(now - job->first_ms) / 1e3,
+                  last.text);
     }
-    if (!l->failing) {
-        l->failing = true;
-        l->try_at_us = now;
-    }
+    l->failing = true;
+    l->try_at_ms = now + job->retry.pause_ms;
     list_push(l->waiting.next, &job->link);
 }
 
@@ -151,12 +149,11 @@ static void on_done(void *ctx, unsigned connection, void *tag, const struct repl
     struct loader_job *job = tag;
     struct error e = {.code = Q_OK};
     uint64_t replaced = 0;
-    bool again = true;
+    bool again = false, maybe = job->retry.may_have_run;
 
     l->under_way--;
     l->trying = l->trying == job ? NULL : l->trying;
     if (reply == NULL) {
-        job->maybe = job->maybe || why->code == Q_UNKNOWN;
         send_again(l, job, why);
         return;
     }
@@ -167,24 +164,23 @@ static void on_done(void *ctx, unsigned connection, void *tag, const struct repl
         /* The key exists, so resend the PUT without If-None-Match to overwrite it. Do not count that as a
          * retry. */
         job->attempts--;
-        job->replaces = !job->maybe;
-        l->totals.replaced_more = l->totals.replaced_more || job->maybe;
+        job->replaces = !maybe;
+        l->totals.replaced_more = l->totals.replaced_more || maybe;
         list_push(l->waiting.next, &job->link);
         return;
     }
     if (job->condition[0] != 0 && reply->status == STATUS_CONDITION_FAILED) {
         /* Do not count the put as skipped if an earlier attempt with an unknown outcome may have written the
          * key. */
-        l->totals.unmet += !job->maybe;
+        l->totals.unmet += !maybe;
     } else {
-        loader_judge(job, reply, &again, &replaced, &e);
+        again = loader_judge(job, reply, &replaced, &e);
     }
     if (e.code == Q_OK) {
         l->totals.replaced += replaced + job->replaces;
-        l->totals.replaced_more = l->totals.replaced_more || (job->compares && job->maybe);
+        l->totals.replaced_more = l->totals.replaced_more || (job->compares && maybe);
         acknowledge(l, job, connection);
     } else if (again) {
-        job->maybe = job->maybe || e.code == Q_UNKNOWN;
         wire_leave(l->wire, connection);
         send_again(l, job, &e);
     } else if (e.code == Q_SQL && e.number > 0 && job->batch.count > 0) {
@@ -211,21 +207,9 @@ static bool find_room(struct loader *l, unsigned *ret_connection)
     return false;
 }
 
-/* True if a job may be sent now. After a failure, jobs go one at a time with a pause between them, and a true
- * result starts the next pause. */
-static bool may_send(struct loader *l)
+static bool may_send(const struct loader *l)
 {
-    uint64_t now;
-
-    if (!l->failing) {
-        return true;
-    }
-    now = clock_us();
-    if (l->trying != NULL || now < l->try_at_us) {
-        return false;
-    }
-    l->try_at_us = now + (++l->tries < TRIES_QUICK ? TRY_EVERY_US : TRY_SLOWLY_US);
-    return true;
+    return !l->failing || (l->trying == NULL && clock_ms() >= l->try_at_ms);
 }
 
 /* Returns the HTTP precondition header of the write request JOB, or NULL if it has none. */
@@ -276,6 +260,7 @@ int loader_new(const struct loader_config *config, struct loader **ret_loader, s
         return rv;
     }
     l->config = *config;
+    l->endpoints = config->endpoints->count;
     list_init(&l->unused);
     list_init(&l->waiting);
     list_init(&l->refused);
@@ -323,7 +308,12 @@ struct loader_job *loader_take(struct loader *l)
 void loader_submit(struct loader *l, struct loader_job *job)
 {
     assert(job->target.failed == Q_OK && job->body.failed == Q_OK);
-    job->first_us = clock_us();
+    job->first_ms = clock_ms();
+    job->retry = (struct retry){.writes = true,
+                                .is_repeatable = true,
+                                .endpoints = l->endpoints,
+                                .deadline_ms = job->first_ms + l->config.timeout_ms,
+                                .pause_max_ms = PAUSE_MAX_MS};
     list_push(&l->waiting, &job->link);
 }
 

@@ -20,6 +20,7 @@
 #include "base/list.h"
 #include "cli/import/writing/row_batch.h"
 #include "clients/c/endpoints.h"
+#include "clients/retry/retry.h"
 
 struct loader;
 
@@ -53,9 +54,9 @@ struct loader_job {
     struct row_batch batch; /* the table rows that the request inserts, if any */
     /* The remaining fields are private to this module. */
     struct list link;
-    uint64_t first_us;
+    uint64_t first_ms;
+    struct retry retry;
     unsigned attempts;
-    bool maybe;    /* true if an earlier attempt at this write may have taken effect */
     bool replaces; /* true if this put is known to overwrite an existing key */
 };
 
