@@ -5,7 +5,7 @@
 #include "base/shorten.h"
 #include "base/word.h"
 #include "cli/access/answer_print.h"
-#include "cli/setup/local_cluster.h"
+#include "cli/setup/local_directory.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
 #include "clients/c/credentials.h"
@@ -43,8 +43,8 @@ int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, str
     for (unsigned i = 0; i < a->endpoint_count; i++) {
         TRY(endpoints_add(&list, a->endpoints[i], e));
     }
-    if (list.count == 0 && set == NULL) {
-        local_access_find(a, &list);
+    if (list.count == 0 && set == NULL && !(args_knows(a, "dir") && args_text(a, "dir") != NULL)) {
+        local_directory_find_last(&list);
     }
     if (list.count == 0) {
         TRY(endpoints_add(&list, set != NULL ? set : default_endpoint, e));

@@ -8,7 +8,7 @@
 #include "base/rng.h"
 #include "base/shorten.h"
 #include "cli/common/clock.h"
-#include "cli/setup/local_cluster.h"
+#include "cli/setup/local_directory.h"
 #include "cli/setup/process.h"
 #include "cli/sql/sql_result.h"
 #include "cli/terminal/command.h"
@@ -474,12 +474,12 @@ static int use_dir(const char *dir, struct bench_plan *plan, struct endpoints *e
     int rv = local_cluster_load(dir, &c, e);
 
     if (rv == 0) {
-        rv = local_access_take(&c, e);
+        rv = local_directory_log_in(&c, e);
     }
     local_cluster_endpoints(&c, NULL, endpoints);
     for (unsigned i = 0; rv == 0 && i < c.count; i++) {
-        pid_t pid;
-        if (local_node_find(&c, &c.nodes[i], &pid, NULL, NULL) == 0 && plan->pid_count < BENCH_PIDS_MAX) {
+        pid_t pid = local_nodes_pid(&c, &c.nodes[i]);
+        if (pid != 0 && plan->pid_count < BENCH_PIDS_MAX) {
             plan->pids[plan->pid_count++] = (int)pid;
         }
     }

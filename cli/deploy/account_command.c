@@ -1,5 +1,4 @@
 /* account hash, account token: print password hashes and tokens for the accounts file. */
-#include <ctype.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,7 +6,7 @@
 
 #include "cli/access/access.h"
 #include "cli/common/files.h"
-#include "cli/setup/setup_files.h"
+#include "cli/setup/setup_accounts.h"
 #include "cli/terminal/command.h"
 #include "http/access/accounts.h"
 
@@ -60,37 +59,13 @@ static int list_permissions(const struct args *a, char **ret_json, struct error 
     return rv;
 }
 
-/* Checks that NAME is an account name that a node accepts, and that can be printed into JSON unescaped. */
-static int check_name(const char *name, struct error *e)
-{
-    json_t *text = json_string(name);
-    bool is_valid = text != NULL && strpbrk(name, "\"\\:") == NULL;
-
-    json_decref(text);
-    if (name[0] == '\0' || strlen(name) > ACCOUNTS_NAME_MAX) {
-        return error_set(e, Q_INVALID, "the name of an account has 1 to %d bytes", ACCOUNTS_NAME_MAX);
-    }
-    if (strcmp(name, ACCOUNTS_EVERYBODY) == 0) {
-        return error_set(e, Q_INVALID, "the account \"*\" needs no token: every client has its permissions");
-    }
-    for (const char *p = name; *p != '\0'; p++) {
-        is_valid &= !iscntrl((unsigned char)*p);
-    }
-    if (!is_valid) {
-        return error_set(
-            e, Q_INVALID,
-            "the name of an account is UTF-8, and has no colon, quote, backslash or control character");
-    }
-    return 0;
-}
-
 static int run_token(const struct args *a, struct error *e)
 {
     const char *name = a->words[0];
     char token[ACCOUNT_TOKEN_MAX], hash[ACCOUNT_HASH_MAX];
     char *permissions = NULL;
 
-    if (check_name(name, e) != 0) {
+    if (account_check_name(name, e) != 0) {
         return OUTCOME_USAGE;
     }
     TRY(account_token(token, hash, e));

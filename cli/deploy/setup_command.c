@@ -1,511 +1,26 @@
-/* quorate setup: decides which databases in the configuration directory the command line affects, and
- * validates the change for all of them before it writes any file. */
-#include <assert.h>
-#include <fcntl.h>
+/* setup: turns the command line into a request (cli/setup/setup.h), and prints its result and its steps. */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
-#include <unistd.h>
 
 #include "cli/access/access.h"
 #include "cli/access/answer_print.h"
 #include "cli/backup/place.h"
 #include "cli/backup/time_option.h"
 #include "cli/common/clock.h"
-#include "cli/common/files.h"
 #include "cli/setup/server.h"
 #include "cli/setup/steps.h"
 #include "cli/terminal/command.h"
+#include "cli/terminal/progress.h"
 #include "cli/terminal/table.h"
-#include "clients/c/memory.h"
 
 #define USAGE "DIR NAME[=HOST] ..."
 
-struct run {
-    const struct args *args;
-    /* All databases in the setup directory, even dropped ones: the default one, then the rest by name. */
-    struct setup **all;
-    unsigned count;
-    struct setup *chosen; /* the database that --database names, or the default one without that option */
-    struct setup **changed;
-    unsigned changed_count;
-    char moment[64]; /* the options that choose the point in time to restore, each after a space */
-};
+/* ---- the command line ---- */
 
-/* ---- the databases ---- */
-
-static int read_one(struct run *r, const char *folder, struct error *e)
+/* Sets the moment of the restore in Q. A time such as "2h ago" becomes an absolute time, which is the same on
+ * each machine. */
+static int read_moment(const struct args *a, struct setup_request *q, struct error *e)
 {
-    r->all[r->count] = memory_or_end(malloc(sizeof(struct setup)));
-    return setup_read(r->all[r->count++], r->args, folder, e);
-}
-
-static int read_all(struct run *r, struct error *e)
-{
-    const char *name = databases_chosen(r->args);
-    struct database_folders folders;
-    char folder[DATABASE_NAME_MAX + 2];
-
-    databases_scan(r->args->words[0], true, &folders);
-    r->all = memory_or_end(calloc(folders.count + 2, sizeof(struct setup *)));
-    r->changed = memory_or_end(calloc(folders.count + 2, sizeof(struct setup *)));
-    int rv = read_one(r, NULL, e);
-    r->chosen = name == NULL ? r->all[0] : NULL;
-    for (unsigned i = 0; rv == 0 && i < folders.count; i++) {
-        rv = read_one(r, folders.entry[i]->d_name, e);
-        if (name != NULL && strcmp(folders.entry[i]->d_name + 1, name) == 0) {
-            r->chosen = r->all[r->count - 1];
-        }
-    }
-    databases_close(&folders);
-    if (rv == 0 && r->chosen == NULL) {
-        snprintf(folder, sizeof folder, "@%s", name);
-        rv = read_one(r, folder, e);
-        r->chosen = r->all[r->count - 1];
-    }
-    return rv;
-}
-
-static const char *name_of(const struct setup *s)
-{
-    return s->database[0] != '\0' ? s->database : DATABASE_DEFAULT;
-}
-
-/* Returns a database other than S that uses or used PORT, or NULL. */
-static const struct setup *port_owner(const struct run *r, const struct setup *s, unsigned port)
-{
-    for (struct setup **d = r->all; d < r->all + r->count; d++) {
-        for (unsigned i = 0; *d != s && i < (*d)->count; i++) {
-            if ((*d)->node[i].http_port == port || (*d)->node[i].peer_port == port) {
-                return *d;
-            }
-        }
-    }
-    return NULL;
-}
-
-static unsigned next_port(const struct run *r, unsigned port, unsigned but)
-{
-    while (port == but || port_owner(r, r->chosen, port) != NULL) {
-        port++;
-    }
-    return port;
-}
-
-/* Fails if PORT belongs to another database, even a dropped one: a node that was unreachable when its
- * database was dropped may still listen on the port. */
-static int check_port(const struct run *r, const struct setup *s, unsigned port, struct error *e)
-{
-    const struct setup *owner = port_owner(r, s, port);
-
-    if (port > UINT16_MAX) {
-        return error_set(e, Q_TOO_BIG, "no higher port is left: use --http-port and --peer-port");
-    }
-    if (owner == NULL) {
-        return 0;
-    }
-    return error_set(e, Q_CONFLICT, "port %u belongs to the %sdatabase %s", port,
-                     owner->state == SETUP_DROPPED ? "dropped " : "", name_of(owner));
-}
-
-/* ---- the database that the backups of --restore belong to ---- */
-
-/* Returns the existing database whose name or cluster name is NAME, or NULL. */
-static const struct setup *find_database(const struct run *r, const char *name)
-{
-    for (struct setup **d = r->all; d < r->all + r->count; d++) {
-        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): read_one() has allocated each */
-        if ((*d)->state == SETUP_EXISTS &&
-            (strcmp(name_of(*d), name) == 0 || strcmp((*d)->cluster, name) == 0)) {
-            return *d;
-        }
-    }
-    return NULL;
-}
-
-/* True if the path FROM is the backup-dir of the database S, or one of the subfolders, named with 8 hex
- * digits, that restored or new clusters write to. */
-static bool backs_up_to(const struct setup *s, const char *from)
-{
-    enum { HISTORY_DIGITS = 8 };
-    char dir[PATH_MAX];
-    size_t n = strlen(setup_backup_dir(s, s->node, dir));
-
-    if (s->state != SETUP_EXISTS || n == 0 || strncmp(from, dir, n) != 0) {
-        return false;
-    }
-    const char *rest = from + n + strspn(from + n, "/");
-    if (rest > from + n && strspn(rest, "0123456789abcdef") == HISTORY_DIGITS) {
-        rest += HISTORY_DIGITS;
-    }
-    return rest[strspn(rest, "/")] == '\0';
-}
-
-/* Returns the database whose backups are to be restored, or NULL if unknown. It is named by --backups-of, or
- * else is the only database that backs up to the directory in --restore. */
-static const struct setup *source_of(const struct run *r)
-{
-    const struct setup *source = NULL;
-    unsigned count = 0;
-
-    if (args_given(r->args, "backups-of")) {
-        return find_database(r, args_text(r->args, "backups-of"));
-    }
-    for (struct setup **d = r->all; d < r->all + r->count; d++) {
-        if (backs_up_to(*d, args_text(r->args, "restore"))) {
-            source = *d;
-            count++;
-        }
-    }
-    return count == 1 ? source : NULL;
-}
-
-/* For a restore of an existing database, decides whose backups to use: its own or another database's.
- * `quorate setup` cannot read the backups, so the commands that it prints for the operator check them. */
-static int choose_backups(const struct run *r, struct steps *t, struct error *e)
-{
-    const struct setup *s = r->chosen, *source = source_of(r);
-    const char *from = args_text(r->args, "restore");
-    bool is_copy = s->source[0] != '\0';
-
-    if (t->backups_of != NULL) {
-        t->source = source != NULL ? source : s;
-        return 0;
-    }
-    /* If this database was created as a copy of another, restore from the original's backups by default. */
-    if (source == NULL && is_copy) {
-        source = find_database(r, s->source);
-        t->source = source != NULL ? source : r->all[0];
-        return 0;
-    }
-    t->source = source != NULL ? source : s;
-    t->backups_of = name_of(t->source);
-    if (t->source == s || strcmp(s->source, DATABASE_ANY_SOURCE) == 0 ||
-        find_database(r, s->source) == source) {
-        return 0;
-    }
-    return error_set(e, Q_MISMATCH,
-                     "%s has the backups of the database %s, not of %s: name another directory (--list shows "
-                     "them), or confirm with --backups-of %s",
-                     from, t->backups_of, name_of(s), t->backups_of);
-}
-
-/* ---- a new database ---- */
-
-/* Prepares the settings of the new database that --database names. */
-static int begin_database(struct run *r, struct error *e)
-{
-    const struct setup *first = r->all[0];
-    struct setup *s = r->chosen;
-    struct options o;
-
-    assert(first != NULL);
-    s->is_copy = args_given(r->args, "restore");
-    const struct setup *source = s->is_copy ? source_of(r) : NULL;
-    s->model = source != NULL ? source : first;
-    if (s->is_copy) {
-        const char *name = source != NULL ? name_of(source) : args_text(r->args, "backups-of");
-
-        snprintf(s->source, sizeof s->source, "%s", name != NULL ? name : DATABASE_ANY_SOURCE);
-    }
-    int rv = setup_options(s->model, s->model->node, &o, e);
-    options_close(&o);
-    if (s->count == 0) {
-        s->http_port = next_port(r, first->http_port, 0);
-        s->peer_port = next_port(r, first->peer_port, s->http_port);
-    }
-    for (unsigned i = 0; rv == 0 && r->args->word_count == 1 && i < s->model->count; i++) {
-        struct setup_node node = {.added = true};
-
-        memcpy(node.name, s->model->node[i].name, sizeof node.name);
-        memcpy(node.host, s->model->node[i].host, sizeof node.host);
-        rv = setup_take(s, node, true, e);
-    }
-    return rv;
-}
-
-/* ---- adding, changing and removing machines ---- */
-
-/* Returns the machine NAME from any existing database, or NULL. */
-static const struct setup_node *find_machine(const struct run *r, const char *name)
-{
-    const struct setup_node *found = NULL;
-
-    for (unsigned i = 0; found == NULL && i < r->count; i++) {
-        found = r->all[i]->state == SETUP_EXISTS ? setup_find(r->all[i], name, false) : NULL;
-    }
-    return found;
-}
-
-/* True if the database S shares a machine with the default database. Only then is a machine that is added to
- * the default database also added to S. */
-static bool is_beside_default(const struct run *r, const struct setup *s)
-{
-    bool found = s == r->all[0];
-
-    for (unsigned i = 0; i < s->count; i++) {
-        found |= setup_find(r->all[0], s->node[i].name, false) != NULL;
-    }
-    return found;
-}
-
-/* Adds, replaces or removes the machine in the argument WORD (NAME or NAME=HOST), or renews its certificate,
- * in each database that the command applies to. */
-static int take_word(struct run *r, const char *word, struct error *e)
-{
-    const struct args *a = r->args;
-    bool adds = !args_flag(a, "replace") && !args_flag(a, "remove") && !args_flag(a, "renew");
-    bool has_host = strchr(word, '=') != NULL, is_taken = false;
-    struct setup_node node;
-
-    TRY(setup_read_word(word, &node, e));
-    const struct setup_node *own = setup_find(r->chosen, node.name, !adds);
-    const struct setup_node *known = own != NULL ? own : find_machine(r, node.name);
-    /* If the machine is already in the database that the command names, do not add it to any other database:
-     * it may have been removed from there on purpose. */
-    bool is_known = own != NULL;
-    if (known != NULL) {
-        memcpy(node.name, known->name, sizeof node.name);
-    }
-    if (known != NULL && !has_host) {
-        memcpy(node.host, known->host, sizeof node.host);
-    } else if (r->chosen->trial && !has_host) {
-        snprintf(node.host, sizeof node.host, "127.0.0.%u", r->chosen->last_id + 1);
-    } else if (adds && own == NULL && known != NULL && strcmp(known->host, node.host) != 0) {
-        return error_set(e, Q_CONFLICT, "machine \"%s\" is at %s in another database", node.name,
-                         known->host);
-    }
-    for (struct setup **d = r->changed; d < r->changed + r->changed_count; d++) {
-        if (setup_find(*d, node.name, false) != NULL ||
-            (adds && (*d == r->chosen || (!is_known && is_beside_default(r, *d))))) {
-            TRY(setup_take(*d, node, has_host, e));
-            is_taken = true;
-        }
-    }
-    return is_taken ? 0
-                    : error_set(e, Q_NOT_FOUND, "%s/nodes has no machine \"%s\"", r->chosen->dir, node.name);
-}
-
-/* True if the command gives all machines new certificates. With --account, --renew is for its token. */
-static bool renews_all(const struct args *a)
-{
-    return args_flag(a, "renew") && a->word_count == 1 && !args_given(a, "account");
-}
-
-static int check_changed(const struct run *r, struct setup *s, struct error *e)
-{
-    for (struct setup_node *node = s->node; node < s->node + s->count; node++) {
-        node->renewed |= renews_all(r->args);
-        if (node->added) {
-            TRY(check_port(r, s, node->http_port, e));
-            TRY(check_port(r, s, node->peer_port, e));
-        }
-    }
-    return setup_check_keys(s, e);
-}
-
-/* True if `quorate setup` should turn on backups for a named database. The user asks for that by giving
- * --database with an existing database, and no other change. */
-static bool adds_backups(const struct run *r)
-{
-    const struct args *a = r->args;
-
-    return r->chosen != r->all[0] && r->chosen->state == SETUP_EXISTS && a->word_count == 1 &&
-           !args_flag(a, "renew") && !args_given(a, "account");
-}
-
-static int change(struct run *r, struct error *e)
-{
-    const struct args *a = r->args;
-    bool is_for_one = args_given(a, "database") || args_given(a, "account");
-
-    for (struct setup **d = r->all; d < r->all + r->count; d++) {
-        if (*d == r->chosen || (!is_for_one && (*d)->state == SETUP_EXISTS)) {
-            r->changed[r->changed_count++] = *d;
-        }
-    }
-    if (r->chosen != r->all[0] && r->chosen->state == SETUP_NEW) {
-        TRY(begin_database(r, e));
-    }
-    for (unsigned i = 1; i < a->word_count; i++) {
-        TRY(take_word(r, a->words[i], e));
-    }
-    if (r->chosen->count == 0 || ((args_flag(a, "replace") || args_flag(a, "remove")) && a->word_count == 1 &&
-                                  !args_given(a, "account"))) {
-        return error_set(e, Q_INVALID, "name the nodes: quorate setup DIR db1 db2 db3");
-    }
-    for (unsigned i = 0; i < r->changed_count; i++) {
-        TRY(check_changed(r, r->changed[i], e));
-    }
-    for (unsigned i = 0; i < r->changed_count; i++) {
-        TRY(setup_write(r->changed[i], e));
-    }
-    if (adds_backups(r)) {
-        TRY(setup_add_backups(r->chosen, r->all[0], e));
-    }
-    /* Rewrite the default database's admin/env: older releases did not set QUORATE_DIRECTORY in it. */
-    return r->chosen != r->all[0] ? setup_write_admin(r->all[0], e) : 0;
-}
-
-/* ---- checks for backups or databases inside a data directory ---- */
-
-/* True if PATH is DIR, or lies in it. Compares only the strings; the shell commands that setup prints for the
- * operator check the real directories. */
-static bool is_within(const char *path, const char *dir)
-{
-    size_t n = strlen(dir);
-
-    while (n > 0 && dir[n - 1] == '/') {
-        n--;
-    }
-    return n > 0 && strncmp(path, dir, n) == 0 && (path[n] == '\0' || path[n] == '/');
-}
-
-/* Fails if backups or another database lie in DIR, the chosen database's data directory on MACHINE. */
-static int check_nesting_on(const struct run *r, const char *machine, const char *dir, struct error *e)
-{
-    int rv = 0;
-
-    for (struct setup **d = r->all; rv == 0 && d < r->all + r->count; d++) {
-        const struct setup_node *node = setup_find(*d, machine, false);
-        struct options o;
-
-        if (node == NULL || (*d)->state == SETUP_DROPPED) {
-            continue;
-        }
-        if (setup_options(*d, node, &o, NULL) == 0) {
-            enum option option = *d != r->chosen && is_within(options_text(&o, OPTION_dir), dir)
-                                     ? OPTION_dir
-                                     : OPTION_backup_dir;
-
-            if (is_within(options_text(&o, option), dir)) {
-                rv = error_set(e, Q_CONFLICT,
-                               "the %s of the database %s is inside the data directory %s: move it out, and "
-                               "correct %s/%s/quorated.ini",
-                               options_name(option), name_of(*d), dir, (*d)->dir, machine);
-            }
-        }
-        options_close(&o);
-    }
-    return rv;
-}
-
-/* Fails if a data directory of the chosen database contains backups or another database. Call it before
- * printing commands that empty those directories. */
-static int check_nesting(const struct run *r, struct error *e)
-{
-    const struct setup *s = r->chosen;
-    int rv = 0;
-
-    for (const struct setup_node *node = s->node; rv == 0 && node < s->node + s->count; node++) {
-        struct options o;
-        bool is_read = setup_options(s, node, &o, NULL) == 0;
-
-        rv = check_nesting_on(r, node->name, is_read ? options_text(&o, OPTION_dir) : s->data, e);
-        options_close(&o);
-    }
-    return rv;
-}
-
-/* ---- listing and dropping databases ---- */
-
-static int list(const struct run *r, struct error *e)
-{
-    static const char *const states[] = {
-        [SETUP_NEW] = "incomplete", [SETUP_EXISTS] = "active", [SETUP_DROPPING] = "dropping"};
-    json_t *rows = json_array();
-    struct table t;
-
-    table_begin(&t, "database|state|>http|>peers|machines|backups");
-    for (struct setup **d = r->all; d < r->all + r->count; d++) {
-        const struct setup *s = *d;
-        if (s->state == SETUP_DROPPED || s->count == 0) {
-            continue;
-        }
-        struct buf names = {.max = SIZE_MAX};
-        json_t *machines = json_array();
-        char dir[PATH_MAX];
-
-        for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
-            if (!setup_node_has(s, node, "dropped")) {
-                buf_printf(&names, "%s%s", names.len > 0 ? " " : "", node->name);
-                json_array_append_new(machines, json_string(node->name));
-            }
-        }
-        table_add(&t, name_of(s));
-        table_add(&t, states[s->state]);
-        table_addf(&t, "%u", s->http_port);
-        table_addf(&t, "%u", s->peer_port);
-        table_add_bytes(&t, names.data, names.len);
-        buf_close(&names);
-        table_add(&t, setup_backup_dir(s, s->node, dir));
-        json_array_append_new(rows, json_pack("{s:s,s:s,s:i,s:i,s:o,s:o*}", "database", name_of(s), "state",
-                                              states[s->state], "http", (int)s->http_port, "peers",
-                                              (int)s->peer_port, "machines", machines, "backup_dir",
-                                              json_string(dir)));
-    }
-    return answer_tell_table(r->args, rows, &t, e);
-}
-
-static int confirm_drop(struct setup *s, struct error *e)
-{
-    char name[SETUP_NAME_BYTES + 16];
-
-    for (unsigned i = 1; i < s->args->word_count; i++) {
-        const struct setup_node *node = setup_find(s, s->args->words[i], false);
-
-        if (node == NULL) {
-            return error_set(e, Q_NOT_FOUND, "%s/nodes has no machine \"%s\"", s->dir, s->args->words[i]);
-        }
-        snprintf(name, sizeof name, "%s/dropped", node->name);
-        TRY(setup_put_line(&s->files, name, "This machine has deleted the database.", e));
-    }
-    return 0;
-}
-
-/* Begins or continues dropping a database. The drop is complete only when every machine has confirmed the
- * deletion, since machines that missed it could form a majority and keep the database running. */
-static int drop(struct run *r, struct steps *t, struct error *e)
-{
-    struct setup *s = r->chosen;
-    char kept[PATH_MAX + SETUP_PLACE_BYTES];
-    unsigned left = 0;
-
-    if (r->args->word_count > 1 && s->state != SETUP_DROPPING) {
-        return error_set(e, Q_INVALID,
-                         "a machine can only confirm a drop that has begun: leave out its name");
-    }
-    TRY(setup_put_line(&s->files, "dropping", "Waits until each machine has deleted the database.", e));
-    TRY(setup_files_delete(&s->files, DATABASE_ENDPOINTS, e));
-    TRY(confirm_drop(s, e));
-    for (unsigned i = 0; i < s->count; i++) {
-        left += !setup_node_has(s, &s->node[i], "dropped");
-    }
-    snprintf(kept, sizeof kept, "%s/@%s", s->files.top, s->cluster);
-    if (left == 0) {
-        TRY(files_move_folder(s->dir, kept, e));
-    }
-    json_t *root = json_pack("{s:s,s:i}", "database", s->database, "machines_left", (int)left);
-    if (left == 0) {
-        return answer_tell(r->args, root,
-                           "The database %s is dropped. Its backups stay, and its keys are in %s.",
-                           s->database, kept);
-    }
-    TRY(answer_tell(r->args, root, "The drop of %s waits for %u of %u machines.", s->database, left,
-                    s->count));
-    if (r->args->word_count == 1 && !args_flag(r->args, "json")) {
-        steps_drop(t, s);
-    }
-    return 0;
-}
-
-/* ---- checking the command line, and running the setup ---- */
-
-/* Sets R->moment. A time such as "2h ago" becomes an absolute time, which is the same on each machine. */
-static int read_moment(struct run *r, struct error *e)
-{
-    const struct args *a = r->args;
     int given = args_given(a, "at") + args_given(a, "before") + args_given(a, "index");
     const char *index = args_text(a, "index");
     uint64_t at_ms = 0;
@@ -523,11 +38,11 @@ static int read_moment(struct run *r, struct error *e)
     TRY(place_check_history(a, e));
     int rv = time_option(a, "at", clock_wall_ms(), &at_ms, e);
     if (at_ms != 0) {
-        snprintf(r->moment, sizeof r->moment, " --at %s", time_text(at_ms).text);
+        snprintf(q->restore.moment, sizeof q->restore.moment, " --at %s", time_text(at_ms).text);
     } else if (args_given(a, "before")) {
-        snprintf(r->moment, sizeof r->moment, " --before %" PRId64, args_number(a, "before"));
+        snprintf(q->restore.moment, sizeof q->restore.moment, " --before %" PRId64, args_number(a, "before"));
     } else if (index != NULL) {
-        snprintf(r->moment, sizeof r->moment, " --index %s", index);
+        snprintf(q->restore.moment, sizeof q->restore.moment, " --index %s", index);
     }
     return rv;
 }
@@ -568,72 +83,133 @@ static int check_options(const struct args *a, struct error *e)
             e, Q_INVALID,
             "--drop needs --database NAME, without --encrypt; the default database cannot be dropped");
     }
-    return databases_check_name(databases_chosen(a), e);
+    return 0;
 }
 
-/* Checks that the command-line options are valid for the state, such as new or existing, of the database that
- * they apply to. */
-static int check_database(const struct run *r, struct error *e)
+static enum setup_action action_of(const struct args *a)
 {
-    const struct args *a = r->args;
+    /* With --account, the options --renew and --remove are for the account. */
+    static const char *const names[] = {[SETUP_RENEW] = "renew",
+                                        [SETUP_REPLACE] = "replace",
+                                        [SETUP_REMOVE] = "remove",
+                                        [SETUP_DROP] = "drop",
+                                        [SETUP_LIST] = "list"};
+
+    if (args_given(a, "account")) {
+        return SETUP_ACCOUNT;
+    }
+    for (enum setup_action i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (names[i] != NULL && args_flag(a, names[i])) {
+            return i;
+        }
+    }
+    return args_given(a, "restore") ? SETUP_RESTORE : SETUP_ADD;
+}
+
+static enum account_action account_action_of(const struct args *a)
+{
+    if (args_flag(a, "renew")) {
+        return ACCOUNT_RENEW;
+    }
+    if (args_flag(a, "revoke")) {
+        return ACCOUNT_REVOKE;
+    }
+    return args_flag(a, "remove") ? ACCOUNT_REMOVE : ACCOUNT_ADD;
+}
+
+static int read_request(const struct args *a, struct setup_request *ret_request, struct error *e)
+{
+    if (a->word_count == 0) {
+        return error_set(e, Q_INVALID, "DIR is missing (usage: quorate setup " USAGE ")");
+    }
+    TRY(check_options(a, e));
+    *ret_request = (struct setup_request){
+        .dir = a->words[0],
+        .action = action_of(a),
+        .database = databases_chosen(a),
+        .is_for_one = args_given(a, "database"),
+        .machines = a->words + 1,
+        .machine_count = a->word_count - 1,
+        .http_port = {(unsigned)args_number(a, "http-port"), args_given(a, "http-port")},
+        .peer_port = {(unsigned)args_number(a, "peer-port"), args_given(a, "peer-port")},
+        .days = (unsigned)args_number(a, "days"),
+        .trial = args_flag(a, "trial"),
+        .encrypt = args_flag(a, "encrypt"),
+        .account = {.name = args_text(a, "account"),
+                    .action = account_action_of(a),
+                    .perms = args_text(a, "perms"),
+                    .has_token = args_flag(a, "token")},
+        .restore = {.from = args_text(a, "restore"),
+                    .history = args_text(a, "history"),
+                    .backups_of = args_text(a, "backups-of"),
+                    .key_file = args_text(a, "backup-key-file"),
+                    .credentials = args_text(a, "backup-credentials")},
+    };
+    return read_moment(a, ret_request, e);
+}
+
+/* ---- the results ---- */
+
+static int list(const struct args *a, const struct setup_directory *r, struct error *e)
+{
+    static const char *const states[] = {
+        [SETUP_NEW] = "incomplete", [SETUP_EXISTS] = "active", [SETUP_DROPPING] = "dropping"};
+    json_t *rows = json_array();
+    struct table t;
+
+    table_begin(&t, "database|state|>http|>peers|machines|backups");
+    for (struct setup **d = r->all; d < r->all + r->count; d++) {
+        const struct setup *s = *d;
+        if (s->state == SETUP_DROPPED || s->count == 0) {
+            continue;
+        }
+        struct buf names = {.max = SIZE_MAX};
+        json_t *machines = json_array();
+        const struct setup_value dir = setup_backup_dir(s, s->node);
+
+        for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
+            if (!setup_node_has(s, node, "dropped")) {
+                buf_printf(&names, "%s%s", names.len > 0 ? " " : "", node->name);
+                json_array_append_new(machines, json_string(node->name));
+            }
+        }
+        table_add(&t, setup_name(s));
+        table_add(&t, states[s->state]);
+        table_addf(&t, "%u", s->http_port);
+        table_addf(&t, "%u", s->peer_port);
+        table_add_bytes(&t, names.data, names.len);
+        buf_close(&names);
+        table_add(&t, dir.text);
+        json_array_append_new(rows, json_pack("{s:s,s:s,s:i,s:i,s:o,s:o*}", "database", setup_name(s),
+                                              "state", states[s->state], "http", (int)s->http_port, "peers",
+                                              (int)s->peer_port, "machines", machines, "backup_dir",
+                                              json_string(dir.text)));
+    }
+    return answer_tell_table(a, rows, &t, e);
+}
+
+static int drop(const struct args *a, struct setup_directory *r, struct steps *t, struct error *e)
+{
     const struct setup *s = r->chosen;
-    bool is_named = s != r->all[0], creates = is_named && s->state == SETUP_NEW && !args_flag(a, "drop");
-    bool changes = args_flag(a, "renew") || args_flag(a, "replace") || args_flag(a, "remove") ||
-                   args_given(a, "account");
+    struct setup_drop done;
 
-    if ((is_named || args_flag(a, "list")) && r->all[0]->state == SETUP_NEW) {
-        return error_set(e, Q_NOT_FOUND, "%s has no cluster: first run quorate setup %s db1 db2 db3",
-                         s->files.top, s->files.top);
+    TRY(setup_directory_drop(r, &done, e));
+    json_t *root = json_pack("{s:s,s:i}", "database", s->database, "machines_left", (int)done.machines_left);
+    if (done.machines_left == 0) {
+        return answer_tell(a, root, "The database %s is dropped. Its backups stay, and its keys are in %s.",
+                           s->database, done.kept);
     }
-    if ((creates && changes) || (args_flag(a, "drop") && s->count == 0)) {
-        return error_set(e, Q_NOT_FOUND, "%s has no database \"%s\": --list shows them", s->files.top,
-                         s->database);
-    }
-    if (s->state == SETUP_DROPPING && !args_flag(a, "drop")) {
-        return error_set(e, Q_CONFLICT,
-                         "the drop of the database %s is not finished: --drop shows what is left",
-                         s->database);
-    }
-    if (args_flag(a, "run") && (!(creates || args_flag(a, "drop")) || s->trial || args_flag(a, "json"))) {
-        return error_set(
-            e, Q_INVALID,
-            "--run goes with a new --database NAME or with --drop, and not with --trial or --json");
-    }
-    if (args_given(a, "restore") && args_flag(a, "encrypt") && !creates) {
-        return error_set(e, Q_INVALID, "--encrypt does not go with --restore");
-    }
-    if ((args_given(a, "restore") || args_given(a, "account")) && !creates &&
-        (s->state == SETUP_NEW || a->word_count > 1)) {
-        return error_set(e, Q_INVALID,
-                         "--account and --restore need the directory of an earlier quorate setup, and no "
-                         "names of machines");
+    TRY(answer_tell(a, root, "The drop of %s waits for %u of %u machines.", s->database, done.machines_left,
+                    s->count));
+    if (r->request->machine_count == 0 && !args_flag(a, "json")) {
+        steps_drop(t);
     }
     return 0;
 }
 
-static int check_directory(const struct run *r, struct error *e)
+static int print_json(const struct setup_directory *r)
 {
-    const struct setup *first = r->all[0];
-    bool may_make_ca = renews_all(r->args) && !args_given(r->args, "database");
-
-    if (first->state == SETUP_NEW) {
-        return 0;
-    }
-    if (first->trial && !setup_files_has(&first->files, "trial")) {
-        return error_set(e, Q_CONFLICT, "%s was made without --trial: choose another directory", first->dir);
-    }
-    if (setup_node_has(first, first->node, "http.pem") && !setup_files_has(&first->files, "ca.pem") &&
-        !may_make_ca) {
-        return error_set(e, Q_NOT_FOUND,
-                         "%s/ca.pem is missing: put it back, or make a new CA and new certificates for "
-                         "all machines: quorate setup %s --renew",
-                         first->dir, first->dir);
-    }
-    return 0;
-}
-
-static void print_json(const struct setup *s, const struct steps *t)
-{
+    const struct setup *s = r->chosen;
     json_t *nodes = json_array();
 
     for (unsigned i = 0; i < s->count; i++) {
@@ -641,17 +217,21 @@ static void print_json(const struct setup *s, const struct steps *t)
                                                s->node[i].name, "host", s->node[i].host, "added",
                                                (int)s->node[i].added));
     }
-    answer_print(json_pack("{s:s,s:s,s:i,s:i,s:i,s:i,s:o,s:s*}", "dir", s->files.dir, "database", name_of(s),
-                           "http", (int)s->node[0].http_port, "peers", (int)s->node[0].peer_port, "written",
-                           (int)s->files.written, "kept", (int)s->files.kept, "nodes", nodes, "backups_of",
-                           t->backups_of));
+    return answer_print(json_pack("{s:s,s:s,s:i,s:i,s:i,s:i,s:o,s:s*}", "dir", s->files.dir, "database",
+                                  setup_name(s), "http", (int)s->node[0].http_port, "peers",
+                                  (int)s->node[0].peer_port, "written", (int)s->files.written, "kept",
+                                  (int)s->files.kept, "nodes", nodes, "backups_of", r->backups_of));
 }
 
-/* A second machine that joins a single node stays a standby. */
-static void warn_of_two_voters(const struct setup *s)
+static void print_warnings(const struct setup *s)
 {
     bool is_named = s->database[0] != '\0';
+    struct error why;
 
+    if (setup_accounts_check(&s->files, &why) != 0) {
+        fprintf(stderr, "warning: no node starts with %s/%s\n", s->files.dir, why.text);
+    }
+    /* A second machine that joins a single node stays a standby. */
     if (s->count == 2 && ((s->state == SETUP_NEW && !s->node[1].joins) || s->removed > 0)) {
         fprintf(stderr,
                 "warning: %s%s%stwo voters survive no failure, because each write needs both: add a third "
@@ -660,82 +240,84 @@ static void warn_of_two_voters(const struct setup *s)
     }
 }
 
-static int perform(struct run *r, struct steps *t, struct error *e)
+static int perform(const struct args *a, struct setup_directory *r, struct steps *t, struct error *e)
 {
-    const struct args *a = r->args;
+    const struct setup *s = r->chosen;
+    enum setup_action action = r->request->action;
+    bool creates = s != r->all[0] && s->state == SETUP_NEW;
+    bool only_prints = action == SETUP_RESTORE && s->state == SETUP_EXISTS;
 
-    TRY(check_options(a, e));
-    TRY(read_all(r, e));
-    TRY(check_database(r, e));
-    TRY(check_directory(r, e));
-    TRY(read_moment(r, e));
-    if (args_flag(a, "list")) {
-        return list(r, e);
+    if (args_flag(a, "run") && (!(creates || action == SETUP_DROP) || s->trial || args_flag(a, "json"))) {
+        return error_set(
+            e, Q_INVALID,
+            "--run goes with a new --database NAME or with --drop, and not with --trial or --json");
     }
-    bool only_prints = args_given(a, "restore") && r->chosen->state == SETUP_EXISTS;
-    if (only_prints || (args_flag(a, "drop") && a->word_count == 1)) {
-        TRY(check_nesting(r, e));
+    if (action == SETUP_LIST) {
+        return list(a, r, e);
     }
-    if (args_flag(a, "drop")) {
-        return drop(r, t, e);
+    if (action == SETUP_DROP) {
+        return drop(a, r, t, e);
     }
-    TRY(only_prints ? choose_backups(r, t, e) : change(r, e));
+    TRY(only_prints ? setup_directory_choose_backups(r, e) : setup_directory_change(r, e));
     for (unsigned i = 0; i < r->changed_count; i++) {
-        warn_of_two_voters(r->changed[i]);
+        print_warnings(r->changed[i]);
     }
     if (args_flag(a, "json")) {
-        print_json(r->chosen, t);
-        return 0;
+        return print_json(r);
     }
-    if (only_prints) {
-        return steps_restore(t, r->chosen, e);
-    }
-    for (unsigned i = 0; i < r->changed_count; i++) {
-        printf("%s", i > 0 ? "\n" : "");
-        TRY(steps_install(t, r->changed[i], e));
-    }
-    steps_use(r->chosen, r->changed, r->changed_count);
-    return 0;
+    return only_prints ? steps_restore(t, e) : steps_install(t, e);
 }
 
 static int run_in_directory(const struct args *a, struct error *e)
 {
-    struct run r = {.args = a};
-    struct steps t = {
-        .moment = r.moment, .backups_of = args_text(a, "backups-of"), .commands = {.max = SIZE_MAX}};
-    int lock = open(a->words[0], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct setup_request request;
+    struct setup_directory directory;
+    struct steps t = {.out = stdout, .directory = &directory, .commands = {.max = SIZE_MAX}};
 
-    if (lock >= 0) {
-        /* Lock the directory, because two concurrent runs of `quorate setup` would choose the same ports. */
-        flock(lock, LOCK_EX);
+    TRY(read_request(a, &request, e));
+    int rv = setup_directory_open(&directory, &request, e);
+    if (rv == 0) {
+        rv = perform(a, &directory, &t, e);
     }
-    int rv = perform(&r, &t, e);
-    if (lock >= 0) {
-        close(lock);
-    }
+    setup_directory_close(&directory); /* the steps of a drop need its lock */
     if (rv == 0 && args_flag(a, "run")) {
-        rv = steps_run(&t, args_flag(a, "drop"), e);
+        rv = steps_run(&t, request.action == SETUP_DROP, progress_reporter(), e);
     }
-    for (unsigned i = 0; i < r.count; i++) {
-        free(r.all[i]);
-    }
-    free(r.all);
-    free(r.changed);
     buf_close(&t.commands);
     return rv;
 }
 
+static int install(const struct args *a, struct error *e)
+{
+    struct server_installation done;
+
+    if (a->word_count > 0) {
+        return error_set(e, Q_INVALID, "--install takes no directory and no names: run it on each server");
+    }
+    for (unsigned i = 0; i < a->option_count; i++) {
+        const char *name = a->option[i]->name;
+
+        if (a->given[i] && strcmp(name, "install") != 0 && strcmp(name, "json") != 0) {
+            return error_set(e, Q_INVALID, "--install does not go with --%s", name);
+        }
+    }
+    TRY(server_install(&done, e));
+    return answer_tell(
+        a,
+        json_pack("{s:s,s:i,s:i}", "dir", done.top, "written", (int)done.files.written, "kept",
+                  (int)done.files.kept),
+        "The units quorated and quorated@NAME, and the links in " SERVER_LINKS
+        ", use the programs in %s.\n%s",
+        done.top,
+        done.had_units
+            ? "A node that runs keeps its version. When the other nodes are ready: systemctl restart quorated"
+            : "No node runs yet. Next, on your own machine: quorate setup DIR db1 db2 db3");
+}
+
 static int setup_run(const struct args *a, struct error *e)
 {
-    int rv;
+    int rv = args_flag(a, "install") ? install(a, e) : run_in_directory(a, e);
 
-    if (args_flag(a, "install")) {
-        rv = server_install(a, e);
-    } else if (a->word_count == 0) {
-        rv = error_set(e, Q_INVALID, "DIR is missing (usage: quorate setup " USAGE ")");
-    } else {
-        rv = run_in_directory(a, e);
-    }
     return rv == Q_INVALID ? OUTCOME_USAGE : rv;
 }
 

@@ -1,43 +1,26 @@
 #include "cli/setup/local_cluster.h"
 
 #include <arpa/inet.h>
-#include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <netinet/in.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/shorten.h"
 #include "cli/common/files.h"
-#include "cli/setup/process.h"
-#include "cli/setup/setup_files.h"
-#include "cli/terminal/command.h"
+#include "cli/setup/setup_accounts.h"
 #include "clients/c/answer.h"
-#include "clients/c/credentials.h"
 #include "clients/c/databases.h"
-#include "clients/c/node_words.h"
-#include "clients/c/trust.h"
 #include "env/text_file.h"
 
-#define LAST_CLUSTER ".quorate_local"
-
 enum {
-    LOCAL_FILE_MAX = PATH_MAX + 16,
-    SECRET_BYTES = 32,
     PEER_PORT_OFFSET = 1000,
     CERTIFICATE_DAYS = 800,
     LOCAL_PORTS_FIRST = 10081, /* 10080 is the highest port that browsers and fetch() refuse */
     BLOCKS_LEAST = 32,
-    READY_PROBE_MS = 1000,
-    LOG_TAIL = 2000, /* more than the longest line of a log */
-    ARGUMENTS_MAX = 128,
-    ARGUMENT_BYTES_MAX = 4 * 1024 * 1024,
 };
 
 /* ---- ports ---- */
@@ -76,6 +59,13 @@ static int check_port(unsigned port, struct error *e)
     }
     close(fd);
     return 0;
+}
+
+int local_node_check_ports(const struct local_node *node, struct error *e)
+{
+    return check_port(node->http_port, e) != 0 || check_port(node->peer_port, e) != 0
+               ? error_wrap(e, "node %u", node->id)
+               : 0;
 }
 
 /* Counts the blocks from LOCAL_PORTS_FIRST on. They end below the kernel's ephemeral range if that leaves
@@ -149,12 +139,7 @@ static int make_certificates(const struct local_cluster *c, struct error *e)
 
     TRY(setup_put_ca(&files, e));
     TRY(setup_put_certificate(&files, "http.pem", "http.key", SETUP_OWNER, &subject, CERTIFICATE_DAYS, e));
-    return setup_put_accounts(&files, e);
-}
-
-static void put_path(const struct local_cluster *c, const char *name, char path[LOCAL_FILE_MAX])
-{
-    snprintf(path, LOCAL_FILE_MAX, "%s/%s", c->dir, name);
+    return setup_accounts_create(&files, e);
 }
 
 /* Returns JSON true if IS_SET, and otherwise NULL, which json_pack() leaves out. */
@@ -166,7 +151,7 @@ static json_t *flag(bool is_set)
 int local_cluster_save(const struct local_cluster *c, struct error *e)
 {
     json_t *nodes = json_array(), *root;
-    char path[LOCAL_FILE_MAX], urls[LOCAL_URLS_MAX], *text;
+    char path[PATH_MAX + 16], urls[LOCAL_URLS_MAX], *text;
     int rv;
 
     for (unsigned i = 0; i < c->count; i++) {
@@ -182,11 +167,11 @@ int local_cluster_save(const struct local_cluster *c, struct error *e)
     if (text == NULL) {
         return error_set(e, Q_INVALID, "a path or flag is not UTF-8");
     }
-    put_path(c, "cluster.json", path);
+    snprintf(path, sizeof path, "%s/cluster.json", c->dir);
     rv = files_put_line(path, FILES_OWN, text, e);
     free(text);
     TRY(rv);
-    put_path(c, DATABASE_ENDPOINTS, path);
+    snprintf(path, sizeof path, "%s/" DATABASE_ENDPOINTS, c->dir);
     return files_put_line(path, FILES_OWN, local_cluster_urls(c, urls), e);
 }
 
@@ -207,7 +192,7 @@ static int plan_nodes(struct local_cluster *c, const struct local_plan *plan, st
     for (size_t i = 0; rv == 0 && i < c->count; i++) {
         struct local_node *n = &c->nodes[i];
         n->id = (unsigned)i + 1;
-        n->joined = plan->is_copy && i > 0;
+        n->joined = plan->restore != NULL && i > 0;
         n->http_port = first_http + (unsigned)i;
         n->peer_port = first_peer + (unsigned)i;
         if (n->http_port > 65535 || n->peer_port > 65535) {
@@ -260,7 +245,7 @@ int local_cluster_create(const char *dir, const struct local_plan *plan, struct 
     if (c->tls) {
         TRY(make_certificates(c, e));
     }
-    TRY(setup_put_random(&files, "secret", SECRET_BYTES, e));
+    TRY(setup_put_random(&files, "secret", SETUP_SECRET_BYTES, e));
     return local_cluster_save(c, e);
 }
 
@@ -348,7 +333,7 @@ static int read_settings(struct local_cluster *c, const json_t *root, struct err
 int local_cluster_load(const char *dir, struct local_cluster *ret_cluster, struct error *e)
 {
     struct local_cluster *c = ret_cluster;
-    char path[LOCAL_FILE_MAX];
+    char path[PATH_MAX + 16];
     json_error_t where;
     json_t *root;
     int rv;
@@ -357,7 +342,7 @@ int local_cluster_load(const char *dir, struct local_cluster *ret_cluster, struc
     if (realpath(dir, c->dir) == NULL) {
         return error_errno(e, errno, "%s", dir);
     }
-    put_path(c, "cluster.json", path);
+    snprintf(path, sizeof path, "%s/cluster.json", c->dir);
     if (access(path, R_OK) != 0) {
         return errno == ENOENT ? error_set(e, Q_NOT_FOUND, "%s holds no cluster (no cluster.json)", c->dir)
                                : error_errno(e, errno, "%s", path);
@@ -374,6 +359,23 @@ void local_cluster_close(struct local_cluster *c)
 {
     json_decref(c->flags);
     c->flags = NULL;
+}
+
+const char *local_flags_value(const json_t *flags, const char *name)
+{
+    size_t n = strlen(name);
+
+    for (size_t i = 0; i < json_array_size(flags); i++) {
+        const char *word = json_string_value(json_array_get(flags, i));
+
+        if (strncmp(word, name, n) == 0 && word[n] == '=') {
+            return word + n + 1;
+        }
+        if (strcmp(word, name) == 0) {
+            return i + 1 < json_array_size(flags) ? json_string_value(json_array_get(flags, i + 1)) : "";
+        }
+    }
+    return NULL;
 }
 
 bool local_flags_are_temporary(const json_t *flags)
@@ -492,332 +494,4 @@ const char *local_cluster_urls(const struct local_cluster *c, char urls[LOCAL_UR
         n += (size_t)snprintf(urls + n, LOCAL_URLS_MAX - n, "%s%s", i > 0 ? "," : "", list.url[i]);
     }
     return urls;
-}
-
-/* ---- processes ---- */
-
-/* Returns the path of the program that NODE was last started with. */
-static const char *read_program(const struct local_cluster *c, const struct local_node *node,
-                                char text[PATH_MAX])
-{
-    return text_file_line(node->program_file, text, PATH_MAX) ? text : c->quorated;
-}
-
-static int write_program(const struct local_cluster *c, const struct local_node *node, struct error *e)
-{
-    if (strcmp(c->program, c->quorated) == 0) {
-        (void)files_delete(node->program_file, NULL);
-        return 0;
-    }
-    return files_put_line(node->program_file, FILES_OWN, c->program, e);
-}
-
-int local_node_find(const struct local_cluster *c, const struct local_node *node, pid_t *ret_pid, int *ret_fd,
-                    struct error *e)
-{
-    char program[PATH_MAX];
-    long pid = text_file_line(node->pid_file, program, sizeof program) ? strtol(program, NULL, 10) : 0;
-    int fd, rv;
-
-    if (pid == 0) {
-        return error_set(e, Q_NOT_FOUND, "node %u is not running", node->id);
-    }
-    rv = process_open((pid_t)pid, read_program(c, node, program),
-                      local_flags_are_temporary(c->flags) ? c->secret : node->dir, &fd, e);
-    if (rv != 0) {
-        return rv == Q_NOT_FOUND ? error_set(e, Q_NOT_FOUND, "node %u is not running", node->id) : rv;
-    }
-    *ret_pid = (pid_t)pid;
-    if (ret_fd != NULL) {
-        *ret_fd = fd;
-    } else {
-        close(fd);
-    }
-    return 0;
-}
-
-bool local_cluster_has_grown(const struct local_cluster *c)
-{
-    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
-        if (n->joined && !n->removed) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Appends --members with all initial members, removed ones included. */
-static void put_members(const struct local_cluster *c, struct buf *line)
-{
-    buf_printf(line, "--members%c", 0);
-    for (const struct local_node *n = c->nodes; n < c->nodes + c->count && !n->joined; n++) {
-        buf_printf(line, "%s%u=127.0.0.1:%u", n > c->nodes ? "," : "", n->id, n->peer_port);
-    }
-    buf_put_u8(line, 0);
-}
-
-/* Appends --join with the other members. An initial member then bootstraps no cluster after a lost disk. */
-static void put_join(const struct local_cluster *c, const struct local_node *node, struct buf *line)
-{
-    unsigned count = 0;
-
-    buf_printf(line, "--join%c", 0);
-    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
-        if (!n->removed && n != node) {
-            buf_printf(line, "%s127.0.0.1:%u", count++ > 0 ? "," : "", n->peer_port);
-        }
-    }
-    buf_put_u8(line, 0);
-}
-
-static int spawn(const struct local_cluster *c, const struct local_node *node, pid_t *ret_pid,
-                 struct error *e)
-{
-    char *argv[ARGUMENTS_MAX];
-    struct buf line; /* the command-line arguments of the node to start, each followed by a NUL */
-    unsigned n = 0;
-
-    buf_init(&line, ARGUMENT_BYTES_MAX);
-    buf_printf(&line, "%s%c", c->program, 0);
-    if (!local_flags_are_temporary(c->flags)) {
-        buf_printf(&line, "--id%c%u%c--dir%c%s%c", 0, node->id, 0, 0, node->dir, 0);
-        if (!node->joined) {
-            put_members(c, &line);
-        }
-        if (node->joined || local_cluster_has_grown(c)) {
-            put_join(c, node, &line);
-        }
-    }
-    buf_printf(&line, "--http%c127.0.0.1:%u%c--secret-file%c%s%c", 0, node->http_port, 0, 0, c->secret, 0);
-    if (node->joined) {
-        buf_printf(&line, "--listen%c127.0.0.1:%u%c", 0, node->peer_port, 0);
-    }
-    if (node->replaces != 0) {
-        buf_printf(&line, "--replace%c%u%c", 0, node->replaces, 0);
-    }
-    if (c->tls) {
-        buf_printf(&line, "--http-cert=%s/http.pem%c--http-key=%s/http.key%c--auth=%s/accounts.json%c",
-                   c->dir, 0, c->dir, 0, c->dir, 0);
-    }
-    for (size_t i = 0; i < json_array_size(c->flags); i++) {
-        buf_printf(&line, "%s%c", json_string_value(json_array_get(c->flags, i)), 0);
-    }
-    int rv = buf_check(&line, "the command line of a node", e);
-    for (char *at = (char *)line.data; rv == 0 && at < (char *)line.data + line.len; at += strlen(at) + 1) {
-        argv[n++] = at;
-    }
-    argv[n] = NULL;
-    if (rv == 0) {
-        rv = process_spawn(argv, node->log, ret_pid, e);
-    }
-    buf_close(&line);
-    return rv;
-}
-
-int local_node_check_ports(const struct local_node *node, struct error *e)
-{
-    return check_port(node->http_port, e) != 0 || check_port(node->peer_port, e) != 0
-               ? error_wrap(e, "node %u", node->id)
-               : 0;
-}
-
-int local_node_start(const struct local_cluster *c, struct local_node *node, struct error *e)
-{
-    pid_t pid = 0;
-    int rv;
-
-    if (local_node_find(c, node, &pid, NULL, NULL) == 0) {
-        return error_set(e, Q_CONFLICT, "node %u is already running (process %d)", node->id, (int)pid);
-    }
-    TRY(local_node_check_ports(node, e));
-    rv = write_program(c, node, e);
-    if (rv == 0) {
-        rv = spawn(c, node, &pid, e);
-    }
-    node->started = rv == 0;
-    if (rv == 0) {
-        char number[16];
-
-        snprintf(number, sizeof number, "%d", (int)pid);
-        rv = files_put_line(node->pid_file, FILES_OWN, number, e);
-    }
-    return rv != 0 ? error_wrap(e, "node %u", node->id) : 0;
-}
-
-/* The last line of the node's log. */
-static void last_words(const struct local_node *node, char *to, size_t max)
-{
-    FILE *log = fopen(node->log, "re");
-    char tail[LOG_TAIL + 1], *line;
-    size_t n = 0;
-
-    if (log != NULL) {
-        if (fseek(log, -LOG_TAIL, SEEK_END) != 0) {
-            rewind(log);
-        }
-        n = fread(tail, 1, LOG_TAIL, log);
-        fclose(log);
-    }
-    while (n > 0 && (tail[n - 1] == '\n' || tail[n - 1] == '\r')) {
-        n--;
-    }
-    tail[n] = 0;
-    line = strrchr(tail, '\n');
-    shorten_printf(to, max, "%s", line != NULL ? line + 1 : tail);
-}
-
-/* A node that has not joined yet serves no HTTP, but its log says why it waits. */
-static void why_not_joined(const struct local_node *node, char why[LOCAL_WHY_MAX])
-{
-    char line[LOG_TAIL];
-    const char *text;
-    size_t n;
-
-    last_words(node, line, sizeof line);
-    text = strstr(line, " join_waiting ") != NULL ? strstr(line, "why=\"") : NULL;
-    if (text != NULL) {
-        text += strlen("why=\"");
-        n = strlen(text);
-        shorten_printf(why, LOCAL_WHY_MAX, "%.*s", (int)(n > 0 && text[n - 1] == '"' ? n - 1 : n), text);
-    }
-}
-
-/* Writes the reason why NODE is not ready into WHY. It is usually the last line of REFUSED, the error from
- * /readyz, without the prefix [+] or [-]. */
-static void why_not_ready(const struct local_node *node, const struct error *refused, char why[LOCAL_WHY_MAX])
-{
-    const char *line = strrchr(refused->text, '\n');
-
-    /* Hide the node's advice to run `quorate member move`, because a local node never changes its address. */
-    if (node_words_in(refused->text, WORDS_ADVISES_MOVE)) {
-        snprintf(why, LOCAL_WHY_MAX, "no leader is elected yet");
-    } else if (line != NULL && line[1] == '[' && strlen(line) > 4) {
-        shorten_printf(why, LOCAL_WHY_MAX, "%s", line + 4);
-    } else {
-        why_not_joined(node, why);
-    }
-}
-
-int local_node_ready(const struct local_cluster *c, const struct local_node *node, bool *ret_ready,
-                     char ret_why[LOCAL_WHY_MAX], struct error *e)
-{
-    struct endpoints one = {.count = 1};
-    struct client_request request = {
-        .method = "GET", .target = "/readyz", .policy = CLIENT_PROBE, .timeout_ms = READY_PROBE_MS};
-    struct client_response response;
-    struct client *client;
-    struct error refused = {.code = Q_OK};
-    char words[ERROR_TEXT_MAX];
-    pid_t pid;
-    int rv = 0;
-
-    if (local_node_find(c, node, &pid, NULL, NULL) != 0) {
-        last_words(node, words, sizeof words);
-        return error_set(e, Q_CLOSED, "node %u has ended; the last line of its log: %s", node->id, words);
-    }
-    local_node_url(c, node, one.url[0]);
-    TRY(client_new(&one, READY_PROBE_MS, &client, e));
-    *ret_ready = false;
-    ret_why[0] = 0;
-    if (client_call(client, &request, &response, &refused) == 0) {
-        *ret_ready = response.status == 200;
-        /* Fail at once if the login is refused, because waiting would not help. */
-        rv = response.status == 401 ? client_refusal(&response, e) : 0;
-        client_response_close(&response);
-    } else {
-        why_not_ready(node, &refused, ret_why);
-    }
-    client_free(client);
-    if (!node_words_in(refused.text, WORDS_REMOVED)) {
-        return rv;
-    }
-    return error_set(e, Q_CONFLICT, "node %u was removed from the cluster, and %s can be deleted", node->id,
-                     shorten_whole_or(node->dir, "its directory"));
-}
-
-/* ---- how commands reach the cluster ---- */
-
-int local_access_take(const struct local_cluster *c, struct error *e)
-{
-    const struct setup_files files = {.dir = c->dir};
-    char ca[PATH_MAX + 16];
-    struct buf password;
-
-    if (!c->tls) {
-        return 0;
-    }
-    snprintf(ca, sizeof ca, "%s/ca.pem", c->dir);
-    /* Load the CA first, so that no server gets the password if the CA cannot be read. */
-    TRY(trust_use(ca, e));
-    /* Do not log in as the administrator if the process already has credentials. */
-    if (credentials_header() != NULL) {
-        return 0;
-    }
-    TRY(setup_files_get(&files, "admin/password", &password, e));
-    password.data[strcspn((char *)password.data, "\r\n")] = '\0';
-    int rv = credentials_use("admin", (char *)password.data, e);
-    buf_wipe(&password);
-    return rv;
-}
-
-static bool home_file(const char *name, char path[PATH_MAX])
-{
-    const char *home = getenv("HOME");
-
-    return home != NULL && home[0] == '/' && snprintf(path, PATH_MAX, "%s/%s", home, name) < PATH_MAX;
-}
-
-static bool read_last(char dir[PATH_MAX])
-{
-    char path[PATH_MAX];
-    return home_file(LAST_CLUSTER, path) && text_file_line(path, dir, PATH_MAX);
-}
-
-void local_access_find(const struct args *a, struct endpoints *ret_endpoints)
-{
-    struct local_cluster c;
-    char dir[PATH_MAX];
-    /* If the local cluster cannot be loaded, the error is ignored, and the default endpoint is used. */
-    struct error ignored;
-
-    if ((args_knows(a, "dir") && args_text(a, "dir") != NULL) || !read_last(dir)) {
-        return;
-    }
-    if (local_cluster_load(dir, &c, &ignored) == 0 && c.tls && local_access_take(&c, &ignored) == 0) {
-        local_cluster_endpoints(&c, NULL, ret_endpoints);
-    }
-    local_cluster_close(&c);
-}
-
-void local_access_remember(const struct local_cluster *c)
-{
-    char path[PATH_MAX];
-
-    if (!home_file(LAST_CLUSTER, path)) {
-        return;
-    }
-    if (c->tls) {
-        /* Ignore a write error: later commands can still reach the cluster through explicit options. */
-        (void)files_put_line(path, FILES_OWN, c->dir, NULL);
-    } else if (c->nodes[0].http_port == COMMAND_DEFAULT_PORT) {
-        (void)files_delete(path, NULL);
-    }
-}
-
-void local_access_remember_databases(const char *dir)
-{
-    char path[PATH_MAX], real[PATH_MAX];
-
-    if (home_file(DATABASES_LAST, path) && realpath(dir, real) != NULL) {
-        (void)files_put_line(path, FILES_OWN, real, NULL);
-    }
-}
-
-void local_access_forget(const struct local_cluster *c)
-{
-    char path[PATH_MAX], dir[PATH_MAX];
-
-    if (read_last(dir) && strcmp(dir, c->dir) == 0 && home_file(LAST_CLUSTER, path)) {
-        (void)files_delete(path, NULL);
-    }
 }

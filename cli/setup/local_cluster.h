@@ -1,4 +1,4 @@
-/* local_cluster: a cluster of real quorated processes on this machine, in one directory.
+/* local_cluster: the files and ports of a cluster on this machine. local_nodes.h runs its processes.
  *
  * The directory D holds:
  *     cluster.json   {"quorated":PATH,"nodes":[{"id":1,"http":PORT,"peers":PORT},...],"flags":[...]}, by id.
@@ -14,16 +14,13 @@
  *     nodeN/         the data of node N
  *     nodeN.log      its output, appended
  *     nodeN.pid      its pid when it was last started
- *     nodeN.program  the program of that start, if it differs from "quorated" in cluster.json
- *
- * HOME/.quorate_local has the directory of the HTTPS cluster that was started last. Commands without an
- * endpoint use that cluster, accept its CA, and log in as its administrator. */
+ *     nodeN.program  the program of that start, if it differs from "quorated" in cluster.json */
 #ifndef QUORATE_CLI_SETUP_LOCAL_CLUSTER_H
 #define QUORATE_CLI_SETUP_LOCAL_CLUSTER_H
 
 #include <limits.h>
 
-#include "cli/terminal/args.h"
+#include "base/reporter.h"
 #include "clients/c/client.h"
 
 enum {
@@ -31,7 +28,6 @@ enum {
     LOCAL_NODES_MAX = 16, /* the maximum number of nodes, including those added or removed later */
     LOCAL_ID_MAX = 1000000,
     LOCAL_FLAGS_MAX = 64,
-    LOCAL_WHY_MAX = ERROR_TEXT_MAX,
     LOCAL_URLS_MAX = LOCAL_NODES_MAX * 40,
 };
 
@@ -53,7 +49,8 @@ struct local_cluster {
     bool tls;    /* true if the nodes use HTTPS and require a login */
     unsigned count;
     struct local_node nodes[LOCAL_NODES_MAX];
-    json_t *flags; /* extra arguments for every quorated; owned */
+    json_t *flags;             /* extra arguments for every quorated; owned */
+    struct reporter *reporter; /* gets the notes and the progress of local_nodes.h; may be NULL */
 };
 
 struct local_plan {
@@ -63,12 +60,15 @@ struct local_plan {
     /* The peer port of node 1. 0 chooses http_port + 1000, or any free ports if http_port is 0, too. */
     unsigned peer_port;
     const char *quorated;
-    bool tls;     /* If true, the cluster gets HTTPS and an administrator's account. */
-    bool is_copy; /* If true, node 1 is restored from a backup, and the other nodes join it. */
+    bool tls; /* If true, the cluster gets HTTPS and an administrator's account. */
     /* True if the user chose the server's executable with --quorated. Later starts then use that path, even
      * if a newer quorated is installed elsewhere. */
     bool chosen;
     json_t *flags; /* a JSON array of extra arguments for every quorated; borrowed */
+    /* Unless it is NULL, local_directory_create() calls it to restore node 1, which the other nodes then
+     * join. */
+    int (*restore)(const void *ctx, const struct local_cluster *c, struct error *e);
+    const void *ctx;
 };
 
 /* Makes the directory, the secret and cluster.json. Errors: Q_CONFLICT (there is a cluster already),
@@ -88,6 +88,8 @@ void local_cluster_close(struct local_cluster *c);
 /* Writes the files `cluster.json` and `endpoints` in C's directory. Errors: Q_IO, Q_INVALID. */
 [[nodiscard]] int local_cluster_save(const struct local_cluster *c, struct error *e);
 
+/* Returns the value of NAME, such as "--config", among the FLAGS of quorated, or NULL if it is absent. */
+const char *local_flags_value(const json_t *flags, const char *name);
 /* True if FLAGS has --temporary. Such a node has no directory nodeN/, and is the cluster's only node. */
 bool local_flags_are_temporary(const json_t *flags);
 
@@ -95,8 +97,6 @@ bool local_flags_are_temporary(const json_t *flags);
  * Errors: Q_TOO_BIG, Q_IO. */
 [[nodiscard]] int local_cluster_add(struct local_cluster *c, unsigned id, struct local_node **ret_node,
                                     struct error *e);
-/* True if a node that is not an initial member belongs to the cluster. */
-bool local_cluster_has_grown(const struct local_cluster *c);
 /* Undoes local_cluster_add() for a node that failed to join. */
 [[nodiscard]] int local_cluster_undo_add(struct local_cluster *c, struct error *e);
 /* Records in cluster.json that node ID is no longer a member. */
@@ -114,35 +114,8 @@ void local_cluster_endpoints(const struct local_cluster *c, const struct local_n
 /* Writes the URLs of all nodes that are not removed into URLS, separated by commas. Returns URLS. */
 const char *local_cluster_urls(const struct local_cluster *c, char urls[LOCAL_URLS_MAX]);
 
-/* Finds NODE's process by its pid file, and checks that the pid was not reused by another process. RET_FD, if
- * not NULL, gets a pidfd that the caller closes. Errors: Q_NOT_FOUND if the node does not run. */
-[[nodiscard]] int local_node_find(const struct local_cluster *c, const struct local_node *node,
-                                  pid_t *ret_pid, int *ret_fd, struct error *e);
 /* Fails with Q_CONFLICT if one of NODE's ports is in use. */
 [[nodiscard]] int local_node_check_ports(const struct local_node *node, struct error *e);
-/* Starts NODE's process, and does not wait until it is ready. Errors: Q_CONFLICT (NODE is already running, or
- * a port is in use), Q_NOT_FOUND, Q_IO. */
-[[nodiscard]] int local_node_start(const struct local_cluster *c, struct local_node *node, struct error *e);
-/* Asks NODE's /readyz once. If NODE is not ready, RET_WHY gets its reason, or "". Errors: Q_CLOSED the
- * process has ended, and the text has the last line of its log; Q_CONFLICT the node was removed from the
- * cluster; Q_DENIED the node has accounts, and this process has no login that may ask. */
-[[nodiscard]] int local_node_ready(const struct local_cluster *c, const struct local_node *node,
-                                   bool *ret_ready, char ret_why[LOCAL_WHY_MAX], struct error *e);
-
-/* If C has HTTPS, makes this process trust C's CA and, unless it has a login already, log in as C's
- * administrator. Errors: those of reading the files. */
-[[nodiscard]] int local_access_take(const struct local_cluster *c, struct error *e);
-/* Finds the local HTTPS cluster that was started last, returns its endpoints, and uses its CA and login
- * (local_access_take()). Does nothing if there is no such cluster, or if --dir is given. It sets no
- * environment variables, because child processes find the cluster themselves. */
-void local_access_find(const struct args *a, struct endpoints *ret_endpoints);
-/* Makes the newly started cluster C the default for later commands that name no endpoint. Without HTTPS, they
- * find it only if it has the default port. */
-void local_access_remember(const struct local_cluster *c);
-/* Makes later commands look for their --database in DIR. */
-void local_access_remember_databases(const char *dir);
-/* Call it after stopping C. Commands that name no endpoint then no longer default to C. */
-void local_access_forget(const struct local_cluster *c);
 
 enum { LOCAL_BLOCK_PORTS = 2 * LOCAL_NODES_MAX };
 

@@ -38,6 +38,18 @@ static ssize_t read_proc(pid_t pid, const char *name, char *to, size_t max)
     return n;
 }
 
+int process_own_folder(char ret_dir[PATH_MAX], struct error *e)
+{
+    ssize_t n = readlink("/proc/self/exe", ret_dir, PATH_MAX - 1);
+
+    if (n < 0) {
+        return error_errno(e, errno, "/proc/self/exe");
+    }
+    ret_dir[n] = '\0';
+    *strrchr(ret_dir, '/') = '\0';
+    return 0;
+}
+
 int process_spawn(char *const argv[], const char *log, pid_t *ret_pid, struct error *e)
 {
     posix_spawn_file_actions_t files;

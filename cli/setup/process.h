@@ -6,10 +6,14 @@
 #ifndef QUORATE_CLI_SETUP_PROCESS_H
 #define QUORATE_CLI_SETUP_PROCESS_H
 
+#include <limits.h>
 #include <stdint.h>
 #include <sys/types.h>
 
 #include "base/error.h"
+
+/* Finds the folder of this program's file, without a final slash. Errors: those of errno. */
+[[nodiscard]] int process_own_folder(char ret_dir[PATH_MAX], struct error *e);
 
 /* Starts the program ARGV[0] in a new session, and appends its output to the file LOG. Returns once the
  * program runs. Errors: Q_IO; Q_NOT_FOUND if there is no such program. */

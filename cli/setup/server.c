@@ -8,13 +8,11 @@
 #include <unistd.h>
 
 #include "base/shorten.h"
-#include "cli/access/answer_print.h"
 #include "cli/common/files.h"
-#include "cli/setup/setup.h"
+#include "cli/setup/process.h"
 #include "env/path_advice.h"
 #include "env/text_file.h"
 
-#define LINKS "/usr/local/bin"
 /* The first line of each installed systemd unit. Do not change it: by this line, later releases recognize the
  * units that `quorate setup --install` wrote. */
 #define MARK "# Written by quorate setup --install."
@@ -27,21 +25,13 @@ enum { UNITS = 2, PROGRAMS = 2, NAME_BYTES = 64 };
 static const char *const units[UNITS] = {"quorated.service", "quorated@.service"};
 static const char *const programs[PROGRAMS] = {"quorate", "quorated"};
 
-struct archive {
-    char top[PATH_MAX];
-    struct buf unit[UNITS]; /* the contents of the systemd unit files to install */
-};
-
 /* ---- reading the unpacked release archive ---- */
 
 static int find_top(char ret_top[PATH_MAX], struct error *e)
 {
-    if (realpath("/proc/self/exe", ret_top) == NULL) {
-        return error_errno(e, errno, "/proc/self/exe");
-    }
-    /* Remove "/bin/quorate" from the program's path to get the installation's folder. */
-    for (int i = 0; i < 2 && ret_top[0] == '/'; i++) {
-        *strrchr(ret_top, '/') = '\0';
+    TRY(process_own_folder(ret_top, e));
+    if (ret_top[0] == '/') {
+        *strrchr(ret_top, '/') = '\0'; /* removes "/bin" */
     }
     return 0;
 }
@@ -70,21 +60,6 @@ static int read_unit(const char *top, const char *unit, struct buf *to, struct e
 }
 
 /* ---- checks ---- */
-
-static int check_arguments(const struct args *a, struct error *e)
-{
-    if (a->word_count > 0) {
-        return error_set(e, Q_INVALID, "--install takes no directory and no names: run it on each server");
-    }
-    for (unsigned i = 0; i < a->option_count; i++) {
-        const char *name = a->option[i]->name;
-
-        if (a->given[i] && strcmp(name, "install") != 0 && strcmp(name, "json") != 0) {
-            return error_set(e, Q_INVALID, "--install does not go with --%s", name);
-        }
-    }
-    return 0;
-}
 
 static int check_machine(struct error *e)
 {
@@ -170,7 +145,7 @@ static int check_link(const char *top, const char *program, struct error *e)
     char path[NAME_BYTES];
     struct stat st;
 
-    snprintf(path, sizeof path, LINKS "/%s", program);
+    snprintf(path, sizeof path, SERVER_LINKS "/%s", program);
     if (lstat(path, &st) == 0 && !S_ISLNK(st.st_mode)) {
         return error_set(e, Q_CONFLICT, "%s is in the way of a link to %s/bin/%s: move it away", path, top,
                          program);
@@ -214,7 +189,7 @@ static int make_user_and_directories(struct error *e)
          "--no-create-home --shell /usr/sbin/nologin quorate"),
         ("test -d " SETUP_ETC " || install -d -m 0750 -g quorate " SETUP_ETC),
         "test -d /var/lib/quorate || install -d -m 0700 -o quorate -g quorate /var/lib/quorate",
-        ("test -d " LINKS " || install -d " LINKS),
+        ("test -d " SERVER_LINKS " || install -d " SERVER_LINKS),
     };
 
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
@@ -229,47 +204,39 @@ static int put_link(const char *top, const char *program, struct error *e)
 {
     char path[NAME_BYTES], target[PATH_MAX + NAME_BYTES];
 
-    snprintf(path, sizeof path, LINKS "/%s", program);
+    snprintf(path, sizeof path, SERVER_LINKS "/%s", program);
     snprintf(target, sizeof target, "%s/bin/%s", top, program);
     return files_put_link(path, target, e);
 }
 
-static int install(const struct args *a, struct archive *archive, struct error *e)
+/* TEXTS receives the contents of the units. */
+static int install(struct server_installation *done, struct buf texts[UNITS], struct error *e)
 {
-    struct setup_files files = {.dir = SETUP_UNITS};
-    const char *top = archive->top;
-
-    TRY(find_top(archive->top, e));
+    TRY(find_top(done->top, e));
     for (unsigned i = 0; i < UNITS; i++) {
-        TRY(read_unit(top, units[i], &archive->unit[i], e));
+        TRY(read_unit(done->top, units[i], &texts[i], e));
     }
-    TRY(check_all(top, e));
-    bool had_units = setup_files_has(&files, units[0]);
+    TRY(check_all(done->top, e));
+    done->files = (struct setup_files){.dir = SETUP_UNITS};
+    done->had_units = setup_files_has(&done->files, units[0]);
 
     TRY(make_user_and_directories(e));
     for (unsigned i = 0; i < PROGRAMS; i++) {
-        TRY(put_link(top, programs[i], e));
+        TRY(put_link(done->top, programs[i], e));
     }
     for (unsigned i = 0; i < UNITS; i++) {
-        TRY(setup_files_put(&files, units[i], 0644, true, &archive->unit[i], e));
+        TRY(setup_files_put(&done->files, units[i], 0644, true, &texts[i], e));
     }
-    TRY(run_shell("systemctl daemon-reload", e));
-    return answer_tell(
-        a, json_pack("{s:s,s:i,s:i}", "dir", top, "written", (int)files.written, "kept", (int)files.kept),
-        "The units quorated and quorated@NAME, and the links in " LINKS ", use the programs in %s.\n%s", top,
-        had_units ? "A node that runs keeps its version. When the other nodes are ready: systemctl restart "
-                    "quorated"
-                  : "No node runs yet. Next, on your own machine: quorate setup DIR db1 db2 db3");
+    return run_shell("systemctl daemon-reload", e);
 }
 
-int server_install(const struct args *a, struct error *e)
+int server_install(struct server_installation *ret_done, struct error *e)
 {
-    struct archive archive = {.unit = {{.max = SETUP_TEXT_MAX}, {.max = SETUP_TEXT_MAX}}};
+    struct buf texts[UNITS] = {{.max = SETUP_TEXT_MAX}, {.max = SETUP_TEXT_MAX}};
+    int rv = install(ret_done, texts, e);
 
-    TRY(check_arguments(a, e));
-    int rv = install(a, &archive, e);
     for (unsigned i = 0; i < UNITS; i++) {
-        buf_close(&archive.unit[i]);
+        buf_close(&texts[i]);
     }
     return rv;
 }

@@ -4,15 +4,23 @@
 #ifndef QUORATE_CLI_SETUP_SERVER_H
 #define QUORATE_CLI_SETUP_SERVER_H
 
-#include "cli/terminal/args.h"
+#include "cli/setup/setup.h"
+
+#define SERVER_LINKS "/usr/local/bin"
+
+struct server_installation {
+    char top[PATH_MAX];       /* the folder of the unpacked archive */
+    struct setup_files files; /* counts the units */
+    bool had_units;           /* true if an earlier call had installed them */
+};
 
 /* Installs Quorate from the unpacked release archive that contains this program. Keeps existing files, except
  * the systemd units and symlinks from an earlier call. Starts and stops no node.
  *
- * Errors, before any change: Q_INVALID if the command line A has other options or arguments; Q_NOT_FOUND if
+ * Errors, before any change: Q_NOT_FOUND if
  * the archive or systemd is missing; Q_DENIED if the user is not root, or the unit could not run the programs
  * safely; Q_CONFLICT if another installation is in the way. Later errors are Q_IO and other codes derived
  * from errno, after which the call may be repeated. */
-[[nodiscard]] int server_install(const struct args *a, struct error *e);
+[[nodiscard]] int server_install(struct server_installation *ret_done, struct error *e);
 
 #endif

@@ -8,7 +8,6 @@
 
 #include "base/object.h"
 #include "base/word.h"
-#include "cli/setup/setup_accounts.h"
 #include "cluster/disk/space.h"
 #include "cluster/transport/node_identity.h"
 #include "env/address.h"
@@ -16,11 +15,42 @@
 #include "env/ini.h"
 #include "env/text_file.h"
 
-enum { SECRET_BYTES = 32 };
-
 static bool is_named(const struct setup *s)
 {
     return s->database[0] != '\0';
+}
+
+const char *setup_name(const struct setup *s)
+{
+    return is_named(s) ? s->database : DATABASE_DEFAULT;
+}
+
+/* ---- the files of a node ---- */
+
+struct node_file {
+    char name[SETUP_NAME_BYTES + NAME_MAX + 2];
+};
+
+/* Returns the name of FILE in NODE's folder, for setup_files.h. */
+static struct node_file file_of(const struct setup_node *node, const char *file)
+{
+    struct node_file result;
+
+    snprintf(result.name, sizeof result.name, "%s/%s", node->name, file);
+    return result;
+}
+
+static int read_configuration(const struct setup *s, const struct setup_node *node, struct buf *ret_text,
+                              struct error *e)
+{
+    return setup_files_get(&s->files, file_of(node, "quorated.ini").name, ret_text, e);
+}
+
+/* Wipes TEXT. */
+static int write_configuration(struct setup *s, const struct setup_node *node, struct buf *text,
+                               struct error *e)
+{
+    return setup_files_put(&s->files, file_of(node, "quorated.ini").name, SETUP_GROUP, true, text, e);
 }
 
 /* ---- the list of a database's nodes ---- */
@@ -136,14 +166,13 @@ static void take_out(struct setup *s, struct setup_node *node)
     s->node[s->count] = out;
 }
 
-/* Returns a port for the database S: the value of the command-line OPTION (such as http-port) if the user
- * gave it for S, or if the current port USED is 0; otherwise USED. A given option is for the database that
- * --database names, or else for the default database. */
-static unsigned port_of(const struct setup *s, const char *option, unsigned used)
+/* Returns the port for a node of the database S, which has USED so far, or 0. A chosen port is only for the
+ * database of the request. */
+static unsigned port_of(const struct setup *s, struct setup_port asked, unsigned used)
 {
-    bool is_meant = args_given(s->args, option) && (!is_named(s) || args_given(s->args, "database"));
+    bool is_meant = asked.is_chosen && (!is_named(s) || s->request->is_for_one);
 
-    return is_meant || used == 0 ? (unsigned)args_number(s->args, option) : used;
+    return is_meant || used == 0 ? asked.number : used;
 }
 
 static int replace_node(struct setup *s, struct setup_node *old, struct setup_node node, struct error *e)
@@ -178,15 +207,15 @@ struct setup_node *setup_find(struct setup *s, const char *name, bool by_id)
 
 int setup_take(struct setup *s, struct setup_node node, bool has_host, struct error *e)
 {
-    bool replaces = args_flag(s->args, "replace"), removes = args_flag(s->args, "remove");
-    bool renews = args_flag(s->args, "renew");
+    enum setup_action action = s->request->action;
+    bool replaces = action == SETUP_REPLACE, removes = action == SETUP_REMOVE, renews = action == SETUP_RENEW;
     struct setup_node *old = setup_find(s, node.name, false);
 
     /* In a database created from another's backups, only the first node restores, and the others join it.
      * Separate restores could differ, because the other database keeps archiving its log. */
     node.joins = s->state == SETUP_EXISTS || (s->is_copy && s->count > 0);
-    node.peer_port = port_of(s, "peer-port", old != NULL ? old->peer_port : s->peer_port);
-    node.http_port = port_of(s, "http-port", old != NULL ? old->http_port : s->http_port);
+    node.peer_port = port_of(s, s->request->peer_port, old != NULL ? old->peer_port : s->peer_port);
+    node.http_port = port_of(s, s->request->http_port, old != NULL ? old->http_port : s->http_port);
     if (old == NULL) {
         return add_node(s, node, e);
     }
@@ -240,10 +269,7 @@ static int write_nodes(struct setup *s, struct error *e)
 /* Replaces the copy of the shared FILE in NODE's folder. */
 static int copy_to_node(struct setup *s, const struct setup_node *node, const char *file, struct error *e)
 {
-    char name[SETUP_NAME_BYTES + 32];
-
-    snprintf(name, sizeof name, "%s/%s", node->name, file);
-    return setup_files_copy(&s->files, name, SETUP_GROUP, &s->files, file, e);
+    return setup_files_copy(&s->files, file_of(node, file).name, SETUP_GROUP, &s->files, file, e);
 }
 
 void setup_put_join(const struct setup *s, const struct setup_node *node, struct buf *text)
@@ -458,30 +484,39 @@ int setup_options(const struct setup *s, const struct setup_node *node, struct o
     return options_file(ret_options, path, e);
 }
 
-void setup_mark(const struct setup *s, const struct setup_node *node, char ret_line[SETUP_MARK_BYTES])
+struct setup_value setup_option(const struct setup *s, const struct setup_node *node, enum option option)
 {
     struct options o;
-    const char *address = setup_options(s, node, &o, NULL) == 0 ? options_text(&o, OPTION_advertise) : "";
+    struct setup_value value = {.is_read = setup_options(s, node, &o, NULL) == 0};
 
+    snprintf(value.text, sizeof value.text, "%s", value.is_read ? options_text(&o, option) : "");
+    options_close(&o);
+    return value;
+}
+
+static bool node_sets(const struct setup *s, const struct setup_node *node, enum option option)
+{
+    return setup_option(s, node, option).text[0] != '\0';
+}
+
+void setup_mark(const struct setup *s, const struct setup_node *node, char ret_line[SETUP_MARK_BYTES])
+{
     if (node->replaces != 0) {
         memcpy(ret_line, node->replaced_mark, SETUP_MARK_BYTES);
-    } else if (address[0] != '\0') {
-        snprintf(ret_line, SETUP_MARK_BYTES, "advertise=%s", address);
+    } else if (node_sets(s, node, OPTION_advertise)) {
+        snprintf(ret_line, SETUP_MARK_BYTES, "advertise=%.*s", (int)(SETUP_MARK_BYTES - sizeof "advertise="),
+                 setup_option(s, node, OPTION_advertise).text);
     } else {
         snprintf(ret_line, SETUP_MARK_BYTES, "id=%u", node->id);
     }
-    options_close(&o);
 }
 
-const char *setup_backup_dir(const struct setup *s, const struct setup_node *node, char dir[PATH_MAX])
+struct setup_value setup_backup_dir(const struct setup *s, const struct setup_node *node)
 {
-    struct options o;
+    struct setup_value dir = setup_option(s, node, OPTION_backup_dir);
 
-    snprintf(dir, PATH_MAX, "%s",
-             setup_options(s, node, &o, NULL) == 0 ? options_text(&o, OPTION_backup_dir) : "");
-    options_close(&o);
-    for (size_t n = strlen(dir); n > 1 && dir[n - 1] == '/'; n--) {
-        dir[n - 1] = '\0';
+    for (size_t n = strlen(dir.text); n > 1 && dir.text[n - 1] == '/'; n--) {
+        dir.text[n - 1] = '\0';
     }
     return dir;
 }
@@ -580,9 +615,9 @@ static int inherit(const struct setup *s, const struct setup *from, struct buf *
  * both use one disk. Returns false if MODEL has no backup-dir. */
 static bool name_backup_folder(const struct setup *s, const struct setup *model, char ret_dir[PATH_MAX])
 {
-    size_t n = strlen(setup_backup_dir(model, model->node, ret_dir));
+    const struct setup_value top = setup_backup_dir(model, model->node);
 
-    return n > 0 && (size_t)snprintf(ret_dir + n, PATH_MAX - n, "/%s", s->cluster) < PATH_MAX - n;
+    return top.text[0] != '\0' && snprintf(ret_dir, PATH_MAX, "%s/%s", top.text, s->cluster) < PATH_MAX;
 }
 
 /* Appends to the configuration TEXT of the new database S the options, such as space-min-bytes and
@@ -610,16 +645,14 @@ static int follow_model(const struct setup *s, struct buf *text, struct error *e
 static int add_backup_options(struct setup *s, struct setup_node *node, const struct setup *model,
                               const char *dir, struct error *e)
 {
-    char name[SETUP_NAME_BYTES + 32];
     struct buf text;
 
-    snprintf(name, sizeof name, "%s/quorated.ini", node->name);
-    TRY(setup_files_get(&s->files, name, &text, e));
+    TRY(read_configuration(s, node, &text, e));
     buf_put_u8(&text, '\n');
     put_line(&text, "backup-dir", dir);
     int rv = inherit(s, model, &text, e);
     if (rv == 0) {
-        rv = setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e);
+        rv = write_configuration(s, node, &text, e);
     }
     node->got_backups = rv == 0;
     buf_wipe(&text);
@@ -629,54 +662,54 @@ static int add_backup_options(struct setup *s, struct setup_node *node, const st
 int setup_add_backups(struct setup *s, const struct setup *model, struct error *e)
 {
     struct setup_node *end = s->node + s->count;
-    char dir[PATH_MAX], own[PATH_MAX];
+    char dir[PATH_MAX];
     bool adds = s->source[0] == '\0' && name_backup_folder(s, model, dir);
 
     for (const struct setup_node *node = s->node; adds && node < end; node++) {
-        adds = setup_backup_dir(s, node, own)[0] == '\0' || strcmp(own, dir) == 0;
+        adds = !node_sets(s, node, OPTION_backup_dir) || strcmp(setup_backup_dir(s, node).text, dir) == 0;
     }
     for (struct setup_node *node = s->node; adds && node < end; node++) {
-        if (setup_backup_dir(s, node, own)[0] == '\0') {
+        if (!node_sets(s, node, OPTION_backup_dir)) {
             TRY(add_backup_options(s, node, model, dir, e));
         }
     }
     return 0;
 }
 
-static int put_configuration(struct setup *s, const struct setup_node *node, const char *name,
-                             struct error *e)
+static int put_configuration(struct setup *s, const struct setup_node *node, struct error *e)
 {
-    bool replaces = (node->replaces != 0 || node->moved) && setup_files_has(&s->files, name);
-    struct buf text, old;
+    struct buf text = {.max = SETUP_TEXT_MAX}, old;
     int rv = 0;
 
-    buf_init(&text, SETUP_TEXT_MAX);
-    if (replaces) {
-        TRY(setup_files_get(&s->files, name, &old, e));
-        put_changed(s, node, (const char *)old.data, &text);
-        buf_close(&old);
-    } else if (!setup_files_has(&s->files, name)) {
+    if (!setup_node_has(s, node, "quorated.ini")) {
         rv = put_new(s, node, &text, e);
         if (rv == 0 && s->model != NULL) {
             rv = follow_model(s, &text, e);
         } else if (rv == 0 && node->joins) {
             rv = inherit(s, s, &text, e);
         }
+    } else if (node->replaces != 0 || node->moved) {
+        TRY(read_configuration(s, node, &old, e));
+        put_changed(s, node, (const char *)old.data, &text);
+        buf_close(&old);
+    } else {
+        s->files.kept++;
+        return 0;
     }
     if (rv == 0) {
-        rv = setup_files_put(&s->files, name, SETUP_GROUP, replaces, &text, e);
+        rv = write_configuration(s, node, &text, e);
     }
     buf_close(&text);
     return rv;
 }
 
-/* Writes NODE's certificate STEM.pem, and STEM.key. Its alternative names are NODE's name, its host and the
- * loopback addresses, which clients check, and a URI with the cluster's name and NODE's id, which other nodes
- * check. The signature alone does not identify the cluster, because one CA signs for all databases. */
-static int put_node_certificate(struct setup *s, const struct setup_node *node, const char *stem,
-                                struct error *e)
+/* Writes NODE's certificate to the file NAME, and its key to KEY_NAME. Its alternative names are NODE's name,
+ * its host and the loopback addresses, which clients check, and a URI with the cluster's name and NODE's id,
+ * which other nodes check. The signature alone does not identify the cluster, because one CA signs for all
+ * databases. */
+static int put_node_certificate(struct setup *s, const struct setup_node *node, const char *name,
+                                const char *key_name, struct error *e)
 {
-    char name[SETUP_NAME_BYTES + 32], key_name[SETUP_NAME_BYTES + 32];
     char by_name[SETUP_NAME_BYTES + 8], by_host[SETUP_HOST_BYTES + 8], with_port[SETUP_HOST_BYTES + 8];
     char identity[SETUP_PLACE_BYTES + 32];
     const char *names[] = {by_name, by_host, "DNS:localhost", "IP:127.0.0.1", "IP:::1", identity};
@@ -685,16 +718,14 @@ static int put_node_certificate(struct setup *s, const struct setup_node *node, 
     struct sockaddr_storage ignored;
     struct address address;
 
-    snprintf(name, sizeof name, "%s/%s.pem", node->name, stem);
-    snprintf(key_name, sizeof key_name, "%s/%s.key", node->name, stem);
     snprintf(with_port, sizeof with_port, "%s:1", node->host);
     TRY(address_parse(with_port, &address, e));
     snprintf(identity, sizeof identity, "URI:" NODE_IDENTITY_PREFIX "%s/%u", s->cluster, node->id);
     snprintf(by_name, sizeof by_name, "DNS:%s", node->name);
     snprintf(by_host, sizeof by_host, "%s:%.*s", address_numeric(&address, &ignored) ? "IP" : "DNS",
              SETUP_HOST_BYTES, address.host);
-    return setup_put_certificate(&s->files, name, key_name, SETUP_GROUP, &subject,
-                                 (unsigned)args_number(s->args, "days"), e);
+    return setup_put_certificate(&s->files, file_of(node, name).name, file_of(node, key_name).name,
+                                 SETUP_GROUP, &subject, s->request->days, e);
 }
 
 /* ---- master keys ---- */
@@ -708,10 +739,7 @@ static bool has_option(const struct options *o, enum option option)
 
 bool setup_node_has(const struct setup *s, const struct setup_node *node, const char *file)
 {
-    char name[SETUP_NAME_BYTES + NAME_MAX + 2];
-
-    snprintf(name, sizeof name, "%s/%s", node->name, file);
-    return setup_files_has(&s->files, name);
+    return setup_files_has(&s->files, file_of(node, file).name);
 }
 
 bool setup_has_node_key(const struct setup *s, const struct setup_node *node)
@@ -723,17 +751,13 @@ bool setup_has_node_key(const struct setup *s, const struct setup_node *node)
 
 bool setup_encrypts(const struct setup *s)
 {
-    struct options o;
-    bool encrypts = args_flag(s->args, "encrypt");
+    const struct setup *model = s->model;
 
-    if (s->model != NULL) {
-        encrypts |= setup_files_has(&s->model->files, setup_key_files[SETUP_NODE_KEY]);
-        (void)setup_options(s->model, s->model->node, &o, NULL);
-        encrypts |= has_option(&o, OPTION_key_file) || has_option(&o, OPTION_key) ||
-                    has_option(&o, OPTION_backup_key_file);
-        options_close(&o);
-    }
-    return encrypts;
+    return s->request->encrypt ||
+           (model != NULL &&
+            (setup_files_has(&model->files, setup_key_files[SETUP_NODE_KEY]) ||
+             node_sets(model, model->node, OPTION_key_file) || node_sets(model, model->node, OPTION_key) ||
+             node_sets(model, model->node, OPTION_backup_key_file)));
 }
 
 /* Fails if the shared FILE is missing from the setup directory although a machine's folder has a copy. Setup
@@ -753,19 +777,14 @@ static int check_not_lost(const struct setup *s, const char *file, struct error 
 /* Fails if backup.key is missing although a node has backup-key-file: all machines need the same key. */
 static int check_backup_key_is_new(const struct setup *s, struct error *e)
 {
-    int rv = 0;
-
-    for (unsigned i = 0;
-         rv == 0 && i < s->count && !setup_files_has(&s->files, setup_key_files[SETUP_BACKUP_KEY]); i++) {
-        struct options o;
-
-        if (setup_options(s, &s->node[i], &o, NULL) == 0 && has_option(&o, OPTION_backup_key_file)) {
-            rv = error_set(e, Q_NOT_FOUND, "%s/backup.key is missing: copy it from %s of %s", s->files.dir,
-                           options_text(&o, OPTION_backup_key_file), s->node[i].name);
+    for (unsigned i = 0; i < s->count && !setup_files_has(&s->files, setup_key_files[SETUP_BACKUP_KEY]);
+         i++) {
+        if (node_sets(s, &s->node[i], OPTION_backup_key_file)) {
+            return error_set(e, Q_NOT_FOUND, "%s/backup.key is missing: copy it from %s of %s", s->files.dir,
+                             setup_option(s, &s->node[i], OPTION_backup_key_file).text, s->node[i].name);
         }
-        options_close(&o);
     }
-    return rv;
+    return 0;
 }
 
 /* Fails if a node needs a new certificate, and the key of the existing CA is missing. */
@@ -839,7 +858,7 @@ static void put_key_options(struct setup_node *node, const struct options *o, co
 
 static int configure_keys(struct setup *s, struct setup_node *node, bool encrypts, struct error *e)
 {
-    char name[SETUP_NAME_BYTES + 32], keys[PATH_MAX];
+    char keys[PATH_MAX];
     struct options o;
     struct buf text;
 
@@ -847,8 +866,7 @@ static int configure_keys(struct setup *s, struct setup_node *node, bool encrypt
     if (s->trial && realpath(s->files.dir, keys) == NULL) {
         return error_set(e, Q_IO, "cannot find %s", s->files.dir);
     }
-    snprintf(name, sizeof name, "%s/quorated.ini", node->name);
-    TRY(setup_files_get(&s->files, name, &text, e));
+    TRY(read_configuration(s, node, &text, e));
     size_t before = text.len;
     int rv = setup_options(s, node, &o, e);
     if (encrypts || options_number(&o, OPTION_encrypt) != 0) {
@@ -856,7 +874,7 @@ static int configure_keys(struct setup *s, struct setup_node *node, bool encrypt
     }
     options_close(&o);
     if (rv == 0 && text.len > before) {
-        rv = setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e);
+        rv = write_configuration(s, node, &text, e);
     }
     buf_wipe(&text);
     return rv;
@@ -898,30 +916,26 @@ static bool is_first_of_grown(const struct setup *s, const struct setup_node *no
 
 /* Adds the option `join` if NODE could bootstrap a cluster without the machines that have joined. With both
  * `members` and `join` set, a node that has lost its disk refuses to start. */
-static int forbid_bootstrap(struct setup *s, struct setup_node *node, const char *name, struct error *e)
+static int forbid_bootstrap(struct setup *s, struct setup_node *node, struct error *e)
 {
-    struct options o;
     struct buf text;
-    bool is_read = setup_options(s, node, &o, NULL) == 0;
 
-    node->got_join = is_read && is_first_of_grown(s, node) && has_option(&o, OPTION_members) &&
-                     !has_option(&o, OPTION_join);
-    options_close(&o);
+    node->got_join =
+        is_first_of_grown(s, node) && node_sets(s, node, OPTION_members) && !node_sets(s, node, OPTION_join);
     if (!node->got_join) {
         return 0;
     }
-    TRY(setup_files_get(&s->files, name, &text, e));
+    TRY(read_configuration(s, node, &text, e));
     buf_put_text(&text, "\n# With join, this node begins no second cluster after it has lost its disk.\n");
     setup_put_join(s, node, &text);
     buf_put_u8(&text, '\n');
-    return setup_files_put(&s->files, name, SETUP_GROUP, true, &text, e);
+    return write_configuration(s, node, &text, e);
 }
 
 static int put_node(struct setup *s, struct setup_node *node, struct error *e)
 {
     static const char *const shared[] = {"secret", "accounts.json", "ca.pem"};
     size_t count = sizeof shared / sizeof shared[0] - (s->certified ? 0 : 1);
-    char name[SETUP_NAME_BYTES + 32];
 
     for (size_t i = 0; i < count; i++) {
         TRY(copy_to_node(s, node, shared[i], e));
@@ -933,29 +947,25 @@ static int put_node(struct setup *s, struct setup_node *node, struct error *e)
      * public CA. Configurations of 0.4.0 and earlier use http.pem for both. */
     bool has_configuration = setup_node_has(s, node, "quorated.ini");
     if (s->certified && (node->renewed || (!has_configuration && !setup_node_has(s, node, "node.pem")))) {
-        TRY(put_node_certificate(s, node, "node", e));
+        TRY(put_node_certificate(s, node, "node.pem", "node.key", e));
     }
     if (node->renewed || !setup_node_has(s, node, "http.pem")) {
-        TRY(put_node_certificate(s, node, "http", e));
+        TRY(put_node_certificate(s, node, "http.pem", "http.key", e));
     }
-    snprintf(name, sizeof name, "%s/quorated.ini", node->name);
-    TRY(put_configuration(s, node, name, e));
-    return forbid_bootstrap(s, node, name, e);
+    TRY(put_configuration(s, node, e));
+    return forbid_bootstrap(s, node, e);
 }
 
 static int delete_node(struct setup *s, const struct setup_node *node, struct error *e)
 {
     static const char *const names[] = {
-        "/quorated.ini", "/http.pem",      "/http.key", "/node.pem",   "/node.key",           "/ca.pem",
-        "/secret",       "/accounts.json", "/key",      "/backup.key", "/backup-credentials", ""};
-    char name[SETUP_NAME_BYTES + 32];
-    int rv = 0;
+        "quorated.ini", "http.pem",      "http.key", "node.pem",   "node.key",          "ca.pem",
+        "secret",       "accounts.json", "key",      "backup.key", "backup-credentials"};
 
-    for (size_t i = 0; rv == 0 && i < sizeof names / sizeof names[0]; i++) {
-        snprintf(name, sizeof name, "%s%s", node->name, names[i]);
-        rv = setup_files_delete(&s->files, name, e);
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        TRY(setup_files_delete(&s->files, file_of(node, names[i]).name, e));
     }
-    return rv;
+    return setup_files_delete(&s->files, node->name, e);
 }
 
 int setup_write_admin(struct setup *s, struct error *e)
@@ -1011,17 +1021,17 @@ static void read_name(struct setup *s, const char *folder)
     text_file_line(path, s->source, sizeof s->source);
 }
 
-int setup_read(struct setup *s, const struct args *a, const char *folder, struct error *e)
+int setup_read(struct setup *s, const struct setup_request *request, const char *folder, struct error *e)
 {
-    const struct setup_files top = {.dir = a->words[0]};
+    const struct setup_files top = {.dir = request->dir};
 
-    *s = (struct setup){.args = a,
+    *s = (struct setup){.request = request,
                         .files = {.dir = s->dir, .top = top.dir},
                         .cluster = "quorate",
                         .etc = SETUP_ETC,
                         .data = "/var/lib/quorate",
                         .unit = "quorated",
-                        .trial = args_flag(a, "trial") || setup_files_has(&top, "trial")};
+                        .trial = request->trial || setup_files_has(&top, "trial")};
     snprintf(s->dir, sizeof s->dir, "%s%s%s", top.dir, folder != NULL ? "/" : "",
              folder != NULL ? folder : "");
     if (folder != NULL) {
@@ -1048,26 +1058,22 @@ int setup_read(struct setup *s, const struct args *a, const char *folder, struct
  * own files are written. */
 static int put_common(struct setup *s, struct error *e)
 {
-    TRY(setup_put_random(&s->files, "secret", SECRET_BYTES, e));
+    TRY(setup_put_random(&s->files, "secret", SETUP_SECRET_BYTES, e));
     TRY(setup_put_ca(&s->files, e));
-    TRY(setup_put_accounts(&s->files, e));
-    if (args_given(s->args, "account")) {
-        return setup_accounts_change(&s->files, s->args, e);
-    }
-    setup_warn_of_accounts(&s->files);
-    return 0;
+    TRY(setup_accounts_create(&s->files, e));
+    return s->request->action == SETUP_ACCOUNT ? setup_accounts_change(&s->files, &s->request->account, e)
+                                               : 0;
 }
 
 int setup_write(struct setup *s, struct error *e)
 {
-    bool is_repeated = args_flag(s->args, "replace") || args_flag(s->args, "renew");
+    bool is_repeated = s->request->action == SETUP_REPLACE || s->request->action == SETUP_RENEW;
 
     for (unsigned i = s->count; i < s->count + s->removed; i++) {
         TRY(delete_node(s, &s->node[i], e));
     }
     if (is_named(s)) {
-        TRY(setup_put_line(&s->files, DATABASE_CLUSTER, s->cluster, e));
-        TRY(s->is_copy ? setup_put_line(&s->files, DATABASE_SOURCE, s->source, e) : 0);
+        TRY(setup_put_names(&s->files, s->cluster, s->is_copy ? s->source : NULL, e));
     } else if (s->trial) {
         TRY(setup_put_line(&s->files, "trial", "All nodes run on this machine.", e));
     }

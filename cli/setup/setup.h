@@ -18,7 +18,7 @@
 #ifndef QUORATE_CLI_SETUP_SETUP_H
 #define QUORATE_CLI_SETUP_SETUP_H
 
-#include "cli/setup/setup_files.h"
+#include "cli/setup/setup_accounts.h"
 #include "clients/c/databases.h"
 #include "node/options/options.h"
 
@@ -32,6 +32,42 @@ enum {
     SETUP_HOST_BYTES = 200,
     SETUP_MARK_BYTES = SETUP_HOST_BYTES + 32,
     SETUP_PLACE_BYTES = DATABASE_NAME_MAX + 32,
+};
+
+enum setup_action {
+    SETUP_ADD,     /* creates the database, adds machines, or writes the files that are missing */
+    SETUP_RENEW,   /* new certificates for the named machines, or for all */
+    SETUP_REPLACE, /* new members in place of the named machines */
+    SETUP_REMOVE,
+    SETUP_ACCOUNT,
+    SETUP_RESTORE, /* a new database begins as a copy; an existing one changes only by the steps (steps.h) */
+    SETUP_DROP,    /* named machines confirm a drop that has begun */
+    SETUP_LIST,
+};
+
+struct setup_port {
+    unsigned number;
+    bool is_chosen; /* false: NUMBER is only for a database that has no port yet */
+};
+
+/* What the operator asks for. All strings are borrowed, and NULL if they are not given. */
+struct setup_request {
+    const char *dir;
+    enum setup_action action;
+    const char *database;        /* NULL: the default one */
+    bool is_for_one;             /* false: a change of machines is also for the named databases */
+    const char *const *machines; /* each is NAME or NAME=HOST */
+    unsigned machine_count;
+    struct setup_port http_port, peer_port;
+    unsigned days; /* how long new certificates are valid */
+    bool trial, encrypt;
+    struct account_change account; /* for SETUP_ACCOUNT */
+    struct {
+        const char *from, *history, *backups_of;
+        const char *key_file, *credentials; /* in place of those in quorated.ini */
+        char moment[64]; /* the options of `quorate restore` that choose the point in time, each after a space
+                          */
+    } restore;
 };
 
 enum setup_key { SETUP_NODE_KEY, SETUP_BACKUP_KEY, SETUP_KEYS };
@@ -63,7 +99,7 @@ struct setup_node {
 enum setup_state { SETUP_NEW, SETUP_EXISTS, SETUP_DROPPING, SETUP_DROPPED };
 
 struct setup {
-    const struct args *args;
+    const struct setup_request *request;
     struct setup_files files;
     char dir[PATH_MAX];
     char database[DATABASE_NAME_MAX + 1]; /* the database's name, or "" for the default database */
@@ -90,15 +126,18 @@ struct setup {
     bool certified;
 };
 
-/* Reads the database in FOLDER ("@shop") of the directory that A names, or the default database if FOLDER is
- * NULL. The database need not exist. Errors: Q_CORRUPT, and those of reading files. */
-[[nodiscard]] int setup_read(struct setup *s, const struct args *a, const char *folder, struct error *e);
+/* Reads the database in FOLDER ("@shop") of the request's directory, or the default database if FOLDER is
+ * NULL. The database need not exist. REQUEST is kept. Errors: Q_CORRUPT, and those of reading files. */
+[[nodiscard]] int setup_read(struct setup *s, const struct setup_request *request, const char *folder,
+                             struct error *e);
+/* Returns the name of the database S, which is DATABASE_DEFAULT for the default one. */
+const char *setup_name(const struct setup *s);
 /* Returns the node called NAME, or NULL. With BY_ID, NAME may also be the node's id. */
 struct setup_node *setup_find(struct setup *s, const char *name, bool by_id);
 /* Parses WORD, which is NAME or NAME=HOST. Errors: Q_INVALID. */
 [[nodiscard]] int setup_read_word(const char *word, struct setup_node *ret_node, struct error *e);
 /* Adds, replaces or removes the machine NODE in the database S, or marks it for a new certificate, as the
- * command line says. Unless HAS_HOST is true, a known machine keeps its host. Writes no file. Errors:
+ * request says. Unless HAS_HOST is true, a known machine keeps its host. Writes no file. Errors:
  * Q_INVALID, Q_CONFLICT, Q_TOO_BIG. */
 [[nodiscard]] int setup_take(struct setup *s, struct setup_node node, bool has_host, struct error *e);
 /* Checks that the keys and accounts that setup_write() needs exist. Errors: Q_NOT_FOUND. */
@@ -117,12 +156,20 @@ struct setup_node *setup_find(struct setup *s, const char *name, bool by_id);
 /* Reads NODE's configuration file. Close RET_OPTIONS also after an error. Errors: as options_file(). */
 [[nodiscard]] int setup_options(const struct setup *s, const struct setup_node *node,
                                 struct options *ret_options, struct error *e);
+
+struct setup_value {
+    bool is_read; /* false if the configuration is missing or invalid; TEXT is then "" */
+    char text[PATH_MAX];
+};
+
+/* Returns the value of one text OPTION in NODE's configuration. */
+struct setup_value setup_option(const struct setup *s, const struct setup_node *node, enum option option);
 /* Sets RET_LINE to the line of a configuration, without blanks, that tells NODE's machine from the others:
  * its address for the other nodes, or else its id. If NODE replaces a member, it is the line of that member.
  */
 void setup_mark(const struct setup *s, const struct setup_node *node, char ret_line[SETUP_MARK_BYTES]);
-/* Copies NODE's backup-dir into DIR, without final slashes; "" if unset or unreadable. Returns DIR. */
-const char *setup_backup_dir(const struct setup *s, const struct setup_node *node, char dir[PATH_MAX]);
+/* Returns NODE's backup-dir, without final slashes. */
+struct setup_value setup_backup_dir(const struct setup *s, const struct setup_node *node);
 /* Appends "join = " and the addresses of the nodes listed before NODE. For the first node, it uses those
  * listed after it. */
 void setup_put_join(const struct setup *s, const struct setup_node *node, struct buf *text);

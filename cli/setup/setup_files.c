@@ -1,5 +1,6 @@
 #include "cli/setup/setup_files.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <limits.h>
 #include <sodium.h>
@@ -12,9 +13,9 @@
 #include "base/base64.h"
 #include "cli/common/files.h"
 #include "cli/setup/shell.h"
+#include "clients/c/databases.h"
 #include "env/clock.h"
 #include "env/text_file.h"
-#include "http/access/accounts.h"
 
 static void put_path(const struct setup_files *f, const char *name, char ret_path[PATH_MAX])
 {
@@ -97,6 +98,13 @@ int setup_files_get(const struct setup_files *f, const char *name, struct buf *r
     return 0;
 }
 
+int setup_files_get_line(const struct setup_files *f, const char *name, struct buf *ret_line, struct error *e)
+{
+    TRY(setup_files_get(f, name, ret_line, e));
+    ret_line->data[strcspn((char *)ret_line->data, "\r\n")] = '\0';
+    return 0;
+}
+
 int setup_files_copy(struct setup_files *f, const char *name, mode_t mode, const struct setup_files *from,
                      const char *from_name, struct error *e)
 {
@@ -125,13 +133,14 @@ int setup_files_delete(const struct setup_files *f, const char *name, struct err
 
 /* ---- the content of the files ---- */
 
-enum { RANDOM_MAX = 32, PASSWORD_BYTES = 15, TOKEN_BYTES = 32, CA_DAYS = 3650, DAY_S = 86400 };
+enum { RANDOM_MAX = 32, CA_DAYS = 3650, DAY_S = 86400 };
 
 int setup_put_random(struct setup_files *f, const char *name, size_t n, struct error *e)
 {
     uint8_t bytes[RANDOM_MAX];
     struct buf text;
 
+    assert(n <= sizeof bytes);
     randombytes_buf(bytes, n);
     buf_init(&text, 2 * sizeof bytes);
     base64_put(&text, bytes, n);
@@ -146,6 +155,12 @@ int setup_put_line(struct setup_files *f, const char *name, const char *line, st
     buf_init(&text, SETUP_TEXT_MAX);
     buf_printf(&text, "%s\n", line);
     return setup_files_put(f, name, SETUP_OWNER, true, &text, e);
+}
+
+int setup_put_names(struct setup_files *f, const char *cluster, const char *source, struct error *e)
+{
+    TRY(cluster[0] != '\0' ? setup_put_line(f, DATABASE_CLUSTER, cluster, e) : 0);
+    return source != NULL ? setup_put_line(f, DATABASE_SOURCE, source, e) : 0;
 }
 
 static struct setup_files top_of(const struct setup_files *f)
@@ -215,137 +230,6 @@ int setup_put_certificate(struct setup_files *f, const char *name, const char *k
     return rv;
 }
 
-static int hash_password_file(struct setup_files *f, const char *name, char ret_hash[ACCOUNT_HASH_MAX],
-                              struct error *e)
-{
-    struct buf password;
-
-    TRY(setup_files_get(f, name, &password, e));
-    password.data[strcspn((char *)password.data, "\r\n")] = '\0';
-    int rv = account_hash((char *)password.data, ret_hash, e);
-    buf_wipe(&password);
-    return rv;
-}
-
-int setup_put_accounts(struct setup_files *f, struct error *e)
-{
-    struct buf text = {.max = SETUP_TEXT_MAX};
-    char hash[ACCOUNT_HASH_MAX];
-
-    TRY(setup_put_random(f, "admin/password", PASSWORD_BYTES, e));
-    if (setup_files_has(f, "accounts.json")) {
-        f->kept++;
-        return 0;
-    }
-    TRY(hash_password_file(f, "admin/password", hash, e));
-    buf_printf(&text,
-               "[\n"
-               "  {\"username\": \"admin\", \"password\": \"%s\", \"perms\": [\"all\"]},\n"
-               "  {\"username\": \"*\", \"perms\": [\"ready\"]}\n"
-               "]\n",
-               hash);
-    return setup_files_put(f, "accounts.json", SETUP_GROUP, false, &text, e);
-}
-
-/* Sets TEXT to the accounts file OLD with a new account at the top. The other lines stay as they are. */
-static void put_with_account(struct buf *text, const char *old, const char *name, const char *field,
-                             const char *hash, const char *perms)
-{
-    const char *rest = old + strcspn(old, "[") + 1;
-
-    buf_clear(text);
-    buf_printf(text, "[\n  {\"username\": \"%s\", \"%s\": \"%s\", \"perms\": [", name, field, hash);
-    for (const char *between = ""; *(perms += strspn(perms, ", ")) != '\0'; between = ", ") {
-        int n = (int)strcspn(perms, ", ");
-        buf_printf(text, "%s\"%.*s\"", between, n, perms);
-        perms += n;
-    }
-    buf_printf(text, "]}%s%s", strchr(rest, '{') != NULL ? "," : "", rest);
-}
-
-/* Checks that a node could parse the accounts in TEXT. ABSENT, unless NULL, is a user name that must not be
- * among them. */
-static int check_accounts(const struct buf *text, const char *absent, struct error *e)
-{
-    struct accounts *accounts = NULL;
-    int rv = buf_check(text, "accounts.json", e);
-
-    if (rv == 0) {
-        rv = accounts_parse((const char *)text->data, text->len, "accounts.json", &accounts, e);
-    }
-    if (rv == 0 && absent != NULL && accounts_find(accounts, absent, strlen(absent)) != NULL) {
-        rv = error_set(e, Q_CONFLICT, "accounts.json has the account \"%s\" already", absent);
-    }
-    accounts_release(accounts);
-    return rv;
-}
-
-void setup_warn_of_accounts(struct setup_files *f)
-{
-    struct buf text;
-    struct error why;
-
-    if (setup_files_get(f, "accounts.json", &text, &why) == 0 && check_accounts(&text, NULL, &why) != 0) {
-        fprintf(stderr, "warning: no node starts with %s/%s\n", f->dir, why.text);
-    }
-    buf_close(&text);
-}
-
-/* Replaces FILE with a new token: an account that is deleted and added again must not get its old one. */
-static int put_token(struct setup_files *f, const char *file, char ret_hash[ACCOUNT_HASH_MAX],
-                     struct error *e)
-{
-    char token[ACCOUNT_TOKEN_MAX];
-
-    TRY(account_token(token, ret_hash, e));
-    return setup_put_line(f, file, token, e);
-}
-
-/* Adds the account NAME to accounts.json. OLD is that file's current text, and TEXT receives the new text.
- * The account's password or token is written to FILE. */
-static int write_account(struct setup_files *f, const char *name, const char *perms, bool has_token,
-                         const char *file, const struct buf *old, struct buf *text, struct error *e)
-{
-    char hash[ACCOUNT_HASH_MAX];
-
-    TRY(check_accounts(old, name, e));
-    put_with_account(text, (const char *)old->data, name, "password", "none yet", perms);
-    /* Validate the new account with a dummy password, before a password file is written. */
-    TRY(check_accounts(text, NULL, e));
-    if (has_token) {
-        TRY(put_token(f, file, hash, e));
-    } else {
-        /* A deleted account with this name may have left its password file, which must not be reused. */
-        TRY(setup_files_delete(f, file, e));
-        TRY(setup_put_random(f, file, PASSWORD_BYTES, e));
-        TRY(hash_password_file(f, file, hash, e));
-    }
-    put_with_account(text, (const char *)old->data, name, has_token ? "token_sha256" : "password", hash,
-                     perms);
-    return setup_files_put(f, "accounts.json", SETUP_GROUP, true, text, e);
-}
-
-int setup_add_account(struct setup_files *f, const char *name, const char *perms, bool has_token,
-                      struct error *e)
-{
-    char file[NAME_MAX];
-    struct buf old, text;
-
-    if (name[0] == '\0' || strpbrk(name, "\"\\:/* ") != NULL || strpbrk(perms, "\"\\") != NULL ||
-        snprintf(file, sizeof file, "admin/%s.%s", name, has_token ? "token" : "password") >=
-            (int)sizeof file) {
-        return error_set(e, Q_INVALID,
-                         "invalid account \"%s\" or permissions: use letters, digits, \".\", \"-\", \"_\"",
-                         name);
-    }
-    buf_init(&text, SETUP_TEXT_MAX);
-    TRY(setup_files_get(f, "accounts.json", &old, e));
-    int rv = write_account(f, name, perms, has_token, file, &old, &text, e);
-    buf_close(&old);
-    buf_close(&text);
-    return rv;
-}
-
 static void put_quoted_path(struct buf *text, const char *dir, const char *name)
 {
     char path[PATH_MAX + NAME_MAX + 1];
@@ -384,34 +268,4 @@ int setup_put_env(struct setup_files *f, const char *name, const char *endpoints
     }
     /* Always replace the generated shell script: users do not edit it, and it must list new nodes. */
     return setup_files_put(f, name, SETUP_OWNER, true, &text, e);
-}
-
-enum {
-    HASH_BYTES_OF_MEMORY = 19 * 1024 * 1024, /* Argon2id's memory and passes follow OWASP's advice */
-    HASH_PASSES = 2,                         /* Argon2id passes; a password hash then takes about 50 ms */
-};
-
-static_assert(ACCOUNT_HASH_MAX >= crypto_pwhash_STRBYTES, "a hash has room");
-
-int account_hash(const char *password, char ret_hash[ACCOUNT_HASH_MAX], struct error *e)
-{
-    return sodium_init() >= 0 && crypto_pwhash_str(ret_hash, password, strlen(password), HASH_PASSES,
-                                                   HASH_BYTES_OF_MEMORY) == 0
-               ? 0
-               : error_set(e, Q_NOMEM, "out of memory for a hash");
-}
-
-int account_token(char ret_token[ACCOUNT_TOKEN_MAX], char ret_hash[ACCOUNT_HASH_MAX], struct error *e)
-{
-    unsigned char bytes[TOKEN_BYTES], digest[crypto_hash_sha256_BYTES];
-
-    if (sodium_init() < 0) {
-        return error_set(e, Q_IO, "there are no random numbers");
-    }
-    randombytes_buf(bytes, sizeof bytes);
-    sodium_bin2base64(ret_token, ACCOUNT_TOKEN_MAX, bytes, sizeof bytes,
-                      sodium_base64_VARIANT_URLSAFE_NO_PADDING);
-    crypto_hash_sha256(digest, (const unsigned char *)ret_token, strlen(ret_token));
-    sodium_bin2hex(ret_hash, ACCOUNT_HASH_MAX, digest, sizeof digest);
-    return 0;
 }

@@ -1,6 +1,6 @@
 /* setup_files: writes the files of a cluster with HTTPS and accounts: a secret, a CA, the certificates that
- * it signs, and an administrator's account. Each file is written atomically. An existing file stays, unless a
- * function says that it replaces it. */
+ * it signs, and the script for its administrator. Each file is written atomically. An existing file stays,
+ * unless a function says that it replaces it. */
 #ifndef QUORATE_CLI_SETUP_SETUP_FILES_H
 #define QUORATE_CLI_SETUP_SETUP_FILES_H
 
@@ -17,7 +17,7 @@
 /* They print this one with its time zone. */
 #define SETUP_ZONE_NOTE "The new cluster has the time zone %s; PRAGMA " TIME_ZONE_PRAGMA " changes it.\n"
 
-enum { SETUP_TEXT_MAX = 64 * 1024 };
+enum { SETUP_TEXT_MAX = 64 * 1024, SETUP_SECRET_BYTES = 32 };
 
 struct setup_files {
     const char *dir;
@@ -36,6 +36,9 @@ struct setup_files {
  * error, it is empty. Errors: Q_NOT_FOUND if there is no such file. */
 [[nodiscard]] int setup_files_get(const struct setup_files *f, const char *name, struct buf *ret_text,
                                   struct error *e);
+/* Like setup_files_get(), with a NUL after the first line. */
+[[nodiscard]] int setup_files_get_line(const struct setup_files *f, const char *name, struct buf *ret_line,
+                                       struct error *e);
 /* Replaces the file NAME with a copy of the file FROM_NAME in FROM. Errors: those of both functions above. */
 [[nodiscard]] int setup_files_copy(struct setup_files *f, const char *name, mode_t mode,
                                    const struct setup_files *from, const char *from_name, struct error *e);
@@ -55,6 +58,10 @@ enum {
 [[nodiscard]] int setup_put_random(struct setup_files *f, const char *name, size_t n, struct error *e);
 /* Writes LINE and a newline to the file NAME, replacing it. */
 [[nodiscard]] int setup_put_line(struct setup_files *f, const char *name, const char *line, struct error *e);
+/* Records the cluster name of a named database unless it is "", and the SOURCE of a restored copy unless it
+ * is NULL. Commands tell by these files which backups belong to the database. */
+[[nodiscard]] int setup_put_names(struct setup_files *f, const char *cluster, const char *source,
+                                  struct error *e);
 /* Creates ca.pem and ca.key. A named database shares the CA in F->top, and only gets a copy of ca.pem. */
 [[nodiscard]] int setup_put_ca(struct setup_files *f, struct error *e);
 /* Writes a CA-signed certificate to the file NAME, and its key to the file KEY_NAME with mode KEY_MODE,
@@ -63,27 +70,9 @@ enum {
 [[nodiscard]] int setup_put_certificate(struct setup_files *f, const char *name, const char *key_name,
                                         mode_t key_mode, struct tls_subject *subject, unsigned days,
                                         struct error *e);
-/* Writes accounts.json with the account admin. Nodes get only the hash of the password in admin/password. */
-[[nodiscard]] int setup_put_accounts(struct setup_files *f, struct error *e);
-/* Prints a warning if a node would refuse accounts.json, which operators edit by hand. */
-void setup_warn_of_accounts(struct setup_files *f);
-/* Adds the account NAME to accounts.json, with the comma-separated PERMS. Writes a new password to
- * admin/NAME.password. With HAS_TOKEN, writes a new token to admin/NAME.token
- * instead. Errors: as setup_files_put(); Q_INVALID for a bad name or permission; Q_CONFLICT if the account
- * exists. */
-[[nodiscard]] int setup_add_account(struct setup_files *f, const char *name, const char *perms,
-                                    bool has_token, struct error *e);
 /* Overwrites the file NAME with a shell script. The script exports the variables for connecting to ENDPOINTS
  * as the administrator. CA is the name of the file with the CA's certificate. */
 [[nodiscard]] int setup_put_env(struct setup_files *f, const char *name, const char *endpoints,
                                 const char *ca, struct error *e);
-
-enum { ACCOUNT_HASH_MAX = 128, ACCOUNT_TOKEN_MAX = 64 };
-
-/* Computes the Argon2id hash of PASSWORD as a C string. Takes about 50 ms. Errors: Q_NOMEM. */
-[[nodiscard]] int account_hash(const char *password, char ret_hash[ACCOUNT_HASH_MAX], struct error *e);
-/* Makes a URL-safe token and its SHA-256 in hexadecimal, both as C strings. Errors: Q_IO. */
-[[nodiscard]] int account_token(char ret_token[ACCOUNT_TOKEN_MAX], char ret_hash[ACCOUNT_HASH_MAX],
-                                struct error *e);
 
 #endif

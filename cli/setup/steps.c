@@ -10,8 +10,6 @@
 #include "backup/place/backup_place.h"
 #include "backup/s3/credentials.h"
 #include "cli/setup/shell.h"
-#include "cli/terminal/args.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
 #include "cluster/directory/restoring.h"
 #include "env/crypt/master_key.h"
@@ -51,7 +49,7 @@ __attribute__((format(printf, 2, 3))) static void here(struct steps *t, const ch
     va_start(args, format);
     done_or_end(vasprintf(&command, format, args) >= 0);
     va_end(args);
-    printf("  %s\n", command);
+    fprintf(t->out, "  %s\n", command);
     buf_put_bytes(&t->commands, command, strlen(command) + 1);
     free(command);
 }
@@ -84,14 +82,31 @@ static void there(struct steps *t, const struct setup *s, const struct setup_nod
     buf_close(&line);
 }
 
-int steps_run(const struct steps *t, bool goes_on, struct error *e)
+/* Like there(), for a command that one FORMAT gives. */
+__attribute__((format(printf, 4, 5))) static void run_on(struct steps *t, const struct setup *s,
+                                                         const struct setup_node *node, const char *format,
+                                                         ...)
+{
+    struct buf command = {.max = SIZE_MAX};
+    char *text;
+    va_list args;
+
+    va_start(args, format);
+    done_or_end(vasprintf(&text, format, args) >= 0);
+    va_end(args);
+    buf_put_text(&command, text);
+    free(text);
+    there(t, s, node, &command, "");
+}
+
+int steps_run(const struct steps *t, bool goes_on, struct reporter *reporter, struct error *e)
 {
     const char *command = (const char *)t->commands.data;
     int rv = buf_check(&t->commands, "the commands", e);
 
-    fflush(stdout);
+    fflush(t->out);
     for (size_t at = 0; at < t->commands.len && (rv == 0 || goes_on); at += strlen(command + at) + 1) {
-        progress_note("running %s", command + at);
+        reporter_note(reporter, "running %s", command + at);
         if (system(command + at) != 0) {
             rv = error_set(e, Q_IO, "a command failed: correct the cause, then run it%s: %s",
                            goes_on ? "" : " and those that follow", command + at);
@@ -223,9 +238,8 @@ static void put_backup_line(const char *dir, const char *data, const char *line_
 static void put_rights(const struct setup *s, const struct setup_node *node, enum option option,
                        struct buf *command)
 {
-    struct options o;
-    struct error ignored;
-    const char *dir = setup_options(s, node, &o, &ignored) == 0 ? options_text(&o, option) : "";
+    const struct setup_value value = setup_option(s, node, option);
+    const char *dir = value.text;
 
     if (dir[0] == '/' && strcmp(dir, s->data) != 0) {
         bool is_data = option == OPTION_dir;
@@ -242,7 +256,7 @@ static void put_rights(const struct setup *s, const struct setup_node *node, enu
                        "{ runuser -u quorate -- install -d -o quorate %s 2>/dev/null || "
                        "install -d -o quorate %s; } && ",
                        word(dir).text, word(dir).text);
-            put_backup_line(dir, options_text(&o, OPTION_dir), (const char *)line.data, command);
+            put_backup_line(dir, setup_option(s, node, OPTION_dir).text, (const char *)line.data, command);
         }
         buf_printf(command,
                    " && mkdir -p " SETUP_UNITS "/%s.service.d && printf \"[Service]\\n%%s\\n\" \"$line\" "
@@ -250,7 +264,6 @@ static void put_rights(const struct setup *s, const struct setup_node *node, enu
                    s->unit, s->unit, is_data ? "dir" : "backup");
         buf_close(&line);
     }
-    options_close(&o);
 }
 
 /* ---- the steps that restore a backup ---- */
@@ -286,17 +299,16 @@ static void put_key_command(const struct setup *s, const struct options *o, stru
     }
 }
 
-/* Appends OPTION to a shell command. The value comes from setup's command line, or else from the node's
- * configuration O. An empty value is omitted, unless the user gave it in a --trial setup, where it overrides
- * the variable that admin/env exports. */
+/* Appends OPTION to a shell command, with the value GIVEN of the request or, if that is NULL, with the one in
+ * the node's configuration O. An empty value is omitted, unless it is given in a --trial setup, where it
+ * overrides the variable that admin/env exports. */
 static void put_file_option(const struct setup *s, const struct options *o, enum option option,
-                            struct buf *command)
+                            const char *given, struct buf *command)
 {
-    const char *name = options_name(option);
-    const char *file = args_given(s->args, name) ? args_text(s->args, name) : options_text(o, option);
+    const char *file = given != NULL ? given : options_text(o, option);
 
-    if (file[0] != '\0' || (s->trial && args_given(s->args, name))) {
-        put_option(command, name, file);
+    if (file[0] != '\0' || (s->trial && given != NULL)) {
+        put_option(command, options_name(option), file);
     }
 }
 
@@ -305,12 +317,12 @@ static void put_file_option(const struct setup *s, const struct options *o, enum
 static void put_source(const struct steps *t, const struct setup *s, const struct options *source,
                        struct buf *command)
 {
-    put_file_option(s, source, OPTION_backup_key_file, command);
-    if (backup_place_is_object_store(args_text(s->args, "restore"))) {
-        put_file_option(s, source, OPTION_backup_credentials, command);
+    put_file_option(s, source, OPTION_backup_key_file, s->request->restore.key_file, command);
+    if (backup_place_is_object_store(s->request->restore.from)) {
+        put_file_option(s, source, OPTION_backup_credentials, s->request->restore.credentials, command);
     }
-    if (t->backups_of != NULL) {
-        put_option(command, "backups-of", t->backups_of);
+    if (t->directory->backups_of != NULL) {
+        put_option(command, "backups-of", t->directory->backups_of);
     }
 }
 
@@ -322,11 +334,11 @@ static void put_restore(const struct steps *t, const struct setup *s, const stru
 {
     put_key_command(s, o, command);
     buf_printf(command, "quorate restore --from %s --dir %s%s --id %u --members %u=%s:%u",
-               word(args_text(s->args, "restore")).text, word(options_text(o, OPTION_dir)).text,
+               word(s->request->restore.from).text, word(options_text(o, OPTION_dir)).text,
                s->is_copy ? "" : "/" STAGE, node->id, node->id, node->host, node->peer_port);
     if (o->source[OPTION_cluster_name] == FROM_FILE) {
         put_option(command, "cluster-name", options_text(o, OPTION_cluster_name));
-    } else if (args_given(s->args, "backups-of")) {
+    } else if (s->request->restore.backups_of != NULL) {
         /* Without --cluster-name, the restored cluster would take the name stored in the backups. */
         put_option(command, "cluster-name", s->cluster);
     }
@@ -336,13 +348,13 @@ static void put_restore(const struct steps *t, const struct setup *s, const stru
     if (o->source[OPTION_sql_instructions] == FROM_FILE) {
         buf_printf(command, " --sql-instructions %" PRId64, options_number(o, OPTION_sql_instructions));
     }
-    if (args_given(s->args, "history")) {
-        put_option(command, "history", args_text(s->args, "history"));
+    if (s->request->restore.history != NULL) {
+        put_option(command, "history", s->request->restore.history);
     }
-    buf_put_text(command, t->moment);
+    buf_put_text(command, s->request->restore.moment);
     if (key_option(o, OPTION_key_file)[0] != '\0') {
         put_option(command, "key-file", options_text(o, OPTION_key_file));
-    } else if (args_given(s->args, "backup-key-file") ||
+    } else if (s->request->restore.key_file != NULL ||
                options_text(source, OPTION_backup_key_file)[0] != '\0') {
         buf_put_text(command, " --plain"); /* the node's configuration decides whether it gets a key */
     }
@@ -376,9 +388,9 @@ static int print_first_of_copy(struct steps *t, const struct setup *s, struct er
  * stops before all machines are checked and the restore has succeeded. */
 
 /* Prints a line of the script that tells what it does next. NAME is that of a machine, or "". */
-static void print_progress(const char *what, const char *name)
+static void print_progress(struct steps *t, const char *what, const char *name)
 {
-    printf("echo '%s%s'\n", what, name);
+    fprintf(t->out, "echo '%s%s'\n", what, name);
 }
 
 /* Prints a line of the script that runs COMMAND on NODE's machine, and closes COMMAND. A shell with set -e
@@ -459,7 +471,7 @@ static void print_preparation(struct steps *t, const struct setup *s, const stru
     struct buf directory = {.max = SIZE_MAX}, files = {.max = SIZE_MAX};
     const struct word dir = word(options_text(o, OPTION_dir));
 
-    print_progress("Checking ", node->name);
+    print_progress(t, "Checking ", node->name);
     put_machine_check(s, node, dir.text, &directory);
     put_own_check(dir.text, &directory);
     if (s->trial) {
@@ -489,7 +501,7 @@ static void print_staging(struct steps *t, const struct setup *s, const struct o
     struct buf command = {.max = SIZE_MAX};
     const struct word dir = word(options_text(o, OPTION_dir));
 
-    print_progress("Restoring on ", s->node->name);
+    print_progress(t, "Restoring on ", s->node->name);
     put_machine_check(s, s->node, dir.text, &command);
     buf_printf(&command, "rm -rf %s/" STAGE " && { ", dir.text);
     put_restore(t, s, s->node, o, source, &command);
@@ -502,7 +514,7 @@ static void print_stop(struct steps *t, const struct setup *s, const struct setu
 {
     struct buf command = {.max = SIZE_MAX};
 
-    print_progress("Stopping ", node->name);
+    print_progress(t, "Stopping ", node->name);
     put_machine_check(s, node, word(options_text(o, OPTION_dir)).text, &command);
     buf_printf(&command, "systemctl stop %s", s->unit);
     print_step(t, s, node, &command);
@@ -530,7 +542,7 @@ static void print_exchange(struct steps *t, const struct setup *s, const struct 
     struct buf command = {.max = SIZE_MAX};
     const struct word dir = word(options_text(o, OPTION_dir));
 
-    print_progress("Moving the old data away on ", node->name);
+    print_progress(t, "Moving the old data away on ", node->name);
     put_machine_check(s, node, dir.text, &command);
     put_own_check(dir.text, &command);
     put_stop_check(dir.text, &command);
@@ -552,7 +564,7 @@ static void print_restart(struct steps *t, const struct setup *s, const struct s
 {
     struct buf command = {.max = SIZE_MAX};
 
-    print_progress("Starting ", node->name);
+    print_progress(t, "Starting ", node->name);
     if (s->trial) {
         print_trial_start(t, s, node);
     } else {
@@ -568,7 +580,7 @@ static void print_restart(struct steps *t, const struct setup *s, const struct s
 static void print_script(struct steps *t, const struct setup *s, const struct options *o,
                          const struct options *source)
 {
-    printf("#!/bin/sh\n(\nset -e\n");
+    fprintf(t->out, "#!/bin/sh\n(\nset -e\n");
     for (unsigned i = 0; i < s->count; i++) {
         print_preparation(t, s, &s->node[i], &o[i]);
     }
@@ -582,22 +594,25 @@ static void print_script(struct steps *t, const struct setup *s, const struct op
     for (unsigned i = 0; i < s->count; i++) {
         print_restart(t, s, &s->node[i], &o[i]);
     }
-    print_progress("Restored. Let clients write when quorate member list shows all voters.", "");
+    print_progress(t, "Restored. Let clients write when quorate member list shows all voters.", "");
     print_progress(
+        t,
         "The former files stay in the folder old.* of each data directory: delete it after checking "
         "the data. Neither encryption nor quorate forget reaches it.",
         "");
-    printf(
+    fprintf(
+        t->out,
         ")\n# This is a script: repeat the command with >restore.sh, and run sh restore.sh in this folder.\n"
         "# %s%s\n",
         s->trial ? "First stop all nodes." : "New machines need the package quorate-server.",
-        t->moment[0] == '\0' ? " For an earlier moment, add --at or --before." : "");
+        s->request->restore.moment[0] == '\0' ? " For an earlier moment, add --at or --before." : "");
 }
 
-int steps_restore(struct steps *t, const struct setup *s, struct error *e)
+int steps_restore(struct steps *t, struct error *e)
 {
+    const struct setup *s = t->directory->chosen;
     struct options *o = memory_or_end(calloc(s->count, sizeof *o)), source;
-    int rv = setup_options(t->source, t->source->node, &source, e);
+    int rv = setup_options(t->directory->source, t->directory->source->node, &source, e);
     unsigned count = 0;
 
     for (; rv == 0 && count < s->count; count++) {
@@ -636,12 +651,9 @@ static void print_rights(struct steps *t, const struct setup *s, const struct se
 /* Returns NODE's data directory as a shell word. */
 static struct word data_of(const struct setup *s, const struct setup_node *node)
 {
-    struct options o;
-    bool is_read = setup_options(s, node, &o, NULL) == 0 && options_text(&o, OPTION_dir)[0] == '/';
-    const struct word data = word(is_read ? options_text(&o, OPTION_dir) : s->data);
+    const struct setup_value dir = setup_option(s, node, OPTION_dir);
 
-    options_close(&o);
-    return data;
+    return word(dir.text[0] == '/' ? dir.text : s->data);
 }
 
 /* Prints the line that stops the replaced member on NODE's machine, moves its data away, and then copies the
@@ -651,7 +663,7 @@ static void print_replacement(struct steps *t, const struct setup *s, const stru
     struct buf command = {.max = SIZE_MAX}, copy = {.max = SIZE_MAX};
     const struct word data = data_of(s, node);
 
-    printf("  # If it has old data, this stops its node, and moves the data to a folder old.*\n");
+    fprintf(t->out, "  # If it has old data, this stops its node, and moves the data to a folder old.*\n");
     buf_printf(&command, "grep -sq \"^ *id *= *%u\\b\" %s/quorated.ini || { ", node->id, s->etc);
     put_machine_check(s, node, data.text, &command);
     put_own_check(data.text, &command);
@@ -664,24 +676,25 @@ static void print_replacement(struct steps *t, const struct setup *s, const stru
     buf_close(&copy);
 }
 
-static void print_heading(const struct setup *s)
+static void print_heading(struct steps *t, const struct setup *s)
 {
-    bool replaces = args_flag(s->args, "replace");
+    bool replaces = s->request->action == SETUP_REPLACE;
 
-    if (args_flag(s->args, "renew")) {
-        printf("\n%sThe nodes read certificates within 10 seconds%s\n",
-               s->trial ? "" : "Copy the new files to the machines. ", s->trial ? "." : ":");
+    if (s->request->action == SETUP_RENEW) {
+        fprintf(t->out, "\n%sThe nodes read certificates within 10 seconds%s\n",
+                s->trial ? "" : "Copy the new files to the machines. ", s->trial ? "." : ":");
     } else if (s->trial) {
-        printf("\n%s the nodes:\n",
-               replaces ? "Stop the old nodes, and move the folder data of each away. Then start" : "Start");
+        fprintf(t->out, "\n%s the nodes:\n",
+                replaces ? "Stop the old nodes, and move the folder data of each away. Then start" : "Start");
     } else {
-        printf("\nInstall the package quorate-server on each machine, or the archive with quorate setup "
-               "--install. ");
+        fprintf(t->out,
+                "\nInstall the package quorate-server on each machine, or the archive with quorate setup "
+                "--install. ");
         if (s->database[0] != '\0') {
-            printf("Open the ports %u for clients and %u between the machines. ", s->node[0].http_port,
-                   s->node[0].peer_port);
+            fprintf(t->out, "Open the ports %u for clients and %u between the machines. ",
+                    s->node[0].http_port, s->node[0].peer_port);
         }
-        printf("Then:\n");
+        fprintf(t->out, "Then:\n");
     }
 }
 
@@ -716,49 +729,48 @@ static void print_files_but_keys(struct steps *t, const struct setup *s, const s
 
 /* Prints the id of the master key that NODE will get. The operator must check it, because the cluster may
  * have switched to another key since setup created this one. */
-static void print_given_key(const struct setup *s, const struct setup_node *node)
+static void print_given_key(struct steps *t, const struct setup *s, const struct setup_node *node)
 {
     struct master_key *key = NULL;
     char path[PATH_MAX], id[KEY_ID_TEXT];
 
     snprintf(path, sizeof path, "%s/%s/%s", s->files.dir, node->name, setup_key_files[SETUP_NODE_KEY]);
     if (master_key_read(&(struct master_key_source){.file = path}, &key, NULL) == 0) {
-        printf(
+        fprintf(
+            t->out,
             "  # It gets the master key %s. If quorate status shows another, first copy the present key to "
             "%s/key and %s/%s/key\n",
             key_id_text(&key->id, id), word(s->dir).text, word(s->dir).text, node->name);
     }
     if (key != NULL && node->replaces != 0) {
-        printf("  # If you keep its old directory, first save %s/key, which opens that\n", s->etc);
+        fprintf(t->out, "  # If you keep its old directory, first save %s/key, which opens that\n", s->etc);
     }
     master_key_free(key);
 }
 
 /* Prints a reminder for each key or credential file that NODE needs and the operator must copy by hand. */
-static void print_lacking_files(const struct setup *s, const struct setup_node *node)
+static void print_lacking_files(struct steps *t, const struct setup *s, const struct setup_node *node)
 {
     static const enum option files[] = {OPTION_key_file, OPTION_backup_key_file, OPTION_backup_credentials,
                                         OPTION_secret_file, OPTION_auth};
-    struct options o;
-    bool is_read = setup_options(s, node, &o, NULL) == 0;
 
-    for (size_t i = 0; is_read && i < sizeof files / sizeof files[0]; i++) {
-        const char *path = options_text(&o, files[i]);
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        const struct setup_value value = setup_option(s, node, files[i]);
+        const char *path = value.text;
         size_t n = strlen(s->etc);
         bool is_copied =
             strncmp(path, s->etc, n) == 0 && path[n] == '/' && setup_node_has(s, node, path + n + 1);
 
         if (path[0] != '\0' && !is_copied && !credentials_is_role(path)) {
-            printf("  # It also needs %s (%s): copy that from another machine\n", path,
-                   options_name(files[i]));
+            fprintf(t->out, "  # It also needs %s (%s): copy that from another machine\n", path,
+                    options_name(files[i]));
         }
     }
-    options_close(&o);
 }
 
 /* Asks the operator to check each path, address or security option, such as dir or listen, in which the new
  * NODE differs from a node listed before it. */
-static void print_differences(const struct setup *s, const struct setup_node *node)
+static void print_differences(struct steps *t, const struct setup *s, const struct setup_node *node)
 {
     static const enum option written[] = {OPTION_dir,           OPTION_listen,       OPTION_secret_file,
                                           OPTION_peer_security, OPTION_node_ca_cert, OPTION_http,
@@ -774,8 +786,8 @@ static void print_differences(const struct setup *s, const struct setup_node *no
             enum option option = written[i];
 
             if (!told[option] && strcmp(options_text(&o, option), options_text(&own, option)) != 0) {
-                printf("  # Its option %s differs from that of %s: check %s/%s/quorated.ini\n",
-                       options_name(option), other->name, word(s->dir).text, node->name);
+                fprintf(t->out, "  # Its option %s differs from that of %s: check %s/%s/quorated.ini\n",
+                        options_name(option), other->name, word(s->dir).text, node->name);
                 told[option] = true;
             }
         }
@@ -790,20 +802,18 @@ static void print_copying(struct steps *t, const struct setup *s, const struct s
     const char *dir = shown.text;
 
     if (node->added && node->joins && s->state == SETUP_EXISTS) {
-        print_given_key(s, node);
-        print_lacking_files(s, node);
-        print_differences(s, node);
+        print_given_key(t, s, node);
+        print_lacking_files(t, s, node);
+        print_differences(t, s, node);
     }
     if ((node->added || node->moved) && s->database[0] != '\0') {
-        struct buf command = {.max = SIZE_MAX};
-
-        buf_printf(&command, "mkdir -p -m 0750 %s && chgrp quorate %s", s->etc, s->etc);
-        there(t, s, node, &command, "");
+        run_on(t, s, node, "mkdir -p -m 0750 %s && chgrp quorate %s", s->etc, s->etc);
     }
     if (node->moved && (setup_node_has(s, node, setup_key_files[SETUP_NODE_KEY]) ||
                         setup_node_has(s, node, setup_key_files[SETUP_BACKUP_KEY]))) {
-        printf("  # It keeps its master keys. A new machine needs key and backup.key of the old %s, too\n",
-               s->etc);
+        fprintf(t->out,
+                "  # It keeps its master keys. A new machine needs key and backup.key of the old %s, too\n",
+                s->etc);
         print_files_but_keys(t, s, node);
     } else if (node->replaces != 0) {
         print_replacement(t, s, node);
@@ -822,15 +832,16 @@ static void print_start(struct steps *t, const struct setup *s, const struct set
     /* No node of a new, empty named database becomes ready alone. So only the start command of its last node
      * waits until the node is ready. */
     bool waits = s->model == NULL || s->is_copy || node == s->node + s->count - 1;
-    struct buf command = {.max = SIZE_MAX};
 
-    buf_printf(&command, "chgrp quorate %s/*", s->etc);
     if (node->replaces != 0 || node->moved) {
-        buf_printf(&command, " && systemctl enable %s && systemctl restart %s", s->unit, s->unit);
+        run_on(t, s, node, "chgrp quorate %s/* && systemctl enable %s && systemctl restart %s", s->etc,
+               s->unit, s->unit);
     } else if (node->added) {
-        buf_printf(&command, " && systemctl enable --now %s%s", waits ? "" : "--no-block ", s->unit);
+        run_on(t, s, node, "chgrp quorate %s/* && systemctl enable --now %s%s", s->etc,
+               waits ? "" : "--no-block ", s->unit);
+    } else {
+        run_on(t, s, node, "chgrp quorate %s/*", s->etc);
     }
-    there(t, s, node, &command, "");
 }
 
 static int print_installation(struct steps *t, const struct setup *s, const struct setup_node *node,
@@ -839,17 +850,19 @@ static int print_installation(struct steps *t, const struct setup *s, const stru
     bool starts = node->added || node->moved;
 
     if (node->replaces != 0) {
-        printf("  # %s becomes member %u in place of member %u\n", node->name, node->id, node->replaces);
+        fprintf(t->out, "  # %s becomes member %u in place of member %u\n", node->name, node->id,
+                node->replaces);
     } else if (node->added) {
-        printf("  # %s becomes member %u\n", node->name, node->id);
+        fprintf(t->out, "  # %s becomes member %u\n", node->name, node->id);
     } else if (node->moved) {
-        printf("  # %s has a new address. On a new machine, it first needs its old %s\n", node->name,
-               s->data);
+        fprintf(t->out, "  # %s has a new address. On a new machine, it first needs its old %s\n", node->name,
+                s->data);
     }
     if (node->replaces_joiner) {
-        printf("  # If member %u never joined, first set replace in %s/%s/quorated.ini to this machine's id "
-               "in quorate member list; if it has none, delete the line\n",
-               node->replaces, word(s->dir).text, node->name);
+        fprintf(t->out,
+                "  # If member %u never joined, first set replace in %s/%s/quorated.ini to this machine's id "
+                "in quorate member list; if it has none, delete the line\n",
+                node->replaces, word(s->dir).text, node->name);
     }
     if (!s->trial) {
         print_copying(t, s, node);
@@ -869,38 +882,41 @@ static int print_installation(struct steps *t, const struct setup *s, const stru
     return 0;
 }
 
-static void print_token_file(const struct setup *s, const char *name, const char *suffix)
+static void print_token_file(struct steps *t, const struct setup *s, const char *name, const char *suffix)
 {
     char path[PATH_MAX + NAME_MAX];
 
     snprintf(path, sizeof path, "%s/admin/%s.%s", s->dir, name, suffix);
-    printf(access(path, F_OK) == 0 ? " in %s." : ", whose file %s was moved or deleted.", word(path).text);
+    fprintf(t->out, access(path, F_OK) == 0 ? " in %s." : ", whose file %s was moved or deleted.",
+            word(path).text);
 }
 
-static void print_account(struct steps *t, const struct setup *s, const char *name)
+static void print_account(struct steps *t, const struct setup *s)
 {
+    const struct account_change *change = &s->request->account;
     const struct word shown = word(s->dir);
     const char *dir = shown.text;
-    const char *kind = args_flag(s->args, "token") ? "token" : "password";
+    const char *name = change->name, *kind = change->has_token ? "token" : "password";
 
-    if (args_flag(s->args, "renew")) {
-        printf("\nThe account %s has a second token", name);
-        print_token_file(s, name, "token.new");
-    } else if (args_flag(s->args, "revoke")) {
-        printf("\nThe account %s has only its new token", name);
-        print_token_file(s, name, "token");
-    } else if (args_flag(s->args, "remove")) {
-        printf("\nThe account %s is deleted.", name);
+    if (change->action == ACCOUNT_RENEW) {
+        fprintf(t->out, "\nThe account %s has a second token", name);
+        print_token_file(t, s, name, "token.new");
+    } else if (change->action == ACCOUNT_REVOKE) {
+        fprintf(t->out, "\nThe account %s has only its new token", name);
+        print_token_file(t, s, name, "token");
+    } else if (change->action == ACCOUNT_REMOVE) {
+        fprintf(t->out, "\nThe account %s is deleted.", name);
     } else {
-        printf("\nThe account %s has the %s in %s/admin/%s.%s.", name, kind, dir, name, kind);
+        fprintf(t->out, "\nThe account %s has the %s in %s/admin/%s.%s.", name, kind, dir, name, kind);
     }
-    printf(" The nodes read it within 10 seconds%s\n", s->trial ? "." : " after:");
+    fprintf(t->out, " The nodes read it within 10 seconds%s\n", s->trial ? "." : " after:");
     for (const struct setup_node *node = s->node; !s->trial && node < s->node + s->count; node++) {
         here(t, "scp %s/%s/accounts.json root@%s:%s/", dir, node->name, node->host, s->etc);
     }
-    if (args_flag(s->args, "renew")) {
-        printf("Then give the programs the new token, and repeat this command with --revoke in place of "
-               "--renew.\n");
+    if (change->action == ACCOUNT_RENEW) {
+        fprintf(t->out,
+                "Then give the programs the new token, and repeat this command with --revoke in place of "
+                "--renew.\n");
     }
 }
 
@@ -916,14 +932,15 @@ static void print_switch(struct steps *t, const struct setup *s)
             continue;
         }
         if (!any) {
-            printf(
+            fprintf(
+                t->out,
                 "\nEncrypted backups need a new directory: if quorated.ini has backup-dir, change it. Then "
                 "restart the nodes, one at a time%s\n",
                 s->trial ? "." : ":");
         }
         any = true;
         if (!s->trial) {
-            struct buf keys = {.max = SIZE_MAX}, command = {.max = SIZE_MAX};
+            struct buf keys = {.max = SIZE_MAX};
 
             for (size_t i = 0; i < SETUP_KEYS; i++) {
                 if (node->got_key[i]) {
@@ -934,16 +951,17 @@ static void print_switch(struct steps *t, const struct setup *s)
                  s->etc);
             buf_close(&keys);
             print_rights(t, s, node, OPTION_backup_dir);
-            buf_printf(&command, "chgrp quorate %s/* && systemctl restart %s", s->etc, s->unit);
-            there(t, s, node, &command, "");
+            run_on(t, s, node, "chgrp quorate %s/* && systemctl restart %s", s->etc, s->unit);
         }
     }
     if (any) {
-        printf("Each node then encrypts its present files; quorate status shows when it has finished.\n");
+        fprintf(t->out,
+                "Each node then encrypts its present files; quorate status shows when it has finished.\n");
     }
     if (any && !s->trial) {
-        printf("If you changed backup-dir, finally repeat this quorate setup: it prints the commands that "
-               "make the new directory writable.\n");
+        fprintf(t->out,
+                "If you changed backup-dir, finally repeat this quorate setup: it prints the commands that "
+                "make the new directory writable.\n");
     }
 }
 
@@ -951,23 +969,19 @@ static void print_switch(struct steps *t, const struct setup *s)
  * between two runs of `quorate setup --encrypt`. */
 static void print_changed_backup_dir(struct steps *t, const struct setup *s)
 {
-    char dir[PATH_MAX];
     bool any = false;
 
     for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
-        struct buf command = {.max = SIZE_MAX};
-
         if (node->added || node->got_backups || node->got_key[SETUP_BACKUP_KEY] ||
-            setup_backup_dir(s, node, dir)[0] != '/') {
+            setup_backup_dir(s, node).text[0] != '/') {
             continue;
         }
         if (!any) {
-            printf("\nIf backup-dir is new, let the nodes write to it, one at a time:\n");
+            fprintf(t->out, "\nIf backup-dir is new, let the nodes write to it, one at a time:\n");
         }
         any = true;
         print_rights(t, s, node, OPTION_backup_dir);
-        buf_printf(&command, "systemctl restart %s", s->unit);
-        there(t, s, node, &command, "");
+        run_on(t, s, node, "systemctl restart %s", s->unit);
     }
 }
 
@@ -975,57 +989,49 @@ static void print_changed_backup_dir(struct steps *t, const struct setup *s)
  */
 static void print_new_join(struct steps *t, const struct setup *s, const struct setup_node *node)
 {
-    struct options o;
-
-    printf("\n%s gets the option join, so that it begins no second cluster with a new disk. If it has never "
-           "run, first start it without that line. It needs no restart%s\n",
-           node->name, s->trial ? "." : ":");
-    if (setup_options(s, node, &o, NULL) == 0 && !s->trial) {
-        struct buf command = {.max = SIZE_MAX};
-
-        buf_printf(
-            &command,
-            "grep -q \"^join *=\" %s/quorated.ini || printf \"\\njoin = %%s\\n\" \"%s\" >>%s/quorated.ini",
-            s->etc, options_text(&o, OPTION_join), s->etc);
-        there(t, s, node, &command, "");
+    fprintf(t->out,
+            "\n%s gets the option join, so that it begins no second cluster with a new disk. If it has never "
+            "run, first start it without that line. It needs no restart%s\n",
+            node->name, s->trial ? "." : ":");
+    if (!s->trial) {
+        run_on(t, s, node,
+               "grep -q \"^join *=\" %s/quorated.ini || printf \"\\njoin = %%s\\n\" \"%s\" >>%s/quorated.ini",
+               s->etc, setup_option(s, node, OPTION_join).text, s->etc);
     }
-    options_close(&o);
 }
 
 /* Prints the steps that turn on backups on existing machines. */
 static void print_new_backups(struct steps *t, const struct setup *s)
 {
-    char dir[PATH_MAX];
     bool any = false;
 
     for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
         if (node->got_backups && !any) {
-            printf("\nThe database %s gets backups in %s%s. Restart its nodes, one at a time%s\n",
-                   s->database, setup_backup_dir(s, node, dir),
-                   setup_files_has(&s->files, setup_key_files[SETUP_BACKUP_KEY]) ? ""
-                                                                                 : ", without encryption",
-                   s->trial ? "." : ":");
+            fprintf(t->out, "\nThe database %s gets backups in %s%s. Restart its nodes, one at a time%s\n",
+                    s->database, setup_backup_dir(s, node).text,
+                    setup_files_has(&s->files, setup_key_files[SETUP_BACKUP_KEY]) ? ""
+                                                                                  : ", without encryption",
+                    s->trial ? "." : ":");
             any = true;
         }
         if (node->got_backups && !s->trial) {
-            struct buf command = {.max = SIZE_MAX};
-
             here(t, "scp %s/%s/quorated.ini root@%s:%s/", word(s->dir).text, node->name, node->host, s->etc);
             print_rights(t, s, node, OPTION_backup_dir);
-            buf_printf(&command, "systemctl restart %s", s->unit);
-            there(t, s, node, &command, "");
+            run_on(t, s, node, "systemctl restart %s", s->unit);
         }
     }
 }
 
-static void print_keys(const struct setup *s)
+static void print_keys(struct steps *t, const struct setup *s)
 {
-    printf(
+    fprintf(
+        t->out,
         "Keep a copy of %s/key and backup.key in another place: without them, the data and the backups are "
         "lost.\n",
         s->files.dir);
     if (!s->trial) {
-        printf(
+        fprintf(
+            t->out,
             "A stolen disk also has %s/key. To bind the key to a machine's TPM, run there (more: "
             "docs/run/encryption.md):\n"
             "    systemd-creds encrypt --with-key=tpm2 --name=quorate.key %s/key %s/key.cred\n"
@@ -1038,18 +1044,18 @@ static void print_keys(const struct setup *s)
     }
 }
 
-int steps_install(struct steps *t, const struct setup *s, struct error *e)
+static int print_database(struct steps *t, const struct setup *s, struct error *e)
 {
     bool any = false;
 
-    printf("%s: %u files written, %u kept\n", s->dir, s->files.written, s->files.kept);
+    fprintf(t->out, "%s: %u files written, %u kept\n", s->dir, s->files.written, s->files.kept);
     if (s->state == SETUP_NEW) {
         const struct zone_id zone = setup_time_zone(s);
 
-        printf(SETUP_ZONE_NOTE, zone.name[0] != '\0' ? zone.name : "of its first leader's machine");
+        fprintf(t->out, SETUP_ZONE_NOTE, zone.name[0] != '\0' ? zone.name : "of its first leader's machine");
     }
     if (setup_chooses_deferred(s)) {
-        puts(SETUP_DEFERRED_NOTE);
+        fprintf(t->out, "%s\n", SETUP_DEFERRED_NOTE);
     }
     for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
         if (node->got_join && !node->added && !node->moved) {
@@ -1059,7 +1065,7 @@ int steps_install(struct steps *t, const struct setup *s, struct error *e)
     for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
         if (node->added || node->renewed) {
             if (!any) {
-                print_heading(s);
+                print_heading(t, s);
             }
             any = true;
             TRY(print_installation(t, s, node, e));
@@ -1068,48 +1074,66 @@ int steps_install(struct steps *t, const struct setup *s, struct error *e)
     if (s->is_copy) {
         bool is_known = strcmp(s->source, DATABASE_ANY_SOURCE) != 0;
 
-        printf("The copy runs the jobs and retention rules of its source%s%s. It makes no backups.\n",
-               is_known ? ", the database " : "", is_known ? s->source : "");
+        fprintf(t->out,
+                "The copy runs the jobs and retention rules of its source%s%s. It makes no backups.\n",
+                is_known ? ", the database " : "", is_known ? s->source : "");
     }
-    if (args_given(s->args, "account")) {
-        print_account(t, s, args_text(s->args, "account"));
+    if (s->request->action == SETUP_ACCOUNT) {
+        print_account(t, s);
     }
     print_switch(t, s);
-    if (args_flag(s->args, "encrypt") && !s->trial) {
+    if (s->request->encrypt && !s->trial) {
         print_changed_backup_dir(t, s);
     }
     print_new_backups(t, s);
     return 0;
 }
 
-void steps_use(const struct setup *s, struct setup *const *all, unsigned count)
+/* Prints how to connect to the database S, and `quorate member remove` for each node that was removed. */
+static void print_use(struct steps *t, const struct setup *s)
 {
+    const struct setup_directory *r = t->directory;
     const struct word dir = word(s->dir), top = word(s->files.top);
 
-    printf("\nUse the cluster from this machine:\n  . %s/admin/env\n  quorate status%s%s\n", top.text,
-           s->database[0] != '\0' ? " --database " : "", s->database);
-    for (struct setup *const *d = all; d < all + count; d++) {
+    fprintf(t->out, "\nUse the cluster from this machine:\n  . %s/admin/env\n  quorate status%s%s\n",
+            top.text, s->database[0] != '\0' ? " --database " : "", s->database);
+    for (struct setup *const *d = r->changed; d < r->changed + r->changed_count; d++) {
         for (unsigned i = (*d)->count; i < (*d)->count + (*d)->removed; i++) {
-            printf("  quorate member remove %u%s%s    # %s, if it is still a member\n", (*d)->node[i].id,
-                   (*d)->database[0] != '\0' ? " --database " : "", (*d)->database, (*d)->node[i].name);
+            fprintf(t->out, "  quorate member remove %u%s%s    # %s, if it is still a member\n",
+                    (*d)->node[i].id, (*d)->database[0] != '\0' ? " --database " : "", (*d)->database,
+                    (*d)->node[i].name);
         }
     }
-    printf("\nStatus page: https://%s:%u/ui, as admin with the password in %s/admin/password. The browser "
-           "must trust %s/ca.pem.\n",
-           s->node[0].host, s->node[0].http_port, dir.text, top.text);
-    printf("Keep %s/ca.key, secret and admin/ safe: who has them controls the cluster.\n", top.text);
+    fprintf(t->out,
+            "\nStatus page: https://%s:%u/ui, as admin with the password in %s/admin/password. The browser "
+            "must trust %s/ca.pem.\n",
+            s->node[0].host, s->node[0].http_port, dir.text, top.text);
+    fprintf(t->out, "Keep %s/ca.key, secret and admin/ safe: who has them controls the cluster.\n", top.text);
     if (setup_encrypts(s)) {
-        print_keys(s);
+        print_keys(t, s);
     }
+}
+
+int steps_install(struct steps *t, struct error *e)
+{
+    for (unsigned i = 0; i < t->directory->changed_count; i++) {
+        fprintf(t->out, "%s", i > 0 ? "\n" : "");
+        TRY(print_database(t, t->directory->changed[i], e));
+    }
+    print_use(t, t->directory->chosen);
+    return 0;
 }
 
 /* ---- the steps that delete a database ---- */
 
-void steps_drop(struct steps *t, const struct setup *s)
+void steps_drop(struct steps *t)
 {
-    printf("\n%sEach command deletes the database %s on one machine, and confirms that. For a machine that "
-           "is lost for good, run only the part behind the last &&:\n",
-           s->trial ? "Stop its nodes. " : "", s->database);
+    const struct setup *s = t->directory->chosen;
+
+    fprintf(t->out,
+            "\n%sEach command deletes the database %s on one machine, and confirms that. For a machine that "
+            "is lost for good, run only the part behind the last &&:\n",
+            s->trial ? "Stop its nodes. " : "", s->database);
     for (const struct setup_node *node = s->node; node < s->node + s->count; node++) {
         struct buf command = {.max = SIZE_MAX}, confirmation = {.max = SIZE_MAX};
 

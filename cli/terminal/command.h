@@ -71,10 +71,9 @@ extern const struct command sql_commands[], kv_commands[], kv_list_commands[], b
     import_commands[], bench_commands[], setup_commands[], local_commands[], log_commands[], run_commands[],
     file_commands[], write_commands[];
 
-enum { COMMAND_DEFAULT_PORT = 4001 };
-
 /* Creates a client with the timeout of the arguments. The endpoints come from the first of these that exists:
- * --endpoint, QUORATE_ENDPOINT, local_access_find(), the default. The caller frees the client. */
+ * --endpoint, QUORATE_ENDPOINT, local_directory_find_last() unless --dir is given, the default. The caller
+ * frees the client. */
 [[nodiscard]] int command_client(const struct args *a, struct client **ret_client, struct error *e);
 /* Returns the endpoints that command_client() would use. Errors: as endpoints_add(). */
 [[nodiscard]] int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, struct error *e);
