@@ -212,7 +212,7 @@ static void run_done(struct env_work *work)
     a->config.advanced(a->config.ctx);
 }
 
-void applier_on_applicable(void *applier)
+static void on_pace_timer(void *applier)
 {
     applier_poll(CAST(struct applier, applier, APPLIER_MAGIC));
 }
@@ -225,18 +225,15 @@ int applier_new(const struct applier_config *config, struct applier **ret_applie
     }
     a->magic = APPLIER_MAGIC;
     a->config = *config;
-    a->pace_timer = env_timer_new(config->env, applier_on_applicable, a);
+    a->pace_timer = env_timer_new(config->env, on_pace_timer, a);
     if (a->pace_timer == NULL) {
         free(a);
         return error_set(e, Q_NOMEM, "out of memory for the applier");
     }
     a->limit = UINT64_MAX;
-    store_position(config->store, &a->position);
-    a->last_queued = a->position.index;
-    note_digest(a, &a->position);
     memcpy(a->counters, counter_table, sizeof counter_table);
     a->counters[H_APPLY].histogram = &a->apply;
-    metric_set(&a->counters[G_APPLIED], (int64_t)a->position.index);
+    applier_restart(a);
     for (unsigned i = 0; i < RUNS; i++) {
         struct apply_run *run = &a->runs[i];
         run->applier = a;

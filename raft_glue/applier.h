@@ -55,8 +55,6 @@ void applier_free(struct applier *a);
 
 /* Starts as many runs as possible. Call it when the applicable index has advanced. */
 void applier_poll(struct applier *a);
-/* The same as a callback, for consensus_watch_applicable(). */
-void applier_on_applicable(void *applier);
 /* Sets the minimum interval between runs that no request waits for, so that entries share transactions. The
  * default, 0, applies each entry as soon as possible. */
 void applier_pace(struct applier *a, uint64_t us);

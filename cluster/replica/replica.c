@@ -23,7 +23,6 @@ static void mark_dead(struct replica *r)
     if (r->context.batcher != NULL) {
         batcher_halt(r->context.batcher);
         applier_stop(r->context.applier); /* else the timer of a follower's pace applies entries */
-        consensus_watch_applicable(r->context.consensus, NULL, NULL);
     }
 }
 
@@ -317,7 +316,7 @@ static int on_peer_check(void *ctx, uint64_t id, const struct meta_peer *seen, s
 /* No leader may come to spread the new addresses before a copied directory has heard all voters. */
 static bool needs_all_peers(void *ctx)
 {
-    return (&replica_of(ctx)->context.admission->copy)->is_suspect;
+    return replica_of(ctx)->context.admission->copy.is_suspect;
 }
 
 static void on_peer_met(void *ctx, uint64_t id, const struct meta_peer *reported)

@@ -516,6 +516,13 @@ int replica_run(void *ctx, struct error *e)
     return consensus_start(r->context.consensus, at->index, at->term, e);
 }
 
+static void on_applicable(void *ctx)
+{
+    if (!replica_of(ctx)->context.dead) {
+        applier_poll(replica_of(ctx)->context.applier);
+    }
+}
+
 static int open_consensus(struct replica *r, struct error *e)
 {
     struct consensus_server servers[PEERS_MAX];
@@ -541,6 +548,7 @@ static int open_consensus(struct replica *r, struct error *e)
         .applied = open_database,
         .send = replica_on_consensus_send,
         .changed = replica_on_changed,
+        .advanced = on_applicable,
         .replaced = fence_replaced,
         .fetch = installer_fetch,
         .install = installer_begin,
@@ -747,7 +755,6 @@ static int open_modules(struct replica *r, struct error *e)
     command_version_init(&r->versions, r->config.versions_held_back);
     r->entry_watch = (struct entry_watch){.context = &r->context, .lock = r->lock};
     operator_log_clock_init(&r->clock);
-    consensus_watch_applicable(r->context.consensus, applier_on_applicable, r->context.applier);
     r->logged_version = applier_position(r->context.applier)->command_version;
     TRY(confirmations_open(&r->confirmations, e));
     TRY(rpc_new(&r->context, &r->context.rpc, e));

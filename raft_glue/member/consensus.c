@@ -50,8 +50,6 @@ struct consensus {
     enum consensus_claim claim;
     bool may_campaign_fenced; /* consensus_let_campaign() */
     /* State of the callbacks. */
-    void (*on_applicable)(void *ctx);
-    void *applicable_ctx;
     bool advanced;    /* true if the applicable index has changed */
     bool has_changes; /* true if config.changed() is due */
     bool settling;    /* true inside consensus_settle() */
@@ -179,21 +177,6 @@ static void send(struct consensus *c, const struct raft_message *message)
     buf_clear_keeping(&c->out, OUT_KEPT_BYTES);
 }
 
-static void request_fetch(struct consensus *c, const struct driver_fetch *fetch)
-{
-    struct error e;
-
-    if (c->config.fetch != NULL) {
-        c->fetch = *fetch;
-        return;
-    }
-    error_set(&e, Q_MISMATCH,
-              "member %" PRIu64 " offers a snapshot at index %" PRIu64 " (term %" PRIu64
-              ") because this node lacks entries before it: its directory must be replaced",
-              fetch->from, fetch->index, fetch->term);
-    die(c, &e);
-}
-
 static enum consensus_role role_of(int state)
 {
     switch (state) {
@@ -245,7 +228,7 @@ static int do_work(struct consensus *c, int rv)
         log_flush(c->files.log);
     }
     if (work->fetch.index != 0 && !has_failed(c)) {
-        request_fetch(c, &work->fetch);
+        c->fetch = work->fetch;
     }
     if (work->changed && !has_failed(c) && !c->status.removed) {
         update_role(c);
@@ -292,10 +275,10 @@ static void notify_changes(struct consensus *c)
     bool has_changes = c->has_changes, advanced = c->advanced;
 
     c->has_changes = c->advanced = false;
-    if (has_changes || (advanced && c->on_applicable == NULL)) {
+    if (has_changes) {
         c->config.changed(c->config.ctx);
     } else if (advanced) {
-        c->on_applicable(c->applicable_ctx);
+        c->config.advanced(c->config.ctx);
     }
 }
 
@@ -736,12 +719,6 @@ int consensus_open(const struct consensus_config *config, struct consensus **ret
     *ret_report = report;
     *ret_consensus = c;
     return 0;
-}
-
-void consensus_watch_applicable(struct consensus *c, void (*advanced)(void *ctx), void *ctx)
-{
-    c->on_applicable = advanced;
-    c->applicable_ctx = ctx;
 }
 
 void consensus_free(struct consensus *c)

@@ -53,9 +53,6 @@ struct consensus_parts {
  * removed starts, too, but takes part in nothing. The member may first wait for others (admission.h). */
 [[nodiscard]] int consensus_start(struct consensus *c, uint64_t applied, uint64_t applied_term,
                                   struct error *e);
-/* If only the applicable index has changed, ADVANCED is called instead of changed(), under the same rules.
- * With NULL, the default, changed() is called. */
-void consensus_watch_applicable(struct consensus *c, void (*advanced)(void *ctx), void *ctx);
 void consensus_free(struct consensus *c); /* accepts NULL */
 
 /* Both are borrowed until consensus_free(), and always current. */

@@ -84,23 +84,24 @@ struct consensus_config {
     uint64_t append_bytes; /* payload after which an AppendEntries ends; at most 1 MiB, which 0 selects */
     /* Called inside consensus_open(), before APPLIED, if a crash has interrupted the install of SNAPSHOT
      * (index and term). Replaces the database with the staged one. It may be called again for the same
-     * snapshot. NULL: snapshots are not used. */
+     * snapshot. */
     int (*swap)(void *ctx, const struct consensus_snapshot *snapshot, struct error *e);
     /* Opens the database, and returns the last entry that it has applied. Called once, after meta and before
      * the log is opened. NULL: not known. consensus_open() returns its error. */
     int (*applied)(void *ctx, uint64_t *ret_index, uint64_t *ret_term, struct error *e);
     /* Sends BYTES (borrowed) to another member. Messages may be lost, duplicated, reordered or late. */
     void (*send)(void *ctx, uint64_t to, const uint8_t *bytes, size_t n);
-    /* Role, term, leader, the members or the applicable index has changed. Called at the end of
+    /* Role, term, leader or the members have changed, and perhaps the applicable index. Called at the end of
      * consensus_receive() or from the loop, never inside another call. It may call any function. */
     void (*changed)(void *ctx);
+    void (*advanced)(void *ctx); /* as CHANGED, if only the applicable index has changed */
     /* The leader's entries replace, from INDEX on, entries that were committed here and perhaps applied.
      * Called before that is durable, and inside other calls, so it may only call consensus_fence(). May be
      * NULL. */
     void (*replaced)(void *ctx, uint64_t index);
     /* This node needs a snapshot at INDEX, an entry of TERM, or later: fetch it from member FROM or any
      * other, stage it, and call consensus_staged(). Repeated while it is needed, and INDEX may grow. Never
-     * inside another call. NULL: the need is fatal. */
+     * inside another call. */
     void (*fetch)(void *ctx, uint64_t from, uint64_t index, uint64_t term);
     /* Replace the database with the snapshot of the last consensus_staged(), then call consensus_installed().
      * This cannot be undone: after a crash SWAP does it. Never inside another call. */

@@ -151,10 +151,6 @@ int snapshot_install_resume(struct snapshot_install *i, const struct consensus_c
     if (!member_files_installing(i->files)) {
         return 0;
     }
-    if (config->swap == NULL) {
-        return error_set(e, Q_CORRUPT, "%s: a snapshot was being installed, and there is nobody to finish it",
-                         config->dir);
-    }
     TRY(config->swap(config->ctx, &snapshot, e));
     return state->installing == META_INSTALLING_LOG ? end_without_log(i, e)
                                                     : snapshot_install_end_beside(i, e);

@@ -402,18 +402,6 @@ SNAPSHOT_TEST(a_crash_in_a_rebuild_is_made_good_by_the_next_start)
     raft_cluster_wait_for(odd);
 }
 
-SNAPSHOT_TEST(a_member_without_a_fetch_says_what_it_lacks_and_ends)
-{
-    for (unsigned i = 1; i <= 3; i++) {
-        g->members.member[i].config.fetch = NULL;
-    }
-    struct member *leader = raft_cluster_start_all(g), *away = leave_behind(g, leader);
-
-    away->cut = false;
-    MEMBERS_UNTIL(&g->members, away->fatals > 0);
-    assert_int_equal(away->fatal.code, Q_MISMATCH);
-}
-
 SNAPSHOT_TEST(a_log_can_be_kept_within_a_number_of_bytes)
 {
     struct member *leader = raft_cluster_start_all(g);

@@ -97,6 +97,7 @@ void members_init(struct members *m, unsigned count)
             .cache_bytes = 16 * 1024,
             .send = on_send,
             .changed = on_changed,
+            .advanced = on_changed,
             .fatal = on_fatal,
             .ctx = member,
         };
