@@ -389,18 +389,24 @@ static void on_header_written(struct batcher_command *command, const struct batc
     }
 }
 
-void batcher_write_header(struct batcher *b)
+void batcher_put_empty_write(struct buf *command)
 {
     static const char nothing[] = "SELECT 1";
+
+    command_put_sql(command, COMMAND_SQL_EXECUTE, 0, 1);
+    command_put_statement(command, nothing, sizeof nothing - 1, 0);
+    command_add_sender(command, "", 0); /* an empty sender keeps it out of the audit */
+}
+
+void batcher_write_header(struct batcher *b)
+{
     struct buf *bytes = &b->header.bytes;
 
     if (b->header.is_under_way) {
         return;
     }
     buf_clear(bytes);
-    command_put_sql(bytes, COMMAND_SQL_EXECUTE, 0, 1);
-    command_put_statement(bytes, nothing, sizeof nothing - 1, 0);
-    command_add_sender(bytes, "", 0); /* an empty sender keeps it out of the audit */
+    batcher_put_empty_write(bytes);
     if (bytes->failed != Q_OK) {
         fail_queue(b, Q_NOMEM, "out of memory for a batch");
         return;

@@ -141,6 +141,8 @@ uint64_t batcher_unchained_index(const struct batcher *b);
 /* Lets the queued commands go without waiting for others, because none will come before they are applied. */
 void batcher_hurry(struct batcher *b);
 
+/* Encodes a write that changes no row. */
+void batcher_put_empty_write(struct buf *command);
 /* Queues an entry without a client's command, so that its header takes effect; unless one is under way. */
 void batcher_write_header(struct batcher *b);
 bool batcher_writes_header(const struct batcher *b);

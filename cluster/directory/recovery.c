@@ -194,18 +194,12 @@ static int inspect_directory(struct recovery *r, struct error *e)
 static int lock_directory(struct recovery *r, struct error *e)
 {
     char path[PATH_BYTES];
-    struct env_file *f;
 
-    path_of(r->dir, "meta", path);
-    int rv = env_open(r->env, path, 0, &f, e);
-    if (rv == Q_NOT_FOUND && !r->under_way) {
+    if (whole_file_find(r->env, r->dir, "meta", e) == Q_NOT_FOUND && !r->under_way) {
         return error_set(e, Q_NOT_FOUND, "%s is not the directory of a node: it has no file meta", r->dir);
     }
-    if (rv == 0) {
-        env_close(r->env, f);
-    }
     path_of(r->dir, "lock", path);
-    rv = env_lock(r->env, path, &r->lock, e);
+    int rv = env_lock(r->env, path, &r->lock, e);
     return rv == Q_CONFLICT
                ? error_set(e, Q_CONFLICT, "a node runs on %s: stop it first (quorate status)", r->dir)
                : rv;

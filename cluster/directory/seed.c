@@ -15,12 +15,10 @@ static int check_list(const struct seed_config *config, struct error *e)
     if (config->count == 0 || config->count > PEERS_MAX) {
         return error_set(e, Q_INVALID, "a cluster has 1 to %d members, not %u", PEERS_MAX, config->count);
     }
-    for (unsigned i = 0; i < config->count; i++) {
-        if (config->members[i].id == config->id) {
-            return 0;
-        }
+    if (peers_find(config->members, config->count, config->id) == NULL) {
+        return error_set(e, Q_INVALID, "node id %" PRIu64 " is not in the list of members", config->id);
     }
-    return error_set(e, Q_INVALID, "node id %" PRIu64 " is not in the list of members", config->id);
+    return 0;
 }
 
 /* Corrects the digest if config->scan is set, and fills the notes. */

@@ -5,16 +5,6 @@
 #include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
 
-static bool is_listed(const struct bootstrap_guard *g, uint64_t id)
-{
-    for (unsigned i = 0; i < g->count; i++) {
-        if (g->list[i].id == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool is_unsafe_guard(const struct bootstrap_guard *g)
 {
     const struct replica_config *config = g->context->config;
@@ -24,7 +14,7 @@ static bool is_unsafe_guard(const struct bootstrap_guard *g)
             return false;
         }
     }
-    return is_listed(g, config->id) && config->would_bootstrap != NULL &&
+    return peers_find(g->list, g->count, config->id) != NULL && config->would_bootstrap != NULL &&
            config->would_bootstrap(config->ctx);
 }
 
@@ -35,7 +25,7 @@ int bootstrap_guard_check_start(const struct bootstrap_guard *g, struct error *e
     for (unsigned i = 0; i < members_count(members); i++) {
         const struct member *m = members_at(members, i);
 
-        if (!is_listed(g, m->id) && is_unsafe_guard(g)) {
+        if (peers_find(g->list, g->count, m->id) == NULL && is_unsafe_guard(g)) {
             return error_set(e, Q_INVALID,
                              "the cluster has grown beyond the option members, so this node could start an "
                              "empty cluster after a lost disk: add the option join = %s, and start the node "

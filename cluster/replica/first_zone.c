@@ -16,12 +16,9 @@ static void on_zone_written(struct replica_request *request, UNUSED const struct
 
 static void write_nothing(struct first_zone *f, struct context *c)
 {
-    static const char nothing[] = "SELECT 1";
     struct buf command = {.max = sizeof f->command};
 
-    command_put_sql(&command, COMMAND_SQL_EXECUTE, 0, 1);
-    command_put_statement(&command, nothing, sizeof nothing - 1, 0);
-    command_add_sender(&command, "", 0); /* an empty sender keeps it out of the audit */
+    batcher_put_empty_write(&command);
     f->retry_ms = env_now_ms(c->env) + ZONE_RETRY_MS;
     f->is_writing = command.failed == Q_OK;
     if (f->is_writing) {

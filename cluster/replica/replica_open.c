@@ -31,16 +31,6 @@ static bool hash_with_secret(void *ctx, const void *p, size_t n, uint8_t ret_has
     return pseudonym_key_of(replica_of(ctx), 0, &key) && pseudonym_key_hash(&key, p, n, ret_hash);
 }
 
-static bool is_in_first_list(const struct replica *r, uint64_t id)
-{
-    for (unsigned i = 0; i < r->config.count; i++) {
-        if (r->first[i].id == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Compares two cluster names. The first release kept the quotes around a name in a configuration file as part
  * of the name, and release 0.2 kept no-break spaces. */
 static bool is_same_name(const char *kept, const char *given)
@@ -79,7 +69,7 @@ static int ignore_list_if_changed(struct replica *r, const struct meta_state *me
         snprintf(r->context.info.name, sizeof r->context.info.name, "%s", kept.name);
         rv = compare_cluster(r, meta, &kept, e);
     }
-    if (rv == Q_MISMATCH || (rv == 0 && !is_in_first_list(r, meta->node_id))) {
+    if (rv == Q_MISMATCH || (rv == 0 && peers_find(r->first, r->config.count, meta->node_id) == NULL)) {
         r->ignored_count = r->config.count;
         r->config.count = 0;
         rv = 0;
@@ -130,7 +120,7 @@ static int copy_first_list(struct replica *r, const struct replica_config *confi
         }
     }
     r->config.count = count;
-    if (config->id != 0 && count > 0 && !is_in_first_list(r, config->id) &&
+    if (config->id != 0 && count > 0 && peers_find(r->first, count, config->id) == NULL &&
         meta_read(config->env, config->dir, &meta, NULL) != 0) { /* else the stored members count */
         return error_set(e, Q_INVALID, "node id %" PRIu64 " is not in the list of members", config->id);
     }
@@ -320,18 +310,11 @@ static int save_members(struct replica *r, struct error *e)
 /* A node that has neither a member list nor the answer to a join needs an existing directory. */
 static int check_directory_has_node(struct replica *r, struct error *e)
 {
-    char path[REPLICA_DIR_MAX];
-    struct env_file *meta;
-
-    if (r->config.count > 0 || r->config.joined != NULL) {
-        return 0;
-    }
-    snprintf(path, sizeof path, "%.*s/meta", (int)sizeof path - 8, r->dir);
-    if (env_open(r->config.env, path, 0, &meta, e) != 0) {
+    if (r->config.count == 0 && r->config.joined == NULL &&
+        whole_file_find(r->config.env, r->dir, "meta", e) != 0) {
         return error_wrap(e, "%s holds no node yet, and neither members nor a cluster to join are given",
                           r->dir);
     }
-    env_close(r->config.env, meta);
     return 0;
 }
 

@@ -24,12 +24,9 @@ static void on_written(struct rpc_call *call, const struct rpc_reply *reply)
 
 static void send_empty_write(struct version_raise *v, struct context *c, uint64_t leader)
 {
-    static const char nothing[] = "SELECT 1";
     struct buf command = {.max = 256};
 
-    command_put_sql(&command, COMMAND_SQL_EXECUTE, 0, 1);
-    command_put_statement(&command, nothing, sizeof nothing - 1, 0);
-    command_add_sender(&command, "", 0); /* an empty sender keeps it out of the audit */
+    batcher_put_empty_write(&command);
     v->call = (struct rpc_call){.done = on_written, .timeout_ms = WRITE_MS};
     if (command.failed == Q_OK) {
         rpc_send_command(c->rpc, leader, WRITE_MS, &(struct requester){},

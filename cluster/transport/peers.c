@@ -136,11 +136,8 @@ static int configure(struct peers *p, const struct peers_config *c, struct error
     TRY(check_secret(c->self.secrets, c->self.certificates, e));
     TRY(check_own_address("API", c->self.api_address, e));
     TRY(check_members(c->members, c->count, e));
-    for (unsigned i = 0; i < c->count && own == NULL; i++) {
-        if (c->members[i].id == c->self.id) {
-            own = c->members[i].address;
-        }
-    }
+    const struct peers_member *listed = peers_find(c->members, c->count, c->self.id);
+    own = own == NULL && listed != NULL ? listed->address : own;
     if (own == NULL) {
         return error_set(e, Q_INVALID, "this node's id %" PRIu64 " is not in the member list", c->self.id);
     }
@@ -263,16 +260,6 @@ void peers_close(struct peers *p, void (*closed)(void *ctx))
 }
 
 /* ---- the members ---- */
-
-static const struct peers_member *peers_find(const struct peers_member *members, unsigned count, uint64_t id)
-{
-    for (unsigned i = 0; i < count; i++) {
-        if (members[i].id == id) {
-            return &members[i];
-        }
-    }
-    return NULL;
-}
 
 static void peers_leave(struct peer *peer)
 {

@@ -27,6 +27,18 @@ struct peers_member {
     char address[PEERS_ADDRESS_MAX + 1];
 };
 
+/* Returns NULL if none of the COUNT MEMBERS has ID. */
+static inline const struct peers_member *peers_find(const struct peers_member *members, unsigned count,
+                                                    uint64_t id)
+{
+    for (unsigned i = 0; i < count; i++) {
+        if (members[i].id == id) {
+            return &members[i];
+        }
+    }
+    return NULL;
+}
+
 struct peers_secret {
     uint8_t bytes[PEERS_SECRET_MAX];
     size_t len;

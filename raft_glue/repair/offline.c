@@ -116,19 +116,16 @@ void offline_close(struct offline *o)
 
 static int lock_directory(struct env *env, const char *dir, struct env_file **ret_lock, struct error *e)
 {
-    char path[WHOLE_FILE_PATH_MAX], lock_path[WHOLE_FILE_PATH_MAX];
-    struct env_file *meta;
+    char path[WHOLE_FILE_PATH_MAX];
 
-    TRY(whole_file_path(dir, "meta", path, e));
-    TRY(whole_file_path(dir, "lock", lock_path, e));
+    TRY(whole_file_path(dir, "lock", path, e));
     /* env_lock() creates its file, so check first that this is a node's directory. */
-    int rv = env_open(env, path, 0, &meta, e);
+    int rv = whole_file_find(env, dir, "meta", e);
     if (rv == Q_NOT_FOUND) {
         return error_set(e, Q_NOT_FOUND, "%s is not the directory of a node: it has no file meta", dir);
     }
     TRY(rv);
-    env_close(env, meta);
-    return env_lock(env, lock_path, ret_lock, e);
+    return env_lock(env, path, ret_lock, e);
 }
 
 static int report_holes(struct log_config config, void (*hole)(void *ctx, const struct log_hole *hole),
