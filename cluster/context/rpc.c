@@ -161,7 +161,6 @@ static void rpc_finish(struct rpc_call *call, const struct rpc_reply *reply)
 void rpc_end(struct rpc *rpc, struct rpc_call *call, const struct error *failed)
 {
     call->ended = failed;
-    list_init(&call->link);
     list_push(&rpc->ended, &call->link);
     env_timer_start(rpc->context->env, rpc->delivery_timer, 0);
 }

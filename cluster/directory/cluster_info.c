@@ -144,40 +144,21 @@ static int cluster_info_decode(const uint8_t *p, size_t n, struct cluster_info *
     return 0;
 }
 
-static int read_and_decode(struct env *env, const char *path, struct buf *b,
-                           struct cluster_info *ret_cluster_info, struct error *e)
-{
-    int rv = whole_file_read(env, path, b, e);
-
-    if (rv == Q_TOO_BIG) {
-        error_set(e, Q_CORRUPT, "it is too large");
-        return error_wrap(e, "%s", path);
-    }
-    TRY(rv);
-    if (cluster_info_decode(b->data, b->len, ret_cluster_info, e) != 0) {
-        return error_wrap(e, "%s", path);
-    }
-    return 0;
-}
-
 int cluster_info_load(struct env *env, const char *dir, struct cluster_info *ret_cluster_info,
                       struct error *e)
 {
     char path[WHOLE_FILE_PATH_MAX];
-    struct buf b;
+    struct buf b = {.max = FILE_MAX};
 
     TRY(whole_file_path(dir, file_name, path, e));
-    buf_init(&b, FILE_MAX);
-    int rv = read_and_decode(env, path, &b, ret_cluster_info, e);
+    int rv = whole_file_read(env, path, &b, e);
+    if (rv == Q_TOO_BIG) {
+        rv = error_set(e, Q_CORRUPT, "%s: it is too large", path);
+    } else if (rv == 0 && cluster_info_decode(b.data, b.len, ret_cluster_info, e) != 0) {
+        rv = error_wrap(e, "%s", path);
+    }
     buf_close(&b);
     return rv;
-}
-
-static int write_durably(struct env *env, const char *dir, const struct buf *b, struct error *e)
-{
-    TRY(buf_check(b, "the name and settings of the cluster", e));
-    TRY(whole_file_write(env, dir, file_name, b->data, b->len, e));
-    return env_sync_dir(env, dir, e);
 }
 
 int cluster_info_save(struct env *env, const char *dir, const struct cluster_info *cluster_info,
@@ -192,7 +173,11 @@ int cluster_info_save(struct env *env, const char *dir, const struct cluster_inf
     if (b.failed == Q_OK) {
         buf_put_u32(&b, crc32c(0, b.data, b.len));
     }
-    int rv = write_durably(env, dir, &b, e);
+    int rv = buf_check(&b, "the name and settings of the cluster", e);
+    if (rv == 0) {
+        rv = whole_file_write(env, dir, file_name, b.data, b.len, e);
+    }
     buf_close(&b);
-    return rv;
+    TRY(rv);
+    return env_sync_dir(env, dir, e);
 }

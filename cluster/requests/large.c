@@ -247,7 +247,6 @@ int large_send(struct list *larges, const struct request_sender *by, struct repl
     l->progress_ms = env_now_ms(l->by->context->env);
     env_random(l->by->context->env, &l->load, sizeof l->load);
     l->load |= 1; /* 0 is none */
-    list_init(&l->link);
     list_push(larges, &l->link);
     large_continue(l);
     return 0;

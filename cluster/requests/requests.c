@@ -1026,7 +1026,6 @@ void requests_submit(struct requests *rs, struct replica_request *q)
     memset(&q->early, 0, sizeof q->early);
     q->withdrawn = q->reads = q->only_reads = false;
     buf_init(&q->result, rs->context->config->result_max + 64);
-    list_init(&q->link);
     list_push(&rs->under_way, &q->link);
     rs->count++;
     metric_set(&rs->counters[G_UNDER_WAY], rs->count);

@@ -344,7 +344,6 @@ int split_send(struct list *splits, const struct request_sender *by, struct repl
     list_init(&s->wait.link);
     buf_init(&s->command, SIZE_MAX);
     result_put_header(&whole->result, RESULT_SQL);
-    list_init(&s->link);
     list_push(splits, &s->link);
     send_next(s);
     return 0;

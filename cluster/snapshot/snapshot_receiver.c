@@ -211,7 +211,6 @@ static void use_manifest(struct snapshot_receiver *t, struct manifest *m)
     t->staged = t->seen = (struct stage_progress){.chunks_all = t->manifest.chunks};
     forget_question(t);
     buf_close(&t->manifest_bytes); /* up to 128 MiB */
-    buf_init(&t->manifest_bytes, MANIFEST_BYTES_MAX);
     t->reopen = true;
     run_work(t, SNAPSHOT_SCANNING);
     t->last_log_ms = env_now_ms(t->context->env);

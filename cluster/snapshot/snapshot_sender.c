@@ -307,7 +307,6 @@ void snapshot_sender_tick(struct snapshot_sender *s)
     if (!s->busy && s->manifest.chunks > 0 && now - s->asked_ms >= SNAPSHOTS_SEND_MS) { /* up to 256 MiB */
         manifest_close(&s->manifest);
         buf_close(&s->manifest_bytes);
-        buf_init(&s->manifest_bytes, MANIFEST_BYTES_MAX);
     }
     serve_next(s);
 }

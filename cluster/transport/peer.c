@@ -269,7 +269,6 @@ int peer_new(struct peers *peers, const struct peers_member *member, struct list
     p->place = PEER_AT_KNOWN;
     send_queue_init(&p->send_queue[PEERS_URGENT], PEERS_QUEUE_MAX);
     send_queue_init(&p->send_queue[PEERS_BULK], PEERS_QUEUE_MAX);
-    list_init(&p->link);
     list_push(list, &p->link);
     p->timer = env_timer_new(peers->env, on_timer, p);
     return p->timer != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for a timer");
