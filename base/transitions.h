@@ -27,10 +27,16 @@ struct transitions {
 #define TRANSITIONS_BITS(a, b, c, d, e, f, ...)                                                              \
     (1U << (a) | 1U << (b) | 1U << (c) | 1U << (d) | 1U << (e) | 1U << (f))
 
+/* For a machine that asserts its transitions instead. */
+static inline bool transitions_allow(const struct transitions *row, unsigned next)
+{
+    return (row->next >> next & 1) != 0;
+}
+
 /* If ROW does not allow the state NEXT, sets *BROKEN to its rule, unless *BROKEN is set already. */
 static inline void transitions_check(const struct transitions *row, unsigned next, const char **broken)
 {
-    if ((row->next >> next & 1) == 0 && *broken == NULL) {
+    if (!transitions_allow(row, next) && *broken == NULL) {
         *broken = row->rule;
     }
 }

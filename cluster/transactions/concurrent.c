@@ -72,7 +72,7 @@ static bool must_yield(struct txn *t)
             o->state == TXN_COMMITTING) {
             continue;
         }
-        enum open_transaction_state state = o->waits_for_ids ? OPEN_WAITS_TO_COMMIT : OPEN_IDLE;
+        enum open_transaction_activity state = o->waits_for_ids ? OPEN_WAITS_TO_COMMIT : OPEN_IDLE;
         const struct id_order_other other = {.open = o->open,
                                              .locks = &o->locks,
                                              .state = o->state == TXN_RUNNING ? OPEN_RUNS : state,

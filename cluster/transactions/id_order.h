@@ -21,7 +21,7 @@ struct id_order_wait {
 struct id_order_other {
     struct open_transaction *open;
     const struct read_lock_owner *locks;
-    enum open_transaction_state state;
+    enum open_transaction_activity state;
     uint64_t age_ms, idle_ms; /* since its BEGIN; since its last request arrived */
 };
 

@@ -163,9 +163,7 @@ static int create_transaction(struct transaction_part *part, bool writes, struct
     uint64_t entry = c->raft->entry_max, entry_bytes = entry > ENTRY_EXTRA ? entry - ENTRY_EXTRA : 0;
     enum txn_kind kind = writes ? txn_begin_kind(part) : TXN_READ_ONLY;
     struct open_transaction_config config = {
-        .writes = writes,
-        .concurrent = kind == TXN_CONCURRENT,
-        .deferred = kind == TXN_DEFERRED,
+        .kind = kind,
         .by_savepoint = transaction_part_next_step(part) == STEP_SAVEPOINT,
         .command_version = command_version_next(c),
         .bytes_max = c->config->transaction_bytes > 0 ? c->config->transaction_bytes : BYTES_MAX,

@@ -19,8 +19,6 @@ enum {
     TRANSACTIONS_FAILURES_KEPT = 256,
 };
 
-enum txn_kind { TXN_READ_ONLY, TXN_EXCLUSIVE, TXN_CONCURRENT, TXN_DEFERRED, TXN_KINDS };
-
 /* The first four are the ways in which a transaction can end. */
 enum txn_counter {
     C_COMMITTED,

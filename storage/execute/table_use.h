@@ -25,6 +25,11 @@ struct table_use {
     struct touched_tables tables; /* always includes the schema */
 };
 
+static inline bool table_use_exceeds_base(const struct table_use *use)
+{
+    return use->stores || use->schema || use->header;
+}
+
 void table_use_init(struct table_use *use);
 void table_use_add(struct table_use *use, const struct table_use *more);
 

@@ -246,10 +246,10 @@ static uint64_t tables_found_older(const struct row_ids *ids, const struct row_i
     return tables;
 }
 
-bool row_ids_are_lost(struct row_ids *ids, const struct row_ids_holder *holder)
+bool row_ids_are_lost(struct row_ids *ids, struct row_ids_holder *holder)
 {
     const struct rw_set *own = &holder->rw_set;
-    bool are_lost = atomic_load(&holder->is_taken);
+    bool are_lost = holder->are_lost || atomic_load(&holder->is_taken);
 
     if (!are_lost && row_ids_are_overtaken(holder)) {
         pthread_mutex_lock(&ids->lock);
@@ -258,6 +258,7 @@ bool row_ids_are_lost(struct row_ids *ids, const struct row_ids_holder *holder)
             rw_set_depends(&holder->overtakers, own, tables_found_older(ids, holder));
         pthread_mutex_unlock(&ids->lock);
     }
+    holder->are_lost = are_lost;
     return are_lost;
 }
 

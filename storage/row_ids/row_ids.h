@@ -46,6 +46,8 @@ struct row_ids_holder {
     uint64_t seen, first_seen; /* row_ids_clock() at its snapshot, and at its first one */
     struct rw_set rw_set;
     bool may_find_newer; /* True if its constraints may have found a row of an overtaking commit. */
+    bool sees_higher;    /* True if its snapshot may contain such a commit. */
+    bool are_lost;       /* Also set by row_ids_are_lost(), and never cleared. */
 
     /* Read-only. */
     unsigned reservations;
@@ -134,7 +136,7 @@ static inline bool row_ids_are_overtaken(const struct row_ids_holder *holder)
 }
 /* True if HOLDER cannot commit with its ids: another row has taken one, or it depends on a commit that has
  * overtaken it. Only the owner of HOLDER may call this. */
-bool row_ids_are_lost(struct row_ids *ids, const struct row_ids_holder *holder);
+bool row_ids_are_lost(struct row_ids *ids, struct row_ids_holder *holder);
 /* True if the COMMIT of HOLDER would overtake OTHER, and OTHER should commit first. IS_WAITING is true if the
  * COMMIT of OTHER is waiting, too. COMMITs that wait according to this function cannot deadlock. */
 bool row_ids_would_overtake(struct row_ids *ids, const struct row_ids_holder *holder,

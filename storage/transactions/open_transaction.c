@@ -4,18 +4,17 @@
 #include <stdlib.h>
 
 #include "base/memory_budget.h"
+#include "base/transitions.h"
 #include "storage/command/check_statement.h"
 #include "storage/execute/changes.h"
 #include "storage/execute/validated_result.h"
-#include "storage/row_ids/row_ids.h"
 #include "storage/sqlite/foreign_keys.h"
 #include "storage/sqlite/read_stop.h"
 #include "storage/sqlite/sql_error.h"
 #include "storage/sqlite/write_quota.h"
 #include "storage/statement/sql_text.h"
 #include "storage/transactions/commit_call.h"
-#include "storage/transactions/private_pool.h"
-#include "storage/transactions/private_run.h"
+#include "storage/transactions/workspace.h"
 
 enum {
     MS = 1000000,
@@ -24,7 +23,6 @@ enum {
     RESULT_LEAST = 4096,       /* bytes: enough for an error message */
     CALL_INSTRUCTIONS = 20000, /* expected cost of a call */
     CHEAP_NS = 20 * MS,        /* a replay is cheap if the statements have taken at most this time */
-    BRIEF_NS = 25 * MS,        /* how long a run without the write lock may occupy a shared thread */
     LONG_READ_NS = 2 * MS,     /* the tables of a longer read are recorded, so that a replay can skip it */
     RESULTS_FACTOR = 2,        /* limit of a statement log with results, in multiples of concurrent_bytes() */
     DISK_COPIES = 3,           /* a COMMIT writes a page to the statement journal, the WAL and the database */
@@ -33,77 +31,75 @@ enum {
     FULL_SHARES = 8, /* all open transactions together get this multiple of the limit of one */
 };
 
-/* A min_index that no snapshot reaches, so that need_snapshot() moves the transaction to the newest one. */
-constexpr uint64_t NEWEST_SNAPSHOT = UINT64_MAX;
+/* A transaction begins in the state of its kind, and can end in any state. It holds the write lock in the
+ * three states on the right.
+ *
+ *     READ_ONLY
+ *
+ *     DEFERRED ──────────────┬──────────────────────────────.
+ *                            v                              v
+ *     CONCURRENT ───────> UPGRADING ──────────────────> EXCLUSIVE
+ *       ^   |                ^  |                           ^
+ *       |   `──> VALIDATED ──'  `───────> UPGRADED ─────────'
+ *       `────────────────────────────────────'
+ */
+enum state {
+    READ_ONLY,
+    DEFERRED,   /* it has not written. The caller may hold the write lock for it, and release it again. */
+    CONCURRENT, /* it may have written */
+    VALIDATED,  /* its COMMIT was replayed on the validator, with any result. It has no snapshot. */
+    UPGRADING,  /* before its next statement it must move to the newest snapshot: see finish_upgrade() */
+    UPGRADED,   /* as EXCLUSIVE, but it was concurrent, and has the result of every statement so far */
+    EXCLUSIVE,  /* the base does not change; if it changes anyway, the transaction fails */
+    STATES
+};
 
-/* The flags that may be true between two runs, for each kind (open_transaction_check_state()):
- *
- *                                       read-only   exclusive   became exclusive   concurrent   deferred
- *     is_concurrent                                                                always
- *     is_deferred                                                                               always
- *     has_rw_set                                    may         may                always       may
- *     has_written                                   may         may                may
- *     is_long, is_interrupted           may                     may                may          may
- *     is_behind, has_results                                    may                may          may
- *     was_validated                                             may                may
- *
- *     is_interrupted      only with is_long
- *     may_hold            not while a concurrent transaction has was_validated, nor while one that has become
- *                         exclusive still has its results
- *     use_is_old          only if USE names the stores, the schema or the database header; the same holds
- *                         for a false base_covers
- *
- * has_results is a field of the statement log. The flags defers_keys, has_violations, sees_higher_ids and
- * has_lost_its_ids depend on the data, and can occur with all others. */
+static const struct transitions transitions[STATES] = {
+    TRANSITIONS_LAST("open_transaction", READ_ONLY),
+    TRANSITIONS_FROM("open_transaction", DEFERRED, UPGRADING, EXCLUSIVE),
+    TRANSITIONS_FROM("open_transaction", CONCURRENT, VALIDATED, UPGRADING),
+    TRANSITIONS_FROM("open_transaction", VALIDATED, VALIDATED, UPGRADING),
+    TRANSITIONS_FROM("open_transaction", UPGRADING, UPGRADED, EXCLUSIVE),
+    TRANSITIONS_FROM("open_transaction", UPGRADED, EXCLUSIVE, CONCURRENT),
+    TRANSITIONS_LAST("open_transaction", EXCLUSIVE),
+};
+
 struct open_transaction {
     struct open_transaction_config config;
-    struct private_lease lease;
+    enum state state; /* only set_state() changes it */
     struct private_run limits;
-    struct statement_log statement_log;
+    struct statement_log log;
     struct row_ids_holder ids;
-
-    uint64_t index, base; /* of the snapshot on which the statement log last ran */
-    uint64_t min_index;   /* its next statement should see this entry; 0 for any, or NEWEST_SNAPSHOT */
-    uint32_t statements;  /* how many have run */
-    uint64_t elapsed_ns;  /* of all of them */
-    uint64_t memory;
-    uint64_t spilled;        /* the size of its connection's temporary file */
-    uint64_t written, freed; /* bytes written to temporary files; bytes of the pages that it has freed */
+    struct workspace workspace;
+    uint64_t elapsed_ns;           /* of all its statements */
+    uint64_t written;              /* bytes written to temporary files */
     _Atomic(const uint8_t *) runs; /* open_transaction_statement() */
-    bool is_concurrent, is_deferred;
-    bool may_hold, is_long, has_violations; /* as of the end of its last run */
-    bool has_written;                       /* even if the write was rolled back */
-    bool is_interrupted;                    /* SQLite may have rolled its connection back */
-    bool is_behind;                         /* a replay on a newer snapshot gave a different result */
-    bool defers_keys;       /* a write had defer_foreign_keys, and end_deferral() has not followed */
-    bool was_validated;     /* on the validator; an upgrade does not set it */
-    bool can_be_concurrent; /* it became exclusive with all its results, and has run nothing since */
-    bool has_rw_set;        /* it began while row ids were watched (row_ids.h) */
-    bool sees_higher_ids;   /* its snapshot may contain a commit that has overtaken it (row_ids.h) */
-    bool has_lost_its_ids;
-    struct cursor conflict;
-
-    /* For a successor. OFFERED holds the predecessor's connection until the next statement adopts it. */
-    struct private_lease offered;
-    uint64_t offered_base;
-    bool has_offer, has_predecessor;
-    bool is_inherited;        /* its last connection came from a predecessor */
-    uint64_t inherited_bytes; /* the memory that this connection used when it was inherited */
-    bool tracks_rw_set;       /* it records its read and write set since it got the write lock */
-
-    struct table_use use;    /* by all its statements, including failed and rolled-back ones */
-    bool has_commit_effects; /* as in struct store_names, at its last statement */
-    bool base_covers;        /* while the base is unchanged, no result that is validated can change */
-    bool use_is_old;         /* a table in USE has changed between USE_INDEX and its snapshot */
-    uint64_t use_index;      /* last snapshot that matches what its statements have seen */
 
     /* Valid during one open_transaction_run(). */
     struct stream_run *run;
+    enum open_transaction_end end; /* OPEN_CONTINUES until a step ends the run */
     uint64_t time_ms, began_ns, statement_ns;
-    bool awaits_predecessor;
 };
 
-/* ---- lifetime ---- */
+/* ---- lifetime and states ---- */
+
+static void set_state(struct open_transaction *t, enum state state)
+{
+    assert(transitions_allow(&transitions[t->state], state));
+    t->state = state;
+    t->limits.has_lock = state == UPGRADING || state == UPGRADED || state == EXCLUSIVE;
+}
+
+static bool is_concurrent(const struct open_transaction *t)
+{
+    return t->state == CONCURRENT || t->state == VALIDATED;
+}
+
+/* True if T began without the write lock, although it may write. */
+static bool may_conflict(const struct open_transaction *t)
+{
+    return t->config.kind == TXN_CONCURRENT || t->config.kind == TXN_DEFERRED;
+}
 
 static struct row_ids *ids_of(const struct open_transaction *t)
 {
@@ -113,27 +109,32 @@ static struct row_ids *ids_of(const struct open_transaction *t)
 int open_transaction_new(struct private_pool *pool, const struct open_transaction_config *config,
                          struct open_transaction **ret_transaction, struct error *e)
 {
+    static const enum state first[TXN_KINDS] = {[TXN_READ_ONLY] = READ_ONLY,
+                                                [TXN_EXCLUSIVE] = EXCLUSIVE,
+                                                [TXN_CONCURRENT] = CONCURRENT,
+                                                [TXN_DEFERRED] = DEFERRED};
     struct open_transaction *t = calloc(1, sizeof *t);
 
-    assert(config->concurrent + config->deferred <= config->writes);
     if (t == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a transaction");
     }
     t->config = *config;
+    t->state = first[config->kind];
     t->limits = (struct private_run){.config = pool->config,
                                      .shared = pool->shared,
                                      .seed = t->config.seed,
                                      .memory_max = config->memory_max,
                                      .stopped = PRIVATE_NOT_STOPPED,
-                                     .has_lock = config->writes && !config->concurrent && !config->deferred};
-    t->is_concurrent = config->concurrent;
-    t->is_deferred = config->deferred;
-    t->statement_log.has_results = config->concurrent || config->deferred;
-    t->base_covers = true;
-    t->has_rw_set = config->concurrent || (config->writes && row_ids_watches(ids_of(t)));
-    private_lease_init(&t->lease, pool);
-    private_lease_init(&t->offered, pool);
-    table_use_init(&t->use);
+                                     .has_lock = t->state == EXCLUSIVE};
+    t->log.has_results = may_conflict(t);
+    bool tracks = t->state == CONCURRENT || (t->state != READ_ONLY && row_ids_watches(ids_of(t)));
+    t->workspace = (struct workspace){.limits = &t->limits,
+                                      .log = &t->log,
+                                      .ids = &t->ids,
+                                      .command_version = config->command_version,
+                                      .reserves_ids = t->state == CONCURRENT,
+                                      .tracking = tracks ? TRACKS_SINCE_BEGIN : TRACKS_NOTHING};
+    workspace_init(&t->workspace, pool);
     *ret_transaction = t;
     return 0;
 }
@@ -148,19 +149,10 @@ void open_transaction_free(struct open_transaction *t)
     if (t == NULL) {
         return;
     }
-    if (t->may_hold && t->spilled > 0) { /* deleting a large file takes long, so no lock may be held */
-        private_lease_enter(&t->lease);
-        private_lease_give_up(&t->lease, false);
-        private_lease_leave(&t->lease);
-    } else if (t->may_hold) {
-        private_lease_close(&t->lease);
-    }
-    if (t->has_offer) {
-        private_lease_close(&t->offered);
-    }
+    workspace_close(&t->workspace);
     open_transaction_release_ids(t);
     rw_set_close(&t->ids.rw_set);
-    statement_log_close(&t->statement_log);
+    statement_log_close(&t->log);
     free(t);
 }
 
@@ -187,25 +179,26 @@ static bool is_stopped(void *transaction)
 /* True if a replay would compare everything that T has seen, and is worth its cost. */
 static bool can_move(const struct open_transaction *t)
 {
-    return t->statement_log.has_results && t->statement_log.unvalidated == 0 && !t->is_behind &&
-           (t->is_deferred || (t->base_covers && t->elapsed_ns <= CHEAP_NS));
+    return statement_log_compares_all(&t->log) && !t->workspace.is_behind &&
+           (t->state == DEFERRED || (!t->log.exceeds_base && t->elapsed_ns <= CHEAP_NS));
 }
 
 struct open_transaction_status open_transaction_status(const struct open_transaction *t)
 {
-    uint64_t memory = t->memory > t->inherited_bytes ? t->memory - t->inherited_bytes : 0;
+    const struct workspace *w = &t->workspace;
+    uint64_t memory = w->memory > w->inherited_bytes ? w->memory - w->inherited_bytes : 0;
 
-    return (struct open_transaction_status){.index = t->index,
-                                            .may_hold = t->may_hold || t->has_offer,
-                                            .has_run = t->statements > 0,
-                                            .is_long = t->is_long,
+    return (struct open_transaction_status){.index = w->index,
+                                            .may_hold = workspace_may_hold(w),
+                                            .has_run = t->log.numbered > 0,
+                                            .is_long = t->limits.is_long,
                                             .can_move = can_move(t),
-                                            .is_behind = t->is_behind,
-                                            .elapsed_ns = t->statement_log.cost.elapsed_ns,
-                                            .rows_affected = t->statement_log.cost.rows_affected,
-                                            .bytes = t->statement_log.kept_bytes,
-                                            .disk_bytes = DISK_COPIES * (memory + t->written + t->freed),
-                                            .conflict = t->conflict};
+                                            .is_behind = w->is_behind,
+                                            .elapsed_ns = t->log.cost.elapsed_ns,
+                                            .rows_affected = t->log.cost.rows_affected,
+                                            .bytes = t->log.kept_bytes,
+                                            .disk_bytes = DISK_COPIES * (memory + t->written + w->freed),
+                                            .conflict = w->conflict};
 }
 
 /* True if the log entry of the COMMIT can validate results (validated_result.h). */
@@ -216,274 +209,118 @@ static bool entry_validates(const struct open_transaction *t)
 
 void open_transaction_put_commit(struct open_transaction *t, struct cursor response, struct buf *command)
 {
-    struct command_recorded recorded = {.answer = response, .base = t->base, .checked = true};
+    struct command_recorded recorded = {.answer = response, .base = t->workspace.base, .checked = true};
 
+    assert(t->log.kept > 0);
+    assert(is_concurrent(t) || t->state == UPGRADED || t->state == EXCLUSIVE);
     memcpy(recorded.seed, t->config.seed, sizeof recorded.seed);
-    statement_log_put_commit(&t->statement_log, recorded, entry_validates(t), command);
-    if (t->has_rw_set && !(t->is_concurrent && t->was_validated)) {
+    statement_log_put_commit(&t->log, recorded, entry_validates(t), command);
+    if (t->workspace.tracking == TRACKS_SINCE_BEGIN && t->state != VALIDATED) {
         row_ids_note_commit(ids_of(t), &t->ids, t->config.seed);
     }
 }
 
 static bool has_lost_ids(struct open_transaction *t)
 {
-    t->has_lost_its_ids = t->has_lost_its_ids || row_ids_are_lost(ids_of(t), &t->ids);
-    return t->has_lost_its_ids;
+    return row_ids_are_lost(ids_of(t), &t->ids);
 }
 
-static bool knows_rw_set(const struct open_transaction *t)
-{
-    return t->has_rw_set || t->tracks_rw_set;
-}
-
-/* Makes C add the rows that it uses to the read and write set of T, until stop_tracking(). */
-static int start_tracking(struct open_transaction *t, struct private_connection *c, bool with_reads,
-                          struct error *e)
-{
-    return knows_rw_set(t) ? private_connection_track(c, &t->ids.rw_set, with_reads, e) : 0;
-}
-
-static void stop_tracking(struct private_connection *c)
-{
-    (void)private_connection_track(c, NULL, false, NULL);
-}
-
-/* ---- snapshots ---- */
-
-static void begin_brief_time(struct open_transaction *t)
-{
-    t->limits.until_ns = !t->limits.has_lock && !t->is_long ? store_now_ns(t->limits.config) + BRIEF_NS : 0;
-}
+/* ---- snapshots and upgrades ---- */
 
 void open_transaction_need(struct open_transaction *t, uint64_t index)
 {
-    t->min_index = index > t->min_index ? index : t->min_index;
+    t->workspace.min_index = index > t->workspace.min_index ? index : t->workspace.min_index;
 }
 
 void open_transaction_need_newest(struct open_transaction *t)
 {
-    t->min_index = NEWEST_SNAPSHOT;
+    t->workspace.min_index = WORKSPACE_NEWEST;
 }
 
 void open_transaction_make_exclusive(struct open_transaction *t)
 {
-    assert(t->is_deferred || (t->is_concurrent && !t->may_hold));
-    if (t->is_deferred && t->min_index == 0) {
-        t->statement_log.has_results = false; /* it took its snapshot under the write lock */
+    assert(t->state == DEFERRED || !workspace_may_hold(&t->workspace));
+    if (t->state == DEFERRED && t->workspace.min_index == 0) { /* it took its snapshot under the write lock */
+        t->log.has_results = false;
+        set_state(t, EXCLUSIVE);
     } else {
         open_transaction_need_newest(t);
+        set_state(t, UPGRADING);
     }
-    t->can_be_concurrent = t->is_concurrent && t->statement_log.has_results;
-    t->is_concurrent = t->is_deferred = false;
-    t->limits.has_lock = true;
 }
 
 bool open_transaction_make_concurrent(struct open_transaction *t)
 {
-    if (!t->can_be_concurrent || t->may_hold) {
+    if (t->state != UPGRADED || workspace_may_hold(&t->workspace)) {
         return false;
     }
-    t->is_concurrent = t->statement_log.has_results = true;
-    t->limits.has_lock = false;
+    t->log.has_results = true;
+    set_state(t, CONCURRENT);
     return true;
 }
 
-/* True if something that T has used, and that the base does not cover, may differ on C. The database header
- * changes only under the write lock. If the statement log has all results, the replay detects any difference,
- * so this returns false. */
-static bool has_use_changed(const struct open_transaction *t, const struct private_connection *c)
+/* T has just moved to a snapshot that was taken under the write lock. Its statements had seen the snapshot
+ * SEEN. If T has dropped their results, the move has not validated them. For a deferred transaction, any log
+ * entry since SEEN may then have changed its reads. For a concurrent one, only reads of the database header
+ * count: the base covers the clients' tables, and the COMMIT validates its reads of the stores. */
+static void finish_upgrade(struct open_transaction *t, uint64_t seen)
 {
-    const struct table_use *use = &t->use;
-    bool is_compared = t->statement_log.has_results && t->statement_log.unvalidated == 0;
+    bool has_old_reads =
+        t->workspace.index != seen && (t->config.kind == TXN_DEFERRED || t->workspace.use.header);
 
-    return c->index != t->use_index && !is_compared &&
-           ((use->header && !t->limits.has_lock) ||
-            ((use->stores || use->schema) &&
-             touched_since(&t->limits.shared->touched, &use->tables, t->use_index)));
-}
-
-/* True if C is the first snapshot that T takes under the write lock, and earlier reads of T cannot be
- * validated because it has dropped their results. For a deferred transaction, any log entry since its
- * snapshot may have changed those reads. For a concurrent one, only reads of the database header count here:
- * the base covers the clients' tables, and the COMMIT validates its reads of the stores. */
-static bool has_unverified_reads(const struct open_transaction *t, const struct private_connection *c)
-{
-    return t->min_index > 0 && !t->statement_log.has_results && c->index != t->use_index &&
-           (t->config.deferred || t->use.header);
-}
-
-/* Replays the statement log on C. If the results are the same, T adopts the new costs and the base of C. */
-static int replay_on(struct open_transaction *t, struct private_connection *c, struct private_replay *replay,
-                     struct error *e)
-{
-    bool has_moved = t->statements > 0 && c->base != t->base;
-
-    t->conflict = cursor_of(NULL, 0);
-    replay->is_same = false;
-    replay->compares = t->statement_log.has_results && (has_moved || !t->base_covers);
-    if (has_moved && !replay->compares) {
-        return 0;
-    }
-    TRY(start_tracking(t, c, false, e));
-    c->ids.is_below = false;
-    int rv = private_run_replay(&t->limits, c, &t->statement_log, replay, e);
-    stop_tracking(c);
-    TRY(rv);
-    /* Higher row ids can also appear without an insert: through a load, or a change of the schema. */
-    t->has_lost_its_ids = t->has_lost_its_ids || (c->ids.is_below && !row_ids_are_overtaken(&t->ids));
-    if (replay->is_same) {
-        uint64_t effect = t->statement_log.cost.effect;
-
-        statement_log_adopt(&t->statement_log);
-        t->ids.may_find_newer = t->ids.may_find_newer || t->statement_log.cost.effect != effect;
-        t->base = c->base;
-    } else if (replay->compares) {
-        struct cursor statement = statement_log_statement(&t->statement_log, replay->differs);
-
-        t->conflict = command_statement(&statement).sql;
-    }
-    return 0;
-}
-
-/* Makes C the connection of T. The statement log has just been replayed on C with the same results. */
-static void adopt_connection(struct open_transaction *t, struct private_connection *c, bool is_inherited)
-{
-    private_lease_keep(&t->lease, c);
-    t->is_inherited = is_inherited;
-    t->inherited_bytes = is_inherited ? private_connection_memory(c) : 0;
-    t->is_interrupted = false;
-    t->index = c->index;
-    t->ids.seen = c->pin->ids_clock;
-    t->ids.first_seen = t->statements == 0 ? t->ids.seen : t->ids.first_seen;
-    t->sees_higher_ids = row_ids_are_overtaken(&t->ids);
-    t->ids.may_find_newer = t->ids.may_find_newer || (t->sees_higher_ids && t->has_violations);
-    bool has_old_reads = has_unverified_reads(t, c);
-    t->use_is_old = t->use_is_old || has_use_changed(t, c);
-    t->use_index = t->use_is_old ? t->use_index : c->index;
-    if (t->limits.has_lock && (has_old_reads || (t->statement_log.has_results && has_lost_ids(t)))) {
+    if (t->log.has_results ? has_lost_ids(t) : has_old_reads) {
         open_transaction_stop(t, STREAM_CONFLICT);
     }
-    t->min_index = 0;
-    t->statement_log.has_results = t->statement_log.has_results && !t->limits.has_lock;
-}
-
-/* Moves T to its predecessor's connection, if no checkpoint has taken that, and the replay gives the same
- * results. A different result is not a conflict yet, because the predecessor may still fail. */
-static int move_to_offered(struct open_transaction *t, struct error *e)
-{
-    struct private_replay replay = {.has_savepoints = true};
-    struct private_connection *c = private_lease_borrow_from(&t->lease, &t->offered);
-
-    t->has_offer = false;
-    if (c == NULL) {
-        return 0;
-    }
-    c->base = t->offered_base;
-    begin_brief_time(t);
-    int rv = t->has_predecessor ? replay_on(t, c, &replay, e) : 0;
-    if (rv == 0 && replay.is_same) {
-        adopt_connection(t, c, true);
-    } else {
-        private_pool_give_back(t->lease.pool, c, rv == 0);
-    }
-    return rv;
-}
-
-/* Moves T to the newest snapshot. If the replay gives different results, T keeps its old snapshot, or fails
- * if it has none. This is also the validation of an upgrade, for which need_snapshot() has released the old
- * snapshot. */
-static int move_to_newest(struct open_transaction *t, struct error *e)
-{
-    struct private_replay replay = {.has_savepoints = true, .read_at = t->was_validated ? 0 : t->index};
-    struct private_connection *c;
-
-    TRY(private_lease_borrow(&t->lease, t->config.command_version, &c, e));
-    begin_brief_time(t);
-    int rv = replay_on(t, c, &replay, e);
-    if (rv != 0 || !replay.is_same) {
-        private_pool_give_back(t->lease.pool, c, rv == 0);
-        t->is_behind = !t->limits.is_late;
-        if (rv == 0 && t->is_behind && t->lease.connection == NULL) {
-            bool is_reader = !t->has_written && !t->limits.has_lock;
-            bool may_conflict = t->config.concurrent || t->config.deferred;
-
-            open_transaction_stop(t, may_conflict && !is_reader ? STREAM_CONFLICT : STREAM_CHANGED);
-        }
-        return rv;
-    }
-    adopt_connection(t, c, false);
-    return 0;
-}
-
-static int restart(struct open_transaction *t, struct error *e)
-{
-    struct private_replay replay = {.has_savepoints = true};
-
-    assert(t->is_interrupted);
-    t->is_interrupted = false;
-    TRY(private_connection_restart(t->lease.connection, e));
-    TRY(private_run_replay(&t->limits, t->lease.connection, &t->statement_log, &replay, e));
-    if (!replay.is_same) {
-        open_transaction_stop(t, STREAM_CHANGED);
-    }
-    return 0;
+    set_state(t, t->config.kind == TXN_CONCURRENT && t->log.has_results ? UPGRADED : EXCLUSIVE);
+    t->log.has_results = false;
 }
 
 /* True if the run of T must end before its next step. */
 static bool must_pause(struct open_transaction *t)
 {
-    return is_stopped(t) || t->limits.is_late || t->awaits_predecessor;
+    return is_stopped(t) || t->limits.is_late || t->end == OPEN_NEEDS_PREDECESSOR;
+}
+
+/* Call after a move. Fails T if it has lost its snapshot, and the newest one gives different results. */
+static void fail_without_snapshot(struct open_transaction *t)
+{
+    bool is_reader = !t->log.has_written && !t->limits.has_lock;
+
+    if (t->workspace.lease.connection == NULL && !must_pause(t)) {
+        open_transaction_stop(t, may_conflict(t) && !is_reader ? STREAM_CONFLICT : STREAM_CHANGED);
+    }
 }
 
 /* Gives T a snapshot that contains all its changes, unless must_pause() is true afterwards. */
 static int need_snapshot(struct open_transaction *t, struct error *e)
 {
-    if (t->has_offer) {
-        TRY(move_to_offered(t, e));
+    uint64_t seen = t->workspace.use_index;
+    bool awaits;
+
+    TRY(workspace_prepare(&t->workspace, can_move(t), &awaits, e));
+    t->end = awaits ? OPEN_NEEDS_PREDECESSOR : t->end;
+    fail_without_snapshot(t);
+    if (t->state == UPGRADING && !must_pause(t)) {
+        finish_upgrade(t, seen);
     }
-    t->min_index = t->min_index > t->index ? t->min_index : 0;
-    /* A transaction that has read without the write lock must not write on its old snapshot. Otherwise:
-     *     1. It reads a balance of 10, and another transaction commits 20.
-     *     2. It gets the write lock, and stores 11.
-     *     3. Its COMMIT names an old base and is refused, although its write has succeeded. */
-    if (t->min_index > 0 && t->limits.has_lock) {
-        private_lease_give_up(&t->lease, true);
-    }
-    if (t->is_inherited && t->is_interrupted) { /* a restart would lose the changes of the predecessors */
-        private_lease_give_up(&t->lease, true);
-    }
-    if (t->lease.connection == NULL || (t->min_index > 0 && can_move(t))) {
-        t->awaits_predecessor = t->has_predecessor; /* no snapshot has the predecessor's writes */
-        if (!t->awaits_predecessor) {
-            TRY(move_to_newest(t, e));
-        }
-    }
-    if (t->limits.is_late || t->awaits_predecessor) {
-        return 0;
-    }
-    return t->lease.connection != NULL && t->is_interrupted ? restart(t, e) : 0;
+    return 0;
 }
 
 /* ---- statements ---- */
-
-static uint64_t instructions_left(const struct open_transaction *t)
-{
-    uint64_t max = atomic_load(&t->limits.shared->instructions_max);
-
-    return max > t->statement_log.cost.instructions ? max - t->statement_log.cost.instructions : 0;
-}
 
 static struct statement_log_item new_item(struct open_transaction *t, const struct step *step,
                                           enum statement_log_kind kind)
 {
     size_t result_max = stream_run_room(t->run);
 
-    t->can_be_concurrent = false;
+    if (t->state == UPGRADED) {
+        set_state(t, EXCLUSIVE);
+    }
     result_max = result_max > RESULT_LEAST ? result_max : RESULT_LEAST;
     return (struct statement_log_item){
         .kind = kind,
         .result_max = result_max < UINT32_MAX ? (uint32_t)result_max : UINT32_MAX,
-        .record = {.number = t->statements++,
+        .record = {.number = t->log.numbered++,
                    .time_ms = t->time_ms + (store_now_ns(t->limits.config) - t->began_ns) / MS,
                    .stream = stream_run_settings(t->run, step)},
     };
@@ -492,13 +329,13 @@ static struct statement_log_item new_item(struct open_transaction *t, const stru
 /* The limit of the changed pages and kept statements of a concurrent transaction. */
 static uint64_t concurrent_bytes(const struct open_transaction *t)
 {
-    return t->lease.pool->config->concurrent_bytes;
+    return t->workspace.lease.pool->config->concurrent_bytes;
 }
 
 /* Returns the bytes that each open transaction may use: MOST, or less if many are open. */
 static uint64_t share_of(const struct open_transaction *t, uint64_t most)
 {
-    uint64_t share = FULL_SHARES * most / (atomic_load(&t->lease.pool->leases) + 1);
+    uint64_t share = FULL_SHARES * most / (atomic_load(&t->workspace.lease.pool->leases) + 1);
 
     return share < most ? share : most;
 }
@@ -506,19 +343,19 @@ static uint64_t share_of(const struct open_transaction *t, uint64_t most)
 static int log_statement(struct open_transaction *t, const struct statement_log_item *item,
                          struct cursor statement, struct error *e)
 {
-    size_t bytes = t->statement_log.kept_bytes + cursor_left(&statement) + COMMAND_RECORD_BYTES;
+    size_t bytes = t->log.kept_bytes + cursor_left(&statement) + COMMAND_RECORD_BYTES;
 
     if (item->kept && bytes > t->config.bytes_max) {
         open_transaction_stop(t, STREAM_TOO_LARGE);
         return 0;
     }
-    if (statement_log_memory(&t->statement_log) > t->config.memory_max) {
+    if (statement_log_memory(&t->log) > t->config.memory_max) {
         open_transaction_stop(t, STREAM_TOO_MUCH_MEMORY);
         return 0;
     }
-    int rv = statement_log_add(&t->statement_log, item, statement, e);
-    if (statement_log_memory(&t->statement_log) > share_of(t, RESULTS_FACTOR * concurrent_bytes(t))) {
-        t->statement_log.has_results = false; /* it can now continue only while the base does not change */
+    int rv = statement_log_add(&t->log, item, statement, e);
+    if (statement_log_memory(&t->log) > share_of(t, RESULTS_FACTOR * concurrent_bytes(t))) {
+        t->log.has_results = false; /* it can now continue only while the base does not change */
     }
     return rv;
 }
@@ -534,11 +371,11 @@ static int classify_read(struct open_transaction *t, struct statement_log_item *
     if (outcome->end != OUTCOME_DONE || (!is_long && !use->stores)) {
         return 0;
     }
-    int rv = table_use_ask(t->lease.connection->db, step->statement.sql, &read, e);
+    int rv = table_use_ask(t->workspace.lease.connection->db, step->statement.sql, &read, e);
     if (rv != 0 || read.schema) { /* entries do not report each change of sqlite_schema */
         return sql_error_is_node_failure((enum error_code)rv) ? rv : 0;
     }
-    item->is_unvalidated = t->is_concurrent && use->stores && !read.clients;
+    item->is_unvalidated = is_concurrent(t) && use->stores && !read.clients;
     item->tables = is_long && !read.tables.any ? malloc(sizeof *item->tables) : NULL;
     if (item->tables != NULL) {
         *item->tables = read.tables;
@@ -558,7 +395,7 @@ static int find_store_read(struct open_transaction *t, const struct step *step, 
     if (!*ret_reads || outcome->end != OUTCOME_DONE) {
         return 0;
     }
-    int rv = table_use_ask(t->lease.connection->db, step->statement.sql, &read, e);
+    int rv = table_use_ask(t->workspace.lease.connection->db, step->statement.sql, &read, e);
     *ret_reads = rv != 0 || read.stores || (read.tables.any && !read.schema);
     return sql_error_is_node_failure((enum error_code)rv) ? rv : 0;
 }
@@ -569,7 +406,7 @@ static int note_shown_stores(struct open_transaction *t, struct statement_log_it
 {
     if (item->kind == LOGGED_WRITE) {
         item->shows_stores = item->kept && cursor_left(&outcome->items) > 0;
-    } else if (t->config.writes && (step->options & STEP_DESCRIBES) == 0) {
+    } else if (t->state != READ_ONLY && (step->options & STEP_DESCRIBES) == 0) {
         TRY(find_store_read(t, step, outcome, &item->shows_stores, e));
     }
     if (item->shows_stores) {
@@ -585,7 +422,7 @@ static int note_shown_stores(struct open_transaction *t, struct statement_log_it
 static bool is_needless(const struct open_transaction *t, const struct statement_log_item *item,
                         const struct step *step, const struct stream_result *result)
 {
-    return t->statement_log.kept >= BULK_STATEMENTS && !t->statement_log.has_results &&
+    return t->log.kept >= BULK_STATEMENTS && !t->log.has_results &&
            result->status.counters.total_changes == item->record.stream.counters.total_changes &&
            sql_text_is(sql_text_in(step->statement.sql), VERB_UPDATE | VERB_DELETE);
 }
@@ -594,12 +431,12 @@ static bool is_needless(const struct open_transaction *t, const struct statement
 static int describe_item(struct open_transaction *t, struct statement_log_item *item, const struct step *step,
                          const struct table_use *use, const struct stream_result *result, struct error *e)
 {
-    struct private_connection *c = t->lease.connection;
+    struct private_connection *c = t->workspace.lease.connection;
 
     if (item->kept) {
         TRY(private_run_cost(c, item, result, &item->cost, e));
     }
-    if (!t->statement_log.has_results) {
+    if (!t->log.has_results) {
         return 0;
     }
     TRY(private_run_hash(&t->limits, c, result, item->result_hash, e));
@@ -611,7 +448,7 @@ static int describe_item(struct open_transaction *t, struct statement_log_item *
 static int record_item(struct open_transaction *t, struct statement_log_item *item, const struct step *step,
                        const struct table_use *use, const struct stream_result *result, struct error *e)
 {
-    struct private_connection *c = t->lease.connection;
+    struct private_connection *c = t->workspace.lease.connection;
     int64_t first_id = item->kind == LOGGED_WRITE ? c->ids.reserved : 0;
     struct buf with_ids = {.max = SIZE_MAX};
 
@@ -619,11 +456,11 @@ static int record_item(struct open_transaction *t, struct statement_log_item *it
                  !is_needless(t, item, step, result);
     item->record.stream.flags |= item->kept && use->stores ? STREAM_USES_STORES : 0;
     TRY(use->stores ? note_shown_stores(t, item, step, &result->outcome, e) : 0);
-    if (!item->kept && !item->shows_stores && !t->statement_log.has_results) {
+    if (!item->kept && !item->shows_stores && !t->log.has_results) {
         return 0;
     }
     TRY(describe_item(t, item, step, use, result, e));
-    t->base_covers = t->base_covers && (item->is_unvalidated || !(use->stores || use->schema || use->header));
+    t->log.exceeds_base = t->log.exceeds_base || (!item->is_unvalidated && table_use_exceeds_base(use));
     if (first_id == 0) {
         return log_statement(t, item, step->bytes, e);
     }
@@ -637,54 +474,15 @@ static int record_item(struct open_transaction *t, struct statement_log_item *it
     return rv;
 }
 
-static int64_t reserve_ids(void *ctx, const char *table, int64_t highest, uint32_t count)
-{
-    struct open_transaction *t = ctx;
-
-    return row_ids_reserve(ids_of(t), &t->ids, table, highest, count);
-}
-
-/* Runs a write, and counts the pages that it frees. They do not change here, but the COMMIT overwrites them,
- * which needs disk space. */
-static int run_counting_freed(struct open_transaction *t, const struct statement_log_item *item,
-                              const struct step *step, struct stream_result *ret_result, struct error *e)
-{
-    struct private_connection *c = t->lease.connection;
-    uint64_t before = 0, after = 0;
-
-    TRY(private_connection_unused_bytes(c, &before, e));
-    TRY(private_run_once(&t->limits, c, item, step->bytes, instructions_left(t), ret_result, e));
-    if (!is_stopped(t) && !t->limits.is_late) {
-        TRY(private_connection_unused_bytes(c, &after, e));
-    }
-    t->freed += after > before ? after - before : 0;
-    return 0;
-}
-
 static int run_write(struct open_transaction *t, struct statement_log_item *item, const struct step *step,
                      struct stream_result *ret_result, struct error *e)
 {
-    struct private_connection *c = t->lease.connection;
-
-    assert(t->config.writes);
+    assert(t->state == CONCURRENT || t->state == EXCLUSIVE);
     item->kind = LOGGED_WRITE;
-    c->ids.reserve = t->config.concurrent ? reserve_ids : NULL;
-    c->ids.ctx = t;
-    c->ids.reserved = 0;
     if (sql_text_is(sql_text_in(step->statement.sql), VERBS_SCHEMA)) {
         atomic_store(&t->limits.migrates, true);
     }
-    int rv = run_counting_freed(t, item, step, ret_result, e);
-    c->ids.reserve = NULL;
-    if (rv == 0 && budget_exceeded(&c->budget)) {
-        open_transaction_stop(t, STREAM_TOO_MANY_INSTRUCTIONS);
-    }
-    t->defers_keys = t->defers_keys || (item->record.stream.flags & STREAM_DEFER_FOREIGN_KEYS) != 0;
-    t->has_written = true;
-    t->ids.may_find_newer = t->ids.may_find_newer || t->sees_higher_ids;
-    t->memory = private_connection_memory(c);
-    t->has_violations = private_connection_has_violations(c);
-    return rv;
+    return workspace_write(&t->workspace, item, step->bytes, ret_result, e);
 }
 
 /* True if the statement has failed only because it was run as a read. */
@@ -701,22 +499,19 @@ static bool is_large(struct open_transaction *t, const struct step *next)
     uint64_t share = share_of(t, concurrent_bytes(t));
 
     share = share > PRIVATE_IDLE_BYTES ? share : PRIVATE_IDLE_BYTES;
-    if (t->memory > share && t->lease.connection != NULL) {
-        private_connection_shrink(t->lease.connection);
-        t->memory = private_connection_memory(t->lease.connection);
-    }
-    return !t->statement_log.has_results || t->statement_log.kept >= BULK_STATEMENTS ||
-           t->memory + t->statement_log.kept_bytes + cursor_left(&next->bytes) > share;
+    workspace_shrink_to(&t->workspace, share);
+    return !t->log.has_results || t->log.kept >= BULK_STATEMENTS ||
+           t->workspace.memory + t->log.kept_bytes + cursor_left(&next->bytes) > share;
 }
 
 static bool write_needs_lock(struct open_transaction *t, const struct step *step)
 {
     struct cursor rows;
 
-    if (t->is_deferred) {
+    if (t->state == DEFERRED) {
         return true;
     }
-    return t->is_concurrent &&
+    return is_concurrent(t) &&
            (t->limits.needs_write_lock || !step_counts_changes(STEP_WRITE, step->statement.sql) ||
             command_has_rows(&step->statement, COMMAND_MANY_PARAMETER, &rows) || is_large(t, step));
 }
@@ -726,7 +521,7 @@ static bool write_needs_lock(struct open_transaction *t, const struct step *step
  * that are stored for retries. */
 static bool needs_only_rows(const struct step *step, const struct table_use *use)
 {
-    return !use->stores && !use->schema && !use->header &&
+    return !table_use_exceeds_base(use) &&
            (step->kind == STEP_READ || step_counts_changes(step->kind, step->statement.sql));
 }
 
@@ -737,13 +532,13 @@ static bool needs_only_rows(const struct step *step, const struct table_use *use
 static bool leave_inherited(struct open_transaction *t, const struct table_use *use)
 {
     if (t->limits.has_lock) {
-        stop_tracking(t->lease.connection);
-        private_lease_give_up(&t->lease, true);
+        workspace_stop_tracking(&t->workspace);
+        private_lease_give_up(&t->workspace.lease, true);
     } else if (can_move(t)) {
         open_transaction_need_newest(t);
-    } else if (use->stores && t->has_predecessor) {
-        t->awaits_predecessor = true;
-    } else if (use->stores && touched_since(&t->limits.shared->touched, &use->tables, t->index)) {
+    } else if (use->stores && t->workspace.has_predecessor) {
+        t->end = OPEN_NEEDS_PREDECESSOR;
+    } else if (use->stores && touched_since(&t->limits.shared->touched, &use->tables, t->workspace.index)) {
         open_transaction_stop(t, STREAM_CHANGED);
     } else {
         return false;
@@ -765,27 +560,27 @@ static void end_by_statement(struct open_transaction *t)
     }
 }
 
-static int run_statement(struct open_transaction *t, const struct step *step,
-                         enum open_transaction_end *ret_end, struct error *e)
+static int run_statement(struct open_transaction *t, const struct step *step, struct error *e)
 {
-    struct private_connection *c = t->lease.connection;
+    struct private_connection *c = t->workspace.lease.connection;
     bool may_write =
-        t->config.writes && stream_run_may_write(t->run) && (step->options & STEP_DESCRIBES) == 0;
+        t->state != READ_ONLY && stream_run_may_write(t->run) && (step->options & STEP_DESCRIBES) == 0;
     bool writes = may_write && step->kind == STEP_WRITE;
     struct stream_result result = {.outcome.end = OUTCOME_SKIPPED};
     struct table_use use;
 
-    TRY(private_connection_find_use(c, step->statement.sql, may_write && step->kind != STEP_READ, &use, e));
-    t->has_commit_effects = c->names.has_commit_effects;
-    if (t->use_is_old && (use.stores || use.schema || use.header)) {
+    TRY(workspace_find_use(&t->workspace, step->statement.sql, may_write && step->kind != STEP_READ, &use,
+                           e));
+    if (workspace_use_is_old(&t->workspace) && table_use_exceeds_base(&use)) {
         open_transaction_stop(t, STREAM_CHANGED);
         return 0;
     }
-    if (t->is_inherited && !needs_only_rows(step, &use) && leave_inherited(t, &use)) {
+    if (t->workspace.state == WORKSPACE_INHERITED && !needs_only_rows(step, &use) &&
+        leave_inherited(t, &use)) {
         return 0; /* the step runs again */
     }
     struct statement_log_item item = new_item(t, step, LOGGED_READ);
-    table_use_add(&t->use, &use);
+    workspace_add_use(&t->workspace, &use);
     if (t->limits.has_lock && step->kind != STEP_WRITE && check_statement_is(step->statement.sql)) {
         atomic_store(&t->limits.migrates, true); /* Django ends each migration with such a check */
     }
@@ -794,17 +589,19 @@ static int run_statement(struct open_transaction *t, const struct step *step,
     }
     writes = writes || (may_write && step->kind == STEP_OTHER && needs_to_write(&result.outcome));
     if (writes && write_needs_lock(t, step)) {
-        *ret_end = OPEN_NEEDS_WRITE_LOCK;
+        t->end = OPEN_NEEDS_WRITE_LOCK;
         return 0;
     }
     if (writes) {
         TRY(run_write(t, &item, step, &result, e));
     }
+    bool lost = transaction_lost(&c->transaction);
     if (t->limits.is_late) {
-        t->is_interrupted = writes || transaction_lost(&c->transaction);
+        if (writes || lost) {
+            workspace_note_interrupt(&t->workspace);
+        }
         return 0;
     }
-    bool lost = transaction_lost(&c->transaction);
     t->elapsed_ns += store_now_ns(t->limits.config) - t->statement_ns;
     if (!lost && !is_stopped(t)) {
         TRY(record_item(t, &item, step, &use, &result, e));
@@ -830,9 +627,11 @@ static int run_own_write(struct open_transaction *t, const struct step *step, st
 
     t->statement_ns = store_now_ns(t->limits.config);
     TRY(run_write(t, &item, step, &result, e));
-    t->is_interrupted = t->limits.is_late;
+    if (t->limits.is_late) {
+        workspace_note_interrupt(&t->workspace);
+    }
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): only the item of a read gets tables */
-    return is_stopped(t) || t->limits.is_late ? 0 : record_item(t, &item, step, &use, &result, e);
+    return must_pause(t) ? 0 : record_item(t, &item, step, &use, &result, e);
 }
 
 /* SQLite forgets the deferred violations when defer_foreign_keys is turned off. But a stream's settings reach
@@ -843,7 +642,7 @@ static int end_deferral(struct open_transaction *t, struct error *e)
     static const char sql[] = "PRAGMA defer_foreign_keys = OFF";
     struct buf bytes = {.max = SIZE_MAX};
 
-    if (!t->has_violations || t->statement_log.kept == 0) {
+    if (!t->workspace.has_violations || t->log.kept == 0) {
         return 0;
     }
     TRY(need_snapshot(t, e));
@@ -868,17 +667,17 @@ static int add_call(struct open_transaction *t, const struct step *step, struct 
 {
     struct error why;
 
-    if (commit_call_check(step->statement.sql, t->lease.connection->command_version, &why)) {
+    if (commit_call_check(step->statement.sql, t->workspace.lease.connection->command_version, &why)) {
         stream_run_fail(t->run, SQLITE_ERROR, "%s", why.text);
         return 0;
     }
-    if (!t->config.writes ||
+    if (t->state == READ_ONLY ||
         !(stream_run_may_write(t->run) || stream_run_may_call(t->run, t->run->left, 1))) {
         stream_run_fail(t->run, SQLITE_READONLY, SQL_WRITE_REFUSED);
         return 0;
     }
     struct statement_log_item item = new_item(t, step, LOGGED_CALL);
-    item.kept = t->has_written = true;
+    item.kept = t->log.has_written = true;
     item.cost.instructions = CALL_INSTRUCTIONS;
     t->ids.rw_set.is_unknown =
         t->ids.rw_set.is_unknown || sql_text_has(sql_text_in(step->statement.sql), "select in");
@@ -891,118 +690,65 @@ static int add_call(struct open_transaction *t, const struct step *step, struct 
 
 /* ---- savepoints and the end ---- */
 
-/* True if T has a connection with the same savepoints as its statement log. */
-static bool has_savepoints_in_sync(const struct open_transaction *t)
-{
-    return t->lease.connection != NULL && !t->is_interrupted;
-}
-
 static int add_savepoint(struct open_transaction *t, const struct step *step, struct error *e)
 {
-    if (t->statement_log.savepoints == SAVEPOINTS_MAX) {
+    if (t->log.savepoints == SAVEPOINTS_MAX) {
         stream_run_fail(t->run, SQLITE_TOOBIG,
                         "a transaction has at most %d savepoints at once: RELEASE some", SAVEPOINTS_MAX);
         return 0;
     }
-    TRY(statement_log_save(&t->statement_log, step_savepoint_of(step->statement.sql).hash, e));
-    if (has_savepoints_in_sync(t)) {
-        TRY(transaction_save(&t->lease.connection->transaction, e));
-    }
+    TRY(workspace_save(&t->workspace, step_savepoint_of(step->statement.sql).hash, e));
     stream_run_succeed(t->run);
     return 0;
-}
-
-/* Releases the innermost savepoints, until LEFT remain. */
-static int release_savepoints(struct open_transaction *t, size_t left, struct error *e)
-{
-    assert(left <= t->statement_log.savepoints);
-    while (t->statement_log.savepoints > left) {
-        statement_log_release(&t->statement_log);
-        if (has_savepoints_in_sync(t)) {
-            TRY(transaction_release(&t->lease.connection->transaction, e));
-        }
-    }
-    return 0;
-}
-
-/* Rolls back to the savepoint at DEPTH, which stays open. */
-static int roll_back_to(struct open_transaction *t, size_t depth, struct error *e)
-{
-    TRY(release_savepoints(t, depth, e));
-    statement_log_undo(&t->statement_log);
-    rw_set_undo(&t->ids.rw_set);
-    t->has_violations = true; /* unknown, so assume that there are some */
-    if (!has_savepoints_in_sync(t)) {
-        return 0;
-    }
-    TRY(transaction_undo(&t->lease.connection->transaction, e));
-    return transaction_save(&t->lease.connection->transaction, e);
 }
 
 /* True if the validator can validate the COMMIT. The validator is up to date only for the clients' tables,
  * and all other COMMITs wait during a validation. */
 static bool fits_validator(const struct open_transaction *t)
 {
-    return t->statement_log.has_results && t->base_covers && t->elapsed_ns <= CHEAP_NS &&
-           t->memory <= concurrent_bytes(t) && t->statement_log.kept_bytes <= t->config.entry_bytes;
+    return t->log.has_results && !t->log.exceeds_base && t->elapsed_ns <= CHEAP_NS &&
+           t->workspace.memory <= concurrent_bytes(t) && t->log.kept_bytes <= t->config.entry_bytes;
 }
 
 /* A slow transaction is first replayed without the write lock, so that it delays nobody if it has a
  * conflict. */
-static int request_write_lock(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
+static int request_write_lock(struct open_transaction *t, struct error *e)
 {
-    assert(t->is_concurrent);
-    if (t->elapsed_ns > CHEAP_NS && !t->is_long) {
+    assert(t->state == CONCURRENT);
+    if (t->elapsed_ns > CHEAP_NS && !t->limits.is_long) {
         t->limits.is_late = true;
         return 0;
     }
-    private_lease_give_up(&t->lease, true);
-    *ret_end = OPEN_NEEDS_WRITE_LOCK;
-    return t->elapsed_ns > CHEAP_NS ? move_to_newest(t, e) : 0;
+    private_lease_give_up(&t->workspace.lease, true);
+    t->end = OPEN_NEEDS_WRITE_LOCK;
+    if (t->elapsed_ns > CHEAP_NS) {
+        TRY(workspace_move(&t->workspace, e));
+        fail_without_snapshot(t);
+    }
+    return 0;
 }
 
 /* True if T has written tables, and the account of RUN has lost that permission. The entry of the COMMIT
  * checks the other permissions. */
 static bool has_lost_permission(const struct open_transaction *t, const struct stream_run *run)
 {
-    bool may_write = run->rights == NULL || rights_have(run->rights, RIGHT_EXECUTE);
-
-    for (uint32_t i = 0; !may_write && i < t->statement_log.count; i++) {
-        if (t->statement_log.item[i].kept && t->statement_log.item[i].kind == LOGGED_WRITE) {
-            return true;
-        }
-    }
-    return false;
+    return run->rights != NULL && !rights_have(run->rights, RIGHT_EXECUTE) &&
+           statement_log_keeps(&t->log, LOGGED_WRITE);
 }
 
 /* True if T has store reads that the entry of its COMMIT cannot validate: a member runs an older release. */
 static bool validates_before_log(const struct open_transaction *t)
 {
-    return t->statement_log.store_reads > 0 && !entry_validates(t);
-}
-
-/* Validates the store reads on the newest snapshot. That misses the writes that are not applied yet. */
-static int validate_store_reads(struct open_transaction *t, struct error *e)
-{
-    struct private_replay replay = {.compares = t->statement_log.has_results, .compares_store_reads = true};
-    struct private_connection *c;
-
-    TRY(private_lease_borrow(&t->lease, t->config.command_version, &c, e));
-    int rv = private_run_replay(&t->limits, c, &t->statement_log, &replay, e);
-    private_pool_give_back(t->lease.pool, c, rv == 0);
-    if (rv == 0 && !replay.is_same && !t->limits.is_late) {
-        open_transaction_stop(t, STREAM_CONFLICT);
-    }
-    return rv;
+    return t->log.store_reads > 0 && !entry_validates(t);
 }
 
 /* If a deferred foreign key is violated, the COMMIT fails, and the transaction stays open, as in SQLite. */
-static int commit(struct open_transaction *t, enum open_transaction_end *ret_end, struct error *e)
+static int commit(struct open_transaction *t, struct error *e)
 {
-    if (t->statement_log.kept == 0) {
+    if (t->log.kept == 0) {
         stream_run_end_transaction(t->run);
         stream_run_succeed(t->run);
-        *ret_end = OPEN_IS_DONE;
+        t->end = OPEN_IS_DONE;
         return 0;
     }
     if (has_lost_permission(t, t->run)) {
@@ -1012,29 +758,27 @@ static int commit(struct open_transaction *t, enum open_transaction_end *ret_end
                         "transaction was rolled back");
         return 0;
     }
-    if (t->is_concurrent && !fits_validator(t)) {
-        return request_write_lock(t, ret_end, e);
+    if (is_concurrent(t) && !fits_validator(t)) {
+        return request_write_lock(t, e);
     }
     TRY(need_snapshot(t, e));
-    TRY(!must_pause(t) && validates_before_log(t) ? validate_store_reads(t, e) : 0);
+    TRY(!must_pause(t) && validates_before_log(t) ? workspace_validate_store_reads(&t->workspace, e) : 0);
     if (must_pause(t)) {
         return 0;
     }
-    if (!t->is_concurrent && has_lost_ids(t)) {
+    if (!is_concurrent(t) && has_lost_ids(t)) {
         open_transaction_stop(t, STREAM_CONFLICT);
-    } else if (private_connection_has_violations(t->lease.connection)) {
+    } else if (private_connection_has_violations(t->workspace.lease.connection)) {
         stream_run_fail(t->run, SQLITE_CONSTRAINT_FOREIGNKEY, FOREIGN_KEYS_FAILED);
     } else {
-        *ret_end = OPEN_COMMITS;
+        t->end = OPEN_COMMITS;
     }
     return 0;
 }
 
-static int end_savepoint(struct open_transaction *t, const struct step *step,
-                         enum open_transaction_end *ret_end, struct error *e)
+static int end_savepoint(struct open_transaction *t, const struct step *step, struct error *e)
 {
-    size_t depth =
-        statement_log_find_savepoint(&t->statement_log, step_savepoint_of(step->statement.sql).hash);
+    size_t depth = statement_log_find_savepoint(&t->log, step_savepoint_of(step->statement.sql).hash);
 
     if (depth == 0) {
         stream_run_lack_savepoint(t->run, step);
@@ -1042,9 +786,10 @@ static int end_savepoint(struct open_transaction *t, const struct step *step,
     }
     if (step->kind == STEP_RELEASE && depth == 1 && t->config.by_savepoint) {
         stream_run_note_commit(t->run);
-        return commit(t, ret_end, e);
+        return commit(t, e);
     }
-    TRY(step->kind == STEP_RELEASE ? release_savepoints(t, depth - 1, e) : roll_back_to(t, depth, e));
+    TRY(step->kind == STEP_RELEASE ? workspace_release(&t->workspace, depth - 1, e)
+                                   : workspace_roll_back_to(&t->workspace, depth, e));
     stream_run_succeed(t->run);
     return 0;
 }
@@ -1057,40 +802,39 @@ static int end_savepoint(struct open_transaction *t, const struct step *step,
 static bool is_first_write(const struct open_transaction *t, const struct stream_run *run,
                            const struct step *step)
 {
-    if (t->is_deferred && t->statements == 0 && step->kind == STEP_OTHER &&
+    if (t->state == DEFERRED && t->log.numbered == 0 && step->kind == STEP_OTHER &&
         check_statement_is(step->statement.sql)) {
         return true;
     }
-    return t->is_deferred && step_may_write(step) &&
+    return t->state == DEFERRED && step_may_write(step) &&
            (step->kind == STEP_CALL || (step->kind == STEP_WRITE && stream_run_may_write(run)));
 }
 
-/* Completes the step, unless the transaction is stopped, its time on this thread is over, or *RET_END names
+/* Completes the step, unless the transaction is stopped, its time on this thread is over, or its END names
  * what the step needs. Errors: failures of this node. */
-static int run_step(struct open_transaction *t, const struct step *step, enum open_transaction_end *ret_end,
-                    struct error *e)
+static int run_step(struct open_transaction *t, const struct step *step, struct error *e)
 {
-    if (t->defers_keys && (t->run->stream.settings.flags & STREAM_DEFER_FOREIGN_KEYS) == 0 &&
+    if (t->log.defers_keys && (t->run->stream.settings.flags & STREAM_DEFER_FOREIGN_KEYS) == 0 &&
         step->kind != STEP_ROLLBACK) {
         TRY(end_deferral(t, e));
         if (must_pause(t)) {
             return 0;
         }
-        t->defers_keys = false;
+        t->log.defers_keys = false;
     }
     switch (step->kind) {
-    case STEP_COMMIT: return commit(t, ret_end, e);
+    case STEP_COMMIT: return commit(t, e);
     case STEP_ROLLBACK:
         stream_run_end_transaction(t->run);
         stream_run_succeed(t->run);
         return 0;
     case STEP_SAVEPOINT: return add_savepoint(t, step, e);
     case STEP_RELEASE:
-    case STEP_ROLLBACK_TO: return end_savepoint(t, step, ret_end, e);
+    case STEP_ROLLBACK_TO: return end_savepoint(t, step, e);
     default: break;
     }
     if (is_first_write(t, t->run, step)) {
-        *ret_end = OPEN_NEEDS_WRITE_LOCK;
+        t->end = OPEN_NEEDS_WRITE_LOCK;
         return 0;
     }
     TRY(need_snapshot(t, e));
@@ -1102,11 +846,9 @@ static int run_step(struct open_transaction *t, const struct step *step, enum op
         return add_call(t, step, e);
     }
     bool was_unknown = t->ids.rw_set.is_unknown;
-    TRY(start_tracking(t, t->lease.connection, true, e));
-    int rv = run_statement(t, step, ret_end, e);
-    if (t->lease.connection != NULL) {
-        stop_tracking(t->lease.connection);
-    }
+    TRY(workspace_start_tracking(&t->workspace, e));
+    int rv = run_statement(t, step, e);
+    workspace_stop_tracking(&t->workspace);
     if (t->limits.is_late && rv == 0) { /* it has not failed, and runs again */
         t->ids.rw_set.is_unknown = was_unknown;
     }
@@ -1118,17 +860,16 @@ static bool must_stop_reading(void *transaction)
 {
     struct open_transaction *t = transaction;
 
-    return open_transaction_migrates(t) && t->lease.connection != NULL && is_stopped(t);
+    return open_transaction_migrates(t) && t->workspace.lease.connection != NULL && is_stopped(t);
 }
 
 /* The holder of the write lock makes the next write, and so has the memory of that. */
-static int run_step_in_budget(struct open_transaction *t, const struct step *step,
-                              enum open_transaction_end *ret_end, struct error *e)
+static int run_step_in_budget(struct open_transaction *t, const struct step *step, struct error *e)
 {
     struct memory_claim claim;
 
     memory_claim_begin(&claim, t->limits.has_lock ? MEMORY_WRITE : MEMORY_SMALL);
-    int rv = run_step(t, step, ret_end, e);
+    int rv = run_step(t, step, e);
     memory_claim_end(&claim);
     if (rv == Q_NOMEM && claim.was_refused) {
         return error_set(e, Q_NOMEM,
@@ -1140,95 +881,106 @@ static int run_step_in_budget(struct open_transaction *t, const struct step *ste
 
 static enum open_transaction_end run_steps(struct open_transaction *t, uint64_t disk_bytes)
 {
-    enum open_transaction_end end = OPEN_CONTINUES;
     struct stream_run *run = t->run;
     struct step step;
     struct error e;
 
-    while (end == OPEN_CONTINUES && run->stream.phase == STREAM_OPEN && !is_stopped(t) &&
+    t->end = OPEN_CONTINUES;
+    while (t->end == OPEN_CONTINUES && run->stream.phase == STREAM_OPEN && !is_stopped(t) &&
            stream_run_next(run, &step)) {
-        uint64_t written, spilled = t->spilled;
+        uint64_t written;
 
         atomic_store(&t->runs, step_is_statement(step.kind) ? step.bytes.p : NULL);
         write_quota_begin(disk_bytes, is_stopped, t);
         read_stop_begin(must_stop_reading, t);
-        int rv = run_step_in_budget(t, &step, &end, &e);
+        int rv = run_step_in_budget(t, &step, &e);
         read_stop_end();
         if (write_quota_end(&written)) {
             open_transaction_stop(t, STREAM_NO_ROOM);
         }
         atomic_store(&t->runs, NULL);
         t->written += written;
-        t->spilled = t->lease.connection != NULL ? private_connection_spilled_bytes(t->lease.connection) : 0;
-        uint64_t kept = t->spilled > spilled ? t->spilled - spilled : 0; /* the other files are deleted */
+        uint64_t kept = workspace_measure_file(&t->workspace); /* the other files are deleted */
         disk_bytes -= kept < disk_bytes ? kept : disk_bytes;
         if (rv != 0) {
-            private_lease_give_up(&t->lease, false);
+            private_lease_give_up(&t->workspace.lease, false);
         }
         if (rv != 0 && !is_stopped(t)) {
             stream_fail(&run->stream, STREAM_LOST);
             stream_run_refuse(run, &e);
         }
-        if (end == OPEN_CONTINUES && cursor_left(&run->left) > 0) {
+        if ((t->end == OPEN_CONTINUES || t->end == OPEN_NEEDS_PREDECESSOR) && cursor_left(&run->left) > 0) {
             private_run_is_over(&t->limits); /* a short statement never checks the clock itself */
         }
-        end = t->awaits_predecessor ? OPEN_NEEDS_PREDECESSOR : end;
-        end = t->limits.is_late ? OPEN_IS_LONG : end;
+        t->end = t->limits.is_late ? OPEN_IS_LONG : t->end;
     }
     if (is_stopped(t) && run->stream.phase == STREAM_OPEN) {
         stream_fail(&run->stream, (enum stream_failure)atomic_load(&t->limits.stopped));
     }
-    return end != OPEN_IS_DONE && run->stream.phase != STREAM_OPEN ? OPEN_ENDED : end;
+    return t->end != OPEN_IS_DONE && run->stream.phase != STREAM_OPEN ? OPEN_ENDED : t->end;
 }
 
 /* Decides whether T gives its snapshot up to a checkpoint. It does if it can cheaply replay its statements. A
  * transaction that has only read, and lacks the write lock, keeps its snapshot: a newer one could fail it. */
 static enum lease_policy policy_of(const struct open_transaction *t)
 {
-    bool can_replay = t->limits.has_lock || (t->has_written && t->statement_log.has_results);
-    uint64_t elapsed_ns = t->is_concurrent ? t->elapsed_ns : t->statement_log.cost.elapsed_ns;
+    bool can_replay = t->limits.has_lock || (t->log.has_written && t->log.has_results);
+    uint64_t elapsed_ns = is_concurrent(t) ? t->elapsed_ns : t->log.cost.elapsed_ns;
 
-    if (can_replay && !t->use.stores && elapsed_ns <= CHEAP_NS) {
+    if (can_replay && !t->workspace.use.stores && elapsed_ns <= CHEAP_NS) {
         return LEASE_YIELDS;
     }
     if (open_transaction_migrates(t)) {
         return LEASE_INSISTS; /* a replay would run its long statements once more */
     }
-    return t->is_concurrent || t->is_deferred ? LEASE_KEEPS_BRIEFLY : LEASE_KEEPS;
+    return is_concurrent(t) || t->state == DEFERRED ? LEASE_KEEPS_BRIEFLY : LEASE_KEEPS;
 }
 
 /* The policy of a deferred transaction at its first write. If it holds the write lock already, it continues
  * on its snapshot. Otherwise it yields while it waits for the lock, unless it has used the stores. */
 static enum lease_policy policy_before_lock(const struct open_transaction *t)
 {
-    return t->use.stores ? LEASE_KEEPS_BRIEFLY : LEASE_YIELDS;
+    return t->workspace.use.stores ? LEASE_KEEPS_BRIEFLY : LEASE_YIELDS;
+}
+
+/* True if another transaction can continue on the connection of T, whose next step is its COMMIT. */
+static bool can_pass_on(const struct open_transaction *t)
+{
+    bool is_small = t->log.cost.elapsed_ns <= CHEAP_NS && t->workspace.spilled == 0 &&
+                    t->workspace.memory <= concurrent_bytes(t) &&
+                    t->workspace.memory <= t->config.memory_max / INHERITED_SHARE;
+
+    return t->config.kind != TXN_CONCURRENT && is_small && !t->log.exceeds_base &&
+           !workspace_is_interrupted(&t->workspace) && t->log.savepoints == 0 && !t->log.defers_keys &&
+           !open_transaction_migrates(t) && !open_transaction_has_calls(t) &&
+           !t->workspace.has_commit_effects;
 }
 
 enum open_transaction_end open_transaction_run(struct open_transaction *t, struct stream_run *run,
                                                uint64_t time_ms, uint64_t disk_bytes)
 {
+    assert(t->state != VALIDATED);
     t->run = run;
     t->time_ms = time_ms;
     t->began_ns = store_now_ns(t->limits.config);
     t->limits.rights = run->rights;
-    private_lease_enter(&t->lease);
-    begin_brief_time(t);
+    private_lease_enter(&t->workspace.lease);
+    private_run_begin_brief_time(&t->limits);
     enum open_transaction_end end = run_steps(t, disk_bytes);
-    t->is_long = t->is_long || t->limits.is_late;
-    t->limits.is_late = t->awaits_predecessor = false;
-    bool will_write = t->is_deferred && end == OPEN_NEEDS_WRITE_LOCK;
+    t->limits.is_long = t->limits.is_long || t->limits.is_late;
+    t->limits.is_late = false;
+    bool will_write = t->state == DEFERRED && end == OPEN_NEEDS_WRITE_LOCK;
     bool continues = end == OPEN_CONTINUES || end == OPEN_IS_LONG || end == OPEN_NEEDS_PREDECESSOR;
-    if (!continues && !will_write && !(end == OPEN_COMMITS && open_transaction_can_pass_on(t))) {
-        private_lease_give_up(&t->lease, true);
+    if (!continues && !will_write && !(end == OPEN_COMMITS && can_pass_on(t))) {
+        private_lease_give_up(&t->workspace.lease, true);
     }
-    struct private_connection *c = t->lease.connection;
-    if (c != NULL && (t->is_concurrent || t->is_deferred) &&
+    struct private_connection *c = t->workspace.lease.connection;
+    if (c != NULL && (is_concurrent(t) || t->state == DEFERRED) &&
         private_connection_memory(c) > share_of(t, concurrent_bytes(t))) {
         private_connection_shrink(c);
     }
-    t->may_hold = c != NULL;
-    atomic_store(&t->lease.policy, (int)(will_write ? policy_before_lock(t) : policy_of(t)));
-    private_lease_leave(&t->lease);
+    atomic_store(&t->workspace.lease.policy, (int)(will_write ? policy_before_lock(t) : policy_of(t)));
+    private_lease_leave(&t->workspace.lease);
     private_run_close(&t->limits);
     return end;
 }
@@ -1237,9 +989,9 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
  * or validated, so the transaction must be small. */
 static bool commits_at_once(struct open_transaction *t)
 {
-    return !t->has_violations && t->memory <= concurrent_bytes(t) && t->spilled == 0 &&
-           !validates_before_log(t) &&
-           (t->is_concurrent ? fits_validator(t) : !t->statement_log.has_results && !has_lost_ids(t));
+    return !t->workspace.has_violations && t->workspace.memory <= concurrent_bytes(t) &&
+           t->workspace.spilled == 0 && !validates_before_log(t) &&
+           (is_concurrent(t) ? fits_validator(t) : !t->log.has_results && !has_lost_ids(t));
 }
 
 bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run *run,
@@ -1255,16 +1007,16 @@ bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run 
         return true;
     }
     if (is_first_write(t, run, &step)) {
-        atomic_store(&t->lease.policy, policy_before_lock(t));
+        atomic_store(&t->workspace.lease.policy, policy_before_lock(t));
         *ret_end = OPEN_NEEDS_WRITE_LOCK;
         return true;
     }
-    bool commits = step.kind == STEP_COMMIT && t->statement_log.kept > 0;
+    bool commits = step.kind == STEP_COMMIT && t->log.kept > 0;
     if (commits ? !commits_at_once(t) || has_lost_permission(t, run)
                 : step.kind != STEP_COMMIT && step.kind != STEP_ROLLBACK) {
         return false;
     }
-    atomic_store(&t->lease.policy, LEASE_YIELDS);
+    atomic_store(&t->workspace.lease.policy, LEASE_YIELDS);
     if (commits) {
         *ret_end = OPEN_COMMITS;
         return true;
@@ -1279,68 +1031,50 @@ bool open_transaction_run_at_once(struct open_transaction *t, struct stream_run 
 
 void open_transaction_track_rw_set(struct open_transaction *t)
 {
-    t->tracks_rw_set = t->tracks_rw_set || !t->has_written;
+    if (t->workspace.tracking == TRACKS_NOTHING && !t->log.has_written) {
+        t->workspace.tracking = TRACKS_SINCE_LOCK;
+    }
 }
 
 /* A call of a store's procedure runs only in the entry, and may write the clients' tables by a trigger. */
 bool open_transaction_has_calls(const struct open_transaction *t)
 {
-    for (uint32_t i = 0; i < t->statement_log.count; i++) {
-        if (t->statement_log.item[i].kept && t->statement_log.item[i].kind == LOGGED_CALL) {
-            return true;
-        }
-    }
-    return false;
-}
-
-bool open_transaction_can_pass_on(const struct open_transaction *t)
-{
-    bool is_small = t->statement_log.cost.elapsed_ns <= CHEAP_NS && t->spilled == 0 &&
-                    t->memory <= concurrent_bytes(t) && t->memory <= t->config.memory_max / INHERITED_SHARE;
-
-    return !t->config.concurrent && is_small && t->base_covers && !t->is_interrupted &&
-           t->statement_log.savepoints == 0 && !t->defers_keys && !open_transaction_migrates(t) &&
-           !open_transaction_has_calls(t) && !t->has_commit_effects;
+    return statement_log_keeps(&t->log, LOGGED_CALL);
 }
 
 /* True if T can become a successor: a cheap replay would show whether the inherited connection gives it the
  * same results. */
 static bool can_be_successor(const struct open_transaction *t)
 {
-    bool uses_only_rows = !t->use.stores && !t->use.schema && !t->use.header;
-
-    return !t->config.concurrent && !t->has_offer && !t->has_written && uses_only_rows &&
-           (t->statements == 0 || (can_move(t) && t->elapsed_ns <= CHEAP_NS));
+    return t->config.kind != TXN_CONCURRENT && !t->workspace.offered.may_hold && !t->log.has_written &&
+           !table_use_exceeds_base(&t->workspace.use) &&
+           (t->log.numbered == 0 || (can_move(t) && t->elapsed_ns <= CHEAP_NS));
 }
 
 bool open_transaction_pass_on(struct open_transaction *t, struct open_transaction *successor)
 {
-    if (!open_transaction_can_pass_on(t) || !can_be_successor(successor) ||
-        successor->config.command_version != t->config.command_version ||
-        !private_lease_pass_on(&t->lease, &successor->offered)) {
-        return false;
-    }
-    t->may_hold = false;
-    successor->offered_base = command_next_base(t->config.seed, t->base);
-    successor->has_offer = successor->has_predecessor = true;
-    return true;
+    assert(t->state == EXCLUSIVE || t->state == UPGRADED);
+    return can_pass_on(t) && can_be_successor(successor) &&
+           successor->config.command_version == t->config.command_version &&
+           workspace_pass_on(&t->workspace, &successor->workspace,
+                             command_next_base(t->config.seed, t->workspace.base));
 }
 
 void open_transaction_forget_predecessors(struct open_transaction *t)
 {
-    t->has_predecessor = false;
+    t->workspace.has_predecessor = false;
 }
 
 bool open_transaction_depends_on(const struct open_transaction *t, const struct open_transaction *earlier)
 {
-    return !knows_rw_set(t) || !knows_rw_set(earlier) ||
+    return t->workspace.tracking == TRACKS_NOTHING || earlier->workspace.tracking == TRACKS_NOTHING ||
            rw_set_depends(&earlier->ids.rw_set, &t->ids.rw_set, 0);
 }
 
 /* ---- validation of a concurrent COMMIT ---- */
 
 enum open_transaction_order open_transaction_order(struct open_transaction *t, struct open_transaction *other,
-                                                   enum open_transaction_state state)
+                                                   enum open_transaction_activity state)
 {
     const struct rw_set *own = &t->ids.rw_set;
 
@@ -1358,39 +1092,25 @@ enum open_transaction_order open_transaction_order(struct open_transaction *t, s
 
 bool open_transaction_needs_order(const struct open_transaction *t)
 {
-    return t->ids.reservations > 1 && (t->has_lost_its_ids || rw_set_scans_own_table(&t->ids.rw_set));
+    return t->ids.reservations > 1 && (t->ids.are_lost || rw_set_scans_own_table(&t->ids.rw_set));
 }
 
 bool open_transaction_is_current(struct open_transaction *t, uint64_t index)
 {
-    return t->index == index && !t->was_validated && !has_lost_ids(t);
-}
-
-static void on_written(void *ctx, const struct access *write)
-{
-    struct open_transaction *t = ctx;
-
-    row_ids_note(ids_of(t), write, &t->ids);
+    assert(is_concurrent(t));
+    return t->workspace.index == index && t->state != VALIDATED && !has_lost_ids(t);
 }
 
 enum validation_result open_transaction_validate(struct open_transaction *t, const struct rights *rights,
                                                  struct private_connection *validator)
 {
-    struct private_replay replay = {.has_savepoints = false};
     struct error ignored;
+    bool is_same;
 
-    assert(t->is_concurrent && t->statement_log.has_results);
-    if (t->may_hold) {
-        private_lease_close(&t->lease);
-        t->may_hold = false;
-    }
-    t->was_validated = true;
+    set_state(t, VALIDATED);
     t->limits.rights = rights;
-    t->limits.until_ns = store_now_ns(t->limits.config) + 2 * (uint64_t)BRIEF_NS;
-    validator->tracker.noted = on_written;
-    validator->tracker.ctx = t;
-    int rv = replay_on(t, validator, &replay, &ignored);
-    validator->tracker.noted = NULL;
+    t->limits.until_ns = store_now_ns(t->limits.config) + 2 * (uint64_t)PRIVATE_BRIEF_NS;
+    int rv = workspace_validate(&t->workspace, validator, &is_same, &ignored);
     private_run_close(&t->limits);
     if (rv != 0 || is_stopped(t)) {
         return VALIDATION_FAILED;
@@ -1399,70 +1119,46 @@ enum validation_result open_transaction_validate(struct open_transaction *t, con
         t->limits.is_late = false;
         return VALIDATION_TOO_SLOW;
     }
-    if (!replay.is_same || has_lost_ids(t) || private_connection_has_violations(validator)) {
+    if (!is_same || has_lost_ids(t) || private_connection_has_violations(validator)) {
         return VALIDATION_CONFLICT;
     }
     row_ids_note_commit(ids_of(t), &t->ids, t->config.seed);
-    validator->base = command_next_base(t->config.seed, t->base);
+    validator->base = command_next_base(t->config.seed, t->workspace.base);
     return VALIDATION_PASSED;
 }
 
 /* ---- invariants ---- */
 
-static const char *check_kind(const struct open_transaction *t)
+const char *open_transaction_check_state(const struct open_transaction *t, bool expects_concurrent)
 {
-    if (!t->config.writes && (t->has_rw_set || t->has_written)) {
-        return "open_transaction: a read-only transaction has no read and write set, and has not written";
-    }
-    if (t->config.concurrent) {
-        return t->has_rw_set
-                   ? NULL
-                   : "open_transaction: a transaction that began as concurrent has a read and write set";
-    }
-    if (t->is_concurrent || t->was_validated) {
-        return "open_transaction: only a transaction that began as concurrent uses the validator";
-    }
-    if (t->config.deferred) {
-        return t->has_written && (t->is_deferred || t->min_index > 0)
-                   ? "open_transaction: a deferred transaction writes only on a snapshot taken under the "
-                     "write lock"
-                   : NULL;
-    }
-    return (t->is_long && t->config.writes) || t->is_behind || t->statement_log.has_results
-               ? "open_transaction: an exclusive transaction is never long; like a read-only one, it is "
-                 "never behind, and has no results"
-               : NULL;
-}
+    const struct workspace *w = &t->workspace;
+    bool is_validated = t->state == UPGRADED || t->state == EXCLUSIVE;
 
-static const char *check_use(const struct open_transaction *t)
-{
-    if ((t->use_is_old || !t->base_covers) && !(t->use.stores || t->use.schema || t->use.header)) {
-        return "open_transaction: the base covers all but the stores, the schema and the header";
-    }
-    return !t->use_is_old && t->use_index != t->index
-               ? "open_transaction: use_index follows the snapshot until the use is old"
-               : NULL;
-}
-
-const char *open_transaction_check_state(const struct open_transaction *t, bool is_concurrent)
-{
-    const char *broken = check_kind(t);
-
-    if (broken != NULL) {
-        return broken;
-    }
-    if (t->is_concurrent != is_concurrent) {
+    if (is_concurrent(t) != expects_concurrent) {
         return "open_transaction: a transaction is concurrent until it gets the write lock";
     }
-    if (t->limits.is_late || (t->is_interrupted && !t->is_long)) {
+    if (t->log.has_written ? t->state == READ_ONLY || (t->config.kind == TXN_DEFERRED && !is_validated)
+                           : t->log.kept > 0) {
+        return "open_transaction: only a transaction that has written keeps statements; a read-only one "
+               "never "
+               "writes, and a deferred one only after its upgrade";
+    }
+    if ((t->state == READ_ONLY || is_validated) && (t->log.has_results || w->min_index > 0)) {
+        return "open_transaction: a read-only or exclusive transaction has no results, and needs no newer "
+               "snapshot";
+    }
+    if (!may_conflict(t) && (w->is_behind || (t->limits.is_long && t->state == EXCLUSIVE))) {
+        return "open_transaction: a transaction that began as exclusive is never long; like a read-only one, "
+               "it is never behind";
+    }
+    if (t->limits.is_late || (workspace_is_interrupted(w) && !t->limits.is_long)) {
         return "open_transaction: a run that is late leaves a long transaction";
     }
-    if (t->statement_log.kept > 0 && !t->has_written) {
-        return "open_transaction: only a transaction that has written keeps statements";
-    }
-    if (t->may_hold &&
-        (t->is_concurrent ? t->was_validated : t->limits.has_lock && t->statement_log.has_results)) {
+    if (w->lease.may_hold && (t->state == VALIDATED || t->state == UPGRADING)) {
         return "open_transaction: validation and the write lock each release the old snapshot";
     }
-    return check_use(t);
+    if ((workspace_use_is_old(w) || t->log.exceeds_base) && !table_use_exceeds_base(&w->use)) {
+        return "open_transaction: the base covers all but the stores, the schema and the header";
+    }
+    return NULL;
 }

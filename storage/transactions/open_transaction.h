@@ -4,41 +4,24 @@
  *     run           one call of open_transaction_run(), which executes steps (steps.h) of one request
  *     kept          A statement is kept if the COMMIT contains it: a successful write, or a CALL, that no
  *                   ROLLBACK TO has undone.
- *     replay        executing the statement log (statement_log.h) again, on another connection
- *     move          A transaction moves to a newer snapshot by a replay on that snapshot.
- *     base          the identifier of the last change to the clients' tables or schema (state.h)
- *     the stores    the built-in tables for keys, queues and so on. They change without the write lock.
- *     predecessor   a transaction whose COMMIT is not applied yet, and that has passed its connection on.
- *                   The transaction that has inherited the connection is its successor.
+ *     upgrade       A concurrent or deferred transaction (txn_kind.h) becomes exclusive. It has a conflict
+ *                   unless it can move to a snapshot that was taken under the write lock.
  *
- * Statements run on a private connection (private_pool.h), and are recorded in the statement log. At COMMIT,
- * the kept statements become one command, which every node applies (COMMAND_RECORDED). A transaction takes
- * its snapshot at its first statement. It moves after a checkpoint has taken its snapshot away, and after it
- * has waited for a lock. There are four kinds:
+ * workspace.h defines replay, move, base, the stores and predecessor.
  *
- *     read-only    It never writes. If it loses its snapshot and the base has changed, it fails.
- *     exclusive    It holds the write lock, so the base does not change. If the base changes anyway, it
- *                  fails.
- *     deferred     It reads without the write lock, and moves only if all results stay the same. At its
- *                  first write it becomes exclusive. It has a conflict unless it can move to a snapshot
- *                  that was taken under the write lock.
- *     concurrent   It writes without the write lock, and moves only if all results stay the same. Its
- *                  COMMIT is validated by a replay (validator.h). It becomes exclusive if it grows large
- *                  or changes the schema.
+ * Statements run in the transaction's workspace, and are recorded in its statement log (statement_log.h). At
+ * COMMIT, the kept statements become one command, which every node applies (COMMAND_RECORDED). A transaction
+ * takes its snapshot at its first statement. It moves after a checkpoint has taken its snapshot away, and
+ * after it has waited for a lock. It fails if it has no snapshot and cannot move.
  *
- * Where to read in open_transaction.c: every step goes through run_step(), and every statement through
- * need_snapshot(), run_statement() and record_item(). Then, for each kind:
+ * Where to read in open_transaction.c: the states are drawn at the top. Every step goes through run_step(),
+ * and every statement through need_snapshot(), run_statement() and record_item(). Then, for each kind:
  *
- *     read-only    replay_on() refuses a snapshot with another base, and move_to_newest() fails the
- *                  transaction.
- *     exclusive    commit(), open_transaction_put_commit(), and open_transaction_pass_on().
- *     deferred     is_first_write() requests the upgrade.
+ *     read-only    fail_without_snapshot()
+ *     exclusive    commit(), open_transaction_put_commit(), and open_transaction_pass_on()
+ *     deferred     is_first_write() requests the upgrade, and finish_upgrade() completes it.
  *     concurrent   write_needs_lock() and fits_validator() decide on an upgrade. Without one, the COMMIT goes
  *                  to open_transaction_validate().
- *
- * An upgrade is validated when the transaction next runs. open_transaction_make_exclusive() requests
- * NEWEST_SNAPSHOT, so need_snapshot() releases the old snapshot and calls move_to_newest(). There,
- * replay_on() compares the results, and a difference stops the transaction with STREAM_CONFLICT.
  *
  * An exclusive transaction becomes a *migration* when it changes the schema, checks the database, or runs a
  * write that scans a large table. Only free disk space limits the changed pages of a migration, and no
@@ -50,8 +33,7 @@
  * no successor if its log entry may change clients' rows that its connection does not show: through a CALL,
  * or through a trigger on a change feed (table_use.h).
  *
- * If a transaction has used a table of the stores, that table changes, and the transaction moves, then its
- * next use of the stores fails the transaction, unless a validation has compared all its results.
+ * If a transaction's use of the stores is old (workspace.h), their next use fails the transaction.
  *
  * The caller takes and releases the write lock; this module only reports when it is needed. Errors: a run
  * reports them in its stream_run, as the outcome of a step or as the stream's phase FAILED (stream.h).
@@ -62,15 +44,14 @@
 #define QUORATE_STORAGE_TRANSACTIONS_OPEN_TRANSACTION_H
 
 #include "storage/execute/stream_run.h"
+#include "storage/transactions/txn_kind.h"
 
 struct open_transaction;
 struct private_connection;
 struct private_pool;
 
 struct open_transaction_config {
-    bool writes;                      /* if false, a statement that writes fails */
-    bool concurrent;                  /* true if it writes without the write lock */
-    bool deferred;                    /* true if it needs the write lock only to write */
+    enum txn_kind kind;
     bool by_savepoint;                /* true if it began with SAVEPOINT, whose RELEASE commits it */
     uint8_t command_version;          /* that of the next log entry, which may raise the version */
     uint8_t seed[COMMAND_SEED_BYTES]; /* random */
@@ -129,8 +110,6 @@ bool open_transaction_make_concurrent(struct open_transaction *t);
 void open_transaction_track_rw_set(struct open_transaction *t);
 /* True if the COMMIT of T runs calls of procedures. */
 bool open_transaction_has_calls(const struct open_transaction *t);
-/* True if another transaction can continue on the connection of T, whose next step is its COMMIT. */
-bool open_transaction_can_pass_on(const struct open_transaction *t);
 /* Passes that connection on to SUCCESSOR, which gets the write lock next and must not be running. The COMMIT
  * of T must be queued for the log, and only its predecessors may have written since its snapshot. Returns
  * false, and changes nothing, if T cannot pass it on or SUCCESSOR cannot use it. */
@@ -154,9 +133,10 @@ struct open_transaction_status {
     struct cursor conflict; /* the SQL whose result has changed, borrowed; empty if unknown */
 };
 struct open_transaction_status open_transaction_status(const struct open_transaction *t);
-/* Checks the invariants. Call it between two runs, unless the last one returned OPEN_ENDED. IS_CONCURRENT is
- * true if the caller considers T concurrent. Returns a static text that names a broken invariant, or NULL. */
-const char *open_transaction_check_state(const struct open_transaction *t, bool is_concurrent);
+/* Checks the invariants. Call it between two runs, unless the last one returned OPEN_ENDED.
+ * EXPECTS_CONCURRENT is true if the caller considers T concurrent. Returns a static text that names a broken
+ * invariant, or NULL. */
+const char *open_transaction_check_state(const struct open_transaction *t, bool expects_concurrent);
 
 enum validation_result {
     VALIDATION_PASSED,
@@ -174,7 +154,7 @@ enum validation_result {
 enum validation_result open_transaction_validate(struct open_transaction *t, const struct rights *rights,
                                                  struct private_connection *validator);
 
-enum open_transaction_state { OPEN_RUNS, OPEN_IDLE, OPEN_WAITS_TO_COMMIT };
+enum open_transaction_activity { OPEN_RUNS, OPEN_IDLE, OPEN_WAITS_TO_COMMIT };
 enum open_transaction_order {
     ORDER_FREE,
     ORDER_UNSURE, /* a further statement of the other transaction may depend on this one */
@@ -183,7 +163,7 @@ enum open_transaction_order {
 /* Decides whether OTHER, which is in STATE, should commit before T because it has reserved a lower row id
  * (row_ids.h). T must not be running. */
 enum open_transaction_order open_transaction_order(struct open_transaction *t, struct open_transaction *other,
-                                                   enum open_transaction_state state);
+                                                   enum open_transaction_activity state);
 /* True if two transactions like T would depend on each other, and each could get the lower row id in some
  * place. Neither order of their COMMITs would then be valid. T must not be running. */
 bool open_transaction_needs_order(const struct open_transaction *t);

@@ -230,6 +230,7 @@ static void set_running(struct private_lease *lease, bool running)
     assert(lease->running != running);
     lease->running = running;
     lease->has_run = true;
+    lease->may_hold = lease->connection != NULL;
     pthread_mutex_unlock(&lease->pool->lock);
 }
 
@@ -431,6 +432,8 @@ bool private_lease_pass_on(struct private_lease *from, struct private_lease *to)
     bool can_pass_on = from->connection != NULL && has_current_settings(from->connection->pin, pool->shared);
     if (can_pass_on) {
         attach_connection(to, detach_connection(from));
+        from->may_hold = false;
+        to->may_hold = true;
     }
     pthread_mutex_unlock(&pool->lock);
     return can_pass_on;
@@ -441,6 +444,7 @@ struct private_connection *private_lease_borrow_from(struct private_lease *lease
     assert(lease->running);
     pthread_mutex_lock(&lease->pool->lock);
     struct private_connection *connection = detach_connection(from);
+    from->may_hold = false;
     pthread_mutex_unlock(&lease->pool->lock);
     if (connection != NULL) {
         dispatch_select(connection->sqlite);
@@ -451,6 +455,10 @@ struct private_connection *private_lease_borrow_from(struct private_lease *lease
 /* This is not a read, so only the pool's lock keeps the database open. */
 void private_lease_close(struct private_lease *lease)
 {
+    if (!lease->may_hold) {
+        return;
+    }
+    lease->may_hold = false;
     pthread_mutex_lock(&lease->pool->lock);
     if (lease->connection != NULL) {
         reclaim_connection(lease);

@@ -76,6 +76,7 @@ struct private_lease {
     struct private_pool *pool;
     atomic_int policy;                     /* set by the owner: enum lease_policy */
     struct private_connection *connection; /* read-only, during a run; NULL if it has no snapshot */
+    bool may_hold; /* read-only, between runs: true if it has a connection, or a checkpoint has taken it */
 
     /* Private. */
     struct list link;

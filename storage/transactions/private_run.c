@@ -22,6 +22,11 @@ void private_run_stop(struct private_run *r, enum stream_failure failure)
     atomic_compare_exchange_strong(&r->stopped, &none, (int)failure);
 }
 
+void private_run_begin_brief_time(struct private_run *r)
+{
+    r->until_ns = !r->has_lock && !r->is_long ? store_now_ns(r->config) + PRIVATE_BRIEF_NS : 0;
+}
+
 bool private_run_is_over(struct private_run *r)
 {
     r->is_late = r->is_late || (r->until_ns > 0 && store_now_ns(r->config) > r->until_ns);

@@ -18,6 +18,7 @@
 
 enum {
     PRIVATE_NOT_STOPPED = -1,
+    PRIVATE_BRIEF_NS = 25'000'000, /* how long a run without the write lock may occupy a shared thread */
     PRIVATE_MIGRATION_BYTES = 16 * 1024 * 1024, /* a write that reads more scans a large table */
 };
 
@@ -37,6 +38,7 @@ struct private_run {
 
     bool needs_write_lock; /* true if such a write has spilled without the lock; that makes it late, once */
     bool is_late;          /* true if the run is late, usually because of UNTIL_NS; the caller clears it */
+    bool is_long;          /* set by the caller after a late run: later ones have a thread that may wait */
 
     /* Private. */
     struct private_connection *connection;
@@ -54,6 +56,8 @@ static inline bool private_run_is_stopped(const struct private_run *r)
     return atomic_load(&r->stopped) != PRIVATE_NOT_STOPPED;
 }
 
+/* Sets the deadline to PRIVATE_BRIEF_NS from now, or removes it if R has the write lock or is long. */
+void private_run_begin_brief_time(struct private_run *r);
 /* Checks the deadline. Returns true if R is late or stopped. */
 bool private_run_is_over(struct private_run *r);
 

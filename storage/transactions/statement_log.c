@@ -35,6 +35,16 @@ struct cursor statement_log_statement(const struct statement_log *log, uint32_t 
     return cursor_of(log->statements.data + log->item[i].at, end - log->item[i].at);
 }
 
+bool statement_log_keeps(const struct statement_log *log, enum statement_log_kind kind)
+{
+    for (uint32_t i = 0; i < log->count; i++) {
+        if (log->item[i].kept && log->item[i].kind == kind) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Adds item I to the totals of the kept statements if SIGN is 1, and subtracts it if SIGN is UINT64_MAX
  * (-1). */
 static void count_kept(struct statement_log *log, uint32_t i, uint64_t sign)

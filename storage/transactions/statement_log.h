@@ -56,7 +56,14 @@ struct statement_log_savepoint {
 
 /* The caller provides the memory, which starts zeroed, and may read all fields. */
 struct statement_log {
-    bool has_results; /* set by the caller at the start; it may clear it later */
+    /* Set by the caller. No ROLLBACK TO resets them. */
+    bool has_results;  /* from the start; the caller may drop them later */
+    uint32_t numbered; /* the statements that have run, including those that are not recorded */
+    bool has_written;  /* true if one of them was a write or a CALL, even one that has failed */
+    bool defers_keys;  /* true if a write had defer_foreign_keys, and no later item turns that off */
+    bool
+        exceeds_base; /* true if a result that is validated can change although the base (state.h) does not */
+
     struct statement_log_item *item;
     uint32_t count;
     struct statement_log_savepoint *savepoint; /* the open savepoints */
@@ -75,6 +82,14 @@ static inline bool statement_log_is_store_read(const struct statement_log_item *
 {
     return item->kind == LOGGED_READ && item->shows_stores;
 }
+
+/* True if a replay can compare everything that the client has seen. */
+static inline bool statement_log_compares_all(const struct statement_log *log)
+{
+    return log->has_results && log->unvalidated == 0;
+}
+/* True if an item of this KIND is kept. */
+bool statement_log_keeps(const struct statement_log *log, enum statement_log_kind kind);
 
 void statement_log_close(struct statement_log *log);
 /* Returns the size of the log in bytes. */

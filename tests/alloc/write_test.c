@@ -171,8 +171,10 @@ static void try_out(struct scene *s, const char *sql)
 /* Returns true if all statements of SQL have succeeded. */
 static bool run_in_transaction(struct scene *s, const char *sql, uint64_t nth)
 {
-    const struct open_transaction_config config = {
-        .command_version = COMMAND_VERSION_MAX, .writes = true, .bytes_max = 1 << 20, .memory_max = 1 << 30};
+    const struct open_transaction_config config = {.command_version = COMMAND_VERSION_MAX,
+                                                   .kind = TXN_EXCLUSIVE,
+                                                   .bytes_max = 1 << 20,
+                                                   .memory_max = 1 << 30};
     struct stream stream = {.phase = STREAM_OPEN};
     struct steps steps = {.bytes.max = SIZE_MAX};
     struct outcome outcome = {.end = OUTCOME_FAILED};

@@ -44,7 +44,7 @@ static void open_bank(struct kit *k)
 static struct client begin_within(struct store *s, bool writes, uint64_t memory_max)
 {
     const struct open_transaction_config config = {.command_version = COMMAND_VERSION_MIN,
-                                                   .writes = writes,
+                                                   .kind = writes ? TXN_EXCLUSIVE : TXN_READ_ONLY,
                                                    .bytes_max = 65536,
                                                    .memory_max = memory_max};
     struct client c = {.stream.phase = STREAM_OPEN};
@@ -130,7 +130,7 @@ KIT_TEST(a_snapshot_that_two_transactions_share_stays_until_the_last_has_ended_a
 KIT_TEST(a_concurrent_transaction_leaves_the_shared_thread_to_count_a_large_table, kit_open_ticking)
 {
     const struct open_transaction_config config = {
-        .command_version = COMMAND_VERSION_MIN, .writes = true, .concurrent = true, .memory_max = 1 << 30};
+        .command_version = COMMAND_VERSION_MIN, .kind = TXN_CONCURRENT, .memory_max = 1 << 30};
     struct client c = {.stream.phase = STREAM_OPEN};
     struct error e;
 

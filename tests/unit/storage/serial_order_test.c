@@ -168,8 +168,7 @@ static void take_step(struct kit *k, struct client *c, const char *const *lines)
 {
     static uint8_t number;
     const struct open_transaction_config config = {
-        .writes = true,
-        .concurrent = true,
+        .kind = TXN_CONCURRENT,
         .command_version = COMMAND_VERSION_MAX,
         .seed = {++number, (uint8_t)kit_position(k).index, (uint8_t)(kit_position(k).index >> 8)},
         .bytes_max = 65536,

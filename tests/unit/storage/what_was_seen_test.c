@@ -48,8 +48,10 @@ static void open_at_lowest_version(struct kit *k)
 
 static struct client begin(struct kit *k, bool writes)
 {
-    const struct open_transaction_config config = {
-        .command_version = COMMAND_VERSION_MIN, .writes = writes, .bytes_max = 65536, .memory_max = 1 << 30};
+    const struct open_transaction_config config = {.command_version = COMMAND_VERSION_MIN,
+                                                   .kind = writes ? TXN_EXCLUSIVE : TXN_READ_ONLY,
+                                                   .bytes_max = 65536,
+                                                   .memory_max = 1 << 30};
     struct client c = {.k = k, .stream.phase = STREAM_OPEN};
     struct error e;
 
