@@ -126,7 +126,7 @@ int library_result_finish(struct quorate_result *r, const struct cursor *c, stru
     if (!c->bad && r->key_value.bytes != NULL) {
         terminate(r, r->key_value.bytes, r->key_value.len);
     }
-    return c->bad ? error_set(e, Q_CORRUPT, "the result does not follow its format") : 0;
+    return result_check(c, e);
 }
 
 /* Reads the column names. result_next_item() has already checked that they are complete. */

@@ -87,11 +87,6 @@ int rows_set_columns(struct rows *r, const struct result_sql *item, struct error
     return 0;
 }
 
-static int refuse_format(struct error *e)
-{
-    return error_set(e, Q_CORRUPT, "the result does not follow its format");
-}
-
 int rows_open(struct rows *r, struct cursor items, struct caller_file *file, struct error *e)
 {
     struct result_sql item, last = {.columns = 0};
@@ -107,10 +102,10 @@ int rows_open(struct rows *r, struct cursor items, struct caller_file *file, str
             rows = cursor_of(first, (size_t)(items.p - first));
         }
     }
-    int rv = items.bad ? refuse_format(e) : rows_set_columns(r, &last, e);
-
-    if (rv != 0 || cursor_left(&rows) == 0) {
-        return rv;
+    TRY(result_check(&items, e));
+    TRY(rows_set_columns(r, &last, e));
+    if (cursor_left(&rows) == 0) {
+        return 0;
     }
     buf_put_bytes(&r->items, rows.p, cursor_left(&rows));
     r->left = cursor_of(r->items.data, r->items.len);
@@ -136,9 +131,7 @@ static int read_row(struct rows *r, struct cursor *c, struct error *e)
         r->column[i].value = value_get(c);
         bytes += room_for(&r->column[i].value);
     }
-    if (c->bad) {
-        return refuse_format(e);
-    }
+    TRY(result_check(c, e));
     buf_clear(&r->row);
     uint8_t *to = buf_reserve(&r->row, bytes);
     for (uint32_t i = 0; to != NULL && i < r->columns; i++) {
@@ -170,7 +163,7 @@ int rows_next(struct rows *r, struct error *e)
     if (found) {
         rv = read_row(r, c, e);
     } else if (c->bad) {
-        rv = e->code != Q_OK ? (int)e->code : refuse_format(e);
+        rv = e->code != Q_OK ? (int)e->code : result_check(c, e);
     }
     r->failed = NULL;
     r->has_row = found && rv == 0;

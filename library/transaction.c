@@ -51,9 +51,7 @@ static int last_outcome(struct quorate_transaction *t, const struct call_result 
     while (outcome_next(&c, &one) && one.end != OUTCOME_SKIPPED) {
         *ret_last = one;
     }
-    if (c.bad) {
-        return error_set(e, Q_CORRUPT, "the result does not follow its format");
-    }
+    TRY(result_check(&c, e));
     if (ret_last->end != OUTCOME_FAILED) {
         return 0;
     }

@@ -36,18 +36,13 @@ static void submit_record(struct key_recorder *k,
 static void on_recorded(struct replica_request *request, const struct replica_answer *answer)
 {
     struct key_recorder *k = CONTAINER_OF(request, struct key_recorder, request);
-    struct result_sql item = {.item = RESULT_STATEMENT_ERROR};
     struct cursor body;
     struct error ignored;
 
     k->is_busy = false;
     if (answer->error.code == Q_OK &&
-        result_open(answer->result, answer->len, RESULT_SQL, &body, &ignored) == 0) {
-        while (result_next_item(&body, &item) && item.item != RESULT_STATEMENT_ERROR) {
-            result_skip_rows(&body, &item);
-        }
-    }
-    if (item.item != RESULT_STATEMENT_ERROR) {
+        result_open(answer->result, answer->len, RESULT_SQL, &body, &ignored) == 0 &&
+        !result_has_statement_error(body)) {
         k->recorded = k->wanted;
         k->retry_ms = 0;
     }

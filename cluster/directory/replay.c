@@ -147,19 +147,12 @@ static bool is_failure(struct cursor result)
 {
     struct error why, ignored;
     enum result_kind kind = RESULT_ERROR;
-    struct result_sql item;
 
     (void)result_decode(&result, &kind, &why, &ignored);
-    while (kind == RESULT_SQL && result_next_item(&result, &item)) {
-        if (item.item == RESULT_STATEMENT_ERROR) {
-            return true;
-        }
-        result_skip_rows(&result, &item);
-    }
     if (kind == RESULT_KV_PUT || kind == RESULT_KV_DELETE) {
         return cursor_u8(&result) == 0; /* its condition does not hold */
     }
-    return kind == RESULT_ERROR;
+    return kind == RESULT_SQL ? result_has_statement_error(result) : kind == RESULT_ERROR;
 }
 
 /* The write may have failed in the cluster, too. */

@@ -137,17 +137,11 @@ static void note_skipped(struct runner *r, const struct stream_run_mark *since)
 
 static bool has_succeeded(struct cursor result)
 {
-    struct result_sql item = {.item = RESULT_EMPTY};
     struct cursor body;
     struct error ignored;
 
-    if (result_open(result.p, cursor_left(&result), RESULT_SQL, &body, &ignored) != 0) {
-        return false;
-    }
-    while (item.item != RESULT_STATEMENT_ERROR && result_next_item(&body, &item)) {
-        result_skip_rows(&body, &item);
-    }
-    return item.item != RESULT_STATEMENT_ERROR;
+    return result_open(result.p, cursor_left(&result), RESULT_SQL, &body, &ignored) == 0 &&
+           !result_has_statement_error(body);
 }
 
 /* Another attempt has taken the key of the write that was passed over, with this RESULT. Errors:

@@ -150,7 +150,7 @@ static int render_events(struct call_exchange *c, struct cursor *body, struct er
         int64_t position = put_change(&c->x.json, body);
         buf_printf(out, "\nid: %lld\n\n", (long long)position);
     }
-    return body->bad ? error_set(e, Q_CORRUPT, "the result does not follow its format") : 0;
+    return result_check(body, e);
 }
 
 static int render(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
@@ -187,7 +187,7 @@ static int render(struct exchange *x, const uint8_t *result, size_t n, struct er
     if (c->several) {
         js_end_array(j);
     }
-    return body.bad ? error_set(e, Q_CORRUPT, "the result does not follow its format") : 0;
+    return result_check(&body, e);
 }
 
 static void respond_failed(struct call_exchange *c)

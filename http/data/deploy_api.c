@@ -247,7 +247,7 @@ static int deploy_api_render(struct exchange *x, const uint8_t *result, size_t n
     if (d->several) {
         js_end_array(j);
     }
-    return body.bad ? error_set(e, Q_CORRUPT, "the result does not follow its format") : 0;
+    return result_check(&body, e);
 }
 
 static void deploy_api_respond_failed(struct deploy_exchange *d)

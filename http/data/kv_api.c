@@ -94,11 +94,6 @@ static int read_condition(const struct http_request *r, enum kv_condition *ret_c
 
 /* ---- responses to key-value requests ---- */
 
-static int check_end(const struct cursor *c, struct error *e)
-{
-    return c->bad ? error_set(e, Q_CORRUPT, "the bytes of a result do not follow its format") : 0;
-}
-
 static int render_write(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
 {
     struct kv_exchange *k = (struct kv_exchange *)x;
@@ -110,7 +105,7 @@ static int render_write(struct exchange *x, const uint8_t *result, size_t n, str
     k->version = cursor_u64(&body);
     k->tells = cursor_left(&body) > 0;
     k->existed = k->tells && cursor_u8(&body) != 0;
-    return check_end(&body, e);
+    return result_check(&body, e);
 }
 
 static int refused(struct kv_exchange *k, struct error *e)
@@ -184,7 +179,7 @@ static int render_get(struct exchange *x, const uint8_t *result, size_t n, struc
         etag_of_version(k->version, x->tag);
     }
     buf_put_bytes(&x->body, value.p, cursor_left(&value));
-    return check_end(&body, e);
+    return result_check(&body, e);
 }
 
 static void finish_get(struct exchange *x, UNUSED const struct replica_answer *answer)
@@ -238,7 +233,7 @@ static int render_call(struct exchange *x, const uint8_t *result, size_t n, stru
 
         snprintf(k->id, sizeof k->id, "%.*s", (int)cursor_left(&id.bytes), (const char *)id.bytes.p);
     }
-    return check_end(&body, e);
+    return result_check(&body, e);
 }
 
 /* Answers a request that renews a key's time to live. A POST also gets the value; a PATCH does not. */
@@ -302,7 +297,7 @@ static int render_list(struct exchange *x, const uint8_t *result, size_t n, stru
         put_key(j, "next", "next_base64", &key.key);
     }
     js_end_object(j);
-    return check_end(&body, e);
+    return result_check(&body, e);
 }
 
 /* Parses the RESULT of a query that counts keys or lists namespaces, and points RET_BODY at its first row.
@@ -329,7 +324,7 @@ static int render_count(struct exchange *x, const uint8_t *result, size_t n, str
     }
     js_put_unsigned(exchange_begin_json(x), "count", (uint64_t)value_get(&body).integer);
     js_end_object(&x->json);
-    return check_end(&body, e);
+    return result_check(&body, e);
 }
 
 static int render_namespaces(struct exchange *x, const uint8_t *result, size_t n, struct error *e)
@@ -350,7 +345,7 @@ static int render_namespaces(struct exchange *x, const uint8_t *result, size_t n
     }
     js_end_array(j);
     js_end_object(j);
-    return check_end(&body, e);
+    return result_check(&body, e);
 }
 
 /* ---- building key-value commands for the replica ---- */

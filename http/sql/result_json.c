@@ -435,8 +435,5 @@ int result_json_write(struct json *j, struct cursor body, const struct result_js
         js_end_object(j);
     }
     js_end_array(j);
-    if (rv == 0 && body.bad) {
-        return error_set(e, Q_CORRUPT, "the bytes of a result do not follow its format");
-    }
-    return rv;
+    return rv != 0 ? rv : result_check(&body, e);
 }

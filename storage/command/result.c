@@ -155,6 +155,11 @@ static int corrupt(struct error *e)
     return error_set(e, Q_CORRUPT, "the result's bytes do not follow its format");
 }
 
+int result_check(const struct cursor *c, struct error *e)
+{
+    return c->bad ? corrupt(e) : 0;
+}
+
 int result_decode(struct cursor *c, enum result_kind *ret_kind, struct error *ret_error, struct error *e)
 {
     uint8_t version = cursor_u8(c);
@@ -331,6 +336,19 @@ unsigned result_skip_rows(struct cursor *c, const struct result_sql *item)
         }
     }
     return rows;
+}
+
+bool result_has_statement_error(struct cursor items)
+{
+    struct result_sql item;
+
+    while (result_next_item(&items, &item)) {
+        if (item.item == RESULT_STATEMENT_ERROR) {
+            return true;
+        }
+        result_skip_rows(&items, &item);
+    }
+    return false;
 }
 
 bool result_next_key(struct cursor *c, struct result_key *ret_key)

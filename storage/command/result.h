@@ -149,6 +149,10 @@ bool result_next_row(struct cursor *c);
 /* Moves C past the rows of ITEM, if it has any, instead of reading them. Returns their number, without those
  * in a spill. */
 unsigned result_skip_rows(struct cursor *c, const struct result_sql *item);
+/* True if one of the remaining ITEMS is the error of a statement. */
+bool result_has_statement_error(struct cursor items);
+/* Call after reading C. Errors: Q_CORRUPT if it is bad. */
+[[nodiscard]] int result_check(const struct cursor *c, struct error *e);
 /* The next key of a RESULT_KV_LIST; false at the end (or bad). */
 bool result_next_key(struct cursor *c, struct result_key *ret_key);
 /* Reads the expiry time that follows the value of a RESULT_KV_GET, in Unix ms; 0 means never. */
