@@ -226,9 +226,7 @@ static int write_row(struct audit *a, const struct cursor *sender, struct buf *w
     blank = blank != NULL ? memrchr(client.p, ' ', (size_t)(blank - client.p)) : NULL;
     request.p = blank != NULL ? blank + 1 : client.end;
     client.end = blank != NULL ? blank : client.end;
-    if (a->write == NULL) {
-        TRY(statement_new(a->w->db, write_sql, &a->write, e));
-    }
+    TRY(statement_keep(a->w->db, write_sql, &a->write, e));
     return statement_write(a->write, "writing the audit", e, "iitttt", (int64_t)a->w->time_ms,
                            (int64_t)a->w->index, &client, &request, &statement, &answer);
 }

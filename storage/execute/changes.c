@@ -80,25 +80,33 @@ static const char *name_in_schema(const struct changes_table *t)
     return t->spelled != NULL ? t->spelled : t->name;
 }
 
+/* Runs SQL with the parameter NAME, and sets *TEXT to a copy of the first value, if there is a row. */
+static int copy_first_text(struct changes *c, const char *sql, const char *name, const char *what,
+                           char **text, struct error *e)
+{
+    sqlite3_stmt *row = NULL;
+    int rv = statement_with(c->db, sql, &row, e, "s", name);
+
+    if (statement_next(row, what, &rv, e)) {
+        const char *found = (const char *)sqlite3_column_text(row, 0);
+
+        *text = found != NULL ? strdup(found) : NULL;
+        rv = *text != NULL ? 0 : out_of_memory(e);
+    }
+    sqlite3_finalize(row);
+    return rv;
+}
+
 static int read_spelling(struct changes *c, struct changes_table *t, struct error *e)
 {
     static const char sql[] =
         "SELECT name FROM main.sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE";
     int rc = sqlite3_table_column_metadata(c->db, "main", t->name, NULL, NULL, NULL, NULL, NULL, NULL);
-    sqlite3_stmt *row = NULL;
 
     if (rc != SQLITE_OK) { /* a table that was dropped costs no search */
         return rc == SQLITE_ERROR ? 0 : sql_error(c->db, rc, "looking for a followed table", e);
     }
-    int rv = statement_with(c->db, sql, &row, e, "s", t->name);
-    if (statement_next(row, "reading the schema", &rv, e)) {
-        const char *name = (const char *)sqlite3_column_text(row, 0);
-
-        t->spelled = name != NULL ? strdup(name) : NULL;
-        rv = t->spelled != NULL ? 0 : out_of_memory(e);
-    }
-    sqlite3_finalize(row);
-    return rv;
+    return copy_first_text(c, sql, t->name, "reading the schema", &t->spelled, e);
 }
 
 /* Finds the table of T as the schema is now. ret_made: digest_table_made(). */
@@ -499,9 +507,7 @@ static int read_ends(struct changes *c, struct changes_table *t, struct error *e
     int rv = 0;
 
     t->last = t->bytes = t->added = 0;
-    if (c->end == NULL) {
-        TRY(statement_new(c->db, "SELECT last, bytes FROM main.log_ends WHERE log = ?", &c->end, e));
-    }
+    TRY(statement_keep(c->db, "SELECT last, bytes FROM main.log_ends WHERE log = ?", &c->end, e));
     sqlite3_bind_text(c->end, 1, t->log, -1, SQLITE_STATIC);
     if (statement_next(c->end, "reading log_ends", &rv, e)) {
         t->last = sqlite3_column_int64(c->end, 0);
@@ -519,9 +525,7 @@ static int append(struct changes *c, struct changes_table *t, const char *key, c
                               " VALUES(?, ?, now_ms(), ?, nullif(?, ''), ?)";
 
     TRY(buf_check(record, "a record of the change feed", e));
-    if (c->append == NULL) {
-        TRY(statement_new(c->db, sql, &c->append, e));
-    }
+    TRY(statement_keep(c->db, sql, &c->append, e));
     const struct cursor body = cursor_of(record->data, record->len);
     t->bytes += (int64_t)record->len;
     t->added++;
@@ -534,9 +538,7 @@ static int save_ends(struct changes *c, const struct changes_table *t, struct er
     static const char sql[] = "INSERT INTO main.log_ends(log, last, bytes) VALUES(?, ?, ?)"
                               " ON CONFLICT DO UPDATE SET last = excluded.last, bytes = excluded.bytes";
 
-    if (c->save == NULL) {
-        TRY(statement_new(c->db, sql, &c->save, e));
-    }
+    TRY(statement_keep(c->db, sql, &c->save, e));
     return statement_write(c->save, "writing the change feed", e, "sii", t->log, t->last, t->bytes);
 }
 
@@ -631,9 +633,7 @@ static int put_key_note(struct changes *c, const struct changes_note *n, struct 
     char hex[2 * KV_KEY_MAX + 1];
     int rv = 0;
 
-    if (c->value == NULL) {
-        TRY(statement_new(c->db, sql, &c->value, e));
-    }
+    TRY(statement_keep(c->db, sql, &c->value, e));
     if (statement_bind(c->value, "tbi", &ns, &key, (int64_t)CHANGES_RECORD_MAX) != SQLITE_OK) {
         rv = out_of_memory(e);
     }
@@ -856,19 +856,10 @@ static int read_limits(struct changes *c, struct changes_table *t, struct error 
     static const char sql[] =
         "SELECT 'REPLACE INTO main.log_limits VALUES(' || quote(log) || ',' || quote(age) || ','"
         " || quote(count) || ',' || quote(bytes) || ')' FROM main.log_limits WHERE log = ?";
-    sqlite3_stmt *row = NULL;
-    int rv = statement_with(c->db, sql, &row, e, "s", t->log);
 
     free(t->limits);
     t->limits = NULL;
-    if (statement_next(row, "reading log_limits", &rv, e)) {
-        const char *limits = (const char *)sqlite3_column_text(row, 0);
-
-        t->limits = limits != NULL ? strdup(limits) : NULL;
-        rv = t->limits != NULL ? 0 : out_of_memory(e);
-    }
-    sqlite3_finalize(row);
-    return rv;
+    return copy_first_text(c, sql, t->log, "reading log_limits", &t->limits, e);
 }
 
 int changes_keep(struct changes *c, struct error *e)

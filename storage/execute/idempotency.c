@@ -68,9 +68,7 @@ static int find_table(struct idempotency *i, bool *ret_exists, struct error *e)
 static int idempotency_prepare(struct idempotency *i, struct error *e)
 {
     for (unsigned k = 0; k < STATEMENTS; k++) {
-        if (i->statement[k] == NULL) {
-            TRY(statement_new(i->w->db, sql[k], &i->statement[k], e));
-        }
+        TRY(statement_keep(i->w->db, sql[k], &i->statement[k], e));
     }
     return 0;
 }

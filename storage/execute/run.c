@@ -113,9 +113,13 @@ int run_fail_budget(struct run *run, struct error *e)
                                                             : "(option sql-instructions)");
 }
 
-/* SQL alone can make an index differ from its table, on all nodes. As a failure of the node, that would stop
+/* E is a failure of this node by its code. Returns that code, or RUN_FAILED if a client's SQL may be its
+ * cause: SQLite calls the database malformed during a write, although no checksum and no file call has
+ * failed.
+ *
+ * SQL alone can make an index differ from its table, on all nodes. As a failure of the node, that would stop
  * the whole cluster at one entry. If only this node has the damage, its digest or its scan shows that. */
-int run_fail_or_stop(struct run *run, struct error *e)
+static int run_fail_or_stop(struct run *run, struct error *e)
 {
     if (e->code != Q_CORRUPT || e->reason != 0 || run->s->transaction == NULL) {
         return (int)e->code;

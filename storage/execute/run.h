@@ -97,10 +97,6 @@ struct run *run_with_code(struct run *run, int code);
 [[nodiscard]] int run_fail_with(struct run *run, struct error *e);
 /* run_fail() for a command that has exceeded its budget of instructions. */
 [[nodiscard]] int run_fail_budget(struct run *run, struct error *e);
-/* E is a failure of this node by its code. Returns that code, or RUN_FAILED if a client's SQL may be its
- * cause: SQLite calls the database malformed during a write, although no checksum and no file call has
- * failed. */
-[[nodiscard]] int run_fail_or_stop(struct run *run, struct error *e);
 /* Translates RC, which SQLite returned for a client's statement, to RUN_FAILED or a failure of this node. */
 [[nodiscard]] int run_fail_sqlite(struct run *run, int rc, struct error *e);
 /* Ends the authorizer's trust after an internal statement that returned RV, and translates RV. */

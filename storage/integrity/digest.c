@@ -717,12 +717,8 @@ void digest_free(struct digest *d)
 
 int digest_settle(struct digest *d, struct error *e)
 {
-    if (d->settle == NULL) {
-        TRY(statement_new(d->db, "SAVEPOINT quorate_settle", &d->settle, e));
-    }
-    if (d->settled == NULL) {
-        TRY(statement_new(d->db, "RELEASE quorate_settle", &d->settled, e));
-    }
+    TRY(statement_keep(d->db, "SAVEPOINT quorate_settle", &d->settle, e));
+    TRY(statement_keep(d->db, "RELEASE quorate_settle", &d->settled, e));
     int rc = statement_run(d->settle);
     if (rc == SQLITE_OK) {
         rc = statement_run(d->settled);

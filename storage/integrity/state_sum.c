@@ -98,9 +98,7 @@ static int cache_next_id(struct state_sum *s, sqlite3 *db, struct error *e)
     static const char sql[] = "SELECT value FROM quorate_state WHERE key = 'next_id'";
     int rv = 0;
 
-    if (s->read_next_id == NULL) {
-        TRY(statement_new(db, sql, &s->read_next_id, e));
-    }
+    TRY(statement_keep(db, sql, &s->read_next_id, e));
     bool found = statement_next(s->read_next_id, "reading quorate_state", &rv, e);
     s->next_id = found ? (uint64_t)sqlite3_column_int64(s->read_next_id, 0) : 0;
     sqlite3_reset(s->read_next_id);

@@ -10,6 +10,12 @@
 
 /* Compiles SQL for DB; sqlite3_finalize() it before DB is closed. Errors: SQLite's (sql_error.h). */
 [[nodiscard]] int statement_new(sqlite3 *db, const char *sql, sqlite3_stmt **ret_statement, struct error *e);
+/* As statement_new(), unless *STATEMENT is compiled already. It is NULL at first. */
+[[nodiscard]] static inline int statement_keep(sqlite3 *db, const char *sql, sqlite3_stmt **statement,
+                                               struct error *e)
+{
+    return *statement != NULL ? 0 : statement_new(db, sql, statement, e);
+}
 /* Runs a bound statement to its end, dropping rows, and makes it ready for the next time, without bindings:
  * what was bound may then be freed. Returns SQLite's code, SQLITE_OK on success. */
 int statement_run(sqlite3_stmt *statement);
