@@ -22,10 +22,10 @@ struct changes_table {
     char *spelled; /* the name of the table, if that has another case; else NULL */
     bool followed; /* false: no longer, or not any more once the command is over */
     bool reset;    /* the command's record is a reset */
-    uint64_t made; /* digest_table_made() when the command began */
+    uint64_t made; /* MADE of its digest_table when the command began */
     size_t notes;
     sqlite3_stmt *row; /* reads one row */
-    uint64_t row_made; /* digest_table_made() when it was compiled */
+    uint64_t row_made; /* MADE of its digest_table when it was compiled */
     bool *is_key;      /* of its columns, but for the first, which is the rowid */
     bool has_key;
     char *limits;               /* SQL that sets those of its log again; NULL: it has none */
@@ -109,21 +109,21 @@ static int read_spelling(struct changes *c, struct changes_table *t, struct erro
     return copy_first_text(c, sql, t->name, "reading the schema", &t->spelled, e);
 }
 
-/* Finds the table of T as the schema is now. ret_made: digest_table_made(). */
+/* Finds the table of T as the schema is now. RET_MADE: as in struct digest_table. */
 static int look_up(struct changes *c, struct changes_table *t, uint64_t *ret_made, struct error *e)
 {
-    *ret_made = t->spelled != NULL && c->checks ? digest_table_made(c->digest, t->spelled) : 0;
+    *ret_made = t->spelled != NULL && c->checks ? digest_table_of(c->digest, t->spelled)->made : 0;
     if (*ret_made != 0) {
         return 0;
     }
     free(t->spelled);
     t->spelled = NULL;
-    *ret_made = digest_table_made(c->digest, t->name);
+    *ret_made = digest_table_of(c->digest, t->name)->made;
     if (*ret_made != 0 || !c->checks || strncmp(t->name, OF_NAMESPACE, strlen(OF_NAMESPACE)) == 0) {
         return 0;
     }
     int rv = read_spelling(c, t, e);
-    *ret_made = digest_table_made(c->digest, name_in_schema(t));
+    *ret_made = digest_table_of(c->digest, name_in_schema(t))->made;
     return rv;
 }
 
@@ -204,7 +204,7 @@ static int read_tables(struct changes *c, bool new_ones, struct error *e)
             }
             /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): changes_add() has set T */
             t->reset = new_ones;
-            t->made = digest_table_made(c->digest, name);
+            t->made = digest_table_of(c->digest, name)->made;
         }
         t->followed = true;
     }
@@ -259,7 +259,7 @@ static int check_tables(struct changes *c, bool ends, struct error *e)
 
         if (name == NULL || quoted == NULL || kind == NULL) {
             rv = out_of_memory(e);
-        } else if (digest_table_rowid(c->digest, name) != NULL) {
+        } else if (digest_table_of(c->digest, name)->rowid != NULL) {
             continue;
         } else if (ends) {
             buf_printf(&deletes, "DELETE FROM main." FOLLOWED " WHERE name = %s;", quoted);
@@ -285,13 +285,13 @@ static int check_tables(struct changes *c, bool ends, struct error *e)
 
 static int compile_row(struct changes *c, struct changes_table *t, struct error *e)
 {
-    uint64_t made = digest_table_made(c->digest, name_in_schema(t));
+    uint64_t made = digest_table_of(c->digest, name_in_schema(t))->made;
 
     if (t->is_key != NULL && t->row_made == made) {
         return 0;
     }
     close_row(t);
-    const char *rowid = digest_table_rowid(c->digest, name_in_schema(t));
+    const char *rowid = digest_table_of(c->digest, name_in_schema(t))->rowid;
     if (rowid == NULL) {
         return error_set(e, Q_SQL, "the table %s has no rowids: it cannot be followed", t->name);
     }
@@ -760,7 +760,7 @@ static bool has_store(const struct changes *c)
     bool has = has_own_tables(c);
 
     for (size_t i = 0; has && i < sizeof tables / sizeof tables[0]; i++) {
-        has = digest_table_made(c->digest, tables[i]) != 0;
+        has = digest_table_of(c->digest, tables[i])->made != 0;
     }
     return has;
 }
@@ -809,7 +809,7 @@ int changes_begin(struct changes *c, struct error *e)
     c->failed.code = Q_OK;
     TRY(refresh_tables(c, e));
     c->schema = digest_schema_version(c->digest);
-    c->made = digest_table_made(c->digest, FOLLOWED);
+    c->made = digest_table_of(c->digest, FOLLOWED)->made;
     for (unsigned i = 0; i < c->tables; i++) {
         TRY(look_up(c, &c->table[i], &c->table[i].made, e));
         c->table[i].reset = false;
@@ -833,7 +833,7 @@ int changes_end(struct changes *c, struct error *e)
     bool altered = digest_schema_version(c->digest) != c->schema;
     int64_t loaded = 0;
 
-    if (altered && c->jumps && digest_table_made(c->digest, FOLLOWED) != c->made && has_store(c)) {
+    if (altered && c->jumps && digest_table_of(c->digest, FOLLOWED)->made != c->made && has_store(c)) {
         TRY(statement_ask(c->db, HAS_USED_FEEDS, "reading log_ends", &loaded, e));
     }
     if (loaded != 0) { /* by the SQL of a dump */
@@ -899,7 +899,7 @@ int changes_carry_over(struct changes *c, struct error *e)
     if (c->tables == 0) {
         return c->jumps && has_store(c) ? adopt_feeds(c, e) : 0;
     }
-    if (digest_table_made(c->digest, FOLLOWED) == 0 && stores_find("changes.enable", 14, &enable)) {
+    if (digest_table_of(c->digest, FOLLOWED)->made == 0 && stores_find("changes.enable", 14, &enable)) {
         struct stores_text tables = stores_tables(&enable);
         char *sql = strndup(tables.p, tables.n);
 

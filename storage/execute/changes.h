@@ -55,7 +55,7 @@ struct changes {
     bool jumps;       /* ABILITY_HISTORY */
     bool limits_keys; /* ABILITY_LONG_WRITES */
     int64_t schema;   /* the schema version when the command began */
-    uint64_t made;    /* digest_table_made() of log_changes, at the same time */
+    uint64_t made;    /* MADE of the digest_table log_changes, at the same time */
     struct changes_note *note;
     size_t count, cap;
     struct buf keys;            /* of the notes */

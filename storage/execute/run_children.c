@@ -161,7 +161,7 @@ static int note_new_tables(struct run *run, struct error *e)
 
         if (name == NULL) {
             rv = error_set(e, Q_NOMEM, "out of memory for the name of a table");
-        } else if (digest_table_made(run->s->digest, name) == 0) {
+        } else if (digest_table_of(run->s->digest, name)->made == 0) {
             buf_put_bytes(&run->new_tables, name, strlen(name) + 1);
         }
     }

@@ -306,7 +306,8 @@ int statistics_run(const struct sql *s, bool optimizes)
     for (size_t at = 0; rc == SQLITE_OK && at < names.len && left >= 0;) {
         const char *name = (const char *)names.data + at;
 
-        bool is_namesake = sql_can(s, ABILITY_STORE_IDENTITY) && digest_is_namesake(s->digest, name);
+        bool is_namesake =
+            sql_can(s, ABILITY_STORE_IDENTITY) && digest_table_of(s->digest, name)->is_namesake;
         if (is_namesake || !stores_has_table(name)) {
             rc = optimizes ? optimize(w, state, &rowids, name, &left) : choose(w, name);
         }

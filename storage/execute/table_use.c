@@ -108,7 +108,7 @@ static bool is_same(const struct table_use *a, const struct table_use *b)
 /* A table that does not exist counts too: its store may be created at any time. */
 static bool is_of_store(const struct store_names *names, const char *table)
 {
-    return stores_has_name(table) && !digest_is_namesake(names->digest, table);
+    return stores_has_name(table) && !digest_table_of(names->digest, table)->is_namesake;
 }
 
 /* Adds WORD to USE if it names a table of the stores, the schema or a header field. All such names have an
@@ -208,7 +208,7 @@ static bool is_written_at_commit(const struct token *table)
 /* True if the feeds write to a table that a client has redefined, and that counts as the client's. */
 static bool has_redefined_feeds(const struct digest *digest)
 {
-    return digest_table_made(digest, "log_changes") != 0 &&
+    return digest_table_of(digest, "log_changes")->made != 0 &&
            !(digest_is_of_store(digest, "log_records") && digest_is_of_store(digest, "log_ends"));
 }
 

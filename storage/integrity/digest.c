@@ -1051,11 +1051,17 @@ uint64_t digest_schema_sum(const struct digest *d)
     return (uint64_t)d->schema;
 }
 
-uint64_t digest_table_version(const struct digest *d, const char *name)
+const struct digest_table *digest_table_of(const struct digest *d, const char *name)
 {
+    static const struct digest_table none;
     const struct digest_table *t = digest_find(d, name);
 
-    return t != NULL ? (uint64_t)t->sum : 0;
+    return t != NULL ? t : &none;
+}
+
+uint64_t digest_table_version(const struct digest *d, const char *name)
+{
+    return (uint64_t)digest_table_of(d, name)->sum;
 }
 
 uint64_t digest_clients_version(const struct digest *d)
@@ -1079,13 +1085,6 @@ bool digest_is_of_store(const struct digest *d, const char *name)
     return t != NULL ? t->of_store : stores_owns(name);
 }
 
-bool digest_is_namesake(const struct digest *d, const char *name)
-{
-    const struct digest_table *t = digest_find(d, name);
-
-    return t != NULL && t->is_namesake;
-}
-
 uint64_t digest_clients_rows(const struct digest *d)
 {
     return d->clients_rows;
@@ -1098,25 +1097,7 @@ uint64_t digest_change_clock(const struct digest *d)
 
 uint64_t digest_changed_at(const struct digest *d, const char *name, enum digest_change change)
 {
-    if (name == NULL) {
-        return d->changed_at[change];
-    }
-    const struct digest_table *t = digest_find(d, name);
-    return t != NULL ? t->changed_at[change] : 0;
-}
-
-uint64_t digest_table_made(const struct digest *d, const char *name)
-{
-    const struct digest_table *t = digest_find(d, name);
-
-    return t != NULL ? t->made : 0;
-}
-
-const char *digest_table_rowid(const struct digest *d, const char *name)
-{
-    const struct digest_table *t = digest_find(d, name);
-
-    return t != NULL ? t->rowid : NULL;
+    return name == NULL ? d->changed_at[change] : digest_table_of(d, name)->changed_at[change];
 }
 
 void digest_report_changed(struct digest *d, void (*changed)(void *ctx, const char *table, bool differs),

@@ -157,8 +157,6 @@ uint64_t digest_clients_version(const struct digest *d);
 /* True if NAME is a table of a store (store_tables_has()). Without ABILITY_STORE_IDENTITY the name alone
  * decides. */
 bool digest_is_of_store(const struct digest *d, const char *name);
-/* True if NAME is a client's table that has the name of a store's, under any command version. */
-bool digest_is_namesake(const struct digest *d, const char *name);
 /* The number of rows of clients' tables that were written and not rolled back, without the indexes of virtual
  * tables. It also counts a change from 2 to 2.0, which leaves the digest as it is. */
 uint64_t digest_clients_rows(const struct digest *d);
@@ -179,11 +177,8 @@ static inline bool digest_clients_changed(const struct digest *d, const struct c
  * table if NAME is NULL; 0 if there was none. */
 uint64_t digest_change_clock(const struct digest *d);
 uint64_t digest_changed_at(const struct digest *d, const char *name, enum digest_change change);
-/* A number that changes each time a table of this name is created or its columns change; 0 if there is no
- * such table. */
-uint64_t digest_table_made(const struct digest *d, const char *name);
-/* Returns the SQL name of the table's rowid, or NULL if it has none. */
-const char *digest_table_rowid(const struct digest *d, const char *name);
+/* Returns the table NAME, borrowed until the schema changes. If there is none, all its fields are zero. */
+const struct digest_table *digest_table_of(const struct digest *d, const char *name);
 /* Calls CHANGED with DIFFERS true for each table whose sum has changed since the last call (at first, from
  * 0), and with DIFFERS false for each other table of clients that was written since. */
 void digest_report_changed(struct digest *d, void (*changed)(void *ctx, const char *table, bool differs),

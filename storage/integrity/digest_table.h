@@ -90,7 +90,7 @@ struct digest_table {
     bool key_is_rowid;   /* columns hide the rowid, but one of them is its INTEGER PRIMARY KEY */
     bool shifted;        /* it has virtual columns, and the hook of this SQLite does not skip them */
     bool of_store;       /* digest_is_of_store(); set by the digest */
-    bool is_namesake;    /* digest_is_namesake(); set by the digest */
+    bool is_namesake;    /* a client's table with the name of a store's, in any command version */
     bool sequence;       /* it is sqlite_sequence */
     const char *rowid;   /* SQL's name for the rowid; NULL if there is none or columns hide it. Static */
     char *columns_sql;   /* the stored columns, quoted, each after a comma */
@@ -100,7 +100,7 @@ struct digest_table {
     sqlite3_stmt *by_key, *by_group; /* these and SCAN are made when first needed */
     sqlite3_stmt *scan;              /* kept for sqlite_sequence only, which is scanned all the time */
     uint64_t touched;                /* serial of the savepoint under which the sum was last remembered */
-    uint64_t made;                   /* digest_table_made() */
+    uint64_t made;                   /* not 0; changes when a table of this name is created or altered */
     digest_sum reported_sum;         /* SUM at the last digest_report_changed() */
     bool written;                    /* written since then; only for a client's table */
     digest_sum before;               /* SUM at the last digest_begin_effect() */

@@ -184,7 +184,7 @@ static int describe_table(const struct given_ids *ids, struct id_table *t, struc
 {
     buf_init(&t->columns, SIZE_MAX);
     TRY(find_name(ids->db, ids->digest, t, e));
-    t->target.rowid = t->name != NULL ? digest_table_rowid(ids->digest, t->name) : NULL;
+    t->target.rowid = t->name != NULL ? digest_table_of(ids->digest, t->name)->rowid : NULL;
     if (t->target.rowid == NULL) {
         return 0;
     }

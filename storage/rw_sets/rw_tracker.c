@@ -171,7 +171,7 @@ static int add_schema_row(struct rw_tracker *t, sqlite3 *db, const struct digest
     }
     TRY(add_if_shadow(t, name, e));
     TRY(add_constraints(t, table, sql, e));
-    return add_table(t, db, name, digest_table_rowid(digest, name), e);
+    return add_table(t, db, name, digest_table_of(digest, name)->rowid, e);
 }
 
 void rw_tracker_close(struct rw_tracker *t)
