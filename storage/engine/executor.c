@@ -33,7 +33,7 @@ static void note_recount(struct executor *x)
 static void collect_news(struct executor *x)
 {
     struct commit_news *news = &x->news;
-    int64_t schema = digest_schema_version(x->conn.digest);
+    int64_t schema = digest_status(x->conn.digest)->schema_version;
 
     news->position = x->conn.state;
     digest_value(x->conn.digest, news->position.digest);
@@ -41,7 +41,7 @@ static void collect_news(struct executor *x)
         note_recount(x);
     }
     news->audits = audit_is_on(&x->audit);
-    news->schema = (uint32_t)schema + (uint32_t)digest_table_version(x->conn.digest, PROCEDURES_TABLE);
+    news->schema = (uint32_t)schema + (uint32_t)digest_table_of(x->conn.digest, PROCEDURES_TABLE)->sum;
     news->changes_schema = schema != x->schema_of_news;
     news->writes_clients_tables = digest_clients_changed(x->conn.digest, &x->clients_of_news);
     news->changes_members = false;
@@ -148,7 +148,7 @@ int executor_begin(struct executor *x, uint8_t command_version, bool saves, stru
     buf_clear(&x->conn.recounted);
     TRY(write_connection_prepare(&x->conn, command_version, saves, e));
     TRY(transaction_begin(&x->conn.transaction, e));
-    x->conn.covered_rows = digest_clients_rows(x->conn.digest);
+    x->conn.covered_rows = digest_status(x->conn.digest)->clients_rows;
     if (command_version > x->conn.state.command_version) {
         x->conn.has_recounted = !command_version_has(x->conn.state.command_version, ABILITY_EXACT_DIGEST);
         x->state_sum.known = false;
@@ -312,7 +312,7 @@ static int cover_side_effects(struct executor *x, struct entry_run *entry, struc
 {
     uint64_t covered = x->conn.covered_rows;
 
-    x->conn.covered_rows = digest_clients_rows(x->conn.digest);
+    x->conn.covered_rows = digest_status(x->conn.digest)->clients_rows;
     if (x->conn.covered_rows == covered || entry->is_base || transaction_lost(&x->conn.transaction) ||
         !command_version_has(x->conn.sql.command_version, ABILITY_COMPLETE_BASE)) {
         return 0;

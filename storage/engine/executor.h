@@ -65,7 +65,7 @@ struct executor {
     struct buf refused;            /* of one entry: the commands that have lost its transaction */
     struct buf undone;             /* of one long entry: as in struct write_connection */
     struct refusals_reader copied; /* of the entry that runs */
-    int64_t schema_of_news;        /* digest_schema_version() when the news were collected */
+    int64_t schema_of_news;        /* the digest's SCHEMA_VERSION when the news were collected */
     struct clients_mark clients_of_news;
     struct {
         struct entry_run entry;

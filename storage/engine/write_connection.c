@@ -162,7 +162,7 @@ int write_connection_prepare(struct write_connection *c, uint8_t command_version
     }
     TRY(stream_settings_use(&c->sql.settings, 0, e)); /* a failure may have left other settings */
     TRY(determinism_set_version(c->determinism, command_version, e));
-    TRY(determinism_refresh(c->determinism, digest_schema_version(c->digest), e));
+    TRY(determinism_refresh(c->determinism, digest_status(c->digest)->schema_version, e));
     (void)journal_vfs_take_failure(c->journal, NULL); /* of an earlier transaction */
     c->kept.suspended = false;
     c->sql.ids = command_version_has(command_version, ABILITY_GIVEN_IDS) ? &c->ids : NULL;
@@ -197,7 +197,7 @@ int write_connection_flush(struct write_connection *c, struct error *e)
 
 int write_connection_settle_keys(struct write_connection *c, struct error *e)
 {
-    if (!digest_may_defer_keys(c->digest) || transaction_lost(&c->transaction)) {
+    if (!digest_status(c->digest)->may_defer_keys || transaction_lost(&c->transaction)) {
         return 0;
     }
     return foreign_keys_are_unresolved(c->db) ? error_set(e, Q_SQL, FOREIGN_KEYS_FAILED)
@@ -342,7 +342,7 @@ static int run_sql(struct write_connection *c, const struct command *command, st
     c->sql.undoes_by_restart = c->is_long;
     int rv = writer_ids_run(&c->noted_ids, &c->sql, command, &c->result, e);
     c->sql.undoes_by_restart = false;
-    c->covered_rows = digest_clients_rows(c->digest);
+    c->covered_rows = digest_status(c->digest)->clients_rows;
     TRY(rv);
     c->sql.needs_restart = c->sql.needs_restart && c->result.failed == Q_OK && c->undone != NULL;
     if (!c->sql.needs_restart) {

@@ -45,7 +45,7 @@ struct write_connection {
 
     /* Left by commands. */
     struct buf result;
-    uint64_t covered_rows;     /* digest_clients_rows() after the last SQL command */
+    uint64_t covered_rows;     /* the digest's CLIENTS_ROWS after the last SQL command */
     struct buf recounted;      /* tables whose kept sum was wrong */
     bool has_recounted, asked; /* tables were recounted; a command asked for that */
 

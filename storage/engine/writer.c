@@ -122,7 +122,7 @@ static int run_shared_entry(struct executor *x, struct entry_run *entry, const s
  * transaction ends. */
 static bool may_have_left_deferral(const struct write_connection *c)
 {
-    return c->kept.suspended || (digest_may_defer_keys(c->digest) && !foreign_keys_can_reset_count());
+    return c->kept.suspended || (digest_status(c->digest)->may_defer_keys && !foreign_keys_can_reset_count());
 }
 
 /* A transaction of several entries. */
@@ -138,7 +138,7 @@ static bool run_together(struct executor *x, struct store_entry *entries, unsign
                          struct buf *results, struct error *e)
 {
     struct entry_run entry = {.hooks = &hooks, .results = results};
-    int64_t schema = digest_schema_version(x->conn.digest);
+    int64_t schema = digest_status(x->conn.digest)->schema_version;
     bool sql = false, is_over = false;
 
     for (unsigned i = 0;
@@ -153,7 +153,7 @@ static bool run_together(struct executor *x, struct store_entry *entries, unsign
         group->state = entry.state;
         note_applied(x, &entry, &entries[i]);
         is_over = write_connection_needs_schema(&x->conn, group->state.command_version) ||
-                  digest_schema_version(x->conn.digest) != schema ||
+                  digest_status(x->conn.digest)->schema_version != schema ||
                   (sql && may_have_left_deferral(&x->conn)) ||
                   store_now_ns(x->conn.sql.config) - group->began_ns > SHARED_NS_MAX;
     }

@@ -22,7 +22,7 @@ void audit_close(struct audit *a)
 
 int audit_refresh(struct audit *a, struct error *e)
 {
-    uint64_t version = digest_table_version(a->w->digest, "quorate_audit_settings");
+    uint64_t version = (uint64_t)digest_table_of(a->w->digest, "quorate_audit_settings")->sum;
 
     if (version == a->version) {
         return 0;

@@ -173,7 +173,7 @@ static bool has_own_tables(const struct changes *c)
 /* A number that changes with the list of the followed tables; 0: none is followed. */
 static uint64_t version_of_followed(const struct changes *c)
 {
-    uint64_t version = digest_table_version(c->digest, FOLLOWED);
+    uint64_t version = (uint64_t)digest_table_of(c->digest, FOLLOWED)->sum;
 
     return version != 0 && has_own_tables(c) ? version : 0;
 }
@@ -808,7 +808,7 @@ int changes_begin(struct changes *c, struct error *e)
     buf_clear(&c->keys);
     c->failed.code = Q_OK;
     TRY(refresh_tables(c, e));
-    c->schema = digest_schema_version(c->digest);
+    c->schema = digest_status(c->digest)->schema_version;
     c->made = digest_table_of(c->digest, FOLLOWED)->made;
     for (unsigned i = 0; i < c->tables; i++) {
         TRY(look_up(c, &c->table[i], &c->table[i].made, e));
@@ -830,7 +830,7 @@ int changes_end(struct changes *c, struct error *e)
     if (c->failed.code != Q_OK) {
         return error_copy(e, &c->failed);
     }
-    bool altered = digest_schema_version(c->digest) != c->schema;
+    bool altered = digest_status(c->digest)->schema_version != c->schema;
     int64_t loaded = 0;
 
     if (altered && c->jumps && digest_table_of(c->digest, FOLLOWED)->made != c->made && has_store(c)) {

@@ -60,7 +60,7 @@ struct run {
 
     /* For run_children.h. */
     uint64_t account;      /* as in struct rights */
-    uint64_t change_clock; /* digest_change_clock() before the current statement */
+    uint64_t change_clock; /* the digest's CHANGE_CLOCK before the current statement */
     bool lacks_lone_off;   /* True if ACCOUNT is known to have none. */
     struct buf new_tables; /* names that are not checked yet, each with a NUL; owned */
 

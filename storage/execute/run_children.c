@@ -14,13 +14,16 @@
 
 void run_children_begin(struct run *run)
 {
-    run->change_clock = digest_change_clock(run->s->digest);
+    run->change_clock = digest_status(run->s->digest)->change_clock;
 }
 
 /* What the running statement has done to TABLE, or to any table if that is NULL. */
 static bool has_done(const struct run *run, const char *table, enum digest_change change)
 {
-    return digest_changed_at(run->s->digest, table, change) > run->change_clock;
+    const struct digest *d = run->s->digest;
+    const uint64_t *at = table != NULL ? digest_table_of(d, table)->changed_at : digest_status(d)->changed_at;
+
+    return at[change] > run->change_clock;
 }
 
 static bool has_nested_changes(const struct run *run, const char *table)

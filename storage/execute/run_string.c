@@ -93,7 +93,7 @@ static bool find_key(const struct run *run, struct cursor sql, struct kept_key *
         return false;
     }
     const struct kept_conditions conditions = {
-        .schema_version = (uint64_t)digest_schema_version(s->digest),
+        .schema_version = (uint64_t)digest_status(s->digest)->schema_version,
         .schema_sum = digest_schema_sum(s->digest),
         .settings = (uint64_t)a->held << 32 | (uint64_t)s->command_version << 24 |
                     (uint64_t)stream_settings_key(&s->settings, s->db) << 8 |

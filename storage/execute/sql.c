@@ -187,7 +187,7 @@ static int reset_deferred_keys(const struct run *run, struct error *e)
     const struct sql *s = run->s;
     bool defers = (s->settings.in_force & STREAM_DEFER_FOREIGN_KEYS) != 0;
 
-    return sql_can(s, ABILITY_KNOWN_STATE) && (defers || digest_may_defer_keys(s->digest))
+    return sql_can(s, ABILITY_KNOWN_STATE) && (defers || digest_status(s->digest)->may_defer_keys)
                ? foreign_keys_reset_count(s->db, defers, e)
                : 0;
 }
@@ -197,12 +197,12 @@ static int run_unless_stopped(struct run *run, const struct command_sql *text, u
                               struct list_stop *stop, struct error *e)
 {
     bool may_stop = stop != NULL && sql_checks(run->s) && sql_can(run->s, ABILITY_REFUSALS);
-    uint64_t clock = may_stop ? digest_change_clock(run->s->digest) : 0;
+    uint64_t clock = may_stop ? digest_status(run->s->digest)->change_clock : 0;
 
     if (!may_stop || !list_stop_refuses(stop, text->sql)) {
         int rv = run->script != NULL ? run_string_script(run, e) : run_string(run, text, timeout_ms, e);
 
-        if (rv != 0 || !may_stop || digest_change_clock(run->s->digest) == clock ||
+        if (rv != 0 || !may_stop || digest_status(run->s->digest)->change_clock == clock ||
             !list_stop_refuses_change(stop, text->sql)) {
             return rv;
         }

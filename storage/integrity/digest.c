@@ -42,7 +42,7 @@ struct mark {
 
 struct digest {
     OBJECT_MAGIC;
-    bool hooked, blind, may_defer_keys;
+    bool hooked, blind;
     bool skips_rows;   /* digest_skip_rows() */
     bool settings;     /* FTS5 settings were written, and digest_settle() has not handled that yet */
     bool had_settings; /* digest_settle() has handled some since digest_take_settings() */
@@ -50,15 +50,13 @@ struct digest {
     bool missed_rows;  /* the hook has shown a row of an unknown table since digest_begin_alter() */
     bool has_layouts;  /* digest_use_layouts() was called, at LAYOUTS_VERSION of the schema */
     int64_t layouts_version;
-    uint8_t command_version;
+    struct digest_status status;
     sqlite3 *db;
     struct digest_table **table; /* sorted by name */
     size_t count, cap;
     digest_sum schema;         /* of the schema's rows */
     uint64_t clients_schema;   /* the same without those that have the name of a store's table */
     uint64_t namesakes_schema; /* of the rows that have such a name, but are a client's */
-    int64_t version;           /* PRAGMA schema_version that the sums reflect */
-    uint64_t clients_rows;     /* digest_clients_rows() */
     struct change *change;
     size_t changes, change_cap;
     struct mark *mark;
@@ -72,7 +70,6 @@ struct digest {
     struct digest_table *full; /* a table in which a row got the largest rowid, or NULL */
     struct error failed;       /* the hook's error, which it cannot return; kept until the transaction ends */
     uint64_t made;             /* number of tables added so far */
-    uint64_t change_clock, changed_at[DIGEST_CHANGES]; /* digest_changed_at() */
     void (*watcher)(void *ctx, const char *table, int operation, int64_t before, int64_t after);
     void *watcher_ctx;
     void (*row_watcher)(void *ctx, const char *table, int operation, int64_t before, int64_t after);
@@ -174,8 +171,8 @@ int digest_savepoint(struct digest *d, struct error *e)
                                         .schema = d->schema,
                                         .clients_schema = d->clients_schema,
                                         .namesakes_schema = d->namesakes_schema,
-                                        .clients_rows = d->clients_rows,
-                                        .version = d->version};
+                                        .clients_rows = d->status.clients_rows,
+                                        .version = d->status.schema_version};
     return Q_OK;
 }
 
@@ -227,8 +224,8 @@ void digest_rollback(struct digest *d)
     d->schema = mark->schema;
     d->clients_schema = mark->clients_schema;
     d->namesakes_schema = mark->namesakes_schema;
-    d->clients_rows = mark->clients_rows;
-    d->version = mark->version;
+    d->status.clients_rows = mark->clients_rows;
+    d->status.schema_version = mark->version;
     d->settings |= d->had_settings; /* the rollback may undo the schema change, but not the settings */
 }
 
@@ -245,7 +242,7 @@ static void note_clients_row(struct digest *d, struct digest_table *t, int opera
                              int64_t after)
 {
     if (t->shadow != DIGEST_SHADOW_INDEX) {
-        d->clients_rows++;
+        d->status.clients_rows++;
         t->written = true;
     }
     if (d->row_watcher != NULL) {
@@ -259,9 +256,9 @@ static void note_change(struct digest *d, struct digest_table *t, bool deletes)
     enum digest_change plain = deletes ? DIGEST_DELETE : DIGEST_UPDATE,
                        nested = deletes ? DIGEST_NESTED_DELETE : DIGEST_NESTED_UPDATE;
 
-    d->changed_at[plain] = t->changed_at[plain] = ++d->change_clock;
+    d->status.changed_at[plain] = t->changed_at[plain] = ++d->status.change_clock;
     if (sqlite3_preupdate_depth(d->db) > 0) {
-        d->changed_at[nested] = t->changed_at[nested] = d->change_clock;
+        d->status.changed_at[nested] = t->changed_at[nested] = d->status.change_clock;
     }
 }
 
@@ -307,7 +304,7 @@ static void on_change(void *context, UNUSED sqlite3 *db, int operation, const ch
         if (operation != SQLITE_INSERT) {
             note_change(d, t, operation == SQLITE_DELETE);
         } else if (t->shadow != DIGEST_NO_SHADOW) {
-            d->change_clock++; /* FTS5 may put off its updates until a later statement */
+            d->status.change_clock++; /* FTS5 may put off its updates until a later statement */
         }
         if (!t->of_store) {
             note_clients_row(d, t, operation, before, after);
@@ -458,7 +455,7 @@ static int replace_table(struct digest *d, struct digest_table *t, bool *ret_inh
 
 static int check_names(struct digest *d, const struct digest_table *t, struct error *e)
 {
-    bool is_random, qualifies = command_version_has(d->command_version, ABILITY_TABLE_FUNCTIONS);
+    bool is_random, qualifies = command_version_has(d->status.command_version, ABILITY_TABLE_FUNCTIONS);
 
     TRY(digest_table_has_random_names(t, d->db, qualifies, &is_random, e));
     if (is_random) {
@@ -471,7 +468,7 @@ static int check_names(struct digest *d, const struct digest_table *t, struct er
 
 static bool knows_namesakes(const struct digest *d)
 {
-    return command_version_has(d->command_version, ABILITY_STORE_IDENTITY);
+    return command_version_has(d->status.command_version, ABILITY_STORE_IDENTITY);
 }
 
 /* Handles a schema row of a table that has rows of its own: keeps the table if it is known and unchanged, and
@@ -487,8 +484,8 @@ static int follow_table(struct digest *d, const char *name, const char *sql, dig
         t->root = root;
         return Q_OK;
     }
-    d->may_defer_keys =
-        d->may_defer_keys || (sql != NULL && text_holds(cursor_of(sql, strlen(sql)), "deferred"));
+    d->status.may_defer_keys =
+        d->status.may_defer_keys || (sql != NULL && text_holds(cursor_of(sql, strlen(sql)), "deferred"));
     TRY(digest_table_new(d->db, name, schema, &t, e));
     t->root = root;
     TRY(replace_table(d, t, &inherits, e));
@@ -496,7 +493,7 @@ static int follow_table(struct digest *d, const char *name, const char *sql, dig
     t->made = ++d->made;
     t->is_namesake = stores_has_name(name) && !store_tables_has(name, sql);
     t->of_store = t->is_namesake ? !knows_namesakes(d) : stores_has_name(name);
-    digest_table_use_version(t, d->command_version);
+    digest_table_use_version(t, d->status.command_version);
     if (!inherits) {
         TRY(count_table(d, t, saved, e));
     } else if (t->stale || d->missed_rows) {
@@ -579,7 +576,7 @@ static int follow_schema(struct digest *d, int64_t version, const struct saved *
         }
     }
     if (rv == Q_OK) {
-        d->version = version;
+        d->status.schema_version = version;
     }
     return rv;
 }
@@ -673,7 +670,7 @@ int digest_new_blind(sqlite3 *db, struct digest **ret_digest, struct error *e)
 
 bool digest_needs_layouts(const struct digest *d)
 {
-    return !d->has_layouts || d->layouts_version != d->version;
+    return !d->has_layouts || d->layouts_version != d->status.schema_version;
 }
 
 int digest_use_layouts(struct digest *d, const void *saved_bytes, size_t n, struct error *e)
@@ -689,7 +686,7 @@ int digest_use_layouts(struct digest *d, const void *saved_bytes, size_t n, stru
         TRY(use_saved_layout(&saved, find_saved(&saved, d->table[i]), d->table[i], e));
     }
     d->has_layouts = true;
-    d->layouts_version = d->version;
+    d->layouts_version = d->status.schema_version;
     return Q_OK;
 }
 
@@ -724,7 +721,7 @@ int digest_settle(struct digest *d, struct error *e)
         rc = statement_run(d->settled);
     }
     if (rc == SQLITE_OK && d->settings &&
-        (d->blind || command_version_has(d->command_version, ABILITY_SETTLED_STATEMENTS))) {
+        (d->blind || command_version_has(d->status.command_version, ABILITY_SETTLED_STATEMENTS))) {
         rc = sqlite3_exec(d->db, "CREATE VIEW quorate_settings AS SELECT 1; DROP VIEW quorate_settings", NULL,
                           NULL, NULL);
         d->settings = rc != SQLITE_OK;
@@ -866,7 +863,7 @@ static int recount_table(struct digest *d, struct digest_table *t, struct buf *w
 
 int digest_use_version(struct digest *d, uint8_t command_version, struct buf *wrong, struct error *e)
 {
-    d->command_version = command_version;
+    d->status.command_version = command_version;
     for (size_t i = 0; i < d->count; i++) {
         struct digest_table *t = d->table[i];
 
@@ -877,11 +874,6 @@ int digest_use_version(struct digest *d, uint8_t command_version, struct buf *wr
         }
     }
     return Q_OK;
-}
-
-uint8_t digest_command_version(const struct digest *d)
-{
-    return d->command_version;
 }
 
 static bool is_among(uint64_t name_hash, const uint64_t *tables, unsigned count)
@@ -899,7 +891,7 @@ int digest_recount(struct digest *d, const uint64_t *tables, unsigned count, str
 {
     digest_sum schema = d->schema;
 
-    TRY(follow_schema(d, d->version, &(struct saved){.tables = NULL}, e));
+    TRY(follow_schema(d, d->status.schema_version, &(struct saved){.tables = NULL}, e));
     if (d->schema != schema) {
         put_name(wrong, "sqlite_schema");
     }
@@ -948,7 +940,7 @@ int digest_follow(struct digest *d, struct error *e)
 
     TRY(settle_rows(d, e));
     TRY(statement_integer(d->version_of, &version, e));
-    if (version != d->version) {
+    if (version != d->status.schema_version) {
         TRY(follow_schema(d, version, &(struct saved){.tables = NULL}, e));
     }
     TRY(scan_stale(d, e));
@@ -960,7 +952,8 @@ int digest_begin_alter(struct digest *d, struct error *e)
 {
     TRY(digest_follow(d, e));
     d->missed_rows = false;
-    return follow_schema(d, d->version, &(struct saved){.tables = NULL}, e); /* for the root pages */
+    return follow_schema(d, d->status.schema_version, &(struct saved){.tables = NULL},
+                         e); /* for the root pages */
 }
 
 int digest_end_alter(struct digest *d, struct error *e)
@@ -1036,14 +1029,9 @@ int digest_verify(const struct digest *d, sqlite3 *db, struct error *e)
     return rv;
 }
 
-int64_t digest_schema_version(const struct digest *d)
+const struct digest_status *digest_status(const struct digest *d)
 {
-    return d->version;
-}
-
-bool digest_may_defer_keys(const struct digest *d)
-{
-    return d->may_defer_keys;
+    return &d->status;
 }
 
 uint64_t digest_schema_sum(const struct digest *d)
@@ -1057,11 +1045,6 @@ const struct digest_table *digest_table_of(const struct digest *d, const char *n
     const struct digest_table *t = digest_find(d, name);
 
     return t != NULL ? t : &none;
-}
-
-uint64_t digest_table_version(const struct digest *d, const char *name)
-{
-    return (uint64_t)digest_table_of(d, name)->sum;
 }
 
 uint64_t digest_clients_version(const struct digest *d)
@@ -1083,21 +1066,6 @@ bool digest_is_of_store(const struct digest *d, const char *name)
     }
     const struct digest_table *t = digest_find(d, name);
     return t != NULL ? t->of_store : stores_owns(name);
-}
-
-uint64_t digest_clients_rows(const struct digest *d)
-{
-    return d->clients_rows;
-}
-
-uint64_t digest_change_clock(const struct digest *d)
-{
-    return d->change_clock;
-}
-
-uint64_t digest_changed_at(const struct digest *d, const char *name, enum digest_change change)
-{
-    return name == NULL ? d->changed_at[change] : digest_table_of(d, name)->changed_at[change];
 }
 
 void digest_report_changed(struct digest *d, void (*changed)(void *ctx, const char *table, bool differs),

@@ -69,8 +69,6 @@ bool digest_needs_layouts(const struct digest *d);
  * wrong, as in digest_check(). Errors: as digest_recount(). */
 [[nodiscard]] int digest_use_version(struct digest *d, uint8_t command_version, struct buf *wrong,
                                      struct error *e);
-/* The version of the last digest_use_version(). */
-uint8_t digest_command_version(const struct digest *d);
 /* Recomputes the sum of the schema, and the sums of the tables whose names have a hash (XXH3-64) in TABLES,
  * or of all tables if COUNT is 0. WRONG gets the names of those whose sum changes, as in digest_check().
  * Errors: SQLite's; Q_NOMEM. */
@@ -143,40 +141,43 @@ void digest_rollback(struct digest *d);
 void digest_skip_rows(struct digest *d, bool skips);
 /* Call after a rollback of the whole transaction: clears an error that the hook has recorded in it. */
 void digest_forget_failure(struct digest *d);
-/* PRAGMA schema_version as of the last digest_follow(). */
-int64_t digest_schema_version(const struct digest *d);
+
+/* What the digest has seen of its connection. */
+struct digest_status {
+    uint8_t command_version; /* of the last digest_use_version() */
+    int64_t schema_version;  /* PRAGMA schema_version as of the last digest_follow() */
+    bool may_defer_keys;     /* false only if no table has ever had a deferred foreign key */
+    /* The number of rows of clients' tables that were written and not rolled back, without the indexes of
+     * virtual tables. It also counts a change from 2 to 2.0, which leaves the digest as it is. */
+    uint64_t clients_rows;
+    /* A clock that ticks at each deleted or updated row and at each new row in the index of a virtual table,
+     * and that no rollback resets. */
+    uint64_t change_clock;
+    uint64_t changed_at[DIGEST_CHANGES]; /* the clock at the last such change of any table; 0 if none */
+};
+/* The result is borrowed from D, and stays up to date. */
+const struct digest_status *digest_status(const struct digest *d);
 /* A number that changes with the text of the schema. */
 uint64_t digest_schema_sum(const struct digest *d);
-/* False only if no table has had a deferred foreign key since D was created. */
-bool digest_may_defer_keys(const struct digest *d);
-/* A number that changes with the rows of this table; 0 if there is no such table. */
-uint64_t digest_table_version(const struct digest *d, const char *name);
 /* A number that changes with the rows and the schema of clients' tables, which are all but those of the
  * stores (digest_is_of_store()). */
 uint64_t digest_clients_version(const struct digest *d);
 /* True if NAME is a table of a store (store_tables_has()). Without ABILITY_STORE_IDENTITY the name alone
  * decides. */
 bool digest_is_of_store(const struct digest *d, const char *name);
-/* The number of rows of clients' tables that were written and not rolled back, without the indexes of virtual
- * tables. It also counts a change from 2 to 2.0, which leaves the digest as it is. */
-uint64_t digest_clients_rows(const struct digest *d);
-/* Both numbers. They are equal at two moments if no client's table has changed in between. */
+/* digest_clients_version() and CLIENTS_ROWS. They are equal at two moments if no client's table has changed
+ * in between. */
 struct clients_mark {
     uint64_t version, rows;
 };
 static inline struct clients_mark digest_mark_clients(const struct digest *d)
 {
-    return (struct clients_mark){digest_clients_version(d), digest_clients_rows(d)};
+    return (struct clients_mark){digest_clients_version(d), digest_status(d)->clients_rows};
 }
 static inline bool digest_clients_changed(const struct digest *d, const struct clients_mark *since)
 {
-    return digest_clients_rows(d) != since->rows || digest_clients_version(d) != since->version;
+    return digest_status(d)->clients_rows != since->rows || digest_clients_version(d) != since->version;
 }
-/* A clock that ticks at each deleted or updated row and at each new row in the index of a virtual table, and
- * that no rollback resets. The second function returns its value at the last CHANGE of table NAME, or of any
- * table if NAME is NULL; 0 if there was none. */
-uint64_t digest_change_clock(const struct digest *d);
-uint64_t digest_changed_at(const struct digest *d, const char *name, enum digest_change change);
 /* Returns the table NAME, borrowed until the schema changes. If there is none, all its fields are zero. */
 const struct digest_table *digest_table_of(const struct digest *d, const char *name);
 /* Calls CHANGED with DIFFERS true for each table whose sum has changed since the last call (at first, from

@@ -109,7 +109,7 @@ struct digest_table {
     bool stale;                      /* the sum is unknown until the next scan */
     bool full;                       /* holds the largest rowid (sqlite_sequence: as a value) */
 
-    uint64_t changed_at[DIGEST_CHANGES]; /* digest_changed_at() */
+    uint64_t changed_at[DIGEST_CHANGES]; /* as in struct digest_status, for this table */
 };
 
 /* Hash of a schema row. SQL may be NULL. */

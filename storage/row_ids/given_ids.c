@@ -51,7 +51,7 @@ static int compile_and_free(sqlite3 *db, char *sql, sqlite3_stmt **ret_statement
 
 static bool has_ids_as_sqlite(const struct digest *digest)
 {
-    return command_version_has(digest_command_version(digest), ABILITY_IDS_AS_SQLITE);
+    return command_version_has(digest_status(digest)->command_version, ABILITY_IDS_AS_SQLITE);
 }
 
 /* As insert_form_id_shadow(), under the command version of DIGEST. */
@@ -210,7 +210,7 @@ void given_ids_close(struct given_ids *ids)
 static int find_table(struct given_ids *ids, struct cursor name, struct id_table **ret_table, struct error *e)
 {
     /* Either can change how a table is described. */
-    uint64_t schema = digest_schema_sum(ids->digest) + digest_command_version(ids->digest);
+    uint64_t schema = digest_schema_sum(ids->digest) + digest_status(ids->digest)->command_version;
 
     if (ids->schema != schema) {
         given_ids_close(ids);
