@@ -2,7 +2,7 @@
  * there. */
 #include <stdlib.h>
 
-#include "backup/place/backup_place.h"
+#include "backup/make/backup_run.h"
 #include "backup/place/owner_env.h"
 #include "cluster/replica/replica_snapshots.h"
 #include "library/export.h"
@@ -10,18 +10,14 @@
 #include "node/credentials/encryption.h"
 #include "snapshots/in_place.h"
 
-/* How long the node keeps the snapshot after the last copied chunk. */
+/* How long the node keeps the snapshot after the last step. */
 enum { SNAPSHOT_KEEP_MS = 10 * 60 * 1000 };
 
 struct backup_job {
     struct quorate *node;
     const char *dir;
-    struct backup *backup;
-    struct in_place *snapshots; /* a counted reference to the node's snapshot store */
-    uint64_t index, term;       /* the snapshot's Raft log index and term; 0 before the snapshot is taken */
-    struct manifest manifest;
-    uint32_t chunk;
-    struct buf encoded; /* the encoded bytes of the snapshot chunk that is being copied to the backup */
+    struct backup_run run;
+    struct snapshot_source snapshot; /* zeros before the snapshot is taken */
 };
 
 /* ---- functions that run on the node's event loop ---- */
@@ -91,78 +87,32 @@ static int call_snapshot(struct backup_job *job, void (*enter)(struct loop_queue
         return Q_NOMEM;
     }
     c->call.close = close_call;
-    c->take = (struct replica_take){.index = job->index, .term = job->term};
+    c->take = (struct replica_take){.index = job->snapshot.index, .term = job->snapshot.term};
     if (damage != NULL) {
         c->damage = *damage;
     }
     int rv = call_wait(&c->call, e);
     if (rv == 0 && c->snapshots != NULL) {
-        job->snapshots = in_place_hold(c->snapshots);
-        job->index = c->take.index;
-        job->term = c->take.term;
+        snapshot_source_init(&job->snapshot, in_place_hold(c->snapshots), c->take.index, c->take.term);
     }
     call_release(&c->call);
     return rv;
 }
 
-/* Returns the error code RV. If RV means that the snapshot is corrupt, first reports E to the replica, so
- * that the next backup gets another snapshot. */
-static int tell_damage(struct backup_job *job, int rv, const struct error *e)
+static int add_backup(struct backup_job *job, struct error *e)
 {
-    struct error ignored;
-
-    if (rv == Q_CORRUPT) {
-        call_snapshot(job, damaged_enter, e, &ignored);
-    }
-    return rv;
-}
-
-static int copy_chunk(struct backup_job *job, struct error *e)
-{
-    TRY(call_snapshot(job, touch_enter, NULL, e));
-    int rv = in_place_read_encoded(job->snapshots, job->index, job->term, &job->manifest.chunk[job->chunk],
-                                   NULL, &job->encoded, e);
-    if (rv == 0) {
-        rv = backup_put(job->backup, job->chunk, false, job->encoded.data, job->encoded.len, e);
-    }
-    return tell_damage(job, rv, e);
-}
-
-static int copy_missing_and_commit(struct backup_job *job, struct error *e)
-{
-    job->chunk = 0;
-    while (backup_find_missing(job->backup, job->chunk, &job->chunk)) {
-        TRY(copy_chunk(job, e));
-    }
-    return backup_commit(job->backup, e);
-}
-
-static int copy_snapshot(struct backup_job *job, struct error *e)
-{
-    int rv;
-
-    do {
-        rv = copy_missing_and_commit(job, e);
-    } while (rv == Q_NO_SPACE && backup_make_room(job->backup));
-    return rv;
-}
-
-static int add_backup(struct backup_job *job, const struct backup_place *place, struct error *e)
-{
+    struct backup_run *run = &job->run;
     struct node_status status;
 
+    TRY(backup_open(run->place->env, run->place->dir, BACKUP_CREATE, &run->backup, e));
     TRY(call_snapshot(job, take_enter, NULL, e));
-    TRY(tell_damage(job, in_place_manifest(job->snapshots, job->index, job->term, NULL, &job->manifest, e),
-                    e));
     TRY(call_status(job->node, &status, NULL, e));
-    TRY(backup_place_check(place, &job->manifest, status.replica.commit, e));
-    job->backup->stores_differences = true;
-    int rv = backup_begin(job->backup, &job->manifest, e);
-    if (rv != 0) {
-        /* Q_CONFLICT means that the directory already has this backup, which counts as success. */
-        return rv == Q_CONFLICT ? 0 : rv;
+    TRY(backup_run_begin(run, status.replica.commit, e));
+    while (!run->is_done) {
+        TRY(call_snapshot(job, touch_enter, NULL, e));
+        TRY(backup_run_step(run, e));
     }
-    return copy_snapshot(job, e);
+    return 0;
 }
 
 /* Writes the backup. Opens the directory first, so that no snapshot is taken for a wrong directory. */
@@ -170,7 +120,6 @@ static int write_backup(void *ctx, struct env *files, struct error *e)
 {
     struct backup_job *job = ctx;
     const struct options *options = node_options(job->node);
-    struct backup_place *place = NULL;
     struct node_status status;
     const struct backup_place_config config = {.env = files,
                                                .dir = job->dir,
@@ -183,18 +132,13 @@ static int write_backup(void *ctx, struct env *files, struct error *e)
     TRY(encryption_check_backups(options, Q_DENIED, e));
     TRY(owner_env_check_first_backup(job->dir, e));
     TRY(call_status(job->node, &status, NULL, e));
-    int rv = backup_place_open(&config, BACKUP_CREATE, &place, e);
-    if (rv == 0) {
-        rv = backup_open(place->env, place->dir, BACKUP_CREATE, &job->backup, e);
+    TRY(backup_place_open(&config, BACKUP_CREATE, &job->run.place, e));
+    int rv = add_backup(job, e);
+    if (job->snapshot.is_damaged) { /* so that the next backup gets another snapshot */
+        call_snapshot(job, damaged_enter, e, &(struct error){});
     }
-    if (rv == 0) {
-        rv = add_backup(job, place, e);
-    }
-    backup_close(job->backup);
-    backup_place_close(place);
-    manifest_close(&job->manifest);
-    buf_close(&job->encoded);
-    in_place_release(job->snapshots);
+    backup_run_close(&job->run);
+    snapshot_source_close(&job->snapshot);
     return rv;
 }
 
@@ -202,14 +146,14 @@ int quorate_backup(struct quorate *node, const struct quorate_call_options *opti
                    uint64_t *ret_index, struct quorate_error *error)
 {
     HOLD_NODE_UNTIL_RETURN(node);
-    struct backup_job job = {.node = node, .dir = dir, .encoded = {.max = MANIFEST_BYTES_MAX}};
+    struct backup_job job = {.node = node, .dir = dir, .run.source = &job.snapshot.source};
     struct error e;
     int rv = node != NULL && dir != NULL && dir[0] != '\0'
                  ? export_run(node, options, write_backup, &job, &e)
                  : error_set(&e, Q_INVALID, "there is no node, or no directory for the backup");
 
     if (ret_index != NULL) {
-        *ret_index = rv == 0 ? job.index : 0;
+        *ret_index = rv == 0 ? job.snapshot.index : 0;
     }
     return library_report(error, rv, &e);
 }

@@ -537,10 +537,10 @@ int archive_verify(struct env *env, const char *dir, struct archive_verify *veri
             archive_prefetch(env, dir, &list.object[prefetched]);
         }
         rv = verify_object(env, dir, &list.object[i], &o, verify, e);
-        if (verify->progress != NULL) {
-            verify->progress(verify->ctx, i + 1, list.objects);
-        }
+        reporter_step(verify->reporter,
+                      (struct reporter_step){.unit = "files of the log", .done = "verified", .units = i + 1});
     }
+    reporter_end(verify->reporter);
     archive_object_close(&o);
     archive_list_close(&list);
     return rv;

@@ -10,6 +10,7 @@
 #define QUORATE_BACKUP_FORMAT_ARCHIVE_H
 
 #include "backup/format/archive_object.h"
+#include "base/reporter.h"
 #include "base/whole_file.h"
 
 /* ---- listing objects by their names ---- */
@@ -84,8 +85,8 @@ struct archive_verify {
     const struct history_mark *backup;
     /* Called for each damaged object, with its file name and the problem. */
     void (*damage)(void *ctx, const struct error *what);
-    void (*progress)(void *ctx, uint64_t objects_done, uint64_t objects_all); /* may be NULL */
     void *ctx;
+    struct reporter *reporter;
     /* Results. ENTRIES counts the entries of overlapping objects twice. */
     uint64_t objects, damaged, entries;
 };

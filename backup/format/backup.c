@@ -543,7 +543,7 @@ static unsigned count_old(const struct backup *b, const struct backup_prune *pru
 /* Removes the chunks that no backup names. Also keeps the chunks of the backup in progress. */
 static int sweep(struct backup *b, struct backup_prune *prune, struct error *e)
 {
-    struct sweep sweep = {.store = b->chunks, .progress = prune->progress};
+    struct sweep sweep = {.store = b->chunks, .reporter = prune->reporter};
     uint64_t chunks, bytes;
     /* A chunk that was rewritten, also by an earlier process, needs its old base until the new file is
      * durable. */
@@ -569,7 +569,7 @@ static int sweep(struct backup *b, struct backup_prune *prune, struct error *e)
 
 static int rebase(struct backup *b, const struct backup_prune *prune, struct error *e)
 {
-    struct old_differences old = {.store = b->chunks, .progress = prune->progress};
+    struct old_differences old = {.store = b->chunks, .reporter = prune->reporter};
     int rv = 0;
 
     for (unsigned i = b->catalog->count; rv == 0 && i > 0; i--) {
@@ -582,7 +582,7 @@ static int rebase(struct backup *b, const struct backup_prune *prune, struct err
         }
     }
     TRY(old_differences_end(&old, rv, e));
-    return rebase_run(b->env, b->dir, b->chunks, &prune->progress, e);
+    return rebase_run(b->env, b->dir, b->chunks, prune->reporter, e);
 }
 
 /* On a full disk the two steps alternate: each sweep makes room to rewrite more chunks. */
@@ -611,8 +611,8 @@ static int rebase_and_sweep_claimed(struct backup *b, struct backup_prune *prune
     uint64_t newest = catalog->count > 0 ? catalog->entry[catalog->count - 1].index : 0;
 
     TRY(b->chunks->listed ? 0 : chunk_store_list(b->chunks, e));
-    TRY(rebase_run(b->env, b->dir, b->chunks, &prune->progress, e));
-    TRY(claims_sweep(&b->claims, prune->purge ? newest : 0, &prune->progress, &prune->chunks, e));
+    TRY(rebase_run(b->env, b->dir, b->chunks, prune->reporter, e));
+    TRY(claims_sweep(&b->claims, prune->purge ? newest : 0, prune->reporter, &prune->chunks, e));
     return prune->purge ? rebase_check(b->env, b->dir, b->chunks, e) : 0;
 }
 
@@ -675,7 +675,7 @@ static int prune_archive(struct backup *b, struct backup_prune *prune, struct er
     return rv == 0 ? 0 : error_wrap(e, "old entries of the log are left until a prune succeeds");
 }
 
-static int read_back(struct backup *b, unsigned old, const struct chunk_progress *progress, bool *ret_gone,
+static int read_back(struct backup *b, unsigned old, struct reporter *reporter, bool *ret_gone,
                      struct error *e);
 
 /* Counts the backups to remove, and reads back the oldest one that stays. If its manifest is gone, the
@@ -687,7 +687,7 @@ static int choose_old(struct backup *b, const struct backup_prune *prune, unsign
     while (gone && (*ret_old = count_old(b, prune)) > 0) {
         const struct catalog_entry *successor = &b->catalog->entry[*ret_old];
 
-        TRY(read_back(b, *ret_old, &prune->progress, &gone, e));
+        TRY(read_back(b, *ret_old, prune->reporter, &gone, e));
         if (gone) {
             TRY(catalog_remove(b->catalog, successor->index, successor->term, e));
         }
@@ -695,7 +695,7 @@ static int choose_old(struct backup *b, const struct backup_prune *prune, unsign
     return 0;
 }
 
-int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e)
+static int remove_old(struct backup *b, struct backup_prune *prune, struct error *e)
 {
     unsigned old = 0;
 
@@ -720,6 +720,21 @@ int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e)
     return rv != 0 ? rv : archive_rv;
 }
 
+int backup_prune(struct backup *b, struct backup_prune *prune, struct error *e)
+{
+    int rv = remove_old(b, prune, e);
+
+    reporter_end(prune->reporter);
+    if (rv == 0 && prune->damaged > 0) {
+        reporter_note(
+            prune->reporter,
+            "%u damaged manifests stay until they are older than what is kept, and so does every chunk, also "
+            "with deleted data: quorate backup verify names their files, which you can delete",
+            prune->damaged);
+    }
+    return rv;
+}
+
 /* ---- verifying all ---- */
 
 enum { FILES_MAX = 5 }; /* the most files that one chunk is made of: chunk_store.c */
@@ -730,14 +745,19 @@ struct seen {
     bool *bad;
 };
 
+static void close_seen(struct seen *seen)
+{
+    manifest_close(&seen->manifest);
+    free(seen->bad);
+}
+
 struct backup_scan {
     struct backup *backup;
     struct backup_verify *verify;
-    struct chunk_progress progress; /* of a prune */
     struct seen last;
     bool keeps_unreadable;
     bool pruned; /* true if the backup that is being checked has been pruned */
-    uint64_t bytes_done, bytes_all;
+    uint64_t chunks_done, bytes_done, bytes_all;
 };
 
 static void report_damage(struct backup_scan *r, const struct catalog_entry *entry, struct error *what)
@@ -887,11 +907,12 @@ static int verify_chunks(struct backup_scan *r, const struct catalog_entry *entr
         expected = was_seen(r, m, i) ? expected : prefetch_next(r, m, expected);
         rv = verify_chunk(r, entry, m, i, &bad[i], e);
         damaged += bad[i];
-        chunk_progress_step(&r->progress, "verified", i + 1, m->chunks);
         r->bytes_done += manifest_chunk_bytes(m, i);
-        if (r->verify->progress != NULL) {
-            r->verify->progress(r->verify->ctx, r->bytes_done, r->bytes_all);
-        }
+        reporter_step(r->verify->reporter, (struct reporter_step){.unit = "chunks",
+                                                                  .done = "verified",
+                                                                  .units = ++r->chunks_done,
+                                                                  .bytes = r->bytes_done,
+                                                                  .bytes_total = r->bytes_all});
     }
     if (rv == 0 && !r->pruned) {
         report_backup(r, entry, damaged == 0);
@@ -922,12 +943,10 @@ static int verify_backup(struct backup_scan *r, const struct catalog_entry *entr
     rv = next.bad != NULL ? verify_chunks(r, entry, &next.manifest, next.bad, e)
                           : error_set(e, Q_NOMEM, "out of memory to verify a backup");
     if (r->pruned) { /* the check ended early */
-        manifest_close(&next.manifest);
-        free(next.bad);
+        close_seen(&next);
         return rv;
     }
-    manifest_close(&r->last.manifest);
-    free(r->last.bad);
+    close_seen(&r->last);
     r->last = next;
     return rv;
 }
@@ -941,17 +960,18 @@ static void note_first_damage(void *ctx, const struct error *what)
     }
 }
 
-int backup_verify_newest(struct backup *b, const struct chunk_progress *progress, uint64_t *ret_removed,
-                         struct error *e)
+int backup_verify_newest(struct backup *b, struct reporter *reporter, uint64_t *ret_removed, struct error *e)
 {
     struct error damage = {.code = Q_OK};
-    struct backup_verify verify = {
-        .damage = note_first_damage, .ctx = &damage, .remove_damaged = ret_removed != NULL};
-    struct backup_scan r = {.backup = b, .verify = &verify, .progress = *progress, .keeps_unreadable = true};
+    struct backup_verify verify = {.damage = note_first_damage,
+                                   .ctx = &damage,
+                                   .reporter = reporter,
+                                   .remove_damaged = ret_removed != NULL};
+    struct backup_scan r = {.backup = b, .verify = &verify, .keeps_unreadable = true};
     int rv = b->catalog->count > 0 ? verify_backup(&r, &b->catalog->entry[b->catalog->count - 1], e) : 0;
 
-    manifest_close(&r.last.manifest);
-    free(r.last.bad);
+    reporter_end(reporter);
+    close_seen(&r.last);
     if (ret_removed != NULL) {
         *ret_removed = verify.chunks_removed;
     }
@@ -995,13 +1015,13 @@ static bool are_lost(struct backup *b, unsigned old)
 
 /* Verifies the backup that follows the OLD oldest ones. Skips the chunks that all of these have, too: if such
  * a chunk is damaged, none of them can be restored either. */
-static int read_back(struct backup *b, unsigned old, const struct chunk_progress *progress, bool *ret_gone,
+static int read_back(struct backup *b, unsigned old, struct reporter *reporter, bool *ret_gone,
                      struct error *e)
 {
     const struct catalog_entry *oldest = b->catalog->entry;
     struct error damage = {.code = Q_OK};
-    struct backup_verify verify = {.damage = note_first_damage, .ctx = &damage};
-    struct backup_scan r = {.backup = b, .verify = &verify, .progress = *progress};
+    struct backup_verify verify = {.damage = note_first_damage, .ctx = &damage, .reporter = reporter};
+    struct backup_scan r = {.backup = b, .verify = &verify, .bytes_all = oldest[old].snapshot_bytes};
 
     (void)catalog_load(b->catalog, oldest->index, oldest->term, &r.last.manifest, NULL);
     for (unsigned i = 1; i < old; i++) {
@@ -1010,8 +1030,7 @@ static int read_back(struct backup *b, unsigned old, const struct chunk_progress
     r.last.bad = calloc(r.last.manifest.chunks + 1, sizeof *r.last.bad);
     int rv = r.last.bad != NULL ? verify_backup(&r, oldest + old, e)
                                 : error_set(e, Q_NOMEM, "out of memory to verify a backup");
-    manifest_close(&r.last.manifest);
-    free(r.last.bad);
+    close_seen(&r.last);
     *ret_gone = r.pruned;
     if (rv == 0 && !r.pruned && damage.code != Q_OK && !are_lost(b, old)) {
         return error_set(e, Q_CORRUPT,
@@ -1086,7 +1105,7 @@ int backup_verify(struct backup *b, struct backup_verify *verify, struct error *
     for (unsigned i = b->catalog->count; rv == 0 && i > 0; i--) {
         rv = verify_backup(&r, &b->catalog->entry[i - 1], e);
     }
-    manifest_close(&r.last.manifest);
-    free(r.last.bad);
+    reporter_end(verify->reporter);
+    close_seen(&r.last);
     return rv;
 }

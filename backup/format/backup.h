@@ -111,7 +111,7 @@ struct backup_prune {
      * unless that backup is newer than all others. A process that is still making it gets Q_BUSY from
      * backup_commit(). */
     bool purge;
-    struct chunk_progress progress;
+    struct reporter *reporter;
     /* Results. */
     unsigned backups;       /* removed backups */
     unsigned kept;          /* remaining backups */
@@ -137,9 +137,8 @@ struct backup_verify {
     void (*damage)(void *ctx, const struct error *what);
     /* Called after each backup, the newest first. WHOLE is true if it can be restored. May be NULL. */
     void (*backup)(void *ctx, const struct catalog_entry *entry, bool whole);
-    /* Called after each chunk, with the checked and the total bytes of all snapshots. May be NULL. */
-    void (*progress)(void *ctx, uint64_t bytes_done, uint64_t bytes_all);
     void *ctx;
+    struct reporter *reporter; /* gets a step after each chunk */
     /* If true, damaged chunks are removed, so that the next backup which needs them fetches them again. */
     bool remove_damaged;
     /* Results. */
@@ -157,7 +156,7 @@ struct backup_verify {
  * them: the caller has that snapshot, and completes the backup again. A file that cannot be read stays,
  * because it may be intact. Errors: Q_CORRUPT it is damaged, also if a removal fails; those of
  * backup_verify(). */
-[[nodiscard]] int backup_verify_newest(struct backup *b, const struct chunk_progress *progress,
-                                       uint64_t *ret_removed, struct error *e);
+[[nodiscard]] int backup_verify_newest(struct backup *b, struct reporter *reporter, uint64_t *ret_removed,
+                                       struct error *e);
 
 #endif

@@ -307,7 +307,7 @@ static void put_name(void *ctx, const struct chunk_name *name)
 /* Claims and removes the chunks of BATCH. Takes the removed chunks, and those that are needed by now, out of
  * UNNAMED. After a failure the claim stays, because a removal may still take effect. */
 static int remove_batch(struct claims *c, const struct buf *batch, struct name_set *unnamed,
-                        const struct chunk_progress *progress, uint64_t *chunks, struct error *e)
+                        struct reporter *reporter, uint64_t *chunks, struct error *e)
 {
     const struct chunk_name *names = (const struct chunk_name *)batch->data;
     size_t count = batch->len / sizeof *names;
@@ -321,7 +321,7 @@ static int remove_batch(struct claims *c, const struct buf *batch, struct name_s
             TRY(chunk_store_remove(c->store, &names[i], e));
             name_set_remove(unnamed, &names[i]);
             ++*chunks;
-            chunk_progress_step(progress, "removed", *chunks, *chunks + unnamed->count);
+            chunk_report(reporter, "removed", *chunks, *chunks + unnamed->count);
         }
     }
     TRY(chunk_store_sync(c->store, e));
@@ -330,8 +330,7 @@ static int remove_batch(struct claims *c, const struct buf *batch, struct name_s
 
 /* UNNAMED and BATCH are empty working memory, which the caller frees. */
 static int sweep_in_batches(struct claims *c, uint64_t drop_before, struct name_set *unnamed,
-                            struct buf *batch, const struct chunk_progress *progress, uint64_t *chunks,
-                            struct error *e)
+                            struct buf *batch, struct reporter *reporter, uint64_t *chunks, struct error *e)
 {
     TRY(name_set_copy(&c->store->names, unnamed, e));
     TRY(subtract_needed(c, drop_before, false, unnamed, e));
@@ -341,7 +340,7 @@ static int sweep_in_batches(struct claims *c, uint64_t drop_before, struct name_
         buf_clear(batch);
         name_set_each(unnamed, put_name, batch);
         TRY(buf_check(batch, "the list of chunks to remove", e));
-        TRY(remove_batch(c, batch, unnamed, progress, chunks, e));
+        TRY(remove_batch(c, batch, unnamed, reporter, chunks, e));
         if (unnamed->count == before) {
             return error_set(e, Q_IO, "the manifests could not be read in %d minutes",
                              CLAIMS_REMOVING_MS / 60000);
@@ -350,14 +349,14 @@ static int sweep_in_batches(struct claims *c, uint64_t drop_before, struct name_
     return 0;
 }
 
-int claims_sweep(struct claims *c, uint64_t drop_before, const struct chunk_progress *progress,
-                 uint64_t *chunks, struct error *e)
+int claims_sweep(struct claims *c, uint64_t drop_before, struct reporter *reporter, uint64_t *chunks,
+                 struct error *e)
 {
     struct name_set unnamed = {.count = 0};
     struct buf batch;
 
     buf_init(&batch, CLAIM_BYTES_MAX - MAGIC_BYTES);
-    int rv = sweep_in_batches(c, drop_before, &unnamed, &batch, progress, chunks, e);
+    int rv = sweep_in_batches(c, drop_before, &unnamed, &batch, reporter, chunks, e);
     name_set_close(&unnamed);
     buf_close(&batch);
     return rv;

@@ -54,7 +54,7 @@ void claims_drop(struct claims *c);
 /* Removes the files that neither a manifest nor a claim needs, and adds their number to *CHUNKS. The store
  * must be listed. First drops the claims that are too old, and those of backups before the index DROP_BEFORE.
  * Errors: Q_CORRUPT a manifest or a claim is damaged; Q_IO, Q_NOMEM. */
-[[nodiscard]] int claims_sweep(struct claims *c, uint64_t drop_before, const struct chunk_progress *progress,
+[[nodiscard]] int claims_sweep(struct claims *c, uint64_t drop_before, struct reporter *reporter,
                                uint64_t *chunks, struct error *e);
 
 #endif

@@ -74,7 +74,7 @@ static int rewrite_all(struct old_differences *r, struct error *e)
 
     for (size_t i = 0; rv == 0 && i < r->count; i++) {
         rv = make_whole(r->store, &r->link[i].chunk, e);
-        chunk_progress_step(&r->progress, "rewritten", i + 1, r->count);
+        chunk_report(r->reporter, "rewritten", i + 1, r->count);
     }
     return rv;
 }

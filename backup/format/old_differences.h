@@ -17,7 +17,7 @@ struct old_difference;
  * rest. */
 struct old_differences {
     struct chunk_store *store;
-    struct chunk_progress progress;
+    struct reporter *reporter;
     struct name_set named;
     struct old_difference *link; /* the named chunks that are differences */
     size_t count, room;

@@ -134,7 +134,7 @@ static int rewrite_link(struct rebase *r, const struct rebase_link *link, struct
     return stored > 0 ? 0 : put_new_base(r, &link->chunk, n, e);
 }
 
-static int rewrite_links(struct rebase *r, const struct chunk_progress *progress, struct error *e)
+static int rewrite_links(struct rebase *r, struct reporter *reporter, struct error *e)
 {
     size_t prefetched = 0;
 
@@ -146,13 +146,13 @@ static int rewrite_links(struct rebase *r, const struct chunk_progress *progress
             r->old_base.n = r->new_base.n = 0;
         }
         TRY(rewrite_link(r, &r->link[i], e));
-        chunk_progress_step(progress, "rewritten", i + 1, r->count);
+        chunk_report(reporter, "rewritten", i + 1, r->count);
     }
     return chunk_store_sync(r->store, e);
 }
 
-int rebase_run(struct env *env, const char *dir, struct chunk_store *store,
-               const struct chunk_progress *progress, struct error *e)
+int rebase_run(struct env *env, const char *dir, struct chunk_store *store, struct reporter *reporter,
+               struct error *e)
 {
     if (!difference_name_any(&store->names)) {
         return 0;
@@ -165,7 +165,7 @@ int rebase_run(struct env *env, const char *dir, struct chunk_store *store,
     buf_init(&r->encoded, CHUNK_ENCODED_MAX);
     int rv = find_links(r, env, dir, e);
     if (rv == 0) {
-        rv = rewrite_links(r, progress, e);
+        rv = rewrite_links(r, reporter, e);
     }
     buf_close(&r->encoded);
     name_set_close(&r->named);

@@ -15,7 +15,7 @@
 /* STORE is that of DIR, and is listed. The new files are durable on return. Errors, after which some chunks
  * may be rewritten: Q_CORRUPT a manifest is damaged; Q_NO_SPACE, Q_IO, Q_NOMEM. */
 [[nodiscard]] int rebase_run(struct env *env, const char *dir, struct chunk_store *store,
-                             const struct chunk_progress *progress, struct error *e);
+                             struct reporter *reporter, struct error *e);
 /* Call it after the sweep. Errors: Q_BUSY a backup of another process has kept such a base; Q_CORRUPT, Q_IO,
  * Q_NOMEM. */
 [[nodiscard]] int rebase_check(struct env *env, const char *dir, struct chunk_store *store, struct error *e);

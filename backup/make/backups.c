@@ -8,8 +8,8 @@
 #include <sys/param.h>
 
 #include "backup/format/archive_writer.h"
-#include "backup/format/backup.h"
 #include "backup/make/archiver.h"
+#include "backup/make/backup_run.h"
 #include "backup/make/backup_turn.h"
 #include "base/log_line.h"
 #include "base/object.h"
@@ -18,7 +18,6 @@
 #include "cluster/replica/committed_log.h"
 #include "cluster/replica/replica_snapshots.h"
 #include "env/path_advice.h"
-#include "snapshots/in_place.h"
 
 enum {
     BACKUPS_MAGIC = 0x424b5532,
@@ -28,7 +27,6 @@ enum {
     SNAPSHOT_KEEP_MS = 10 * 60 * 1000,
     HANGS_MS = 5 * 60 * 1000, /* a step that makes no progress for longer is logged */
     DISK_HANGS_TICKS = 60,    /* a snapshot may stall a slow disk each time, and must still succeed */
-    STEP_CHUNKS = 8,          /* 2 MiB; the snapshot is touched between steps, and a stop waits for one */
     /* A CHECK is due after an interval of the archive, or CHECK_MS without one. It also waits CHECK_PAUSES
      * times as long as the last one took, but at most CHECK_PAUSE_MAX_MS: the last one may have hung. An
      * object store charges for requests, and gets fewer. */
@@ -75,10 +73,10 @@ enum backup_step {
     PEEK,   /* out of turn: reads NEWEST_MS, and changes nothing; always succeeds */
     CHECK,  /* in turn: looks for lost files, and changes nothing; sets CHECKED; always succeeds */
     LOOK,   /* opens and locks the place of POSITION, and reads NEWEST_MS */
-    BEGIN,  /* begins a backup of the snapshot INDEX-TERM in SOURCE; sets MANIFEST and EXISTS */
-    COPY,   /* copies some missing chunks; after the last one, commits the backup and sets COMPLETE */
+    BEGIN,  /* backup_run_begin() */
+    COPY,   /* backup_run_step() */
     VERIFY, /* reads the newest backup; removes its damaged chunks if MAY_REWRITE, and sets REWRITES */
-    PRUNE,  /* removes all but the newest PRUNE.KEEP backups */
+    PRUNE,  /* removes all but the newest RUN.KEEP backups */
     CLOSE,  /* always succeeds */
 };
 
@@ -89,6 +87,7 @@ struct dir {
     struct env *env;
     struct env_work work;
     enum backup_step step;
+    struct reporter reporter;
     atomic_bool has_progressed; /* set by a prune on the thread, and cleared by the loop */
     /* Used only by the loop. */
     bool busy;
@@ -96,20 +95,11 @@ struct dir {
     struct backups *owner; /* NULL after detach_dir() */
     /* Used only by the thread while BUSY. */
     struct backup_target target;
-    struct backup_place *place; /* this and BACKUP are NULL while the directory is closed */
-    struct backup *backup;
+    struct backup_run run; /* its place and its backup are NULL while the directory is closed */
+    struct snapshot_source snapshot;
     struct history_mark position; /* of the node */
     uint64_t commit;              /* the cluster's commit index, as last known to the node */
-    bool stores_differences;
-    /* The snapshot to back up, and the progress of the backup. */
-    struct in_place *source; /* held */
-    uint64_t index, term;
-    struct manifest manifest;
-    struct buf encoded;
-    uint32_t next_chunk;
-    bool exists, complete;
     bool may_rewrite, rewrites;
-    bool source_bad;                     /* true if the snapshot is damaged or lost */
     uint64_t newest_ms;                  /* when the newest backup was made; 0: there is none */
     uint64_t oldest_index, newest_index; /* of the backups; 0: there is none */
     bool has_others;                     /* as in struct backup_place */
@@ -163,22 +153,14 @@ struct backups {
 
 static void find_oldest(struct dir *d)
 {
-    d->oldest_index = d->backup->catalog->count > 0 ? d->backup->catalog->entry[0].index : 0;
-}
-
-static void close_backup_dir(struct dir *d)
-{
-    backup_close(d->backup);
-    backup_place_close(d->place);
-    d->backup = NULL;
-    d->place = NULL;
+    d->oldest_index = d->run.backup->catalog->count > 0 ? d->run.backup->catalog->entry[0].index : 0;
 }
 
 static int open_place(struct dir *d, enum backup_use use, struct error *e)
 {
-    TRY(backup_target_open(&d->target, &d->position, use, &d->place, e));
-    memcpy(d->folder, d->place->dir, sizeof d->folder);
-    memcpy(d->left, d->place->left, sizeof d->left);
+    TRY(backup_target_open(&d->target, &d->position, use, &d->run.place, e));
+    memcpy(d->folder, d->run.place->dir, sizeof d->folder);
+    memcpy(d->left, d->run.place->left, sizeof d->left);
     return 0;
 }
 
@@ -187,11 +169,12 @@ static int open_backup_dir(struct dir *d, enum backup_use use)
     int rv = open_place(d, use, &d->failed);
 
     if (rv == 0) {
-        d->has_others = d->place->has_others || backup_place_ahead(d->place, &d->position) > d->commit;
-        rv = backup_open(d->place->env, d->place->dir, use, &d->backup, &d->failed);
+        d->has_others =
+            d->run.place->has_others || backup_place_ahead(d->run.place, &d->position) > d->commit;
+        rv = backup_open(d->run.place->env, d->run.place->dir, use, &d->run.backup, &d->failed);
     }
     if (rv != 0) {
-        close_backup_dir(d);
+        backup_run_close(&d->run);
     }
     return rv;
 }
@@ -212,11 +195,11 @@ static int open_and_find_newest(struct dir *d, enum backup_use use)
 {
     d->newest_ms = d->oldest_index = d->newest_index = 0;
     TRY(open_backup_dir(d, use));
-    if (backup_place_ahead(d->place, &d->position) > d->commit) {
+    if (backup_place_ahead(d->run.place, &d->position) > d->commit) {
         return 0;
     }
     find_oldest(d);
-    const struct catalog_entry *newest = catalog_up_to(d->backup->catalog, UINT64_MAX);
+    const struct catalog_entry *newest = catalog_up_to(d->run.backup->catalog, UINT64_MAX);
     if (newest != NULL) {
         d->newest_ms = made_ms_of(d, newest);
         d->newest_index = newest->index;
@@ -233,7 +216,7 @@ static int look_at_dir(struct dir *d)
 static int peek(struct dir *d)
 {
     open_and_find_newest(d, BACKUP_READ);
-    close_backup_dir(d);
+    backup_run_close(&d->run);
     return 0;
 }
 
@@ -242,12 +225,12 @@ static int check_newest_backup(const struct dir *d, struct error *e)
 {
     uint64_t index;
 
-    TRY(backup_check_newest(d->place->env, d->place->dir, &index, e));
+    TRY(backup_check_newest(d->run.place->env, d->run.place->dir, &index, e));
     if (index + 1 < d->range.first) {
-        return error_set(e, Q_NOT_FOUND, "%s has no backup that the archive continues", d->place->dir);
+        return error_set(e, Q_NOT_FOUND, "%s has no backup that the archive continues", d->run.place->dir);
     }
     if (index < d->needed_index) {
-        return error_set(e, Q_NOT_FOUND, "%s has lost the backup of index %" PRIu64, d->place->dir,
+        return error_set(e, Q_NOT_FOUND, "%s has lost the backup of index %" PRIu64, d->run.place->dir,
                          d->needed_index);
     }
     return 0;
@@ -264,91 +247,52 @@ static int check_files(struct dir *d)
     } else {
         backup->code = (enum error_code)check_newest_backup(d, backup);
         if (d->range.first != 0) {
-            archive->code =
-                (enum error_code)archive_writer_check(d->place->env, d->place->dir, &d->range, archive);
+            archive->code = (enum error_code)archive_writer_check(d->run.place->env, d->run.place->dir,
+                                                                  &d->range, archive);
         }
         /* The next check repeats it, and the next backup reports a failure. */
-        (void)backup_place_record_neighbours(d->place, &(struct error){});
+        (void)backup_place_record_neighbours(d->run.place, &(struct error){});
     }
-    close_backup_dir(d);
+    backup_run_close(&d->run);
     d->checked.took_ms = env_now_ms(d->env) - began_ms;
     return 0;
 }
 
 static int begin_backup(struct dir *d)
 {
-    int rv = in_place_manifest(d->source, d->index, d->term, NULL, &d->manifest, &d->failed);
-
-    d->source_bad = rv == Q_CORRUPT;
-    if (rv == 0) {
-        rv = backup_place_check(d->place, &d->manifest, d->commit, &d->failed);
-    }
-    if (rv == 0) {
-        d->backup->stores_differences = d->stores_differences;
-        rv = backup_begin(d->backup, &d->manifest, &d->failed);
-    }
-    d->exists = rv == Q_CONFLICT; /* nothing has changed since the last backup */
-    return d->exists ? 0 : rv;
+    return backup_run_begin(&d->run, d->commit, &d->failed);
 }
 
 static int copy_chunks(struct dir *d)
 {
-    unsigned left = STEP_CHUNKS;
-    int rv = 0;
-
-    while (rv == 0 && left > 0 && backup_find_missing(d->backup, d->next_chunk, &d->next_chunk)) {
-        rv = in_place_read_encoded(d->source, d->index, d->term, &d->manifest.chunk[d->next_chunk], NULL,
-                                   &d->encoded, &d->failed);
-        d->source_bad = rv == Q_CORRUPT;
-        if (rv == 0) {
-            rv = backup_put(d->backup, d->next_chunk, false, d->encoded.data, d->encoded.len, &d->failed);
-            d->source_bad = rv == Q_CORRUPT;
-        }
-        if (rv != 0) {
-            error_wrap(&d->failed, "chunk %" PRIu32 " of snapshot %" PRIu64 "-%" PRIu64, d->next_chunk,
-                       d->index, d->term);
-        }
-        left--;
-    }
-    if (rv == 0 && left > 0) {
-        rv = backup_commit(d->backup, &d->failed);
-        d->complete = rv == 0;
-    }
-    if (rv == Q_NO_SPACE && backup_make_room(d->backup)) {
-        d->next_chunk = 0;
-        rv = 0;
-    }
-    return rv;
+    return backup_run_step(&d->run, &d->failed);
 }
 
-static void on_prune_progress(void *ctx, UNUSED const char *verb, UNUSED uint64_t done, UNUSED uint64_t all)
+/* The log and the status tell the result of a prune. */
+static void ignore_note(struct reporter *, const char *)
 {
-    struct dir *d = ctx;
+}
 
-    atomic_store(&d->has_progressed, true);
+static void note_progress(struct reporter *reporter, const struct reporter_step *)
+{
+    atomic_store(&CONTAINER_OF(reporter, struct dir, reporter)->has_progressed, true);
 }
 
 static uint64_t newest_in_catalog(const struct dir *d)
 {
-    const struct catalog *catalog = d->backup->catalog;
+    const struct catalog *catalog = d->run.backup->catalog;
 
     return catalog->count > 0 ? catalog->entry[catalog->count - 1].index : 0;
 }
 
 static int verify_newest(struct dir *d)
 {
-    const struct chunk_progress progress = {on_prune_progress, d};
-    bool removes = d->may_rewrite && newest_in_catalog(d) == d->index;
+    bool removes = d->may_rewrite && newest_in_catalog(d) == d->snapshot.index;
     uint64_t removed = 0;
-    int rv = backup_verify_newest(d->backup, &progress, removes ? &removed : NULL, &d->failed);
+    int rv = backup_verify_newest(d->run.backup, &d->reporter, removes ? &removed : NULL, &d->failed);
 
     d->may_rewrite = false;
     d->rewrites = removed > 0;
-    if (d->rewrites) {
-        manifest_close(&d->manifest);
-        d->next_chunk = 0;
-        d->complete = false;
-    }
     return rv;
 }
 
@@ -356,22 +300,18 @@ static int verify_newest(struct dir *d)
  * deleted since. */
 static int prune(struct dir *d)
 {
-    d->prune = (struct backup_prune){.keep = d->prune.keep, .progress = {on_prune_progress, d}};
+    d->prune = (struct backup_prune){.keep = d->run.keep, .reporter = &d->reporter};
     find_oldest(d);
-    TRY(backup_prune(d->backup, &d->prune, &d->failed));
+    TRY(backup_prune(d->run.backup, &d->prune, &d->failed));
     find_oldest(d);
     return 0;
 }
 
 static int close_all(struct dir *d)
 {
-    close_backup_dir(d);
-    manifest_close(&d->manifest);
-    buf_close(&d->encoded);
-    in_place_release(d->source);
-    d->source = NULL;
-    d->next_chunk = 0;
-    d->exists = d->complete = d->source_bad = d->may_rewrite = false;
+    backup_run_close(&d->run);
+    snapshot_source_close(&d->snapshot);
+    d->may_rewrite = false;
     return 0;
 }
 
@@ -418,7 +358,7 @@ static void detach_dir(struct dir *d)
     if (d->busy) {
         return; /* on_done() or on_left() continues */
     }
-    if (d->backup != NULL) {
+    if (d->run.backup != NULL) {
         run_step(d, CLOSE);
     } else {
         on_left(&d->work);
@@ -454,7 +394,7 @@ static void set_running(struct backups *b, bool running)
 static void become_idle(struct backups *b, uint64_t ms)
 {
     b->next_ms = env_now_ms(b->config.env) + ms;
-    if (b->dir->backup != NULL) {
+    if (b->dir->run.backup != NULL) {
         run_step(b->dir, CLOSE);
     } else {
         set_running(b, false);
@@ -487,7 +427,6 @@ static void note_position(struct backups *b)
 
     replica_status(b->config.replica, &status);
     b->dir->position = status.position;
-    b->dir->stores_differences = b->config.keep != 1;
     b->dir->commit = status.commit > leader_commit ? status.commit : leader_commit;
 }
 
@@ -522,9 +461,8 @@ static void on_taken(struct replica_take *take, const struct error *failed)
         return;
     }
     note_position(b);
-    b->dir->index = take->index;
-    b->dir->term = take->term;
-    b->dir->source = replica_hold_snapshots(b->config.replica);
+    snapshot_source_init(&b->dir->snapshot, replica_hold_snapshots(b->config.replica), take->index,
+                         take->term);
     b->dir->may_rewrite = true;
     run_step(b->dir, BEGIN);
 }
@@ -641,7 +579,6 @@ static void start_prune(struct backups *b)
         become_idle(b, ms_to_backup(b));
         return;
     }
-    b->dir->prune.keep = b->config.keep;
     run_step(b->dir, b->doubts_chunks ? VERIFY : PRUNE);
 }
 
@@ -654,7 +591,7 @@ static bool has_unfinished_prune(const struct backups *b)
  * or of this node before its restart, may have failed. */
 static bool is_prune_due(const struct backups *b)
 {
-    bool has_too_many = b->config.keep != 0 && b->dir->backup->catalog->count > b->config.keep;
+    bool has_too_many = b->config.keep != 0 && b->dir->run.backup->catalog->count > b->config.keep;
 
     return has_unfinished_prune(b) || (!b->has_looked && has_too_many);
 }
@@ -694,27 +631,24 @@ static void after_look(struct backups *b)
 static void record_backup(struct backups *b)
 {
     const struct dir *d = b->dir;
-    struct backup_totals totals = {0};
+    const struct backup_totals totals = d->run.totals;
 
-    if (!d->exists) {
-        totals = d->backup->totals;
-    }
     b->is_requested = false;
     b->check_ms = b->damage[0] != '\0' ? 0 : b->check_ms;
-    b->last_index = d->index;
+    b->last_index = d->snapshot.index;
     b->last_bytes_new = totals.bytes_new;
     clear_failure(b);
-    note_backup_at(b, d->index);
-    metric_add(&b->counters[C_MADE], d->exists ? 0 : 1);
+    note_backup_at(b, d->snapshot.index);
+    metric_add(&b->counters[C_MADE], d->run.existed ? 0 : 1);
     metric_add(&b->counters[C_BYTES_NEW], (int64_t)totals.bytes_new);
     metric_add(&b->counters[C_CHUNKS_NEW], totals.chunks_new);
     set_time(b, G_LAST_MS, env_wall_ms(b->config.env));
     log_event(b,
               "%s index=%" PRIu64 " term=%" PRIu64 " bytes=%" PRIu64 " chunks=%" PRIu32 " chunks_new=%" PRIu32
               " bytes_new=%" PRIu64 " ms=%" PRIu64 " dir=\"%s\"",
-              d->exists ? "backup_unchanged" : "backup_made", d->index, d->term, d->manifest.snapshot_bytes,
-              d->manifest.chunks, totals.chunks_new, totals.bytes_new,
-              env_now_ms(b->config.env) - b->began_ms, d->place->dir);
+              d->run.existed ? "backup_unchanged" : "backup_made", d->snapshot.index, d->snapshot.term,
+              d->run.manifest.snapshot_bytes, d->run.manifest.chunks, totals.chunks_new, totals.bytes_new,
+              env_now_ms(b->config.env) - b->began_ms, d->run.place->dir);
 }
 
 static void after_copy(struct backups *b)
@@ -722,10 +656,10 @@ static void after_copy(struct backups *b)
     if (fail_if_other_history(b)) {
         return;
     }
-    if (b->dir->exists || b->dir->complete) {
+    if (b->dir->run.is_done) {
         record_backup(b);
         start_prune(b);
-    } else if (replica_touch_snapshot(b->config.replica, b->dir->index, b->dir->term)) {
+    } else if (replica_touch_snapshot(b->config.replica, b->dir->snapshot.index, b->dir->snapshot.term)) {
         run_step(b->dir, COPY);
     } else {
         fail_backup(b, ERROR_OF(Q_NOT_FOUND, "the snapshot was dropped before it was copied"));
@@ -823,8 +757,8 @@ static void on_step_done(struct backups *b)
         log_event(b, "backup_goes_on dir=\"%s\"", b->config.dir);
     }
     if (d->rv != 0 && d->step != VERIFY && d->step != PRUNE) {
-        if (d->source_bad) {
-            replica_snapshot_damaged(b->config.replica, d->index, d->term, &d->failed);
+        if (d->snapshot.is_damaged) {
+            replica_snapshot_damaged(b->config.replica, d->snapshot.index, d->snapshot.term, &d->failed);
         }
         fail_backup(b, &d->failed);
         return;
@@ -986,7 +920,8 @@ int backups_new(const struct backups_config *config, struct backups **ret_backup
     d->env = config->env;
     d->work = (struct env_work){.run = on_thread, .done = on_done, .left = on_left, .thread = ENV_BACKUP};
     d->owner = b;
-    buf_init(&d->encoded, MANIFEST_BYTES_MAX);
+    d->reporter = (struct reporter){.note = ignore_note, .step = note_progress};
+    d->run = (struct backup_run){.source = &d->snapshot.source, .keep = config->keep};
     b->magic = BACKUPS_MAGIC;
     b->dir = d;
     memcpy(b->counters, counter_table, sizeof counter_table);

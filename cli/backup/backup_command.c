@@ -12,7 +12,6 @@
 #include "base/object.h"
 #include "cli/access/answer_print.h"
 #include "cli/backup/place.h"
-#include "cli/backup/pruning.h"
 #include "cli/backup/time_option.h"
 #include "cli/backup/whose.h"
 #include "cli/common/clock.h"
@@ -233,7 +232,6 @@ struct findings {
      * prints its findings at once. */
     json_t *damages, *each;
     unsigned told; /* the number of problems that the verification has reported */
-    struct progress progress;
     struct archive_verify log;
 };
 
@@ -245,7 +243,7 @@ static void on_damage(void *ctx, const struct error *what)
     if (f->damages != NULL) {
         json_array_append_new(f->damages, json_string(what->text));
     } else {
-        progress_end(&f->progress);
+        reporter_end(progress_reporter());
         printf("damaged: %s\n", what->text);
     }
 }
@@ -258,24 +256,10 @@ static void on_backup(void *ctx, const struct catalog_entry *entry, bool whole)
         json_array_append_new(f->each, json_pack("{s:I,s:I,s:b}", "index", (json_int_t)entry->index, "term",
                                                  (json_int_t)entry->term, "whole", whole));
     } else {
-        progress_end(&f->progress);
+        reporter_end(progress_reporter());
         printf("backup %" PRIu64 "-%" PRIu64 ": %s\n", entry->index, entry->term,
                whole ? "whole" : "damaged, it cannot be restored");
     }
-}
-
-static void on_progress(void *ctx, uint64_t bytes_done, uint64_t bytes_all)
-{
-    struct findings *f = ctx;
-
-    progress_step(&f->progress, f->progress.facts.rows + 1, bytes_done, bytes_all);
-}
-
-static void on_log_progress(void *ctx, uint64_t objects_done, UNUSED uint64_t objects_all)
-{
-    struct findings *f = ctx;
-
-    progress_step(&f->progress, objects_done, 0, 0);
 }
 
 /* Verifies the files of the archived log. They must come from the same cluster as the newest backup, with no
@@ -284,16 +268,12 @@ static int verify_log(const struct backup_place *place, const struct catalog *ca
                       struct error *e)
 {
     const struct catalog_entry *newest = catalog->count > 0 ? &catalog->entry[catalog->count - 1] : NULL;
-    struct archive_verify log = {.backup = newest != NULL && !newest->damaged ? &newest->mark : NULL,
-                                 .damage = on_damage,
-                                 .progress = on_log_progress,
-                                 .ctx = f};
 
-    progress_begin(&f->progress, "files of the log", "verified");
-    int rv = archive_verify(place->env, place->dir, &log, e);
-    f->log = (struct archive_verify){.objects = log.objects, .damaged = log.damaged, .entries = log.entries};
-    progress_end(&f->progress);
-    return rv;
+    f->log = (struct archive_verify){.backup = newest != NULL && !newest->damaged ? &newest->mark : NULL,
+                                     .damage = on_damage,
+                                     .ctx = f,
+                                     .reporter = progress_reporter()};
+    return archive_verify(place->env, place->dir, &f->log, e);
 }
 
 static void tell_verified(const struct findings *f, const struct backup_verify *v, const struct whose *whose)
@@ -334,16 +314,14 @@ static int run_verify(const struct args *a, struct env *env, struct error *e)
                          .each = args_flag(a, "json") ? json_array() : NULL};
     struct backup_verify v = {.damage = on_damage,
                               .backup = on_backup,
-                              .progress = on_progress,
                               .ctx = &f,
+                              .reporter = progress_reporter(),
                               .remove_damaged = args_flag(a, "remove-damaged")};
     struct opened o = {.place = NULL};
     int rv = open_backups(a, env, v.remove_damaged ? BACKUP_WRITE : BACKUP_READ, true, &o, e);
 
     if (rv == 0) {
-        progress_begin(&f.progress, "chunks", "verified");
         rv = backup_verify(o.source.backup, &v, e);
-        progress_end(&f.progress);
     }
     if (rv == 0) {
         rv = verify_log(o.place, o.source.backup->catalog, &f, e);
@@ -365,7 +343,7 @@ static int run_verify(const struct args *a, struct env *env, struct error *e)
 
 static int run_prune(const struct args *a, struct env *env, struct error *e)
 {
-    struct backup_prune prune = {.keep = (unsigned)args_number(a, "keep")};
+    struct backup_prune prune = {.keep = (unsigned)args_number(a, "keep"), .reporter = progress_reporter()};
     struct opened o = {.place = NULL};
 
     if (!args_given(a, "keep") && !args_given(a, "older-than")) {
@@ -393,7 +371,7 @@ static int run_prune(const struct args *a, struct env *env, struct error *e)
             a->words[0]);
     }
     if (rv == 0) {
-        rv = pruning_run(o.source.backup, &prune, e);
+        rv = backup_prune(o.source.backup, &prune, e);
     }
     close_backups(&o);
     if (rv != 0) {

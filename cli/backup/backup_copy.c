@@ -5,12 +5,12 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "backup/make/backup_run.h"
 #include "backup/place/owner_env.h"
 #include "base/object.h"
 #include "base/pace.h"
 #include "base/shorten.h"
 #include "cli/backup/place.h"
-#include "cli/backup/pruning.h"
 #include "cli/common/clock.h"
 #include "cli/terminal/progress.h"
 #include "clients/c/answer.h"
@@ -59,8 +59,8 @@ struct fetch {
 
 struct copy {
     const struct backup_copy *config;
-    struct backup_place *place;
-    struct backup *backup;
+    struct chunk_source source;
+    struct backup_run run;
     struct endpoints only; /* the URL in --from; empty if --from is not a URL */
     /* True if the backup has no encryption key, and place_check_plain() has yet to confirm that the cluster
      * may be backed up without one. */
@@ -81,11 +81,9 @@ struct copy {
     bool told_behind;     /* true once the user knows that the backup waits for this node to catch up */
     uint64_t taken_bytes; /* bytes of the node's unfinished snapshot at the last poll */
     struct history_mark position;
-    struct manifest manifest;
     /* The next fields hold the state of the download of the snapshot's chunks. */
     struct wire *wire;
     struct fetch fetch[FETCHES];
-    uint32_t next;      /* the index of the next chunk to consider for download */
     struct retry retry; /* one for all chunks, because they come from one node */
     uint64_t answered_ms, try_at_ms, checked_ms;
     struct pace pace;
@@ -93,7 +91,6 @@ struct copy {
     /* The error that stopped the download of the snapshot; its code is Q_OK until then. */
     struct error failed;
     /* The next fields hold the totals for the final report. */
-    struct backup_totals totals;
     struct backup_prune prune;
     /* The number of bytes downloaded for chunks, whole or as differences, including retries. */
     uint64_t fetched;
@@ -340,7 +337,8 @@ static int ask_to_take(struct copy *c, uint64_t timeout_ms, bool *ret_again, uin
 
 /* Fetches the snapshot's manifest with a short timeout. The snapshot already exists, so a node that answers
  * slowly has probably died, and another node can be asked. */
-static int read_manifest(struct copy *c, uint64_t index, uint64_t term, struct error *e)
+static int fetch_manifest(const struct copy *c, uint64_t index, uint64_t term, struct manifest *ret_m,
+                          struct error *e)
 {
     struct client_response response;
     char target[120];
@@ -352,10 +350,10 @@ static int read_manifest(struct copy *c, uint64_t index, uint64_t term, struct e
     }
     rv = client_refusal(&response, e);
     if (rv == 0) {
-        rv = manifest_decode(response.body.data, response.body.len, &c->manifest, e);
+        rv = manifest_decode(response.body.data, response.body.len, ret_m, e);
     }
     client_response_close(&response);
-    if (rv == 0 && (c->manifest.index != index || c->manifest.term != term)) {
+    if (rv == 0 && (ret_m->index != index || ret_m->term != term)) {
         return error_set(e, Q_CORRUPT, "the node sent the manifest of another snapshot");
     }
     return rv;
@@ -443,16 +441,17 @@ static void show_taking(struct copy *c)
     json_decref(own);
 }
 
-/* Makes the source node take a snapshot at or after log index c->index, and reads the snapshot's manifest. */
-static int take_snapshot(struct copy *c, struct error *e)
+/* Makes the source node take a snapshot at or after log index c->index. */
+static int take_snapshot(struct copy *c, uint64_t *ret_index, uint64_t *ret_term, struct error *e)
 {
     struct work_limit limit = c->config->limit;
-    uint64_t stays_until_ms = clock_ms() + MIN(STAY_MS, limit.ms / 2), index, term;
+    uint64_t stays_until_ms = clock_ms() + MIN(STAY_MS, limit.ms / 2);
     bool again;
     int rv;
 
     work_limit_start(&limit);
-    while ((rv = ask_to_take(c, work_limit_turn_ms(&limit, TAKE_TURN_MS), &again, &index, &term, e)) != 0) {
+    while ((rv = ask_to_take(c, work_limit_turn_ms(&limit, TAKE_TURN_MS), &again, ret_index, ret_term, e)) !=
+           0) {
         if (!again) {
             return rv == Q_NO_SPACE ? error_wrap(e, "node %" PRIu64, c->id) : rv;
         }
@@ -470,7 +469,19 @@ static int take_snapshot(struct copy *c, struct error *e)
         }
         replace_source_if_behind(c);
     }
-    return read_manifest(c, index, term, e);
+    return 0;
+}
+
+static int read_manifest(struct chunk_source *source, struct manifest *ret_m, struct error *e)
+{
+    struct copy *c = CONTAINER_OF(source, struct copy, source);
+    uint64_t index = 0, term = 0;
+
+    progress_begin(&c->progress, "chunks", "read by the node");
+    int rv = take_snapshot(c, &index, &term, e);
+    progress_end(&c->progress);
+    TRY(rv);
+    return fetch_manifest(c, index, term, ret_m, e);
 }
 
 /* ---- downloading the snapshot's chunks ---- */
@@ -499,11 +510,11 @@ static void end_fetch(struct copy *c, struct fetch *one, struct error *e)
 
     if (e->code == Q_OK) {
         c->progress.facts.rows++;
-        c->progress.facts.bytes += manifest_chunk_bytes(&c->manifest, one->chunk);
+        c->progress.facts.bytes += manifest_chunk_bytes(&c->run.manifest, one->chunk);
         one->used = false;
         return;
     }
-    chunk_name_text(&c->manifest.chunk[one->chunk], hex);
+    chunk_name_text(&c->run.manifest.chunk[one->chunk], hex);
     error_wrap(e, "chunk %" PRIu32 " (%s) from node %" PRIu64, one->chunk, hex, c->id);
     if ((e->code == Q_CORRUPT || e->code == Q_CONFLICT) && ++one->tries < CHUNK_TRIES) {
         one->whole = true;
@@ -519,7 +530,7 @@ static void backup_create_take(struct copy *c, struct fetch *one, const struct r
 
     c->fetched += reply->len;
     pace_spend(&c->pace, reply->len);
-    e.code = (enum error_code)backup_put(c->backup, one->chunk, one->delta, reply->body, reply->len, &e);
+    e.code = (enum error_code)backup_put(c->run.backup, one->chunk, one->delta, reply->body, reply->len, &e);
     c->answered_ms =
         clock_ms(); /* The time spent storing a chunk must not count toward the node's timeout. */
     end_fetch(c, one, &e);
@@ -571,10 +582,10 @@ static struct fetch *next_fetch(struct copy *c)
         }
         unused = !c->fetch[i].used ? &c->fetch[i] : unused;
     }
-    if (unused == NULL || !backup_find_missing(c->backup, c->next, &chunk)) {
+    if (unused == NULL || !backup_find_missing(c->run.backup, c->run.next, &chunk)) {
         return NULL;
     }
-    c->next = chunk + 1;
+    c->run.next = chunk + 1;
     *unused = (struct fetch){.used = true, .waiting = true, .chunk = chunk};
     return unused;
 }
@@ -586,11 +597,11 @@ static int send_one(struct copy *c, unsigned connection, struct fetch *one, stru
     char target[160], hex[CHUNK_HEX];
     uint8_t sums[DELTA_SUMS_BYTES];
 
-    chunk_name_text(&c->manifest.chunk[one->chunk], hex);
-    snprintf(target, sizeof target, "/v1/chunks/%s?snapshot=%" PRIu64 "-%" PRIu64, hex, c->manifest.index,
-             c->manifest.term);
+    chunk_name_text(&c->run.manifest.chunk[one->chunk], hex);
+    snprintf(target, sizeof target, "/v1/chunks/%s?snapshot=%" PRIu64 "-%" PRIu64, hex, c->run.manifest.index,
+             c->run.manifest.term);
     one->waiting = false;
-    one->delta = !one->whole && backup_base_sums(c->backup, one->chunk, sums);
+    one->delta = !one->whole && backup_base_sums(c->run.backup, one->chunk, sums);
     return one->delta ? wire_send(c->wire, connection, "POST", target, NULL, "application/octet-stream", sums,
                                   sizeof sums, one, e)
                       : wire_send(c->wire, connection, "GET", target, NULL, NULL, NULL, 0, one, e);
@@ -629,7 +640,7 @@ static bool is_done(const struct copy *c)
             return false;
         }
     }
-    return !backup_find_missing(c->backup, c->next, &chunk);
+    return !backup_find_missing(c->run.backup, c->run.next, &chunk);
 }
 
 /* Probes the source node if it has not answered for QUIET_MS and another node could replace it. If the source
@@ -652,8 +663,9 @@ static void check_alive(struct copy *c)
 /* Fetches the manifest's chunks that the backup lacks, several at once. Fetches a damaged chunk again.
  * Errors: Q_CORRUPT if a chunk stays damaged; Q_NOT_FOUND if the node no longer has the snapshot; Q_NO_LEADER
  * or Q_UNKNOWN if the node does not answer; those of backup_put(). */
-static int fetch_chunks(struct copy *c, struct error *e)
+static int fetch_chunks(struct chunk_source *source, struct backup_run *, struct error *e)
 {
+    struct copy *c = CONTAINER_OF(source, struct copy, source);
     struct endpoints one = {0};
     const struct wire_config config = {.endpoints = &one,
                                        .connections = CONNECTIONS,
@@ -665,7 +677,6 @@ static int fetch_chunks(struct copy *c, struct error *e)
     int rv = endpoints_add(&one, c->url, e);
 
     memset(c->fetch, 0, sizeof c->fetch);
-    c->next = 0;
     c->retry = (struct retry){.is_repeatable = true, .endpoints = 1, .pause_max_ms = RETRY_MS};
     c->try_at_ms = 0;
     c->answered_ms = clock_ms();
@@ -675,8 +686,8 @@ static int fetch_chunks(struct copy *c, struct error *e)
         rv = wire_new(&config, &c->wire, e);
     }
     progress_begin(&c->progress, "chunks", "copied");
-    for (uint32_t i = 0; backup_find_missing(c->backup, i, &i); i++) {
-        c->progress.facts.bytes_total += manifest_chunk_bytes(&c->manifest, i);
+    for (uint32_t i = 0; backup_find_missing(c->run.backup, i, &i); i++) {
+        c->progress.facts.bytes_total += manifest_chunk_bytes(&c->run.manifest, i);
     }
     pace_init(&c->pace, c->config->rate, clock_us());
     while (rv == 0 && c->failed.code == Q_OK && !is_done(c)) {
@@ -713,8 +724,8 @@ static bool is_directory_changing(void *ctx)
     struct error ignored;
 
     c->files_seen = 0;
-    return whole_file_path(c->place->dir, "chunks", path, &ignored) == 0 &&
-           env_list_dir(c->place->env, path, count_file, &c->files_seen, &ignored) == 0 &&
+    return whole_file_path(c->run.place->dir, "chunks", path, &ignored) == 0 &&
+           env_list_dir(c->run.place->env, path, count_file, &c->files_seen, &ignored) == 0 &&
            c->files_seen != before;
 }
 
@@ -727,11 +738,11 @@ static int open_backup(struct copy *c, enum backup_use use, struct error *e)
     int rv;
 
     work_limit_start(&limit);
-    while ((rv = backup_open(c->place->env, c->place->dir, use, &c->backup, e)) == Q_CONFLICT &&
+    while ((rv = backup_open(c->run.place->env, c->run.place->dir, use, &c->run.backup, e)) == Q_CONFLICT &&
            !work_limit_is_over(&limit, is_directory_changing, c) &&
-           !whole_file_is_there(c->place->env, c->place->dir, "meta")) {
+           !whole_file_is_there(c->run.place->env, c->run.place->dir, "meta")) {
         if (!told) {
-            progress_note("waiting for another process that works on %s", c->place->dir);
+            progress_note("waiting for another process that works on %s", c->run.place->dir);
         }
         told = true;
         clock_pause(ASK_AGAIN_MS);
@@ -745,82 +756,28 @@ static int open_directory(struct copy *c, struct error *e)
 {
     const struct backup_copy *config = c->config;
     enum backup_use use = config->purges ? BACKUP_WRITE : BACKUP_CREATE;
-    int rv = place_open_for(config->args, config->env, config->dir, &c->position, use, &c->place, e);
+    int rv = place_open_for(config->args, config->env, config->dir, &c->position, use, &c->run.place, e);
 
     if (rv == 0) {
         rv = open_backup(c, use, e);
     }
-    if (rv == Q_NOT_FOUND && c->place != NULL && c->place->has_others) {
+    if (rv == Q_NOT_FOUND && c->run.place != NULL && c->run.place->has_others) {
         return error_append(e, "; those in %s are of another history, and stay until you delete them",
                             shorten_whole_or(config->dir, "the directory of the backups"));
     }
     return rv;
 }
 
-/* Fails if an old backup has a higher index than the new one: a purge would keep that old backup. */
-static int check_not_ahead(const struct copy *c, struct error *e)
-{
-    const struct catalog *catalog = c->backup->catalog;
-    const struct history_mark own = history_mark_of(&c->manifest);
-
-    for (unsigned i = 0; i < catalog->count; i++) {
-        if (!catalog->entry[i].damaged && catalog->entry[i].index > c->manifest.index) {
-            return history_mark_refuse(&own, &catalog->entry[i].mark, c->place->dir, e);
-        }
-    }
-    return 0;
-}
-
-static int remove_older(struct copy *c, struct error *e)
-{
-    c->prune =
-        (struct backup_prune){.keep = c->config->purges ? 1 : c->config->keep, .purge = c->config->purges};
-    if (c->prune.keep > 0) {
-        TRY(pruning_run(c->backup, &c->prune, e));
-    }
-    if (c->config->purges && c->prune.damaged > 0) {
-        return error_set(e, Q_CORRUPT,
-                         "%s is not purged: delete the damaged manifests that quorate backup verify names, "
-                         "and repeat the command",
-                         shorten_whole_or(c->place->dir, "the directory"));
-    }
-    return 0;
-}
-
 /* ---- running a whole backup ---- */
 
 static int copy_snapshot(struct copy *c, struct error *e)
 {
-    int rv = choose_node(c, e);
-
-    manifest_close(&c->manifest);
-    if (rv != 0) {
-        return rv;
+    TRY(choose_node(c, e));
+    TRY(backup_run_begin(&c->run, c->index, e));
+    while (!c->run.is_done) {
+        TRY(backup_run_step(&c->run, e));
     }
-    progress_begin(&c->progress, "chunks", "read by the node");
-    rv = take_snapshot(c, e);
-    progress_end(&c->progress);
-    TRY(rv);
-    TRY(backup_place_check(c->place, &c->manifest, c->index, e));
-    if (c->config->purges) {
-        TRY(check_not_ahead(c, e));
-    }
-    /* Store chunks as differences from an older backup's chunks only if an older backup will be kept. */
-    c->backup->stores_differences = !c->config->purges && c->config->keep != 1;
-    rv = backup_begin(c->backup, &c->manifest, e);
-    if (rv != 0) {
-        c->totals = (struct backup_totals){.chunks_all = c->manifest.chunks};
-        /* Q_CONFLICT means that a backup of this snapshot already exists, which is not an error. */
-        return rv == Q_CONFLICT ? 0 : rv;
-    }
-    do {
-        rv = fetch_chunks(c, e);
-        if (rv == 0) {
-            rv = backup_commit(c->backup, e);
-        }
-    } while (rv == Q_NO_SPACE && backup_make_room(c->backup));
-    c->totals = c->backup->totals;
-    return rv;
+    return 0;
 }
 
 /* True if a backup that failed with RV may succeed on a retry, from the same node or another. A retry reuses
@@ -845,19 +802,19 @@ static int try_often(struct copy *c, int (*step)(struct copy *c, struct error *e
 
 static void put_made(const struct copy *c, uint64_t started_us, struct backup_made *ret_made)
 {
-    *ret_made = (struct backup_made){.index = c->manifest.index,
-                                     .term = c->manifest.term,
+    *ret_made = (struct backup_made){.index = c->run.manifest.index,
+                                     .term = c->run.manifest.term,
                                      .node = c->id,
                                      .from_leader = c->leads,
-                                     .has_others = c->place->has_others,
-                                     .keeps_versions = backup_place_keeps_versions(c->place),
-                                     .snapshot_bytes = c->manifest.snapshot_bytes,
+                                     .has_others = c->run.place->has_others,
+                                     .keeps_versions = backup_place_keeps_versions(c->run.place),
+                                     .snapshot_bytes = c->run.manifest.snapshot_bytes,
                                      .fetched_bytes = c->fetched,
                                      .elapsed_us = clock_us() - started_us,
-                                     .totals = c->totals,
+                                     .totals = c->run.totals,
                                      .prune = c->prune};
-    whose_of(&c->manifest, &ret_made->whose);
-    memcpy(ret_made->dir, c->place->dir, sizeof ret_made->dir);
+    whose_of(&c->run.manifest, &ret_made->whose);
+    memcpy(ret_made->dir, c->run.place->dir, sizeof ret_made->dir);
 }
 
 /* Makes the backup, and removes older ones. The source node is chosen first, because its status determines
@@ -883,29 +840,30 @@ static int copy_and_prune(struct copy *c, struct error *e)
                 " may lack the newest writes\n",
                 c->id);
     }
-    return remove_older(c, e);
+    return backup_run_prune(&c->run, progress_reporter(), &c->prune, e);
 }
 
 int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_made, struct error *e)
 {
-    struct copy c = {.config = config, .lacks_key = place_lacks_key(config->args)};
+    struct copy c = {.config = config,
+                     .source = {read_manifest, fetch_chunks},
+                     .run = {.source = &c.source, .keep = config->keep, .purges = config->purges},
+                     .lacks_key = place_lacks_key(config->args)};
     uint64_t started_us = clock_us();
     int rv = copy_and_prune(&c, e);
     if (rv == 0) {
         put_made(&c, started_us, ret_made);
     }
-    if (rv == 0 && config->purges && c.place->has_others) {
+    if (rv == 0 && config->purges && c.run.place->has_others) {
         progress_note(
             "%s also has the backups of an earlier cluster, or of another history: they keep their data "
             "until you delete them (quorate backup list names them)",
             config->dir);
-    } else if (rv == 0 && c.place->has_others && strlen(c.place->dir) > strlen(config->dir)) {
+    } else if (rv == 0 && c.run.place->has_others && strlen(c.run.place->dir) > strlen(config->dir)) {
         progress_note("the backup is in %s, because %s has those of another history or database",
-                      c.place->dir, config->dir);
+                      c.run.place->dir, config->dir);
     }
-    backup_close(c.backup);
-    backup_place_close(c.place);
-    manifest_close(&c.manifest);
+    backup_run_close(&c.run);
     return rv;
 }
 

@@ -11,23 +11,21 @@
 #ifndef QUORATE_SNAPSHOTS_CHUNKS_CHUNK_STORE_H
 #define QUORATE_SNAPSHOTS_CHUNKS_CHUNK_STORE_H
 
+#include "base/reporter.h"
 #include "base/whole_file.h"
+#include "snapshots/chunks/chunk.h"
 #include "snapshots/chunks/name_set.h"
 
 enum { CHUNK_STORE_WAITING = 32, CHUNK_STORE_AHEAD = 32 };
 
-/* Reports long work on chunks. VERB, such as "removed", is static. STEP may be NULL. */
-struct chunk_progress {
-    void (*step)(void *ctx, const char *verb, uint64_t done, uint64_t all);
-    void *ctx;
-};
-
-static inline void chunk_progress_step(const struct chunk_progress *p, const char *verb, uint64_t done,
-                                       uint64_t all)
+/* Reports that DONE of ALL chunks are handled. VERB, such as "removed", is static. */
+static inline void chunk_report(struct reporter *r, const char *verb, uint64_t done, uint64_t all)
 {
-    if (p->step != NULL) {
-        p->step(p->ctx, verb, done, all);
-    }
+    reporter_step(r, (struct reporter_step){.unit = "chunks",
+                                            .done = verb,
+                                            .units = done,
+                                            .bytes = done * CHUNK_BYTES,
+                                            .bytes_total = all * CHUNK_BYTES});
 }
 
 struct chunk_store {

@@ -48,7 +48,7 @@ static int remove_unkept(struct sweep *w, uint64_t *ret_chunks, uint64_t *ret_by
         TRY(chunk_store_remove(w->store, name, e));
         *ret_chunks += 1;
         *ret_bytes += n;
-        chunk_progress_step(&w->progress, "removed", *ret_chunks, w->unkept.len / sizeof *name);
+        chunk_report(w->reporter, "removed", *ret_chunks, w->unkept.len / sizeof *name);
     }
     return 0;
 }

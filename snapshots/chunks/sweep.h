@@ -16,7 +16,7 @@
  * memory. */
 struct sweep {
     struct chunk_store *store;
-    struct chunk_progress progress;
+    struct reporter *reporter;
     struct name_set kept, needed; /* chunks; their differences and bases */
     struct buf
         unkept; /* names to remove, collected first because the set must not change while it is iterated */

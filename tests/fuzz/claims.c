@@ -75,7 +75,7 @@ static void run(const uint8_t *p, size_t n)
                "a backup yields to a prune of its chunk, and only to that");
     claims_drop(&c);
 
-    rv = claims_sweep(&c, 0, &(struct chunk_progress){.step = NULL}, &removed, &e);
+    rv = claims_sweep(&c, 0, NULL, &removed, &e);
     FUZZ_CHECK(rv == 0 || (rv == Q_CORRUPT && removed == 0), e.text);
     FUZZ_CHECK(kind == ANY_NAME || rv != 0 || !is_claimed(input, &(struct chunk_name){{0}}),
                "zeros are damage");

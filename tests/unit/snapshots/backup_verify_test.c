@@ -205,6 +205,7 @@ RIG_TEST(damage_that_two_backups_share_is_told_of_both_chunks_once)
 }
 
 struct verdicts {
+    struct reporter reporter;
     struct rig *rig;
     const char *prune[2]; /* files that go when the first chunk was looked at */
     char text[1000];
@@ -224,12 +225,12 @@ static void on_verdict(void *ctx, const struct error *what)
     snprintf(v->text + n, sizeof v->text - n, "%s,", what->text);
 }
 
-static void on_progress(void *ctx, uint64_t bytes_done, uint64_t bytes_all)
+static void on_progress(struct reporter *reporter, const struct reporter_step *step)
 {
-    struct verdicts *v = ctx;
+    struct verdicts *v = (struct verdicts *)reporter;
     struct error e;
 
-    assert_true(bytes_done <= bytes_all);
+    assert_true(step == NULL || step->bytes <= step->bytes_total);
     for (unsigned i = 0; i < 2 && v->prune[i] != NULL; i++) {
         must(env_unlink(v->rig->env, v->prune[i], &e), &e);
         v->prune[i] = NULL;
@@ -239,11 +240,12 @@ static void on_progress(void *ctx, uint64_t bytes_done, uint64_t bytes_all)
 static void judge(struct rig *r, struct verdicts *v)
 {
     struct backup_verify verify = {
-        .damage = on_verdict, .backup = on_backup, .progress = on_progress, .ctx = v};
+        .damage = on_verdict, .backup = on_backup, .reporter = &v->reporter, .ctx = v};
     struct backup *b;
     struct error e;
 
     v->rig = r;
+    v->reporter.step = on_progress;
     must(backup_open(r->env, "backups", BACKUP_READ, &b, &e), &e);
     must(backup_verify(b, &verify, &e), &e);
     backup_close(b);

@@ -74,18 +74,21 @@ RIG_TEST(a_whole_backup_that_follows_one_with_differences_has_that_version_too)
     free(bytes);
 }
 
-static void count_rewritten(void *ctx, const char *verb, uint64_t done, uint64_t all)
+static unsigned rewritten;
+
+static void count_rewritten(struct reporter *, const struct reporter_step *step)
 {
-    *(unsigned *)ctx += strcmp(verb, "rewritten") == 0;
+    rewritten += step != NULL && strcmp(step->done, "rewritten") == 0;
 }
 
 RIG_TEST(a_prune_after_each_backup_keeps_one_whole_chunk_and_rewrites_each_chunk_once)
 {
     enum { KEEP = 12 };
-    unsigned rewritten = 0;
+    struct reporter counter = {.step = count_rewritten};
 
+    rewritten = 0;
     for (unsigned row = 4; row < ROWS; row++) {
-        struct backup_prune prune = {.keep = KEEP, .progress = {count_rewritten, &rewritten}};
+        struct backup_prune prune = {.keep = KEEP, .reporter = &counter};
         unsigned whole = 0;
 
         make(r, row);
