@@ -2,19 +2,19 @@
  * nodes or local to this node.
  *
  *             due, and this node's turn
- *     IDLE ---------------------------> LOOKING   opens and locks DIR: is its newest backup old enough?
+ *     IDLE ----------------------------> LOOK     opens and locks DIR: is its newest backup old enough?
  *                                          |
  *                                          v
  *                                       TAKING    the replica takes a snapshot, or has a fresh one
  *                                          |
  *                                          v
- *                                       COPYING   the chunks that DIR lacks, in steps; then the manifest
+ *                                        COPY     the chunks that DIR lacks, in steps; then the manifest
  *                                          |
  *                                          v
- *                                       PRUNING   removes all but the newest KEEP backups
+ *                                        PRUNE    removes all but the newest KEEP backups
  *                                          |
  *                                          v
- *     IDLE <--------------------------- CLOSING   closes DIR; also if no backup is due, or after a failure
+ *     IDLE <---------------------------- CLOSE    closes DIR; also if no backup is due, or after a failure
  *
  * The node that has the turn (backup_turn.h) makes the backups, and archives the log in between (archiver.h).
  * It makes a backup at once when the archive needs one. The other nodes read the time of the newest backup
@@ -23,7 +23,7 @@
  * logged, counted and retried; it never stops the node.
  *
  * If a prune or the restore test finds damage, the node reads the newest backup before it prunes again. While
- * it still has that snapshot, it removes the damaged chunks and returns to COPYING, once.
+ * it still has that snapshot, it removes the damaged chunks and returns to COPY, once.
  *
  * The directory may be a remote disk that hangs forever, so it is accessed one step at a time on a thread of
  * its own, ENV_BACKUP. A hang is logged after some minutes, and the node runs and shuts down without waiting

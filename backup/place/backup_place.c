@@ -153,6 +153,14 @@ bool backup_place_is_folder(const char *dir)
     return history_folder_is_name(folder);
 }
 
+const char *backup_place_reveal_folder(const char *dir, char buffer[PATH_MAX])
+{
+    return !backup_place_is_folder(dir) && !backup_place_is_object_store(dir) &&
+                   realpath(dir, buffer) != NULL && backup_place_is_folder(buffer)
+               ? buffer
+               : dir;
+}
+
 struct folder_listing {
     struct buf *names;
     bool has_neighbours_file;

@@ -11,6 +11,8 @@
 #ifndef QUORATE_BACKUP_PLACE_BACKUP_PLACE_H
 #define QUORATE_BACKUP_PLACE_BACKUP_PLACE_H
 
+#include <limits.h>
+
 #include "backup/format/backup.h"
 #include "backup/format/history_start.h"
 #include "backup/place/history_folder.h"
@@ -61,6 +63,9 @@ bool backup_place_is_history(const char *name);
 void backup_place_folder_of(const char *dir, char ret_folder[BACKUP_PLACE_FOLDER_MAX]);
 /* True if the last part of DIR is a history's folder. */
 bool backup_place_is_folder(const char *dir);
+/* Returns DIR, or its real path in BUFFER if only that shows DIR to be a history's folder, as for a symbolic
+ * link. So a history has the same name however the operator reaches it. */
+const char *backup_place_reveal_folder(const char *dir, char buffer[PATH_MAX]);
 /* Changes nothing. Errors: Q_INVALID DIR is a malformed name of an object store, or DIR does not exist and
  * has the syntax that other tools use for a remote location. */
 [[nodiscard]] int backup_place_check_name(const char *dir, struct error *e);

@@ -53,17 +53,10 @@ void restore_database_close(struct restore_database *d)
     restore_source_close(&d->source);
 }
 
-static void tell_phase(const struct restore_database *d, const char *unit, const char *done)
+static int tell_step(struct restore_database *d, struct reporter_step step, struct error *e)
 {
-    if (d->progress.phase != NULL) {
-        d->progress.phase(d->progress.ctx, unit, done);
-    }
-}
-
-static int tell_step(const struct restore_database *d, uint64_t units, uint64_t bytes, uint64_t bytes_total,
-                     struct error *e)
-{
-    return d->progress.step != NULL ? d->progress.step(d->progress.ctx, units, bytes, bytes_total, e) : 0;
+    reporter_step(d->reporter, step);
+    return d->may_continue != NULL ? d->may_continue(d, e) : 0;
 }
 
 /* ---- the backup ---- */
@@ -99,16 +92,17 @@ static int assemble(struct restore_database *d, struct env *env, const char *dir
     if (rv != 0) {
         return rv;
     }
-    tell_phase(d, "chunks", "restored");
+    struct reporter_step step = {.unit = "chunks", .done = "restored", .bytes_total = m->snapshot_bytes};
+    reporter_step(d->reporter, step);
     while (rv == 0 && !scanned) {
         rv = stage_step(stage, STEP_CHUNKS, &scanned, e);
         if (rv == 0) {
-            uint64_t chunks = stage->progress.chunks_reused;
-
-            rv = tell_step(d, chunks, chunks * CHUNK_BYTES, m->snapshot_bytes, e);
+            step.units = stage->progress.chunks_reused;
+            step.bytes = step.units * CHUNK_BYTES;
+            rv = tell_step(d, step, e);
         }
     }
-    tell_phase(d, NULL, NULL);
+    reporter_end(d->reporter);
     if (rv == 0) {
         rv = check_complete(d, stage, e);
     }
@@ -162,15 +156,17 @@ struct replaying {
     uint64_t batch_index;    /* of the last entry that can have changed data */
     uint32_t sqlite_version; /* of the object with that entry */
     bool changes_later;      /* true if a later entry was read that names the pinned SQLite */
-    uint64_t bytes;
+    struct reporter_step step;
 };
 
-static int show_progress(const struct replaying *r, struct error *e)
+static int show_progress(struct replaying *r, struct error *e)
 {
-    const struct restore_database *d = r->database;
-    uint64_t done = r->index - d->manifest.index, all = d->point.index - d->manifest.index;
+    struct restore_database *d = r->database;
+    uint64_t all = d->point.index - d->manifest.index;
 
-    return tell_step(d, done, r->bytes, (uint64_t)((double)r->bytes / (double)done * (double)all), e);
+    r->step.units = r->index - d->manifest.index;
+    r->step.bytes_total = (uint64_t)((double)r->step.bytes / (double)r->step.units * (double)all);
+    return tell_step(d, r->step, e);
 }
 
 static int read_entry(struct replaying *r, struct archive_entry *ret_entry, struct error *e)
@@ -190,7 +186,7 @@ static int read_entry(struct replaying *r, struct archive_entry *ret_entry, stru
     }
     r->index = ret_entry->index;
     r->time_ms = ret_entry->time_ms != 0 ? ret_entry->time_ms : r->time_ms;
-    r->bytes += ret_entry->len;
+    r->step.bytes += ret_entry->len;
     const struct archive_object *object = archive_reader_object(r->reader);
     r->end_sum = object->last == r->index ? object->end_sum : 0;
     if (ret_entry->type == ARCHIVE_COMMANDS) {
@@ -384,15 +380,18 @@ static int apply_archive(struct restore_database *d, const char *vfs, const char
     const struct archive_reader_config from = {
         .env = d->source.env, .dir = d->source.dir, .backup = &d->manifest, .until = d->source.until};
     struct seed_config config = {.dir = dir, .vfs = vfs, .result_max = RESTORE_RESULT_MAX};
-    struct replaying r = {.database = d, .index = d->at.index, .time_ms = d->at.time_ms};
+    struct replaying r = {.database = d,
+                          .index = d->at.index,
+                          .time_ms = d->at.time_ms,
+                          .step = {.unit = "entries", .done = "applied"}};
 
     cluster_semantics_read(d->manifest.semantics, &config.foreign_keys, &config.instructions_max);
-    tell_phase(d, "entries", "applied");
+    reporter_step(d->reporter, r.step);
     int rv = replay_archive(&r, &from, &config, e);
     if (rv == 0) {
         take_position(d, r.store);
     }
-    tell_phase(d, NULL, NULL);
+    reporter_end(d->reporter);
     replay_free(r.replay);
     store_close(r.store);
     archive_reader_close(r.reader);

@@ -24,15 +24,6 @@ struct restore_notes {
 };
 void restore_note(struct restore_notes *notes, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Each function may be NULL. */
-struct restore_progress {
-    /* A phase begins, such as "chunks", "restored". Both texts are static; they are NULL when it ends. */
-    void (*phase)(void *ctx, const char *unit, const char *done);
-    /* Called after a few chunks, and after each entry. An error ends the restore. */
-    int (*step)(void *ctx, uint64_t units, uint64_t bytes, uint64_t bytes_total, struct error *e);
-    void *ctx;
-};
-
 struct restore_database {
     /* Set by the caller. */
     struct restore_target target;
@@ -40,7 +31,9 @@ struct restore_database {
     uint64_t compared_index; /* the caller compares the digest if the restore ends here; 0: nowhere */
     struct replay_left_out *left_out; /* kept; may be NULL */
     struct restore_notes *notes;      /* kept */
-    struct restore_progress progress;
+    struct reporter *reporter;        /* its units are "chunks", then "entries"; both texts are static */
+    /* Called after a few chunks, and after each entry. An error ends the restore. May be NULL. */
+    int (*may_continue)(struct restore_database *d, struct error *e);
     /* To be read after restore_database_make(). */
     struct restore_point point;
     struct manifest manifest; /* of the backup that it began with */
@@ -62,7 +55,7 @@ struct restore_database {
  * Q_MISMATCH a digest differs, the cluster had another SQLite and no digest confirms the last entries, or an
  * entry is of a newer release; Q_NOT_FOUND something was pruned
  * meanwhile; Q_CONFLICT the time is ambiguous, as a leader's clock went back; Q_NO_SPACE, Q_IO, Q_NOMEM;
- * those of progress.step(). */
+ * those of may_continue(). */
 [[nodiscard]] int restore_database_make(struct restore_database *d, struct env *env, const char *vfs,
                                         const char *dir, struct error *e);
 void restore_database_close(struct restore_database *d);

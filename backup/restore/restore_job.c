@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "backup/restore/restore_database.h"
@@ -35,6 +36,7 @@ struct restore_job {
     struct backup_place *place;
     struct restore_database database;
     struct restore_notes notes;
+    struct reporter reporter;
     int rv;
     struct error failed;
 };
@@ -85,23 +87,20 @@ static int check_may_write(struct restore_job *job, uint64_t bytes, struct error
     return 0;
 }
 
-static void on_phase(void *ctx, const char *unit, UNUSED const char *done)
+static int may_continue(struct restore_database *d, struct error *e)
 {
-    struct restore_job *job = ctx;
-
-    if (unit != NULL) {
-        atomic_store(&job->percent, 0);
-        atomic_store(&job->phase, unit);
-    }
+    return check_may_write(CONTAINER_OF(d, struct restore_job, database), 0, e);
 }
 
-static int on_step(void *ctx, UNUSED uint64_t units, uint64_t bytes, uint64_t bytes_total, struct error *e)
+static void on_step(struct reporter *reporter, const struct reporter_step *step)
 {
-    struct restore_job *job = ctx;
+    struct restore_job *job = CONTAINER_OF(reporter, struct restore_job, reporter);
 
-    atomic_store(&job->percent, bytes < bytes_total ? (unsigned)(bytes * 100 / bytes_total) : 100);
-    atomic_store(&job->answered_ms, env_now_ms(job->config.env));
-    return check_may_write(job, 0, e);
+    if (step != NULL) {
+        atomic_store(&job->percent, (unsigned)MIN(step->bytes * 100 / MAX(step->bytes_total, 1), 100));
+        atomic_store(&job->phase, step->unit);
+        atomic_store(&job->answered_ms, env_now_ms(job->config.env));
+    }
 }
 
 /* The restore ends at the index whose digest is known, unless a backup is newer. */
@@ -138,7 +137,7 @@ static int scan_rows(struct restore_job *job, struct store_check *ret_check, str
         .dir = job->folder, .vfs = job->config.vfs, .result_max = RESTORE_RESULT_MAX};
     struct store *store;
 
-    on_phase(job, digest_phase, NULL);
+    reporter_step(&job->reporter, (struct reporter_step){.unit = digest_phase});
     TRY(seed_open_store(&config, false, &store, e));
     set_scanned(job, store);
     int rv = check_may_write(job, 0, e); /* an earlier cancel has not reached the store */
@@ -242,7 +241,9 @@ int restore_job_start(const struct restore_job_config *config, struct restore_jo
     snprintf(job->dir, sizeof job->dir, "%s", config->dir);
     job->database.notes = &job->notes;
     job->database.compared_index = config->index;
-    job->database.progress = (struct restore_progress){on_phase, on_step, job};
+    job->database.reporter = &job->reporter;
+    job->database.may_continue = may_continue;
+    job->reporter.step = on_step; /* a restore has its notes in NOTES */
     atomic_init(&job->phase, "listing");
     atomic_init(&job->answered_ms, env_now_ms(config->env));
     pthread_mutex_init(&job->lock, NULL);

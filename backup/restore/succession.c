@@ -1,5 +1,6 @@
 #include "backup/restore/succession.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <libgen.h>
 #include <stdio.h>
@@ -147,8 +148,8 @@ static int check_index(const char *dir, const char *folder, const struct place_h
     return Q_CONFLICT;
 }
 
-int succession_choose(const struct backup_place_config *config, const struct restore_target *target,
-                      char ret_folder[BACKUP_PLACE_FOLDER_MAX], struct error *e)
+static int choose(const struct backup_place_config *config, const struct restore_target *target,
+                  char ret_folder[BACKUP_PLACE_FOLDER_MAX], struct error *e)
 {
     struct place_history *all = NULL;
     size_t count = 0;
@@ -168,20 +169,13 @@ int succession_choose(const struct backup_place_config *config, const struct res
     return rv;
 }
 
-/* Sets RET_PARENT to the directory that contains the folder DIR. */
-static void parent_of(const char *dir, char ret_parent[WHOLE_FILE_PATH_MAX])
-{
-    char path[WHOLE_FILE_PATH_MAX];
-
-    snprintf(path, sizeof path, "%s", dir);
-    snprintf(ret_parent, WHOLE_FILE_PATH_MAX, "%s", dirname(path));
-}
-
-int succession_check_top(const struct backup_place_config *config, const struct restore_target *target,
-                         struct error *e)
+/* Checks that BACKUP_PLACE_TOP may stand for CONFIG->dir itself. If that is a history's folder, the name
+ * belongs to the history in the directory above, so an index that was printed for that one may be meant. */
+static int check_top(const struct backup_place_config *config, const struct restore_target *target,
+                     struct error *e)
 {
     struct backup_place_config above = *config;
-    char folder[BACKUP_PLACE_FOLDER_MAX], parent[WHOLE_FILE_PATH_MAX];
+    char folder[BACKUP_PLACE_FOLDER_MAX], path[WHOLE_FILE_PATH_MAX];
     struct place_history *all = NULL;
     size_t count = 0;
 
@@ -189,15 +183,72 @@ int succession_check_top(const struct backup_place_config *config, const struct 
         return 0;
     }
     backup_place_folder_of(config->dir, folder);
-    parent_of(config->dir, parent);
-    above.dir = parent;
+    snprintf(path, sizeof path, "%s", config->dir);
+    above.dir = dirname(path);
     int rv = backup_place_list_histories(&above, target->index, target->term, &all, &count, e);
     if (rv == 0 && count > 0 && strcmp(all->folder, BACKUP_PLACE_TOP) == 0 && contains(all, target)) {
         rv = error_set(e, Q_CONFLICT,
                        "--history . is also the name of the history in %s, which contains that index, too: "
                        "for that history, give that directory",
-                       parent);
+                       above.dir);
     }
     free(all);
     return rv == 0 ? 0 : error_append(e, "; to avoid this doubt, use --history %s", folder);
+}
+
+struct namesake {
+    const char *name;
+    bool exists;
+};
+
+static void note_namesake(void *ctx, const char *dir, const struct manifest *)
+{
+    struct namesake *namesake = ctx;
+    char folder[BACKUP_PLACE_FOLDER_MAX];
+
+    backup_place_folder_of(dir, folder);
+    namesake->exists = namesake->exists || strcmp(folder, namesake->name) == 0;
+}
+
+/* Fails if NAME is that of the directory itself, and also that of a folder in it. */
+static int check_no_namesake(const struct backup_place_config *config, const char *name, struct error *e)
+{
+    struct namesake namesake = {.name = name};
+    char own[BACKUP_PLACE_FOLDER_MAX];
+
+    backup_place_folder_of(config->dir, own);
+    if (strcmp(name, own) == 0) {
+        TRY(backup_place_list_folders(config, note_namesake, &namesake, e));
+    }
+    if (namesake.exists) {
+        return error_set(e, Q_CONFLICT,
+                         "--history %s is ambiguous, because %s has a folder of its own name: give that "
+                         "folder as the directory, or move it elsewhere",
+                         name, config->dir);
+    }
+    return 0;
+}
+
+int succession_find(const struct backup_place_config *config, const char *named,
+                    const struct restore_target *target, char ret_dir[WHOLE_FILE_PATH_MAX], struct error *e)
+{
+    char chosen[BACKUP_PLACE_FOLDER_MAX], own[BACKUP_PLACE_FOLDER_MAX];
+    const char *dir = config->dir, *folder = named != NULL ? named : chosen;
+
+    assert(config->owner == NULL && (named == NULL || backup_place_is_history(named)));
+    if (named == NULL) {
+        TRY(choose(config, target, chosen, e));
+    } else {
+        TRY(history_folder_is_name(named) ? check_no_namesake(config, named, e)
+                                          : check_top(config, target, e));
+    }
+    backup_place_folder_of(dir, own);
+    bool is_own = !history_folder_is_name(folder) || strcmp(folder, own) == 0;
+    const char *slash = is_own || (dir[0] != '\0' && dir[strlen(dir) - 1] == '/') ? "" : "/";
+    if (snprintf(ret_dir, WHOLE_FILE_PATH_MAX, "%s%s%s", dir, slash, is_own ? "" : folder) >=
+        WHOLE_FILE_PATH_MAX) {
+        return error_set(e, Q_TOO_BIG, "the name of the backup directory is longer than %d bytes",
+                         WHOLE_FILE_PATH_MAX - 1 - (is_own ? 0 : BACKUP_PLACE_FOLDER_MAX));
+    }
+    return 0;
 }

@@ -16,18 +16,13 @@
 
 #include "backup/restore/restore_point.h"
 
-/* Sets RET_FOLDER to the folder of CONFIG->dir that has the history for TARGET, or to BACKUP_PLACE_TOP. A
- * backup's name means the directory itself. For a time, the histories that began later do not count.
- * CONFIG->owner must be NULL. Errors: Q_CONFLICT histories compete, or another one contains the index, with
- * the values for --history; those of backup_place_list_histories(). */
-[[nodiscard]] int succession_choose(const struct backup_place_config *config,
-                                    const struct restore_target *target,
-                                    char ret_folder[BACKUP_PLACE_FOLDER_MAX], struct error *e);
-/* Checks that BACKUP_PLACE_TOP may stand for CONFIG->dir itself. If that is a history's folder, the name
- * belongs to the history in the directory above, so an index that was printed for that one may be meant.
- * Errors: Q_CONFLICT the history above contains the index of TARGET; those of backup_place_list_histories().
- */
-[[nodiscard]] int succession_check_top(const struct backup_place_config *config,
-                                       const struct restore_target *target, struct error *e);
+/* Sets RET_DIR to CONFIG->dir, or to the folder in it that has the history NAMED, a value of --history. If
+ * NAMED is NULL, chooses the history for TARGET: a backup's name means the directory itself, and for a time,
+ * the histories that began later do not count. CONFIG->owner must be NULL. Errors: Q_CONFLICT, with the
+ * values for --history, if histories compete, another one contains the index, or NAMED is ambiguous; those of
+ * backup_place_list_histories(). */
+[[nodiscard]] int succession_find(const struct backup_place_config *config, const char *named,
+                                  const struct restore_target *target, char ret_dir[WHOLE_FILE_PATH_MAX],
+                                  struct error *e);
 
 #endif

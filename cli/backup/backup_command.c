@@ -13,7 +13,6 @@
 #include "cli/access/answer_print.h"
 #include "cli/backup/place.h"
 #include "cli/backup/time_option.h"
-#include "cli/backup/whose.h"
 #include "cli/common/clock.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
@@ -28,40 +27,11 @@ static uint64_t made_ms_of(const struct restore_source *s, const struct catalog_
                                                                                           : entry->made_ms;
 }
 
-/* The backups that a command works on. */
-struct opened {
-    struct backup_place *place;
-    struct restore_source source;
-    struct whose whose; /* Identifies the database that the newest backup belongs to. */
-    /* For each backup, true if all its chunks exist. NULL means that no backup lacks a chunk. */
-    bool *has_chunks;
-};
-
-/* Opens the backups in the directory that the command's first argument names: with CHOOSES, those of the
- * history that --history names, or else of the present one. The caller zeroes O before the call, and closes
- * it even after an error. */
-static int open_backups(const struct args *a, struct env *env, enum backup_use use, bool chooses,
-                        struct opened *o, struct error *e)
-{
-    const struct restore_target newest = {.index = 0};
-
-    TRY(chooses ? place_open_history(a, env, a->words[0], &newest, use, &o->place, NULL, e)
-                : place_open(a, env, a->words[0], use, &o->place, e));
-    TRY(restore_source_open(o->place, use, &o->source, e));
-    TRY(whose_read(o->place, NULL, &o->whose, e));
-    return whose_check(&o->whose, a, a->words[0], use, e);
-}
-
-static void close_backups(struct opened *o)
-{
-    free(o->has_chunks);
-    restore_source_close(&o->source);
-    backup_place_close(o->place);
-}
+static const struct restore_target newest_state = {};
 
 /* Identifies the database that the backup ENTRY belongs to. The backups of several databases may have been
  * copied into one directory. */
-static struct whose whose_entry(const struct opened *o, const struct catalog_entry *entry)
+static struct whose whose_entry(const struct opened_backups *o, const struct catalog_entry *entry)
 {
     struct whose whose = o->whose;
     struct error e;
@@ -73,20 +43,21 @@ static struct whose whose_entry(const struct opened *o, const struct catalog_ent
     return whose;
 }
 
-static int look_for_chunks(struct opened *o, struct error *e)
+/* Finds out for each backup whether all its chunks exist. The caller frees *RET_HAS, also after an error. */
+static int look_for_chunks(const struct opened_backups *o, bool **ret_has, struct error *e)
 {
     const struct catalog *catalog = o->source.backup->catalog;
 
-    o->has_chunks = memory_or_end(calloc(catalog->count + 1, sizeof *o->has_chunks));
+    *ret_has = memory_or_end(calloc(catalog->count + 1, sizeof **ret_has));
     for (unsigned i = 0; i < catalog->count; i++) {
         if (!catalog->entry[i].damaged) {
-            TRY(backup_has_chunks(o->source.backup, &catalog->entry[i], &o->has_chunks[i], e));
+            TRY(backup_has_chunks(o->source.backup, &catalog->entry[i], &(*ret_has)[i], e));
         }
     }
     return 0;
 }
 
-static int list_table(const struct opened *o, struct error *e)
+static int list_table(const struct opened_backups *o, struct error *e)
 {
     const struct restore_source *s = &o->source;
     const struct catalog *catalog = s->backup->catalog;
@@ -119,15 +90,15 @@ static bool has_hole(const struct restore_source *s, const struct restore_reach 
 }
 
 /* Prints the time ranges that can be restored. Each continuous range of the archived log is printed once,
- * starting at the oldest usable backup that it continues. */
-static void list_moments(const struct opened *o)
+ * starting at the oldest usable backup that it continues. HAS is from look_for_chunks(), or NULL if no backup
+ * lacks a chunk. */
+static void list_moments(const struct restore_source *s, const bool *has)
 {
-    const struct restore_source *s = &o->source;
     const struct catalog *catalog = s->backup->catalog;
     uint64_t told = 0;
 
     for (const struct catalog_entry *b = catalog->entry; b < catalog->entry + catalog->count; b++) {
-        bool has_chunks = o->has_chunks != NULL ? o->has_chunks[b - catalog->entry] : !b->damaged;
+        bool has_chunks = has != NULL ? has[b - catalog->entry] : !b->damaged;
 
         if (!b->damaged && !has_chunks) {
             printf("backup %" PRIu64 "-%" PRIu64 " lacks chunks, and cannot be restored\n", b->index,
@@ -175,7 +146,7 @@ static void put_content(const struct restore_source *s, const struct catalog_ent
                                             : json_null());
 }
 
-static void list_json(const struct opened *o)
+static void list_json(const struct opened_backups *o, const bool *has)
 {
     const struct restore_source *s = &o->source;
     const struct catalog *catalog = s->backup->catalog;
@@ -192,7 +163,7 @@ static void list_json(const struct opened *o)
             const struct whose whose = whose_entry(o, entry);
 
             put_content(s, entry, row);
-            json_object_set_new(row, "lacks_chunks", json_boolean(!o->has_chunks[i]));
+            json_object_set_new(row, "lacks_chunks", json_boolean(!has[i]));
             whose_put_json(&whose, row);
         }
         place_put_history(o->place, row);
@@ -203,27 +174,29 @@ static void list_json(const struct opened *o)
 
 static int run_list(const struct args *a, struct env *env, struct error *e)
 {
-    struct opened o = {.place = NULL};
-    int rv = open_backups(a, env, BACKUP_READ, false, &o, e);
+    struct opened_backups o = {.place = NULL};
+    bool *has = NULL;
+    int rv = place_open_backups(a, env, NULL, BACKUP_READ, &o, e);
 
     if (rv == 0 || rv == Q_NOT_FOUND || rv == Q_MISMATCH) {
         place_note_databases(a, env, a->words[0]);
     }
     if (rv == 0) {
-        rv = look_for_chunks(&o, e);
+        rv = look_for_chunks(&o, &has, e);
     }
     if (rv == 0 && args_flag(a, "json")) {
-        list_json(&o);
+        list_json(&o, has);
     } else if (rv == 0) {
         rv = list_table(&o, e);
         if (rv == 0 && o.source.history.text[0] != '\0') {
             printf("to restore one of these backups, use --index BACKUP%s\n", o.source.history.text);
         }
         if (rv == 0) {
-            list_moments(&o);
+            list_moments(&o.source, has);
         }
     }
-    close_backups(&o);
+    free(has);
+    place_close_backups(&o);
     return rv;
 }
 
@@ -243,7 +216,7 @@ static void on_damage(void *ctx, const struct error *what)
     if (f->damages != NULL) {
         json_array_append_new(f->damages, json_string(what->text));
     } else {
-        reporter_end(progress_reporter());
+        progress_erase();
         printf("damaged: %s\n", what->text);
     }
 }
@@ -256,7 +229,7 @@ static void on_backup(void *ctx, const struct catalog_entry *entry, bool whole)
         json_array_append_new(f->each, json_pack("{s:I,s:I,s:b}", "index", (json_int_t)entry->index, "term",
                                                  (json_int_t)entry->term, "whole", whole));
     } else {
-        reporter_end(progress_reporter());
+        progress_erase();
         printf("backup %" PRIu64 "-%" PRIu64 ": %s\n", entry->index, entry->term,
                whole ? "whole" : "damaged, it cannot be restored");
     }
@@ -317,8 +290,8 @@ static int run_verify(const struct args *a, struct env *env, struct error *e)
                               .ctx = &f,
                               .reporter = progress_reporter(),
                               .remove_damaged = args_flag(a, "remove-damaged")};
-    struct opened o = {.place = NULL};
-    int rv = open_backups(a, env, v.remove_damaged ? BACKUP_WRITE : BACKUP_READ, true, &o, e);
+    struct opened_backups o = {.place = NULL};
+    int rv = place_open_backups(a, env, &newest_state, v.remove_damaged ? BACKUP_WRITE : BACKUP_READ, &o, e);
 
     if (rv == 0) {
         rv = backup_verify(o.source.backup, &v, e);
@@ -330,9 +303,9 @@ static int run_verify(const struct args *a, struct env *env, struct error *e)
         tell_verified(&f, &v, &o.whose);
     }
     if (rv == 0 && f.told == 0 && !args_flag(a, "json")) {
-        list_moments(&o);
+        list_moments(&o.source, NULL);
     }
-    close_backups(&o);
+    place_close_backups(&o);
     json_decref(f.damages);
     json_decref(f.each);
     if (rv == 0 && (v.damaged_backups > 0 || f.told > 0)) {
@@ -344,7 +317,7 @@ static int run_verify(const struct args *a, struct env *env, struct error *e)
 static int run_prune(const struct args *a, struct env *env, struct error *e)
 {
     struct backup_prune prune = {.keep = (unsigned)args_number(a, "keep"), .reporter = progress_reporter()};
-    struct opened o = {.place = NULL};
+    struct opened_backups o = {.place = NULL};
 
     if (!args_given(a, "keep") && !args_given(a, "older-than")) {
         error_set(e, Q_INVALID,
@@ -362,7 +335,7 @@ static int run_prune(const struct args *a, struct env *env, struct error *e)
         }
         prune.before_ms = now > age ? now - age : 1;
     }
-    int rv = open_backups(a, env, BACKUP_WRITE, args_given(a, "history"), &o, e);
+    int rv = place_open_backups(a, env, args_given(a, "history") ? &newest_state : NULL, BACKUP_WRITE, &o, e);
     if (rv == 0 && o.place->has_others && !args_given(a, "history")) {
         rv = error_set(
             e, Q_CONFLICT,
@@ -373,7 +346,7 @@ static int run_prune(const struct args *a, struct env *env, struct error *e)
     if (rv == 0) {
         rv = backup_prune(o.source.backup, &prune, e);
     }
-    close_backups(&o);
+    place_close_backups(&o);
     if (rv != 0) {
         return rv;
     }

@@ -1,6 +1,7 @@
 #include "cli/backup/backup_copy.h"
 
 #include <inttypes.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
@@ -10,9 +11,6 @@
 #include "base/object.h"
 #include "base/pace.h"
 #include "base/shorten.h"
-#include "cli/backup/place.h"
-#include "cli/common/clock.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/answer.h"
 #include "clients/c/cluster_view.h"
 #include "clients/c/wire.h"
@@ -62,7 +60,7 @@ struct copy {
     struct chunk_source source;
     struct backup_run run;
     struct endpoints only; /* the URL in --from; empty if --from is not a URL */
-    /* True if the backup has no encryption key, and place_check_plain() has yet to confirm that the cluster
+    /* True if the backup has no encryption key, and check_plain() has yet to confirm that the cluster
      * may be backed up without one. */
     bool lacks_key;
     /* The number of files last seen in chunks/. If it changes, the process that has locked the backup
@@ -87,7 +85,7 @@ struct copy {
     struct retry retry; /* one for all chunks, because they come from one node */
     uint64_t answered_ms, try_at_ms, checked_ms;
     struct pace pace;
-    struct progress progress;
+    struct reporter_step progress;
     /* The error that stopped the download of the snapshot; its code is Q_OK until then. */
     struct error failed;
     /* The next fields hold the totals for the final report. */
@@ -97,6 +95,48 @@ struct copy {
 };
 
 /* ---- choosing a node ---- */
+
+struct history_mark backup_copy_owner(const json_t *own)
+{
+    const json_t *told = json_object_get(own, "history_mark");
+    const char *id = answer_text(own, "cluster_id");
+    struct history_mark mark = {.index = answer_number(own, "applied"),
+                                .time_ms = answer_number(told, "time_ms"),
+                                .first_ms = answer_number(told, "first_ms"),
+                                .past_version_0 = answer_number(own, "rules") >= COMMAND_VERSION_MIN};
+
+    sodium_hex2bin(mark.cluster_id, sizeof mark.cluster_id, id, strlen(id), NULL, NULL, NULL);
+    mark.id.began = answer_flag(told, "began");
+    history_id_parse(answer_text(told, "id"), &mark.id);
+    return mark;
+}
+
+static bool has_encrypted_files(const json_t *own)
+{
+    return json_object_get(own, "disk_encryption") != NULL && strcmp(cluster_view_disk(own), "plain") != 0;
+}
+
+/* True if OWN, from a node's /status, shows that the node has a key to encrypt backups. */
+static bool has_backup_key(const json_t *own)
+{
+    return answer_flag(json_object_get(own, "disk_encryption"), "backup_key");
+}
+
+/* Checks that an unencrypted backup of the cluster in VIEW may go to DIR. */
+static int check_plain(const struct cluster_view *view, const char *dir, struct error *e)
+{
+    for (const struct node_view *node = view->nodes; node < view->nodes + view->count; node++) {
+        if (has_backup_key(node->own) || has_encrypted_files(node->own)) {
+            return error_set(
+                e, Q_DENIED,
+                "node %" PRIu64 " encrypts, but no key is given for the backup in %s: give "
+                "--backup-key-file FILE (or set QUORATE_BACKUP_KEY_FILE), or --plain for a backup "
+                "without encryption",
+                node->id, dir);
+        }
+    }
+    return 0;
+}
 
 static int read_from(const char *from, struct endpoints *only, struct error *e)
 {
@@ -168,16 +208,16 @@ static const struct node_view *backup_create_choose(const struct cluster_view *v
     return n != NULL ? n : best_source(view, from, (struct needs){.index = index});
 }
 
-/* Returns the ids that select the cluster's backup folder, as node N reports them (place_owner()). They
+/* Returns the ids that select the cluster's backup folder, as node N reports them (backup_copy_owner()). They
  * include a random id that the first write after a restore creates. If only the leader has that id so far,
  * returns the leader's ids, because N's would match every cluster restored from the same backup. */
 static struct history_mark owner_in(const struct cluster_view *view, const struct node_view *n)
 {
-    const struct history_mark own = place_owner(n->own);
+    const struct history_mark own = backup_copy_owner(n->own);
 
     for (const struct node_view *other = view->nodes; other < view->nodes + view->count; other++) {
         if (!history_id_is_drawn(&own.id) && other->id == view->leader && serves(other)) {
-            const struct history_mark leaders = place_owner(other->own);
+            const struct history_mark leaders = backup_copy_owner(other->own);
 
             return history_id_is_drawn(&leaders.id) ? leaders : own;
         }
@@ -211,7 +251,7 @@ static void note_acknowledged(struct copy *c, const struct cluster_view *view)
     if (leader == NULL || !serves(leader) || strcmp(answer_text(leader->own, "state"), "leader") != 0) {
         return;
     }
-    const struct history_mark leaders = place_owner(leader->own);
+    const struct history_mark leaders = backup_copy_owner(leader->own);
     if (memcmp(leaders.cluster_id, c->position.cluster_id, sizeof leaders.cluster_id) == 0) {
         c->acknowledged = answer_number(leader->own, "commit");
     }
@@ -247,7 +287,7 @@ static void await_leader(struct copy *c)
 }
 
 /* Chooses the node to copy the backup from. Errors: Q_NO_LEADER if no node answers; Q_NOT_FOUND if none is
- * ready; those of place_check_plain(). */
+ * ready; those of check_plain(). */
 static int choose_node(struct copy *c, struct error *e)
 {
     const char *from = c->config->from;
@@ -279,7 +319,7 @@ static int choose_node(struct copy *c, struct error *e)
         rv = client_check_release(n->url, answer_text(n->own, "version"), e);
     }
     if (rv == 0 && c->lacks_key) {
-        rv = place_check_plain(&view, c->config->dir, e);
+        rv = check_plain(&view, c->config->place.dir, e);
         c->lacks_key = false;
     }
     if (rv == 0) {
@@ -408,7 +448,8 @@ static void replace_source_if_behind(struct copy *c)
     if (n != NULL) {
         note_node(c, &view, n);
     } else if (!c->told_behind) {
-        progress_note("waiting for node %" PRIu64 " to reach entry %" PRIu64, c->id, c->index);
+        reporter_note(c->config->reporter, "waiting for node %" PRIu64 " to reach entry %" PRIu64, c->id,
+                      c->index);
         c->told_behind = true;
     }
     cluster_view_close(&view);
@@ -436,7 +477,12 @@ static void show_taking(struct copy *c)
     uint64_t bytes = answer_number(taking, "bytes");
 
     if (taking != NULL) {
-        progress_step(&c->progress, bytes / CHUNK_BYTES, bytes, answer_number(taking, "of_bytes"));
+        reporter_step(c->config->reporter,
+                      (struct reporter_step){.unit = "chunks",
+                                             .done = "read by the node",
+                                             .units = bytes / CHUNK_BYTES,
+                                             .bytes = bytes,
+                                             .bytes_total = answer_number(taking, "of_bytes")});
     }
     json_decref(own);
 }
@@ -476,10 +522,9 @@ static int read_manifest(struct chunk_source *source, struct manifest *ret_m, st
 {
     struct copy *c = CONTAINER_OF(source, struct copy, source);
     uint64_t index = 0, term = 0;
-
-    progress_begin(&c->progress, "chunks", "read by the node");
     int rv = take_snapshot(c, &index, &term, e);
-    progress_end(&c->progress);
+
+    reporter_end(c->config->reporter);
     TRY(rv);
     return fetch_manifest(c, index, term, ret_m, e);
 }
@@ -494,7 +539,7 @@ static void try_again(struct copy *c, struct fetch *one, const struct error *why
     struct error last;
 
     one->waiting = true;
-    c->progress.facts.retried++;
+    c->progress.retried++;
     c->retry.deadline_ms = c->answered_ms + GIVE_UP_MS;
     if (!retry_after(&c->retry, (struct retry_attempt){.why = why}, now, &last)) {
         error_set(&c->failed, last.code, "nothing came for %.1f s (last: %s)",
@@ -509,8 +554,8 @@ static void end_fetch(struct copy *c, struct fetch *one, struct error *e)
     char hex[CHUNK_HEX];
 
     if (e->code == Q_OK) {
-        c->progress.facts.rows++;
-        c->progress.facts.bytes += manifest_chunk_bytes(&c->run.manifest, one->chunk);
+        c->progress.units++;
+        c->progress.bytes += manifest_chunk_bytes(&c->run.manifest, one->chunk);
         one->used = false;
         return;
     }
@@ -685,9 +730,9 @@ static int fetch_chunks(struct chunk_source *source, struct backup_run *, struct
     if (rv == 0) {
         rv = wire_new(&config, &c->wire, e);
     }
-    progress_begin(&c->progress, "chunks", "copied");
+    c->progress = (struct reporter_step){.unit = "chunks", .done = "copied"};
     for (uint32_t i = 0; backup_find_missing(c->run.backup, i, &i); i++) {
-        c->progress.facts.bytes_total += manifest_chunk_bytes(&c->run.manifest, i);
+        c->progress.bytes_total += manifest_chunk_bytes(&c->run.manifest, i);
     }
     pace_init(&c->pace, c->config->rate, clock_us());
     while (rv == 0 && c->failed.code == Q_OK && !is_done(c)) {
@@ -696,9 +741,9 @@ static int fetch_chunks(struct chunk_source *source, struct backup_run *, struct
             rv = wire_poll(c->wire, TURN_MS, e);
         }
         check_alive(c);
-        progress_show(&c->progress, clock_us());
+        reporter_step(c->config->reporter, c->progress);
     }
-    progress_end(&c->progress);
+    reporter_end(c->config->reporter);
     wire_free(c->wire);
     if (rv == 0 && c->failed.code != Q_OK) {
         *e = c->failed;
@@ -742,7 +787,8 @@ static int open_backup(struct copy *c, enum backup_use use, struct error *e)
            !work_limit_is_over(&limit, is_directory_changing, c) &&
            !whole_file_is_there(c->run.place->env, c->run.place->dir, "meta")) {
         if (!told) {
-            progress_note("waiting for another process that works on %s", c->run.place->dir);
+            reporter_note(c->config->reporter, "waiting for another process that works on %s",
+                          c->run.place->dir);
         }
         told = true;
         clock_pause(ASK_AGAIN_MS);
@@ -756,14 +802,16 @@ static int open_directory(struct copy *c, struct error *e)
 {
     const struct backup_copy *config = c->config;
     enum backup_use use = config->purges ? BACKUP_WRITE : BACKUP_CREATE;
-    int rv = place_open_for(config->args, config->env, config->dir, &c->position, use, &c->run.place, e);
+    struct backup_place_config place = config->place;
 
+    place.owner = &c->position;
+    int rv = backup_place_open(&place, use, &c->run.place, e);
     if (rv == 0) {
         rv = open_backup(c, use, e);
     }
     if (rv == Q_NOT_FOUND && c->run.place != NULL && c->run.place->has_others) {
         return error_append(e, "; those in %s are of another history, and stay until you delete them",
-                            shorten_whole_or(config->dir, "the directory of the backups"));
+                            shorten_whole_or(config->place.dir, "the directory of the backups"));
     }
     return rv;
 }
@@ -794,7 +842,7 @@ static int try_often(struct copy *c, int (*step)(struct copy *c, struct error *e
     int rv;
 
     while (may_try_again(rv = step(c, e)) && retry_after(&retry, failed, clock_ms(), e)) {
-        fprintf(stderr, "quorate: %s; once more\n", e->text);
+        reporter_note(c->config->reporter, "%s; once more", e->text);
         clock_pause(retry.pause_ms);
     }
     return rv;
@@ -806,6 +854,7 @@ static void put_made(const struct copy *c, uint64_t started_us, struct backup_ma
                                      .term = c->run.manifest.term,
                                      .node = c->id,
                                      .from_leader = c->leads,
+                                     .may_lack_writes = c->acknowledged == 0,
                                      .has_others = c->run.place->has_others,
                                      .keeps_versions = backup_place_keeps_versions(c->run.place),
                                      .snapshot_bytes = c->run.manifest.snapshot_bytes,
@@ -823,9 +872,9 @@ static void put_made(const struct copy *c, uint64_t started_us, struct backup_ma
 static int copy_and_prune(struct copy *c, struct error *e)
 {
     TRY(read_from(c->config->from, &c->only, e));
-    TRY(backup_place_check_name(c->config->dir, e));
+    TRY(backup_place_check_name(c->config->place.dir, e));
     TRY(try_often(c, choose_node, e));
-    TRY(c->config->purges ? 0 : owner_env_check_first_backup(c->config->dir, e));
+    TRY(c->config->purges ? 0 : owner_env_check_first_backup(c->config->place.dir, e));
     TRY(open_directory(c, e));
     await_leader(c);
     if (c->acknowledged == 0 && c->only.count == 0) {
@@ -834,88 +883,33 @@ static int copy_and_prune(struct copy *c, struct error *e)
                          "accept that, name a node with --from URL");
     }
     TRY(try_often(c, copy_snapshot, e));
-    if (c->acknowledged == 0) {
-        fprintf(stderr,
-                "warning: no ready leader responds, so the backup from node %" PRIu64
-                " may lack the newest writes\n",
-                c->id);
-    }
-    return backup_run_prune(&c->run, progress_reporter(), &c->prune, e);
+    return backup_run_prune(&c->run, c->config->reporter, &c->prune, e);
 }
 
 int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_made, struct error *e)
 {
+    /* An empty name does not mean "no encryption": it may be a shell variable that is unset in a cron job. */
+    const char *key_file = config->place.key_file;
     struct copy c = {.config = config,
                      .source = {read_manifest, fetch_chunks},
                      .run = {.source = &c.source, .keep = config->keep, .purges = config->purges},
-                     .lacks_key = place_lacks_key(config->args)};
+                     .lacks_key = (key_file == NULL || key_file[0] == '\0') && !config->accepts_plain};
     uint64_t started_us = clock_us();
     int rv = copy_and_prune(&c, e);
     if (rv == 0) {
         put_made(&c, started_us, ret_made);
     }
     if (rv == 0 && config->purges && c.run.place->has_others) {
-        progress_note(
+        reporter_note(
+            config->reporter,
             "%s also has the backups of an earlier cluster, or of another history: they keep their data "
             "until you delete them (quorate backup list names them)",
-            config->dir);
-    } else if (rv == 0 && c.run.place->has_others && strlen(c.run.place->dir) > strlen(config->dir)) {
-        progress_note("the backup is in %s, because %s has those of another history or database",
-                      c.run.place->dir, config->dir);
+            config->place.dir);
+    } else if (rv == 0 && c.run.place->has_others && strlen(c.run.place->dir) > strlen(config->place.dir)) {
+        reporter_note(config->reporter,
+                      "the backup is in %s, because %s has those of another history or database",
+                      c.run.place->dir, config->place.dir);
     }
     backup_run_close(&c.run);
     return rv;
-}
-
-/* ---- the report ---- */
-
-void backup_made_print(const struct backup_made *made)
-{
-    const struct backup_totals *totals = &made->totals;
-    const struct backup_prune *prune = &made->prune;
-
-    printf("backup %" PRIu64 "-%" PRIu64 " from node %" PRIu64 "%s: %.1f MB in %" PRIu32 " chunks, %" PRIu32
-           " of them new (%.1f MB fetched, %.1f MB stored), %" PRIu32 " reused, in %.1f s, of %s\n",
-           made->index, made->term, made->node, made->from_leader ? " (the leader)" : "",
-           (double)made->snapshot_bytes / 1e6, totals->chunks_all, totals->chunks_new,
-           (double)made->fetched_bytes / 1e6, (double)totals->bytes_new / 1e6,
-           totals->chunks_all - totals->chunks_new, (double)made->elapsed_us / 1e6, made->whose.text);
-    if (prune->backups > 0 || prune->purge) {
-        printf("removed %u older backups, %" PRIu64 " chunks", prune->backups, prune->chunks);
-        if (prune->bytes > 0) {
-            printf(", %.1f MB", (double)prune->bytes / 1e6);
-        }
-        if (prune->log_objects > 0) {
-            printf(", %" PRIu64 " objects of the archived log", prune->log_objects);
-        }
-        putchar('\n');
-    }
-    if (prune->purge && made->keeps_versions) {
-        printf("not yet gone: the bucket of %s has versioning, so the removed objects stay as old versions "
-               "until you delete these or a rule of the bucket expires them\n",
-               made->dir);
-    } else if (prune->purge) {
-        printf("purged%s: %s has nothing %sfrom before index %" PRIu64 "\n",
-               made->has_others ? " in part" : "", made->dir, made->has_others ? "of this history " : "",
-               made->index);
-    }
-}
-
-json_t *backup_made_json(const struct backup_made *made)
-{
-    const struct backup_totals *totals = &made->totals;
-    uint64_t ms = made->elapsed_us / 1000;
-    json_t *root =
-        json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:f,s:I,s:o*,s:b,s:b}", "index",
-                  (json_int_t)made->index, "term", (json_int_t)made->term, "node", (json_int_t)made->node,
-                  "bytes", (json_int_t)made->snapshot_bytes, "chunks", (json_int_t)totals->chunks_all,
-                  "chunks_new", (json_int_t)totals->chunks_new, "bytes_new", (json_int_t)totals->bytes_new,
-                  "chunks_reused", (json_int_t)(totals->chunks_all - totals->chunks_new), "bytes_fetched",
-                  (json_int_t)made->fetched_bytes, "pruned", (json_int_t)made->prune.backups, "seconds",
-                  (double)ms / 1e3, "pruned_log_objects", (json_int_t)made->prune.log_objects, "dir",
-                  json_string(made->dir), "old_versions_stay", made->keeps_versions, "other_histories",
-                  made->has_others);
-
-    whose_put_json(&made->whose, root);
-    return root;
 }

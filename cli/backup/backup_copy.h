@@ -1,19 +1,16 @@
 /* backup_copy: backs up the cluster's present database to a directory or an object store, and copies only the
- * chunks that are missing there. Calls block. Progress and notes go to standard error. */
+ * chunks that are missing there. Calls block. */
 #ifndef QUORATE_CLI_BACKUP_BACKUP_COPY_H
 #define QUORATE_CLI_BACKUP_BACKUP_COPY_H
 
-#include "backup/format/backup.h"
 #include "cli/backup/whose.h"
-#include "cli/terminal/args.h"
 #include "clients/c/work_limit.h"
 
 struct backup_copy {
-    /* The parsed command line. The command must define PLACE_OPTIONS and PLACE_PLAIN_OPTION. */
-    const struct args *args;
     struct client *client;
-    struct env *env; /* the interface to the local file system */
-    const char *dir;
+    struct reporter *reporter;
+    struct backup_place_config place; /* without an owner */
+    bool accepts_plain;               /* if true, the backup may lack a key although the nodes encrypt */
     const char *from; /* The node to copy the backup from: "any", "follower", "leader", or a node's URL. */
     uint64_t rate;    /* the download limit in bytes per second; 0 means no limit */
     /* The time limit for the lock of the backup directory, and again for the node to take its snapshot. */
@@ -32,6 +29,7 @@ struct backup_made {
     struct whose whose;
     uint64_t index, term, node;
     bool from_leader;
+    bool may_lack_writes; /* true if no leader has told which writes are acknowledged */
     /* True if the directory also has backups of another cluster, such as this one before a restore. */
     bool has_others;
     bool keeps_versions; /* true if the object store keeps old versions of deleted objects */
@@ -42,16 +40,14 @@ struct backup_made {
 
 /* Checks that FROM is a valid value for the field `from`. Errors: Q_INVALID. */
 [[nodiscard]] int backup_copy_check_from(const char *from, struct error *e);
-/* Makes the backup. Errors: those of place_open(), place_check_plain(), backup_open(), backup_begin() and
- * backup_prune(); Q_NO_LEADER, Q_UNKNOWN or Q_NOT_FOUND if no node provides a backup; Q_TIMEOUT. For a purge
- * also: Q_CORRUPT if damaged manifests remain; Q_MISMATCH if DIR has a backup that is ahead of the cluster. A
- * purge removes nothing before the new backup is durable. */
+/* Makes the backup. Errors: Q_DENIED a node encrypts, and the backup has no key; those of
+ * backup_place_open(), backup_open() and backup_run.h; Q_NO_LEADER, Q_UNKNOWN or Q_NOT_FOUND if no node
+ * provides a backup; Q_TIMEOUT. A purge removes nothing before the new backup is durable. */
 [[nodiscard]] int backup_copy_run(const struct backup_copy *config, struct backup_made *ret_made,
                                   struct error *e);
 
-/* These functions report what a finished backup has copied and removed: as text, or as a JSON object that the
- * caller releases. */
-void backup_made_print(const struct backup_made *made);
-json_t *backup_made_json(const struct backup_made *made);
+/* Returns the ids and the log position that tell which backup folder belongs to a node's cluster. OWN is the
+ * object "quorate" of the node's /status. */
+struct history_mark backup_copy_owner(const json_t *own);
 
 #endif

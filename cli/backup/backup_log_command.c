@@ -1,17 +1,14 @@
 /* backup log: lists the writes in the archived log, with the index and time that quorate restore takes. */
-#include <ctype.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "backup/format/archive_reader.h"
-#include "backup/restore/restore_point.h"
+#include "base/object.h"
 #include "base/utf8.h"
-#include "cli/backup/backup_log_text.h"
+#include "cli/backup/log_search.h"
 #include "cli/backup/place.h"
 #include "cli/backup/time_option.h"
-#include "cli/backup/whose.h"
 #include "cli/terminal/command.h"
 #include "cli/terminal/progress.h"
 #include "clients/c/memory.h"
@@ -32,45 +29,15 @@ static const struct args_option options[] = {
 };
 
 struct listing {
-    const char *find; /* Only writes that contain this text (--find) are listed; NULL lists all writes. */
-    uint64_t since_ms, until_ms;
+    struct log_search search;
     bool json, full;
-    struct backup_place *place;
-    struct whose whose;
-    struct archive_entry entry; /* the archived log entry that was read last */
-    uint64_t printed, bytes;
+    struct opened_backups backups;
+    uint64_t printed;
     bool damaged;
     struct buf line;
-    struct progress progress;
 };
 
 /* ---- one write ---- */
-
-static bool begins_with(const uint8_t *p, const uint8_t *end, const char *wanted)
-{
-    while (*wanted != '\0') {
-        if (p < end && isspace(*p) && isspace((unsigned char)*wanted)) {
-            while (p < end && isspace(*p)) {
-                p++;
-            }
-            wanted += strspn(wanted, " \t\n\v\f\r");
-        } else if (p == end || tolower(*p++) != tolower((unsigned char)*wanted++)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* Returns the first occurrence of the string WANTED in TEXT, or NULL. */
-static const uint8_t *find_text(struct cursor text, const char *wanted)
-{
-    for (const uint8_t *p = text.p; p < text.end; p++) {
-        if (begins_with(p, text.end, wanted)) {
-            return p;
-        }
-    }
-    return NULL;
-}
 
 /* The length of the UTF-8 sequence that begins with this byte. */
 static size_t sequence_bytes(uint8_t first)
@@ -136,11 +103,11 @@ static void put_short(struct listing *l, struct cursor text, const uint8_t *matc
     buf_put_text(&l->line, to != text.end ? "..." : "");
 }
 
-static void print_json(struct listing *l, const struct logged_write *write)
+static void print_json(struct listing *l, const struct archive_entry *entry, const struct logged_write *write)
 {
-    json_t *row = memory_or_end(json_pack("{s:I,s:I,s:s,s:s,s:s%}", "index", (json_int_t)l->entry.index,
-                                          "time_ms", (json_int_t)l->entry.time_ms, "time",
-                                          time_text(l->entry.time_ms).text, "kind", write->kind, "text",
+    json_t *row = memory_or_end(json_pack("{s:I,s:I,s:s,s:s,s:s%}", "index", (json_int_t)entry->index,
+                                          "time_ms", (json_int_t)entry->time_ms, "time",
+                                          time_text(entry->time_ms).text, "kind", write->kind, "text",
                                           l->line.len > 0 ? (const char *)l->line.data : "", l->line.len));
 
     if (cursor_left(&write->sender) > 0) {
@@ -149,116 +116,46 @@ static void print_json(struct listing *l, const struct logged_write *write)
         json_object_set_new(row, "sender", json_stringn((const char *)l->line.data, l->line.len));
     }
     putchar(l->printed == 0 ? '[' : ',');
-    whose_put_json(&l->whose, row);
-    place_put_history(l->place, row);
+    whose_put_json(&l->backups.whose, row);
+    place_put_history(l->backups.place, row);
     json_dumpf(row, stdout, JSON_COMPACT);
     json_decref(row);
 }
 
-static void on_write(void *ctx, const struct logged_write *write)
+static bool on_found(struct log_search *search, const struct archive_entry *entry,
+                     const struct logged_write *write, const uint8_t *match)
 {
-    struct listing *l = ctx;
-    const uint8_t *match = NULL;
+    struct listing *l = CONTAINER_OF(search, struct listing, search);
 
-    if (l->entry.time_ms < l->since_ms || l->entry.time_ms > l->until_ms ||
-        (l->find != NULL && (match = find_text(write->text, l->find)) == NULL)) {
-        return;
-    }
     buf_clear(&l->line);
     put_short(l, write->text, match);
     done_or_end(l->line.failed == Q_OK);
-    progress_end(&l->progress);
+    progress_erase();
     if (l->json) {
-        print_json(l, write);
+        print_json(l, entry, write);
     } else {
         buf_put_u8(&l->line, '\n');
-        printf("%" PRIu64 "  %s  %s", l->entry.index, time_text(l->entry.time_ms).text,
+        printf("%" PRIu64 "  %s  %s", entry->index, time_text(entry->time_ms).text,
                strcmp(write->kind, "transaction") == 0 ? "[transaction] " : "");
         fwrite(l->line.data, 1, l->line.len, stdout);
     }
     l->printed++;
+    return !ferror(stdout);
 }
 
-/* ---- scanning the archived log ---- */
-
-/* Finds the log indexes that may lie between --since and --until, from the names of the archive files. A name
- * has only the file's latest time, so the first file dated after --until is included, too. */
-static void bound_entries(const struct listing *l, const struct archive_list *log, uint64_t *ret_first,
-                          uint64_t *ret_last)
+static void on_skipped(struct log_search *search, const struct error *why)
 {
-    uint64_t early_last = 0; /* the last log index in the archive files dated up to --until */
+    struct listing *l = CONTAINER_OF(search, struct listing, search);
 
-    *ret_first = UINT64_MAX;
-    for (const struct archive_name *o = log->object; o < log->object + log->objects; o++) {
-        if (o->time_ms >= l->since_ms && o->first < *ret_first) {
-            *ret_first = o->first;
-        }
-        if (o->time_ms <= l->until_ms && o->last > early_last) {
-            early_last = o->last;
-        }
-    }
-    *ret_last = early_last;
-    for (const struct archive_name *o = log->object; o < log->object + log->objects; o++) {
-        if (o->last > early_last) {
-            *ret_last = o->last;
-            break;
-        }
-    }
+    fflush(stdout);
+    reporter_note(progress_reporter(), "%s", why->text);
+    l->damaged = l->damaged || why->code != Q_NOT_FOUND;
 }
 
-/* Reads the next archived log entry into l->entry, whose index is 0 after the last. Reports and skips missing
- * and damaged parts of the log. */
-static int next_entry(struct listing *l, struct archive_reader *reader, struct error *e)
-{
-    int rv;
-
-    while ((rv = archive_reader_next(reader, &l->entry, e)) == Q_NOT_FOUND || rv == Q_CORRUPT ||
-           rv == Q_MISMATCH) {
-        progress_end(&l->progress);
-        fflush(stdout);
-        progress_note("%s", e->text);
-        l->damaged = l->damaged || rv != Q_NOT_FOUND;
-        if (!archive_reader_skip(reader)) {
-            l->entry.index = 0;
-            return 0;
-        }
-    }
-    return rv;
-}
-
-static int list_entries(struct listing *l, const struct restore_source *s, uint64_t first, uint64_t last,
-                        struct error *e)
-{
-    const struct archive_reader_config config = {.env = s->env, .dir = s->dir, .after = first - 1};
-    struct log_text *text = log_text_new(on_write, l);
-    struct archive_reader *reader = NULL;
-    bool shows_progress = progress_is_shown(l->find != NULL && !l->json ? NULL : stdout);
-    int rv = archive_reader_open(&config, &reader, e);
-
-    progress_begin(&l->progress, "entries", "read");
-    while (rv == 0 && l->entry.index < last && !ferror(stdout) && (rv = next_entry(l, reader, e)) == 0 &&
-           l->entry.index != 0) {
-        uint64_t done = l->entry.index - first + 1;
-
-        if (l->entry.type == ARCHIVE_COMMANDS) {
-            log_text_add(text, l->entry.data, l->entry.len);
-        }
-        l->bytes += l->entry.len;
-        if (shows_progress) {
-            progress_step(&l->progress, done, l->bytes,
-                          (uint64_t)((double)l->bytes / (double)done * (double)(last - first + 1)));
-        }
-    }
-    progress_end(&l->progress);
-    archive_reader_close(reader);
-    log_text_free(text);
-    return rv;
-}
+/* ---- the listing ---- */
 
 static int list_source(struct listing *l, const struct restore_source *s, struct error *e)
 {
-    uint64_t first, last;
-
     if (s->log.objects == 0) {
         return error_set(e, Q_NOT_FOUND,
                          "%s has no archived log behind its oldest backup: nodes write one into their "
@@ -266,13 +163,15 @@ static int list_source(struct listing *l, const struct restore_source *s, struct
                          s->dir);
     }
     if (!l->json) {
-        progress_note("the archived log of %s", l->whose.text);
+        progress_note("the archived log of %s", l->backups.whose.text);
     }
     if (!l->json && s->history.text[0] != '\0') {
         progress_note("to restore the state before a line, use --before INDEX%s", s->history.text);
     }
-    bound_entries(l, &s->log, &first, &last);
-    int rv = first <= last ? list_entries(l, s, first, last, e) : 0;
+    if (progress_is_shown(l->search.find != NULL && !l->json ? NULL : stdout)) {
+        l->search.reporter = progress_reporter();
+    }
+    int rv = log_search_run(&l->search, s, e);
     if (rv == 0 && l->json) {
         puts(l->printed == 0 ? "[]" : "]");
     } else if (rv == 0 && l->printed == 0) {
@@ -282,7 +181,7 @@ static int list_source(struct listing *l, const struct restore_source *s, struct
     return rv;
 }
 
-static int take_options(const struct args *a, uint64_t now_ms, struct listing *l, struct error *e)
+static int take_options(const struct args *a, uint64_t now_ms, struct log_search *l, struct error *e)
 {
     TRY(time_option(a, "since", now_ms, &l->since_ms, e));
     TRY(time_option(a, "until", now_ms, &l->until_ms, e));
@@ -294,30 +193,20 @@ static int take_options(const struct args *a, uint64_t now_ms, struct listing *l
 
 static int run_backup_log(const struct args *a, struct env *env, struct error *e)
 {
-    struct listing l = {
-        .find = args_text(a, "find"), .json = args_flag(a, "json"), .full = args_flag(a, "full")};
-    struct restore_source source = {.backup = NULL};
+    struct listing l = {.search = {.find = args_text(a, "find"), .found = on_found, .skipped = on_skipped},
+                        .json = args_flag(a, "json"),
+                        .full = args_flag(a, "full")};
 
-    if (take_options(a, env_wall_ms(env), &l, e) != 0) {
+    if (take_options(a, env_wall_ms(env), &l.search, e) != 0) {
         return OUTCOME_USAGE;
     }
     buf_init(&l.line, SIZE_MAX / 2);
-    const struct restore_target target = {.at_ms = l.until_ms != UINT64_MAX ? l.until_ms : 0};
-    int rv = place_open_history(a, env, a->words[0], &target, BACKUP_READ, &l.place, NULL, e);
+    const struct restore_target target = {.at_ms = l.search.until_ms != UINT64_MAX ? l.search.until_ms : 0};
+    int rv = place_open_backups(a, env, &target, BACKUP_READ, &l.backups, e);
     if (rv == 0) {
-        rv = restore_source_open(l.place, BACKUP_READ, &source, e);
+        rv = list_source(&l, &l.backups.source, e);
     }
-    if (rv == 0) {
-        rv = whose_read(l.place, NULL, &l.whose, e);
-    }
-    if (rv == 0) {
-        rv = whose_check(&l.whose, a, a->words[0], BACKUP_READ, e);
-    }
-    if (rv == 0) {
-        rv = list_source(&l, &source, e);
-    }
-    restore_source_close(&source);
-    backup_place_close(l.place);
+    place_close_backups(&l.backups);
     buf_close(&l.line);
     if (rv == 0 && l.damaged) {
         return OUTCOME_SILENT;

@@ -6,9 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/real_text.h"
 #include "base/shorten.h"
-#include "cli/common/json_text.h"
-#include "clients/c/memory.h"
 #include "storage/command/batch.h"
 #include "storage/command/command.h"
 
@@ -30,12 +29,16 @@ struct log_text {
     struct buf text;
     struct part part[PARTS_MAX]; /* the most recently read parts of commands that span several log entries */
     unsigned next_part;
+    bool lacks_memory;
 };
 
 struct log_text *log_text_new(void (*tell)(void *ctx, const struct logged_write *write), void *ctx)
 {
-    struct log_text *t = memory_or_end(calloc(1, sizeof *t));
+    struct log_text *t = calloc(1, sizeof *t);
 
+    if (t == NULL) {
+        return NULL;
+    }
     t->tell = tell;
     t->ctx = ctx;
     buf_init(&t->text, SIZE_MAX / 2);
@@ -47,6 +50,9 @@ struct log_text *log_text_new(void (*tell)(void *ctx, const struct logged_write 
 
 void log_text_free(struct log_text *t)
 {
+    if (t == NULL) {
+        return;
+    }
     for (unsigned i = 0; i < PARTS_MAX; i++) {
         buf_close(&t->part[i].bytes);
     }
@@ -62,8 +68,10 @@ static void put_cursor(struct buf *b, struct cursor bytes)
 /* Passes t->text, the description of one logged write, and its KIND to the callback. Then clears t->text. */
 static void tell_text(struct log_text *t, const char *kind)
 {
-    done_or_end(t->text.failed == Q_OK);
-    t->tell(t->ctx, &(struct logged_write){kind, cursor_of(t->text.data, t->text.len), t->sender});
+    t->lacks_memory |= t->text.failed != Q_OK;
+    if (!t->lacks_memory) {
+        t->tell(t->ctx, &(struct logged_write){kind, cursor_of(t->text.data, t->text.len), t->sender});
+    }
     buf_clear(&t->text);
 }
 
@@ -84,13 +92,13 @@ __attribute__((format(printf, 3, 4))) static void tell_line(struct log_text *t, 
 
 static void put_value(struct buf *b, const struct value *v)
 {
-    char real[JSON_TEXT_REAL_MAX];
+    char real[REAL_TEXT_MAX];
 
     switch (v->type) {
     case VALUE_NULL: buf_put_text(b, "NULL"); break;
     case VALUE_INTEGER: buf_printf(b, "%" PRId64, v->integer); break;
     case VALUE_REAL:
-        json_text_real(v->real, real);
+        real_text(v->real, real);
         buf_put_text(b, real);
         break;
     case VALUE_TEXT:
@@ -210,7 +218,7 @@ static void keep_part(struct log_text *t, const struct load_command *step)
         p->number = step->number;
         buf_clear(&p->bytes);
         put_cursor(&p->bytes, step->bytes);
-        done_or_end(p->bytes.failed == Q_OK);
+        t->lacks_memory |= p->bytes.failed != Q_OK;
     }
 }
 
@@ -245,7 +253,7 @@ static void tell_parts(struct log_text *t, const struct load_command *step)
     for (uint64_t i = 1; i <= step->number && (p = find_part(t, step->load, i)) != NULL; i++) {
         buf_put_bytes(&whole, p->bytes.data, p->bytes.len);
     }
-    done_or_end(whole.failed == Q_OK);
+    t->lacks_memory |= whole.failed != Q_OK;
     if (p == NULL || whole.len == 0) {
         tell_line(t, "unknown", "a request of about %" PRIu64 " MiB, whose text is not shown", step->number);
     } else if (whole.data[0] == 0) {
@@ -271,16 +279,16 @@ static void tell_step(struct log_text *t, const struct load_command *step)
     }
 }
 
-void log_text_add(struct log_text *t, const void *p, size_t n)
+int log_text_add(struct log_text *t, const void *p, size_t n, struct error *e)
 {
     struct batch batch;
     struct command c;
-    struct error e;
+    struct error why;
 
-    if (batch_decode(p, n, &batch, &e) != 0) {
+    if (batch_decode(p, n, &batch, &why) != 0) {
         t->sender = cursor_of(NULL, 0);
-        tell_line(t, "unknown", "an entry that this release cannot read: %s", e.text);
-        return;
+        tell_line(t, "unknown", "an entry that this release cannot read: %s", why.text);
+        batch.commands = 0;
     }
     for (uint32_t i = 0; i < batch.commands; i++) {
         if (!decode(t, cursor_blob(&batch.command), &c)) {
@@ -292,4 +300,5 @@ void log_text_add(struct log_text *t, const void *p, size_t n)
             tell_command(t, &c);
         }
     }
+    return t->lacks_memory ? error_set(e, Q_NOMEM, "out of memory for the text of a log entry") : 0;
 }

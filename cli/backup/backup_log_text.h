@@ -1,4 +1,4 @@
-/* backup_log_text: turns log entries into one text for each statement or other write. Reads are left out. An
+/* log_text: turns log entries into one text for each statement or other write. Reads are left out. An
  * entry does not say whether its statements succeeded. */
 #ifndef QUORATE_CLI_BACKUP_BACKUP_LOG_TEXT_H
 #define QUORATE_CLI_BACKUP_BACKUP_LOG_TEXT_H
@@ -17,12 +17,12 @@ struct logged_write {
 
 struct log_text;
 
-/* Makes a log decoder that calls TELL for each write. TELL's argument is valid only during that call. Ends
- * the process if out of memory. */
+/* Makes a log decoder that calls TELL for each write. TELL's argument is valid only during that call. Returns
+ * NULL if out of memory. */
 struct log_text *log_text_new(void (*tell)(void *ctx, const struct logged_write *write), void *ctx);
-void log_text_free(struct log_text *t);
+void log_text_free(struct log_text *t); /* accepts NULL */
 /* Decodes P, the N bytes of commands in the next log entry. A command that spans several entries is reported
- * when the last of them is added. */
-void log_text_add(struct log_text *t, const void *p, size_t n);
+ * when the last of them is added. Errors: Q_NOMEM. */
+[[nodiscard]] int log_text_add(struct log_text *t, const void *p, size_t n, struct error *e);
 
 #endif

@@ -49,7 +49,7 @@ static json_t *writes_of(const struct buf *entry)
     json_t *writes = memory_or_end(json_array());
     struct log_text *text = log_text_new(add_write, writes);
 
-    log_text_add(text, entry->data, entry->len);
+    done_or_end(text != NULL && log_text_add(text, entry->data, entry->len, NULL) == 0);
     log_text_free(text);
     if (json_array_size(writes) == 0) {
         json_array_append_new(writes, json_string("a part of a large request or of a load, or a read"));

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <libgen.h>
-#include <limits.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,13 +11,11 @@
 #include <unistd.h>
 
 #include "base/whole_file.h"
-#include "cli/common/files.h"
-#include "cli/common/input.h"
-#include "clients/c/memory.h"
 #include "cluster/directory/restoring.h"
 #include "cluster/directory/seed.h"
 #include "env/crypt/file_header.h"
 #include "env/machine_memory.h"
+#include "env/sqlite_file.h"
 #include "storage/command/instruction_limit.h"
 #include "storage/sqlite/read_meter.h"
 #include "storage/transfer/adopt.h"
@@ -49,11 +46,11 @@ static void on_entry(void *ctx, const char *name)
     }
 }
 
-static int make_empty_dir(struct restore *r, struct error *e)
+static int make_empty_dir(struct restore_node *r, struct error *e)
 {
     char found[64] = "";
 
-    TRY(files_make_folder(r->dir, e));
+    TRY(r->make_dir(r->dir, e));
     TRY(restoring_check(r->env, r->dir, e));
     TRY(env_list_dir(r->env, r->dir, on_entry, found, e));
     if (found[0] != 0) {
@@ -69,7 +66,7 @@ static int make_empty_dir(struct restore *r, struct error *e)
 
 /* Creates and opens the empty target directory. If an encryption key is configured, no unencrypted data is
  * ever written to the directory. */
-static int prepare_dir(struct restore *r, struct seed_config *config, struct error *e)
+static int prepare_dir(struct restore_node *r, struct seed_config *config, struct error *e)
 {
     int rv = make_empty_dir(r, e);
 
@@ -86,17 +83,22 @@ static int prepare_dir(struct restore *r, struct seed_config *config, struct err
 
 /* Empties the directory after a failure, so that the restore can be repeated. The mark of an unfinished
  * restore is deleted last, so it stays if anything else does. */
-static void remove_made(const struct restore *r)
+static void remove_made(const struct restore_node *r)
 {
     const char *const kept[] = {RESTORING_NAME, lost_and_found, NULL};
     struct error ignored;
 
-    if (r->made && files_empty_folder(r->dir, kept)) {
+    if (r->made && r->empty_dir(r->dir, kept)) {
         (void)restoring_end(r->env, r->dir, &ignored);
     }
 }
 
 /* ---- from a backup ---- */
+
+static int check_hashed(bool is_hashed, struct error *e)
+{
+    return is_hashed ? 0 : error_set(e, Q_NOMEM, "out of memory for the id of the new cluster");
+}
 
 bool restore_is_of_one_backup(const struct restore_database *d)
 {
@@ -105,29 +107,31 @@ bool restore_is_of_one_backup(const struct restore_database *d)
 
 /* Computes the hash from which the new cluster's id is derived. With --at or --before, the hash depends on
  * the restored state, and not on the backup at which the log replay began. */
-static void name_origin(const struct restore_database *d, uint8_t ret_origin[CLUSTER_ORIGIN_BYTES])
+static int name_origin(const struct restore_database *d, uint8_t ret_origin[CLUSTER_ORIGIN_BYTES],
+                       struct error *e)
 {
     const struct manifest *m = &d->manifest;
     struct buf text;
 
     if (restore_is_of_one_backup(d)) {
         memcpy(ret_origin, m->hash, CLUSTER_ORIGIN_BYTES);
-        return;
+        return 0;
     }
     buf_init(&text, PATH_BYTES);
     buf_put_bytes(&text, m->cluster_id, sizeof m->cluster_id);
     buf_put_u64(&text, d->at.index);
     buf_put_u64(&text, d->at.term);
     buf_put_bytes(&text, d->at.digest, DIGEST_BYTES);
-    done_or_end(text.failed == Q_OK &&
-                EVP_Digest(text.data, text.len, ret_origin, NULL, EVP_sha256(), NULL) == 1);
+    bool is_hashed =
+        text.failed == Q_OK && EVP_Digest(text.data, text.len, ret_origin, NULL, EVP_sha256(), NULL) == 1;
     buf_close(&text);
+    return check_hashed(is_hashed, e);
 }
 
 /* Fails if the new cluster lacks the old one's option foreign-keys, and warns if it lacks sql-instructions. A
  * restore does not copy these options from the backup, because the operator must also give them to every
  * node. AT describes the restored database. */
-static int check_old_options(struct restore *r, const struct store_position *at, struct error *e)
+static int check_old_options(struct restore_node *r, const struct store_position *at, struct error *e)
 {
     uint64_t instructions;
     bool foreign_keys;
@@ -148,15 +152,14 @@ static int check_old_options(struct restore *r, const struct store_position *at,
     return 0;
 }
 
-static int from_backup(struct restore *r, struct seed_config *config, struct error *e)
+static int from_backup(struct restore_node *r, struct seed_config *config, struct error *e)
 {
     struct restore_database *d = r->database;
     TRY(prepare_dir(r, config, e));
     TRY(restore_database_make(d, r->files.env, r->files.vfs, r->dir, e));
     config->digest = d->at.digest;
-    name_origin(d, config->origin);
     snprintf(r->name, sizeof r->name, "%s", d->manifest.cluster_name);
-    return 0;
+    return name_origin(d, config->origin, e);
 }
 
 /* ---- from an SQLite file ---- */
@@ -167,43 +170,72 @@ static bool same_file(const struct stat *a, const struct stat *b)
            a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
 }
 
+static void report(const struct restore_node *r, const char *stage, uint64_t bytes)
+{
+    reporter_step(r->reporter,
+                  (struct reporter_step){.stage = stage, .bytes = bytes, .bytes_total = r->file_bytes});
+}
+
 static void count_read(void *ctx, uint64_t bytes)
 {
-    struct restore *r = ctx;
+    struct restore_node *r = ctx;
 
     r->read_bytes += bytes;
     if (r->read_bytes % STEP_BYTES < bytes) {
-        progress_follow(&r->progress, "restoring", r->read_bytes / FILE_READS, r->file_bytes);
+        report(r, "restoring", r->read_bytes / FILE_READS);
     }
+}
+
+/* Calls EACH for the consecutive pieces of the source file. FLAGS are those of env_open(). */
+static int read_source(const struct restore_node *r, struct env *env, unsigned flags,
+                       int (*each)(const struct restore_node *r, void *ctx, uint64_t at, struct cursor piece,
+                                   struct error *e),
+                       void *ctx, struct error *e)
+{
+    uint8_t *p = malloc(READ_BYTES);
+    struct env_file *file = NULL;
+    size_t n = READ_BYTES;
+    int rv = p != NULL ? env_open(env, r->from, flags, &file, e)
+                       : error_set(e, Q_NOMEM, "out of memory to read %s", r->from);
+
+    for (uint64_t at = 0; rv == 0 && n == READ_BYTES; at += n) {
+        rv = env_read(env, file, at, p, READ_BYTES, &n, e);
+        if (rv == 0 && n > 0) {
+            rv = each(r, ctx, at, cursor_of(p, n), e);
+        }
+    }
+    env_close(env, file);
+    free(p);
+    return rv;
+}
+
+static int hash_piece(const struct restore_node *r, void *hash, uint64_t at, struct cursor piece,
+                      struct error *e)
+{
+    report(r, "reading the file", at);
+    return check_hashed(EVP_DigestUpdate(hash, piece.p, cursor_left(&piece)) == 1, e);
 }
 
 /* Computes the SHA-256 of the source file. The cluster id is derived from it, so all machines that restore
  * this file get the same id. */
-static int hash_file(struct restore *r, uint8_t ret_hash[CLUSTER_ORIGIN_BYTES], struct error *e)
+static int hash_file(const struct restore_node *r, uint8_t ret_hash[CLUSTER_ORIGIN_BYTES], struct error *e)
 {
-    EVP_MD_CTX *hash = memory_or_end(EVP_MD_CTX_new());
-    uint8_t *p = memory_or_end(malloc(READ_BYTES));
-    struct env_file *f = NULL;
-    uint64_t at = 0;
-    size_t n = READ_BYTES;
-    int rv = env_open(r->env, r->from, 0, &f, e);
+    EVP_MD_CTX *hash = EVP_MD_CTX_new();
+    int rv = check_hashed(hash != NULL && EVP_DigestInit_ex(hash, EVP_sha256(), NULL) == 1, e);
 
-    done_or_end(EVP_DigestInit_ex(hash, EVP_sha256(), NULL) == 1);
-    for (; rv == 0 && n == READ_BYTES; at += n) {
-        rv = env_read(r->env, f, at, p, READ_BYTES, &n, e);
-        done_or_end(rv != 0 || EVP_DigestUpdate(hash, p, n) == 1);
-        progress_follow(&r->progress, "reading the file", at, r->file_bytes);
+    if (rv == 0) {
+        rv = read_source(r, r->env, 0, hash_piece, hash, e);
     }
-    done_or_end(EVP_DigestFinal_ex(hash, ret_hash, NULL) == 1);
-    env_close(r->env, f);
-    free(p);
+    if (rv == 0) {
+        rv = check_hashed(EVP_DigestFinal_ex(hash, ret_hash, NULL) == 1, e);
+    }
     EVP_MD_CTX_free(hash);
     return rv;
 }
 
 /* Fails if the SQLite file being restored was written by a node, and since then its rows have changed or a
  * bit has flipped. Any other change leaves the rows the same. */
-static int check_pages(const struct restore *r, const struct adopt_notes *notes, struct error *e)
+static int check_pages(const struct restore_node *r, const struct adopt_notes *notes, struct error *e)
 {
     char flipped[80] = "";
 
@@ -232,13 +264,20 @@ bool restore_is_encrypted(const char *path)
     return encrypted;
 }
 
+static int write_piece(const struct restore_node *r, void *file, uint64_t at, struct cursor piece,
+                       struct error *e)
+{
+    return env_write(r->files.env, file, at, piece.p, cursor_left(&piece), e);
+}
+
 /* Copies the database of an encrypted node into the target directory R->dir. SQLite cannot read the original
  * in place: during a restore it decrypts with the target directory's data keys, but the original is encrypted
  * with those of the source node. */
-static int copy_encrypted(const struct restore *r, char ret_copy[WHOLE_FILE_PATH_MAX], struct error *e)
+static int copy_encrypted(const struct restore_node *r, char ret_copy[WHOLE_FILE_PATH_MAX], struct error *e)
 {
     char path[PATH_BYTES];
     struct crypt_dir of_node = {.env = NULL};
+    struct env_file *copy = NULL;
     int rv = whole_file_path(r->dir, RESTORE_DATABASE_NAME "-source", ret_copy, e);
 
     snprintf(path, sizeof path, "%s", r->from);
@@ -250,13 +289,17 @@ static int copy_encrypted(const struct restore *r, char ret_copy[WHOLE_FILE_PATH
                        r->from);
     }
     if (rv == 0) {
-        rv = files_copy_database(of_node.env, r->from, r->files.env, ret_copy, e);
+        rv = env_open(r->files.env, ret_copy, ENV_CREATE | ENV_WRITE, &copy, e);
+    }
+    if (rv == 0) {
+        rv = read_source(r, of_node.env, ENV_DATABASE, write_piece, copy, e);
+        env_close(r->files.env, copy);
     }
     crypt_dir_close(&of_node);
     return rv;
 }
 
-static int adopt_file(const struct restore *r, struct adopt_notes *ret_notes, struct error *e)
+static int adopt_file(const struct restore_node *r, struct adopt_notes *ret_notes, struct error *e)
 {
     char to[WHOLE_FILE_PATH_MAX], copy[WHOLE_FILE_PATH_MAX];
     bool copies = r->open_dir != NULL && restore_is_encrypted(r->from);
@@ -269,12 +312,12 @@ static int adopt_file(const struct restore *r, struct adopt_notes *ret_notes, st
     TRY(store_adopt(copies ? copy : r->from, to, r->files.vfs, r->foreign_keys,
                     share < CACHE_MAX ? share : CACHE_MAX, ret_notes, e));
     if (copies) {
-        return files_delete(copy, e);
+        return env_unlink(r->env, copy, e);
     }
     return 0;
 }
 
-static int adopt_unchanged_file(struct restore *r, struct seed_config *config, struct error *e)
+static int from_file(struct restore_node *r, struct seed_config *config, struct error *e)
 {
     struct adopt_notes notes = {.differing = ""};
     struct stat before, after;
@@ -282,7 +325,8 @@ static int adopt_unchanged_file(struct restore *r, struct seed_config *config, s
     if (stat(r->from, &before) != 0 || access(r->from, R_OK) != 0) {
         return error_errno(e, errno, "cannot read %s", r->from);
     }
-    TRY(input_check_alone(r->from, e));
+    TRY(sqlite_file_check_alone(r->from, e));
+    snprintf(r->name, sizeof r->name, "quorate");
     r->file_bytes = (uint64_t)before.st_size;
     if (r->count > 1) {
         TRY(hash_file(r, config->origin, e));
@@ -303,22 +347,14 @@ static int adopt_unchanged_file(struct restore *r, struct seed_config *config, s
             "These tables got the new values: %s. Rebuild the full-text tables that index these columns",
             r->from, notes.renewed);
     }
-    TRY(input_check_alone(r->from, e));
+    TRY(sqlite_file_check_alone(r->from, e));
     if (stat(r->from, &after) != 0 || !same_file(&before, &after)) {
         return error_set(e, Q_CONFLICT, "%s was written meanwhile: end what uses it", r->from);
     }
     return 0;
 }
 
-static int from_file(struct restore *r, struct seed_config *config, struct error *e)
-{
-    int rv = adopt_unchanged_file(r, config, e);
-
-    snprintf(r->name, sizeof r->name, "quorate");
-    return rv;
-}
-
-static void note_digests(struct restore *r, const struct seed_notes *notes)
+static void note_digests(struct restore_node *r, const struct seed_notes *notes)
 {
     if (notes->differing[0] != '\0' && r->database != NULL) {
         restore_note(
@@ -333,7 +369,7 @@ static void note_digests(struct restore *r, const struct seed_notes *notes)
     }
 }
 
-static int make_node(struct restore *r, struct error *e)
+static int make_node(struct restore_node *r, struct error *e)
 {
     struct seed_notes notes = {.other_digest = false};
     struct store_position at;
@@ -376,7 +412,7 @@ static int make_node(struct restore *r, struct error *e)
     return restoring_end(r->env, r->dir, e);
 }
 
-int restore_run(struct restore *r, struct error *e)
+int restore_node_run(struct restore_node *r, struct error *e)
 {
     if (r->database == NULL) {
         read_meter_begin(count_read, r);
@@ -384,7 +420,7 @@ int restore_run(struct restore *r, struct error *e)
     int rv = make_node(r, e);
 
     read_meter_end();
-    progress_end(&r->progress);
+    reporter_end(r->reporter);
     crypt_dir_close(&r->files);
     if (rv != 0) {
         remove_made(r);

@@ -1,5 +1,5 @@
-/* restore: makes the data directory of a node of a new cluster, from backups or from an SQLite file. No node
- * runs in that directory meanwhile. The module does not read the command line.
+/* restore_node: makes the data directory of a node of a new cluster, from backups or from an SQLite file. No
+ * node runs in that directory meanwhile.
  *
  * The source stays unchanged. DIR has a marker file (cluster/directory/restoring.h) until it is complete, so
  * quorated and a second restore refuse the directory of an interrupted restore. A failed restore leaves DIR
@@ -8,14 +8,19 @@
 #define QUORATE_CLI_BACKUP_RESTORE_H
 
 #include "backup/restore/restore_database.h"
-#include "cli/terminal/progress.h"
 #include "cluster/transport/peers.h"
 #include "env/crypt/crypt_dir.h"
 
 enum { RESTORE_NAME_MAX = 256 };
 
-struct restore {
+struct restore_node {
     struct env *env;
+    struct reporter *reporter;
+    /* Makes the private directory DIR durably, unless it exists. */
+    int (*make_dir)(const char *dir, struct error *e);
+    /* Deletes all in DIR but the names in KEPT, which ends with NULL. Returns false if something else is
+     * left. */
+    bool (*empty_dir)(const char *dir, const char *const kept[]);
     /* This callback opens a directory like crypt_dir_open(), with the operator's master key if there is one.
      * If this field is NULL, the restored directory is not encrypted. */
     int (*open_dir)(void *ctx, const char *dir, enum crypt_dir_use use, struct crypt_dir *ret_dir,
@@ -46,16 +51,15 @@ struct restore {
     struct crypt_dir files;
     /* True if the target directory was empty, so that this restore made all files in it. */
     bool made;
-    struct progress progress; /* The progress display for a restore from an SQLite file. */
     uint64_t file_bytes, read_bytes;
 };
 
 /* Creates a node's data directory DIR from backups or from the SQLite file FROM. The call blocks. Errors:
  * Q_NOT_FOUND if FROM does not exist; Q_CONFLICT if DIR is not empty, or FROM is in use or has data in its
  * WAL; Q_INVALID if FROM is empty, or the new cluster would stop enforcing foreign keys; Q_MISMATCH if FROM
- * has changed since a node wrote it; those of the callback OPEN_DIR, restore_database_make(), store_adopt()
+ * has changed since a node wrote it; those of the callbacks, restore_database_make(), store_adopt()
  * and seed_make(). */
-[[nodiscard]] int restore_run(struct restore *r, struct error *e);
+[[nodiscard]] int restore_node_run(struct restore_node *r, struct error *e);
 
 /* True if PATH is a file of an encrypted node. Only a restore into a directory can read it. */
 bool restore_is_encrypted(const char *path);

@@ -15,7 +15,6 @@
 #include "cli/access/access.h"
 #include "cli/access/answer_print.h"
 #include "cli/backup/restore.h"
-#include "cli/backup/restore_file.h"
 #include "cli/backup/time_option.h"
 #include "cli/common/files.h"
 #include "cli/import/tables/restore_table.h"
@@ -27,6 +26,7 @@
 #include "clients/c/trust.h"
 #include "cluster/directory/members.h"
 #include "env/address.h"
+#include "env/sqlite_file.h"
 
 static const struct args_option options[] = {
     RESTORE_MOMENT_OPTIONS,
@@ -57,12 +57,10 @@ struct job {
     const char *from;
     bool of_backups; /* True if the restore reads from backups, and false if it reads from an SQLite file. */
     struct backup_place *place;
-    char history[BACKUP_PLACE_FOLDER_MAX]; /* of PLACE, as --history names it */
     struct whose whose;
     struct restore_database database;
     struct replay_left_out left_out;
     struct restore_notes notes;
-    struct progress progress;
     uint64_t started_us;
 };
 
@@ -160,11 +158,14 @@ static int take_target(struct job *job, struct error *e)
 
 static int check_whose(const struct job *job, struct client *client, struct error *e)
 {
-    int rv = client != NULL ? whose_check_cluster(&job->whose, job->args, job->from, client, e)
-                            : whose_check(&job->whose, job->args, job->from, BACKUP_READ, e);
+    const struct args *a = job->args;
+    int rv = client != NULL ? whose_check_cluster(&job->whose, place_wanted(a), job->from, client,
+                                                  args_knows(a, "replace") && args_flag(a, "replace"),
+                                                  progress_reporter(), e)
+                            : whose_check(&job->whose, place_wanted(a), job->from, BACKUP_READ, e);
 
     if (rv == Q_MISMATCH) {
-        place_note_databases(job->args, job->env, job->from);
+        place_note_databases(a, job->env, job->from);
     }
     return rv;
 }
@@ -173,30 +174,10 @@ static int open_backups(struct job *job, struct client *client, struct error *e)
 {
     const struct restore_database *d = &job->database;
 
-    TRY(place_open_history(job->args, job->env, job->from, &d->target, BACKUP_READ, &job->place, job->history,
-                           e));
+    TRY(place_open_history(job->args, job->env, job->from, &d->target, BACKUP_READ, &job->place, e));
     TRY(restore_database_open(&job->database, job->place, e));
     TRY(whose_read(job->place, &d->source.backup->catalog->entry[d->point.backup], &job->whose, e));
     return check_whose(job, client, e);
-}
-
-/* Other errors of the file are reported where it is opened. */
-static int check_is_database(const char *path, const struct stat *st, struct error *e)
-{
-    static const char magic[] = "SQLite format 3";
-    char head[sizeof magic] = "";
-    FILE *file = S_ISREG(st->st_mode) ? fopen(path, "rbe") : NULL;
-
-    if (file == NULL) {
-        return 0;
-    }
-    bool is_other = fread(head, 1, sizeof head, file) > 0 && memcmp(head, magic, sizeof magic) != 0;
-    fclose(file);
-    if (is_other && !restore_is_encrypted(path)) {
-        return error_set(e, Q_INVALID, "%s is not a database of SQLite; for SQL text, use quorate load",
-                         path);
-    }
-    return 0;
 }
 
 /* Where root is denied, it may still open backups as their owner, but no SQLite file. */
@@ -241,7 +222,10 @@ static int open_source(struct job *job, struct client *client, struct error *e)
                   job->from);
         return OUTCOME_USAGE;
     }
-    TRY(check_is_database(job->from, &st, e));
+    if (sqlite_file_kind(job->from) == SQLITE_FILE_OTHER && !restore_is_encrypted(job->from)) {
+        return error_set(e, Q_INVALID, "%s is not a database of SQLite; for SQL text, use quorate load",
+                         job->from);
+    }
     command_warn_unused(a, "history", "with an SQLite file");
     command_warn_unused(a, "backup-credentials", "with an SQLite file");
     command_warn_unused(a, "backup-key-file", "with an SQLite file");
@@ -252,23 +236,7 @@ static int open_source(struct job *job, struct client *client, struct error *e)
     return 0;
 }
 
-/* ---- progress and the report ---- */
-
-static void show_phase(void *progress, const char *unit, const char *done)
-{
-    if (unit != NULL) {
-        progress_begin(progress, unit, done);
-    } else {
-        progress_end(progress);
-    }
-}
-
-static int show_step(void *progress, uint64_t units, uint64_t bytes, uint64_t bytes_total,
-                     UNUSED struct error *e)
-{
-    progress_step(progress, units, bytes, bytes_total);
-    return 0;
-}
+/* ---- the report ---- */
 
 static double seconds_of(const struct job *job)
 {
@@ -284,7 +252,7 @@ static int tell_json(const struct job *job, json_t *object)
     if (job->of_backups) {
         sodium_bin2hex(digest, sizeof digest, d->at.digest, sizeof d->at.digest);
         json_object_set_new(object, "digest", json_string(digest));
-        json_object_set_new(object, "history_folder", json_string(job->history));
+        place_put_history(job->place, object);
         whose_put_json(&job->whose, object);
         left_out_put_json(&job->left_out, object);
         json_object_update_missing_new(
@@ -336,7 +304,7 @@ static int job_init(struct job *job, const struct args *a, struct env *env, stru
         .database = {.ignores_digests = args_flag(a, "ignore-digests"),
                      .left_out = &job->left_out,
                      .notes = &job->notes,
-                     .progress = {show_phase, show_step, &job->progress}},
+                     .reporter = progress_reporter()},
         .started_us = clock_us(),
     };
     return take_target(job, e) == 0 ? 0 : OUTCOME_USAGE;
@@ -351,17 +319,33 @@ static void job_close(struct job *job)
 
 /* ---- restoring to a file ---- */
 
+/* Leaves nothing after a failure or a signal. */
+static int write_file(struct job *job, const char *path, uint64_t *ret_bytes, struct error *e)
+{
+    struct files_draft draft;
+    struct stat st = {.st_size = 0};
+
+    TRY(files_check_new_database(path, e)); /* again: opening the backups may have taken long */
+    TRY(files_begin_database(&draft, path, RESTORE_DATABASE_NAME, e));
+    int rv = restore_database_make(&job->database, job->env, NULL, draft.folder, e);
+    if (rv == 0 && stat(draft.part, &st) != 0) {
+        rv = error_errno(e, errno, "cannot write %s", path);
+    }
+    *ret_bytes = (uint64_t)st.st_size;
+    return files_end(&draft, rv, e);
+}
+
 static int to_file(struct job *job, struct error *e)
 {
     const char *path = args_text(job->args, "file");
     uint64_t bytes = 0;
-    int rv = restore_file_check(path, e);
+    int rv = files_check_new_database(path, e);
 
     if (rv != 0) {
         return rv == Q_INVALID ? OUTCOME_USAGE : rv;
     }
     TRY(open_source(job, NULL, e));
-    TRY(restore_file(&job->database, job->env, path, &bytes, e));
+    TRY(write_file(job, path, &bytes, e));
     if (job->place->sealed != NULL) {
         progress_note("the backups are encrypted, but %s is not", path);
     }
@@ -510,7 +494,7 @@ static int to_table(struct job *job, struct error *e)
 
 /* ---- restoring a node's directory ---- */
 
-static int take_members(const struct args *a, struct peers_member members[PEERS_MAX], struct restore *r,
+static int take_members(const struct args *a, struct peers_member members[PEERS_MAX], struct restore_node *r,
                         struct error *e)
 {
     if (!args_given(a, "id") || !args_given(a, "members")) {
@@ -530,10 +514,12 @@ static int take_members(const struct args *a, struct peers_member members[PEERS_
 static void tell_other_members(const struct job *job)
 {
     const struct restore_database *d = &job->database;
+    char history[BACKUP_PLACE_FOLDER_MAX];
 
     printf("The other members are restored in the same way, from the same backup with the same --members");
     if (job->of_backups) { /* the new cluster may succeed this history before the last member is restored */
-        printf(", --history %s", job->history);
+        backup_place_folder_of(job->place->dir, history);
+        printf(", --history %s", history);
     }
     if (job->of_backups && restore_is_of_one_backup(d)) {
         printf(" and --index %" PRIu64 "-%" PRIu64, d->manifest.index, d->manifest.term);
@@ -546,7 +532,7 @@ static void tell_other_members(const struct job *job)
     printf("\n");
 }
 
-static void tell_node(const struct job *job, const struct restore *r)
+static void tell_node(const struct job *job, const struct restore_node *r)
 {
     printf("restored node %" PRIu64 " into %s at index %" PRIu64 " of term %" PRIu64 ", in %.1f s\n", r->id,
            r->dir, r->at_index, r->at_term, seconds_of(job));
@@ -586,8 +572,11 @@ static int to_node(struct job *job, struct error *e)
 {
     const struct args *a = job->args;
     struct peers_member members[PEERS_MAX];
-    struct restore r = {
+    struct restore_node r = {
         .env = job->env,
+        .reporter = progress_reporter(),
+        .make_dir = files_make_folder,
+        .empty_dir = files_empty_folder,
         .open_dir = open_directory,
         .ctx = job,
         .from = job->from,
@@ -605,7 +594,7 @@ static int to_node(struct job *job, struct error *e)
 
     r.database = job->of_backups ? &job->database : NULL;
     if (rv == 0) {
-        rv = restore_run(&r, e);
+        rv = restore_node_run(&r, e);
     }
     if (rv == 0 && args_flag(a, "json")) {
         tell_json(job, json_pack("{s:s,s:I,s:I,s:I,s:s,s:b,s:I,s:b}", "dir", r.dir, "id", (json_int_t)r.id,

@@ -5,7 +5,6 @@
 
 #include "cli/backup/left_out.h"
 #include "cli/backup/place.h"
-#include "cli/backup/whose.h"
 
 /* Each command that calls restore_into_cluster() must have both lists, and PLACE_OPTIONS, in its option
  * table. */

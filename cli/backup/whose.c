@@ -5,8 +5,6 @@
 #include <string.h>
 
 #include "base/shorten.h"
-#include "cli/access/access.h"
-#include "cli/terminal/progress.h"
 #include "clients/c/answer.h"
 
 void whose_of(const struct manifest *m, struct whose *ret_whose)
@@ -93,10 +91,10 @@ static int refuse(const struct whose *w, const char *dir, const char *name, stru
                      dir, w->text, name, w->database);
 }
 
-int whose_check(const struct whose *w, const struct args *a, const char *dir, enum backup_use use,
+int whose_check(const struct whose *w, struct whose_wanted wanted, const char *dir, enum backup_use use,
                 struct error *e)
 {
-    const char *confirmed = args_text(a, "backups-of"), *name = args_text(a, "database");
+    const char *confirmed = wanted.confirmed, *name = wanted.named;
     char of_shell[DATABASE_NAME_MAX + 1];
 
     if (!is_known(w)) {
@@ -105,7 +103,7 @@ int whose_check(const struct whose *w, const struct args *a, const char *dir, en
     if (confirmed != NULL) {
         return is_of(w, confirmed) ? 0 : refuse(w, dir, confirmed, e);
     }
-    if (name == NULL && use != BACKUP_READ && databases_of_shell(a, of_shell)) {
+    if (name == NULL && use != BACKUP_READ && !wanted.has_endpoint && databases_of_environment(of_shell)) {
         name = of_shell;
     }
     if (name == NULL || is_of(w, name) || (!w->is_named && may_lack_name(name)) ||
@@ -118,7 +116,7 @@ int whose_check(const struct whose *w, const struct args *a, const char *dir, en
 /* Checks that backups of the database W may be restored into a node's cluster. OWN comes from that node's
  * /status. NAME is the database that the user has selected, or NULL. */
 static int compare_with_node(const struct whose *w, const json_t *own, const char *name, const char *dir,
-                             bool replaces, struct error *e)
+                             bool replaces, struct reporter *reporter, struct error *e)
 {
     char database[DATABASE_CLUSTER_MAX], id[2 * sizeof w->cluster_id + 1];
     bool is_named = databases_of_cluster(answer_text(own, "cluster_name"), database);
@@ -140,30 +138,31 @@ static int compare_with_node(const struct whose *w, const json_t *own, const cha
             "unrelated one. To replace data from there, confirm with --backups-of %s",
             dir, w->text, w->database);
     }
-    progress_note("%s has the backups of another cluster of %s: of this one before a restore, or of an "
+    reporter_note(reporter,
+                  "%s has the backups of another cluster of %s: of this one before a restore, or of an "
                   "unrelated one with the same name",
                   dir, w->text);
     return 0;
 }
 
-int whose_check_cluster(const struct whose *w, const struct args *a, const char *dir, struct client *client,
-                        struct error *e)
+int whose_check_cluster(const struct whose *w, struct whose_wanted wanted, const char *dir,
+                        struct client *client, bool replaces, struct reporter *reporter, struct error *e)
 {
     const struct client_request request = {.method = "GET", .target = "/status", .policy = CLIENT_REPEATABLE};
     char of_shell[DATABASE_NAME_MAX + 1];
-    const char *name = databases_of_shell(a, of_shell) ? of_shell : NULL;
+    const char *name = !wanted.has_endpoint && databases_of_environment(of_shell) ? of_shell : NULL;
     json_t *status = NULL;
 
-    if (args_given(a, "backups-of") || !is_known(w)) {
-        return whose_check(w, a, dir, BACKUP_READ, e);
+    if (wanted.confirmed != NULL || !is_known(w)) {
+        return whose_check(w, wanted, dir, BACKUP_READ, e);
     }
     int rv = answer_fetch(client, &request, &status, e);
     if (rv == 0) {
-        rv = compare_with_node(w, json_object_get(status, "quorate"), name, dir, args_flag(a, "replace"), e);
+        rv = compare_with_node(w, json_object_get(status, "quorate"), name, dir, replaces, reporter, e);
     } else if (rv == Q_DENIED) {
         /* Access to /status is denied, but a restore must not need that permission. So check without the
          * node's help that the backups belong to the right database. */
-        rv = name != NULL && is_source_of(w, name) ? 0 : whose_check(w, a, dir, BACKUP_WRITE, e);
+        rv = name != NULL && is_source_of(w, name) ? 0 : whose_check(w, wanted, dir, BACKUP_WRITE, e);
     }
     json_decref(status);
     return rv;

@@ -6,14 +6,7 @@
 #define QUORATE_CLI_BACKUP_WHOSE_H
 
 #include "backup/place/backup_place.h"
-#include "cli/terminal/args.h"
 #include "clients/c/databases.h"
-
-/* Each command that calls whose_check() or whose_check_cluster() must have this option in its option
- * table. */
-#define WHOSE_OPTION                                                                                         \
-    {"backups-of", ARGS_TEXT, "NAME",                                                                        \
-     .help = "the database that the backups belong to, if the command is for another one"}
 
 struct whose {
     char cluster[MANIFEST_NAME_MAX]; /* the cluster's name; "" if no manifest can be read */
@@ -32,16 +25,23 @@ void whose_of(const struct manifest *m, struct whose *ret_whose);
 /* Adds "database" and "backup_cluster_name" to OBJECT, if they are known. */
 void whose_put_json(const struct whose *w, json_t *object);
 
-/* Checks that the backups in DIR, which belong to the database W, are those that the user meant. The expected
- * database is the first of these that is given: --backups-of; --database; the named database at
- * QUORATE_ENDPOINT (only if USE writes to DIR). A database that was created from W's backups may read them,
- * too. Errors: Q_MISMATCH. */
-[[nodiscard]] int whose_check(const struct whose *w, const struct args *a, const char *dir,
+/* The database that the user means is the first of these that is given. */
+struct whose_wanted {
+    const char *confirmed; /* --backups-of, or NULL */
+    const char *named;     /* --database, or NULL */
+    bool has_endpoint; /* if false: the named database at QUORATE_ENDPOINT, but only for a use that writes */
+};
+
+/* Checks that the backups in DIR, which belong to the database W, are those that the user means. A database
+ * that was created from W's backups may read them, too. Errors: Q_MISMATCH. */
+[[nodiscard]] int whose_check(const struct whose *w, struct whose_wanted wanted, const char *dir,
                               enum backup_use use, struct error *e);
 /* Checks that backups of the database W may be restored into the running cluster of CLIENT. Works like
- * whose_check() and, if the account may read /status, checks that the cluster serves W. Errors: Q_MISMATCH,
- * and those of client_ask(). */
-[[nodiscard]] int whose_check_cluster(const struct whose *w, const struct args *a, const char *dir,
-                                      struct client *client, struct error *e);
+ * whose_check() and, if the account may read /status, checks that the cluster serves W. Backups of another
+ * cluster with that name get a note, or are refused if the restore REPLACES data. Errors: Q_MISMATCH, and
+ * those of client_ask(). */
+[[nodiscard]] int whose_check_cluster(const struct whose *w, struct whose_wanted wanted, const char *dir,
+                                      struct client *client, bool replaces, struct reporter *reporter,
+                                      struct error *e);
 
 #endif

@@ -16,7 +16,7 @@
 #include "env/variable.h"
 #include "node/host/output_path.h"
 
-enum { DIRS_OPEN = 8, COPY_BYTES = 256 * 1024 };
+enum { DIRS_OPEN = 8 };
 
 /* Returns the folder that has PATH. The result may point into COPY. */
 static const char *parent_of(const char *path, char copy[PATH_MAX])
@@ -206,6 +206,22 @@ int files_begin(struct files_draft *d, const char *path, enum files_place place,
     return d->to != NULL ? 0 : files_end(d, error_errno(e, errno, "%s", path), e);
 }
 
+int files_check_new_database(const char *path, struct error *e)
+{
+    struct output_path output;
+    struct stat st;
+
+    if (path[0] == '\0' || strcmp(path, "-") == 0 || path[strlen(path) - 1] == '/') {
+        return error_set(e, Q_INVALID, "--file needs the name of a new file, not \"%s\"", path);
+    }
+    if (lstat(path, &st) == 0) {
+        return error_set(e, Q_CONFLICT, "%s exists, and a restore replaces no file: choose another name",
+                         path);
+    }
+    TRY(output_path_find(path, &output, e));
+    return output_path_check_journals(&output, true, e);
+}
+
 int files_begin_database(struct files_draft *d, const char *path, const char *name, struct error *e)
 {
     *d = (struct files_draft){.place = FILES_NEW, .mode = FILES_PRIVATE};
@@ -327,27 +343,4 @@ void files_make_private(FILE *file)
 bool files_resize(FILE *file, uint64_t bytes)
 {
     return fflush(file) == 0 && ftruncate(fileno(file), (off_t)bytes) == 0;
-}
-
-int files_copy_database(struct env *from_env, const char *from, struct env *to_env, const char *to,
-                        struct error *e)
-{
-    uint8_t *p = memory_or_end(malloc(COPY_BYTES));
-    struct env_file *source = NULL, *target = NULL;
-    size_t n = COPY_BYTES;
-    int rv = env_open(from_env, from, ENV_DATABASE, &source, e);
-
-    if (rv == 0) {
-        rv = env_open(to_env, to, ENV_CREATE | ENV_WRITE, &target, e);
-    }
-    for (uint64_t at = 0; rv == 0 && n == COPY_BYTES; at += n) {
-        rv = env_read(from_env, source, at, p, COPY_BYTES, &n, e);
-        if (rv == 0 && n > 0) {
-            rv = env_write(to_env, target, at, p, n, e);
-        }
-    }
-    env_close(to_env, target);
-    env_close(from_env, source);
-    free(p);
-    return rv;
 }

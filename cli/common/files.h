@@ -45,6 +45,10 @@ struct files_draft {
  * scratch folder at a time. */
 [[nodiscard]] int files_begin(struct files_draft *d, const char *path, enum files_place place, mode_t mode,
                               struct error *e);
+/* Checks that PATH can become a new database. Errors: Q_CONFLICT PATH exists, or the WAL or journal of an
+ * earlier file of that name does, which SQLite would apply to the new file; Q_INVALID PATH is not a valid
+ * file name; those of output_path_find(). */
+[[nodiscard]] int files_check_new_database(const char *path, struct error *e);
 /* Begins the new SQLite file PATH, with mode 0600. The caller makes the database as NAME in d->folder, closes
  * it, and calls files_end(). That switches it to a rollback journal: SQLite cannot read a file in WAL mode
  * where it cannot create the -shm file, as on a read-only disk. */
@@ -70,9 +74,6 @@ bool files_set_owner(struct files_draft *d, uid_t owner, gid_t group);
 void files_make_private(FILE *file);
 /* Sets the size of the regular file FILE. Returns false with errno set. */
 bool files_resize(FILE *file, uint64_t bytes);
-/* Copies a database to the new file TO in the directory of a node. Each env may encrypt. */
-[[nodiscard]] int files_copy_database(struct env *from_env, const char *from, struct env *to_env,
-                                      const char *to, struct error *e);
 
 /* ---- a scratch folder ---- */
 

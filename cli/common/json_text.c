@@ -1,27 +1,15 @@
 #include "cli/common/json_text.h"
 
-#include <float.h>
-#include <math.h>
 #include <string.h>
 
 #include "base/json_scan.h"
 #include "clients/c/memory.h"
 
-void json_text_real(double v, char to[JSON_TEXT_REAL_MAX])
-{
-    for (int digits = fabs(v) < DBL_MIN ? 1 : 15; digits <= 17; digits++) {
-        snprintf(to, JSON_TEXT_REAL_MAX, "%.*g", digits, v);
-        if (strtod(to, NULL) == v) {
-            break;
-        }
-    }
-}
-
 char *json_text(const json_t *v)
 {
     char *text = memory_or_end(v != NULL ? json_dumps(v, JSON_ENCODE_ANY | JSON_COMPACT) : strdup("")),
          *to = text;
-    char real[JSON_TEXT_REAL_MAX];
+    char real[REAL_TEXT_MAX];
     struct cursor rest = cursor_of(text, strlen(text)), number;
     const uint8_t *copied = rest.p;
 
@@ -29,7 +17,7 @@ char *json_text(const json_t *v)
         if (memchr(number.p, '.', cursor_left(&number)) == NULL) {
             continue;
         }
-        json_text_real(strtod((const char *)number.p, NULL), real);
+        real_text(strtod((const char *)number.p, NULL), real);
         /* Use the reformatted number only if it is still a real (2.0 must not become 2) and is not longer
          * (1.5e20 must not become 1.5e+20), because the JSON is rewritten in place. */
         if (strpbrk(real, ".e") != NULL && strlen(real) <= cursor_left(&number)) {

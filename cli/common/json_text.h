@@ -5,12 +5,10 @@
 #include <jansson.h>
 
 #include "base/buf.h"
+#include "base/real_text.h"
 
-enum { JSON_TEXT_REAL_MAX = 32 };
-
-/* Writes the fewest digits that read back as V. jansson would write 0.1 as 0.10000000000000001. */
-void json_text_real(double v, char to[JSON_TEXT_REAL_MAX]);
-/* Returns V as one line of JSON with such reals, or "" if V is NULL. The caller frees the string. */
+/* Returns V as one line of JSON with the reals of real_text(), which jansson lacks, or "" if V is NULL. The
+ * caller frees the string. */
 char *json_text(const json_t *v);
 /* Appends V as jansson writes it, without white space. */
 void json_text_put(struct buf *to, const json_t *v);

@@ -8,8 +8,7 @@
 
 #include "backup/format/archive.h"
 #include "cli/access/access.h"
-#include "cli/backup/backup_copy.h"
-#include "cli/backup/place.h"
+#include "cli/backup/backup_create_command.h"
 #include "cli/common/clock.h"
 #include "cli/common/local_files.h"
 #include "cli/data/log_filler.h"
@@ -170,7 +169,15 @@ static json_t *older_backups(const struct catalog *catalog, uint64_t index)
 static int open_backups(const struct directories *d, const char *dir, const struct history_mark *owner,
                         struct backup_place **ret_place, struct backup **ret_backup, struct error *e)
 {
-    TRY(place_open_for(d->args, d->env, dir, owner, BACKUP_READ, ret_place, e));
+    struct backup_place_config config = place_config(d->args, d->env, dir);
+
+    if (owner == NULL) {
+        TRY(place_open(&config, BACKUP_READ, ret_place, e));
+    } else {
+        TRY(place_config_to_write(d->args, d->env, dir, &config, e));
+        config.owner = owner;
+        TRY(backup_place_open(&config, BACKUP_READ, ret_place, e));
+    }
     return backup_open((*ret_place)->env, (*ret_place)->dir, BACKUP_READ, ret_backup, e);
 }
 
@@ -240,21 +247,18 @@ static int write_marker(struct client *client, uint64_t *ret_index, struct error
     return 0;
 }
 
-static int purge_directory(struct directories *d, const struct backup_copy *copy, struct error *e)
+static int purge_directory(struct directories *d, const char *dir, struct backup_copy *copy, struct error *e)
 {
     struct backup_made made;
 
-    progress_note("replacing the backups in %s", copy->dir);
-    if (backup_copy_run(copy, &made, e) != 0) {
-        return error_wrap(e, "%s is not purged, repeat the command", copy->dir);
+    progress_note("replacing the backups in %s", dir);
+    if (backup_create(d->args, d->env, dir, copy, &made, e) != 0) {
+        return error_wrap(e, "%s is not purged, repeat the command", dir);
     }
-    json_array_append_new(d->all, json_pack("{s:s,s:b,s:[],s:o,s:b,s:b}", "dir", copy->dir, "clean",
+    json_array_append_new(d->all, json_pack("{s:s,s:b,s:[],s:o,s:b,s:b}", "dir", dir, "clean",
                                             !made.keeps_versions && !made.has_others, "older", "backup",
                                             backup_made_json(&made), "old_versions_stay", made.keeps_versions,
                                             "other_histories", made.has_others));
-    if (!args_flag(d->args, "json")) {
-        backup_made_print(&made);
-    }
     return 0;
 }
 
@@ -262,16 +266,12 @@ static int purge_directory(struct directories *d, const struct backup_copy *copy
  * unused pages, which could hold deleted data. */
 static int purge_directories(struct directories *d, struct client *client, struct error *e)
 {
-    struct backup_copy copy = {.args = d->args,
-                               .client = client,
-                               .env = d->env,
-                               .from = "any",
-                               .limit = work_limit_of(d->args, "timeout"),
-                               .purges = true};
+    struct backup_copy copy = {.client = client, .from = "any", .purges = true};
+    const char *dir;
     int rv = write_marker(client, &copy.min_index, e);
 
-    for (unsigned i = 0; rv == 0 && (copy.dir = args_value(d->args, "purge-backups", i)) != NULL; i++) {
-        rv = purge_directory(d, &copy, e);
+    for (unsigned i = 0; rv == 0 && (dir = args_value(d->args, "purge-backups", i)) != NULL; i++) {
+        rv = purge_directory(d, dir, &copy, e);
     }
     return rv;
 }
@@ -413,7 +413,7 @@ static struct history_mark owner_of(const struct cluster_view *view)
             furthest = node->own;
         }
     }
-    return place_owner(furthest);
+    return backup_copy_owner(furthest);
 }
 
 /* Purges and inspects the backup directories, and adds the result as "backups" to FORGOTTEN, the command's

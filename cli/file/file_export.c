@@ -2,7 +2,6 @@
 
 #include <errno.h>
 
-#include "cli/backup/restore_file.h"
 #include "cli/file/file_link.h"
 #include "cli/file/file_origin.h"
 #include "cli/file/file_source.h"
@@ -46,7 +45,7 @@ static int check_path(const struct file_export *x, unsigned i, struct error *e)
     if (x->unlinks) {
         return rv;
     }
-    return rv != 0 ? restore_file_check(x->paths[i], e)
+    return rv != 0 ? files_check_new_database(x->paths[i], e)
                    : error_set(e, Q_CONFLICT,
                                "%s exists, and is the link: choose another name, or stop all copies of its "
                                "program and add --unlink",

@@ -4,12 +4,12 @@
 
 #include "base/object.h"
 #include "cli/common/clock.h"
-#include "cli/common/input.h"
 #include "cli/file/file_origin.h"
 #include "cli/file/file_store.h"
 #include "cli/file/file_users.h"
 #include "cli/terminal/progress.h"
 #include "clients/file/vfs_host.h"
+#include "env/sqlite_file.h"
 
 enum { BUSY_MS = 10000, BUSY_PAUSE_MS = 50 };
 
@@ -127,7 +127,7 @@ static int import_all(struct import *m, struct error *e)
     bool is_new;
 
     for (unsigned i = 0; i < m->count; i++) {
-        TRY(input_check_whole(m->paths[i], e));
+        TRY(sqlite_file_check_whole(m->paths[i], e));
         TRY(file_users_check(m->paths[i], e) != 0 ? refuse_in_use(e) : 0);
     }
     for (unsigned i = 0; i < m->count; i++) {

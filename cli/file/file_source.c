@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
-#include "cli/common/input.h"
 #include "clients/file/vfs_host.h"
+#include "env/sqlite_file.h"
 
 int file_source_open(struct file_source *s, const char *name, const char *dump, struct error *e)
 {
@@ -18,7 +18,7 @@ int file_source_open(struct file_source *s, const char *name, const char *dump, 
         s->size = s->pages->size;
         return 0;
     }
-    TRY(input_check_whole(dump, e));
+    TRY(sqlite_file_check_whole(dump, e));
     if (sqlite3_open_v2(dump, &s->dump, SQLITE_OPEN_READONLY, NULL) != SQLITE_OK ||
         sqlite3_busy_timeout(s->dump, 10000) != SQLITE_OK ||
         sqlite3_exec(s->dump, "BEGIN; PRAGMA page_count", NULL, NULL, NULL) != SQLITE_OK) {

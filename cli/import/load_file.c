@@ -5,11 +5,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/common/input.h"
 #include "cli/import/records/text_input.h"
 #include "cli/import/writing/results.h"
 #include "cli/import/writing/upload.h"
 #include "clients/c/answer.h"
+#include "env/sqlite_file.h"
 #include "storage/stores/store_tables.h"
 
 enum { FILE_NAMES_MAX = 256, LARGE_FILE_BYTES = 1000 * 1000 * 1000 };
@@ -147,7 +147,7 @@ int load_file(struct client *client, const struct load_file_options *options,
     if (strcmp(u.path, "-") != 0 && stat(u.path, &st) == 0 && S_ISDIR(st.st_mode)) {
         return refuse_directory(u.path, e);
     }
-    TRY(S_ISREG(st.st_mode) ? input_check_alone(u.path, e) : 0);
+    TRY(S_ISREG(st.st_mode) ? sqlite_file_check_alone(u.path, e) : 0);
     *ret_totals = (struct load_file_totals){};
     int rv = text_input_open(u.path, options->encoding, &input, e);
     if (rv == 0) {

@@ -68,7 +68,7 @@ static void set_real(struct cell *c, double v)
     if (set_short_real(c, v)) {
         return;
     }
-    json_text_real(v, to);
+    real_text(v, to);
     if (strstr(to, "e+") != NULL && fabs(v) < 0x1p63) {
         struct buf digits = {.max = CELL_NUMBER_MAX};
         struct json j;

@@ -209,7 +209,8 @@ static void on_step(struct reporter *r, const struct reporter_step *step)
     } else if (step->stage != NULL) {
         progress_follow(&d->work, step->stage, step->bytes, step->bytes_total);
     } else {
-        if (d->work.begun_us == 0 || d->work.facts.stage[0] != '\0') {
+        if (d->work.begun_us == 0 || d->work.facts.stage[0] != '\0' || d->work.facts.done != step->done) {
+            progress_end(&d->work);
             progress_begin(&d->work, NULL, NULL);
         }
         d->work.facts.unit = step->unit;
@@ -226,6 +227,11 @@ struct reporter *progress_reporter(void)
     static struct display display = {.reporter = {.note = on_note, .step = on_step}};
 
     return &display.reporter;
+}
+
+void progress_erase(void)
+{
+    progress_end(&((struct display *)progress_reporter())->work);
 }
 
 struct reporter *progress_request_reporter(void)

@@ -65,6 +65,8 @@ void progress_end(struct progress *p);
 
 /* Returns the reporter that shows a library's notes and progress on standard error. */
 struct reporter *progress_reporter(void);
+/* Erases its bar, so that the command can print while the work continues. */
+void progress_erase(void);
 /* Returns a second one, for single requests, which may run during that work. */
 struct reporter *progress_request_reporter(void);
 

@@ -42,7 +42,7 @@ static void run(const uint8_t *p, size_t n)
     for (struct cursor entries = cursor_of(p, n); cursor_left(&entries) > 0;) {
         struct cursor entry = cursor_blob(&entries);
 
-        log_text_add(text, entry.p, cursor_left(&entry));
+        FUZZ_CHECK(log_text_add(text, entry.p, cursor_left(&entry), NULL) == 0, "any entry has a text");
     }
     log_text_free(text);
     buf_close(&copy);

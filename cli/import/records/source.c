@@ -15,6 +15,7 @@
 #include "cli/import/records/bson_file.h"
 #include "cli/import/records/sqlite_records.h"
 #include "clients/c/memory.h"
+#include "env/sqlite_file.h"
 #include "env/temporary_file.h"
 #include "storage/sql/schema_list.h"
 
@@ -359,7 +360,7 @@ static int source_choose(struct source *s, const char *chosen, struct error *e)
 
 int source_open(struct source *s, const char *chosen, struct error *e)
 {
-    int rv = s->kind == SOURCE_SQLITE || s->kind == SOURCE_KEYS ? input_check_alone(s->path, e) : 0;
+    int rv = s->kind == SOURCE_SQLITE || s->kind == SOURCE_KEYS ? sqlite_file_check_alone(s->path, e) : 0;
 
     buf_init(&s->names, SIZE_MAX);
     buf_init(&s->stems, SIZE_MAX);

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/spelling.h"
-#include "cli/common/input.h"
+#include "env/sqlite_file.h"
 #include "storage/functions/determinism.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement.h"
@@ -146,7 +146,7 @@ int table_source_open(struct table_source *s, const char *path, const char *name
 {
     *s = (struct table_source){
         .settings = {.max = SIZE_MAX}, .parents = {.max = SIZE_MAX}, .batch.values = {.max = SIZE_MAX}};
-    TRY(input_check_alone(path, e));
+    TRY(sqlite_file_check_alone(path, e));
     if (connection_open_immutable(path, NULL, &s->db, e)) {
         return error_wrap(e, "%s", path);
     }

@@ -36,7 +36,7 @@ struct table_source {
 
 /* Opens the table NAME in the file PATH. S must not move until it is closed; close it also after an error.
  * Errors: Q_NOT_FOUND if the file or the table is missing (the message lists the existing tables); Q_INVALID
- * if NAME is a view, a shadow table or a contentless FTS5 table; those of input_check_alone() and of
+ * if NAME is a view, a shadow table or a contentless FTS5 table; those of sqlite_file_check_alone() and of
  * SQLite. */
 [[nodiscard]] int table_source_open(struct table_source *s, const char *path, const char *name,
                                     struct error *e);

@@ -8,6 +8,7 @@
 #include "cli/import/writing/results.h"
 #include "clients/c/memory.h"
 #include "clients/c/transfer.h"
+#include "env/sqlite_file.h"
 #include "env/temporary_file.h"
 #include "storage/statement/token.h"
 #include "storage/transfer/dump.h"
@@ -205,7 +206,7 @@ int upload_tables(const struct upload *u, const char *tables, struct upload_tota
 {
     struct dump_file_facts facts;
 
-    TRY(input_check_alone(u->path, e));
+    TRY(sqlite_file_check_alone(u->path, e));
     FILE *sql = temporary_file();
     if (sql == NULL) {
         return error_errno(e, errno, "creating a temporary file");

@@ -36,7 +36,7 @@ static const char *text_of(struct scene *s, struct buf command)
     batch_put_header(&entry, &(struct batch){.index = 2, .term = 1, .commands = 1});
     buf_put_blob(&entry, command.data, command.len);
     buf_clear(&s->told);
-    log_text_add(s->text, entry.data, entry.len);
+    assert_int_equal(log_text_add(s->text, entry.data, entry.len, NULL), 0);
     buf_put_u8(&s->told, 0);
     buf_close(&entry);
     buf_close(&command);

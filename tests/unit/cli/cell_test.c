@@ -36,7 +36,7 @@ TEST_CASE(numbers_have_the_fewest_digits_that_give_them_back)
 
 TEST_CASE(reals_with_few_decimals_look_as_printf_writes_them)
 {
-    char wanted[JSON_TEXT_REAL_MAX];
+    char wanted[REAL_TEXT_MAX];
     struct rng rng;
 
     rng_init(&rng, 1);
@@ -44,7 +44,7 @@ TEST_CASE(reals_with_few_decimals_look_as_printf_writes_them)
         uint64_t digits = rng_next(&rng) >> rng_between(&rng, 8, 60);
         double v = (double)digits / pow(10, (double)rng_between(&rng, 2, 19));
 
-        json_text_real(v, wanted);
+        real_text(v, wanted);
         if (v != trunc(v)) {
             assert_string_equal(REAL(v), wanted);
         }

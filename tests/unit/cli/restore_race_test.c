@@ -2,6 +2,7 @@
 #include <sqlite3.h>
 
 #include "cli/backup/restore.h"
+#include "cli/common/files.h"
 #include "cli/common/local_files.h"
 #include "tests/unit/node/scratch.h"
 
@@ -65,12 +66,18 @@ TEST_CASE_WITH(who_comes_second_leaves_the_first_one_alone, set_up, tear_down)
 {
     struct scene *s = *state;
     const struct peers_member members[] = {{.id = 1, .address = "127.0.0.1:7001"}};
-    struct restore r = {
-        .env = s->env, .from = s->file, .dir = s->node, .id = 1, .members = members, .count = 1};
+    struct restore_node r = {.env = s->env,
+                             .make_dir = files_make_folder,
+                             .empty_dir = files_empty_folder,
+                             .from = s->file,
+                             .dir = s->node,
+                             .id = 1,
+                             .members = members,
+                             .count = 1};
     struct error e;
 
     r.env->ops = &s->ops;
-    assert_int_equal(restore_run(&r, &e), Q_CONFLICT);
+    assert_int_equal(restore_node_run(&r, &e), Q_CONFLICT);
     r.env->ops = s->real;
 
     assert_int_equal(access(s->theirs, F_OK), 0);
