@@ -3,8 +3,8 @@
 #ifndef QUORATE_CLI_BACKUP_BACKUP_CREATE_COMMAND_H
 #define QUORATE_CLI_BACKUP_BACKUP_CREATE_COMMAND_H
 
-#include "cli/backup/backup_copy.h"
 #include "cli/backup/place.h"
+#include "cli/remote/backup_copy.h"
 
 /* Adds --timeout, PLACE_OPTIONS and PLACE_PLAIN_OPTION to COPY, and backs up to DIR. Prints the result,
  * unless --json is given. Errors: those of backup_copy_run(). */

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "backup/restore/log_search.h"
 #include "base/object.h"
 #include "base/utf8.h"
-#include "cli/backup/log_search.h"
 #include "cli/backup/place.h"
 #include "cli/backup/time_option.h"
 #include "cli/terminal/command.h"

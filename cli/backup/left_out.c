@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/backup/backup_log_text.h"
+#include "backup/restore/log_text.h"
 #include "clients/c/memory.h"
 
 enum { SHOWN_BYTES = 300 };

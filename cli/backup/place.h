@@ -4,7 +4,7 @@
 #define QUORATE_CLI_BACKUP_PLACE_H
 
 #include "backup/restore/succession.h"
-#include "cli/backup/whose.h"
+#include "cli/remote/whose.h"
 #include "cli/terminal/args.h"
 
 /* Each command that opens backups must have these options in its option table. */

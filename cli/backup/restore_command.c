@@ -12,9 +12,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "backup/restore/restore_node.h"
 #include "cli/access/access.h"
 #include "cli/access/answer_print.h"
-#include "cli/backup/restore.h"
 #include "cli/backup/time_option.h"
 #include "cli/common/files.h"
 #include "cli/import/tables/restore_table.h"

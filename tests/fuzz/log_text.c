@@ -1,7 +1,7 @@
-/* log_text: cli/backup/backup_log_text.h. The bytes are entries, each a blob. Each write that is told has a
+/* log_text: backup/restore/log_text.h. The bytes are entries, each a blob. Each write that is told has a
  * kind, and a text that can be read to its end. The same bytes as a time give one that is printed and read
  * back equal, or are refused. */
-#include "cli/backup/backup_log_text.h"
+#include "backup/restore/log_text.h"
 #include "cli/backup/time_option.h"
 #include "storage/command/batch.h"
 #include "storage/command/command.h"

@@ -1,5 +1,5 @@
 /* What quorate backup log says of each kind of command. */
-#include "cli/backup/backup_log_text.h"
+#include "backup/restore/log_text.h"
 
 #include "storage/transfer/script_parts.h"
 #include "tests/unit/storage/kit.h"

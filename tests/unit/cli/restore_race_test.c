@@ -1,7 +1,7 @@
 /* Two restores into one directory. */
 #include <sqlite3.h>
 
-#include "cli/backup/restore.h"
+#include "backup/restore/restore_node.h"
 #include "cli/common/files.h"
 #include "cli/common/local_files.h"
 #include "tests/unit/node/scratch.h"

@@ -1,7 +1,7 @@
 /* log_text: turns log entries into one text for each statement or other write. Reads are left out. An
  * entry does not say whether its statements succeeded. */
-#ifndef QUORATE_CLI_BACKUP_BACKUP_LOG_TEXT_H
-#define QUORATE_CLI_BACKUP_BACKUP_LOG_TEXT_H
+#ifndef QUORATE_BACKUP_RESTORE_LOG_TEXT_H
+#define QUORATE_BACKUP_RESTORE_LOG_TEXT_H
 
 #include "base/buf.h"
 

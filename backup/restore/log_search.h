@@ -1,11 +1,11 @@
 /* log_search: finds writes in the archived log by their time and text, so that a restore can end before one.
  *
  * Threads: any thread; calls block. */
-#ifndef QUORATE_CLI_BACKUP_LOG_SEARCH_H
-#define QUORATE_CLI_BACKUP_LOG_SEARCH_H
+#ifndef QUORATE_BACKUP_RESTORE_LOG_SEARCH_H
+#define QUORATE_BACKUP_RESTORE_LOG_SEARCH_H
 
+#include "backup/restore/log_text.h"
 #include "backup/restore/restore_point.h"
-#include "cli/backup/backup_log_text.h"
 
 struct log_search {
     const char *find; /* matches in any case and with any spacing; NULL: all writes */

@@ -2,8 +2,8 @@
  *
  * A backup records its cluster's name, from which databases_of_cluster() derives the database's name. A
  * restore keeps the cluster name, so backups from before the restore still belong to the same database. */
-#ifndef QUORATE_CLI_BACKUP_WHOSE_H
-#define QUORATE_CLI_BACKUP_WHOSE_H
+#ifndef QUORATE_CLI_REMOTE_WHOSE_H
+#define QUORATE_CLI_REMOTE_WHOSE_H
 
 #include "backup/place/backup_place.h"
 #include "clients/c/databases.h"

@@ -4,8 +4,8 @@
  * The source stays unchanged. DIR has a marker file (cluster/directory/restoring.h) until it is complete, so
  * quorated and a second restore refuse the directory of an interrupted restore. A failed restore leaves DIR
  * empty. */
-#ifndef QUORATE_CLI_BACKUP_RESTORE_H
-#define QUORATE_CLI_BACKUP_RESTORE_H
+#ifndef QUORATE_BACKUP_RESTORE_RESTORE_NODE_H
+#define QUORATE_BACKUP_RESTORE_RESTORE_NODE_H
 
 #include "backup/restore/restore_database.h"
 #include "cluster/transport/peers.h"

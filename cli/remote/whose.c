@@ -1,4 +1,4 @@
-#include "cli/backup/whose.h"
+#include "cli/remote/whose.h"
 
 #include <sodium.h>
 #include <stdio.h>

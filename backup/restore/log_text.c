@@ -1,4 +1,4 @@
-#include "cli/backup/backup_log_text.h"
+#include "backup/restore/log_text.h"
 
 #include <ctype.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-#include "cli/backup/backup_copy.h"
+#include "cli/remote/backup_copy.h"
 
 #include <inttypes.h>
 #include <sodium.h>
@@ -15,6 +15,7 @@
 #include "clients/c/cluster_view.h"
 #include "clients/c/wire.h"
 #include "clients/retry/retry.h"
+#include "env/clock.h"
 
 enum {
     /* A follower that lags by more log entries than this is not chosen as the backup's source. */

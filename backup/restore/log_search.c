@@ -1,4 +1,4 @@
-#include "cli/backup/log_search.h"
+#include "backup/restore/log_search.h"
 
 #include <ctype.h>
 #include <string.h>

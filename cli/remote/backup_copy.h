@@ -1,9 +1,9 @@
 /* backup_copy: backs up the cluster's present database to a directory or an object store, and copies only the
  * chunks that are missing there. Calls block. */
-#ifndef QUORATE_CLI_BACKUP_BACKUP_COPY_H
-#define QUORATE_CLI_BACKUP_BACKUP_COPY_H
+#ifndef QUORATE_CLI_REMOTE_BACKUP_COPY_H
+#define QUORATE_CLI_REMOTE_BACKUP_COPY_H
 
-#include "cli/backup/whose.h"
+#include "cli/remote/whose.h"
 #include "clients/c/work_limit.h"
 
 struct backup_copy {

@@ -1,4 +1,4 @@
-#include "cli/backup/restore.h"
+#include "backup/restore/restore_node.h"
 
 #include <errno.h>
 #include <inttypes.h>
