@@ -5,7 +5,7 @@
  *     IDLE ----------------------------> LOOK     opens and locks DIR: is its newest backup old enough?
  *                                          |
  *                                          v
- *                                       TAKING    the replica takes a snapshot, or has a fresh one
+ *                                        TAKE     the replica takes a snapshot, or has a fresh one
  *                                          |
  *                                          v
  *                                        COPY     the chunks that DIR lacks, in steps; then the manifest
