@@ -11,6 +11,7 @@
 #include "cluster/directory/replay.h"
 #include "cluster/directory/seed.h"
 #include "snapshots/stage.h"
+#include "storage/engine/checkpointer.h"
 #include "storage/sql/build.h"
 
 enum { STEP_CHUNKS = 16 };
@@ -371,7 +372,7 @@ static int replay_archive(struct replaying *r, const struct archive_reader_confi
     TRY(seed_open_store(config, false, &r->store, e));
     TRY(replay_new(r->store, !r->database->ignores_digests, r->database->left_out, &r->replay, e));
     TRY(apply_entries(r, e));
-    return store_checkpoint(r->store, &durable, e);
+    return checkpointer_run(store_checkpointer(r->store), &durable, e);
 }
 
 /* By the options of the cluster that wrote the log, whatever those of a new one are. */

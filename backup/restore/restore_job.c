@@ -13,6 +13,7 @@
 #include "base/object.h"
 #include "cluster/directory/seed.h"
 #include "snapshots/stage.h"
+#include "storage/engine/scanner.h"
 
 #define FOLDER "restore-test"
 
@@ -142,7 +143,7 @@ static int scan_rows(struct restore_job *job, struct store_check *ret_check, str
     set_scanned(job, store);
     int rv = check_may_write(job, 0, e); /* an earlier cancel has not reached the store */
     if (rv == 0) {
-        rv = store_check(store, ret_check, e);
+        rv = scanner_check(store_scanner(store), ret_check, e);
     }
     set_scanned(job, NULL);
     store_close(store);
@@ -268,7 +269,7 @@ void restore_job_cancel(struct restore_job *job)
     atomic_store(&job->is_cancelled, true);
     pthread_mutex_lock(&job->lock);
     if (job->scanned != NULL) {
-        store_cancel_scans(job->scanned);
+        store_scanner(job->scanned)->is_cancelled = true;
     }
     pthread_mutex_unlock(&job->lock);
 }

@@ -20,10 +20,10 @@ void attempt_init(struct attempt *a, struct context *context, const struct strea
     a->expired_until = a->read_index = 0;
     a->has_read = a->has_read_own_write = false;
     stream_run_init(&a->run, &body->stream, body->steps, body->has_rights ? &body->rights : NULL,
-                    store_foreign_keys(context->store), max);
+                    store_shared(context->store)->keys, max);
     a->run.begins = context->config->transactions;
     a->run.logs_lone_keys = command_version_has(command_version_next(context), ABILITY_HARMLESS_DROP);
-    a->run.has_lone_off = store_has_lone_off(context->store);
+    a->run.has_lone_off = store_shared(context->store)->has_lone_off;
     a->run.unused_from = summary->unused_from;
     buf_init(&a->command, SIZE_MAX);
 }
@@ -76,7 +76,7 @@ int attempt_seal(struct attempt *a, bool writes, uint32_t step, struct error *e)
 
         command_put_key(&a->command, &key);
     }
-    if (writes && cursor_left(&body->sender) > 0 && store_audits(a->context->store)) {
+    if (writes && cursor_left(&body->sender) > 0 && store_shared(a->context->store)->audits) {
         command_add_sender(&a->command, body->sender.p, cursor_left(&body->sender));
     }
     return buf_check(&a->command, "the command", e);

@@ -225,7 +225,7 @@ void clocks_tick(struct clocks *k)
     watch_own_clock(k);
     report_if_due(k, now);
     int64_t ahead_ms = error_ms(k);
-    store_correct_clock(c->store, ahead_ms);
+    store_shared(c->store)->clock_ahead_ms = ahead_ms;
     if (ahead_ms == 0) {
         k->far_since_ms = 0;
     } else if (k->far_since_ms == 0) {

@@ -82,7 +82,7 @@ struct recovery_options {
 
 /* Makes the new cluster, or completes an interrupted recovery. After an error the old state is unchanged,
  * unless UNDER_WAY is set: then the call must be repeated. Errors: Q_CORRUPT the database is damaged;
- * Q_INVALID an entry cannot be left out; Q_NO_SPACE; those of store_open() and store_apply(). */
+ * Q_INVALID an entry cannot be left out; Q_NO_SPACE; those of store_open() and store_apply_some(). */
 [[nodiscard]] int recovery_run(struct recovery *r, const struct recovery_options *options, struct error *e);
 
 #endif

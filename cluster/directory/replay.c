@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "storage/command/result.h"
+#include "storage/engine/checkpointer.h"
 #include "storage/engine/store.h"
 
 enum {
@@ -218,7 +219,9 @@ int replay_finish(struct replayer *r, struct error *e)
     r->count = 0;
     buf_clear(&r->payloads);
     TRY(rv);
-    return store_wal_bytes(r->store) >= WAL_BYTES ? store_checkpoint(r->store, &durable, e) : 0;
+    return store_shared(r->store)->wal_bytes >= WAL_BYTES
+               ? checkpointer_run(store_checkpointer(r->store), &durable, e)
+               : 0;
 }
 
 /* After an entry that is left out, the database is not the one that the leader has checked. Returns the

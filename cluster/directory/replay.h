@@ -36,10 +36,10 @@ void replay_left_out_close(struct replay_left_out *left);
                              struct replayer **ret_replay, struct error *e);
 void replay_free(struct replayer *r); /* NULL is fine */
 
-/* Adds the next entry: P and N as for store_apply(), copied. Entries wait until several can share a
+/* Adds the next entry: P and N as for store_apply_some(), copied. Entries wait until several can share a
  * transaction, so an error may be that of an earlier one; its text names the index. After an error the
  * database must be discarded. Errors: Q_MISMATCH a digest differs; Q_INVALID an entry that is left out has no
- * commands; those of store_apply() and store_checkpoint(). */
+ * commands; those of store_apply_some() and checkpointer_run(). */
 [[nodiscard]] int replay_add(struct replayer *r, uint64_t index, uint64_t term, const void *p, size_t n,
                              struct error *e);
 /* Applies the entries that wait. Errors: the same. */

@@ -7,6 +7,7 @@
 #include "cluster/directory/cluster_info.h"
 #include "cluster/directory/members.h"
 #include "raft_glue/member/consensus_seed.h"
+#include "storage/engine/checkpointer.h"
 
 enum { PATH_BYTES = 4096 };
 
@@ -53,7 +54,7 @@ static int reset_store(const struct seed_config *config, struct store *s, struct
     if (config->forgets_instructions) {
         TRY(store_edit(s, EDIT_FORGET_INSTRUCTIONS, e));
     }
-    return store_checkpoint(s, &durable, e);
+    return checkpointer_run(store_checkpointer(s), &durable, e);
 }
 
 int seed_open_store(const struct seed_config *config, bool doubted, struct store **ret_store, struct error *e)

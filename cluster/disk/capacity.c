@@ -121,7 +121,7 @@ static uint64_t reserve(const struct capacity *c)
 static uint64_t room_for_deletes(const struct capacity *c)
 {
     uint64_t room = c->space->free + c->space->wal;
-    uint64_t taken = reserve(c) + store_wal_bytes(c->context->store);
+    uint64_t taken = reserve(c) + store_shared(c->context->store)->wal_bytes;
 
     return room > taken ? room - taken : 0;
 }
@@ -130,7 +130,7 @@ static uint64_t room_for_deletes(const struct capacity *c)
  * TRIED. */
 static uint64_t cost_of(const struct capacity *c, enum removal removal, uint64_t tried)
 {
-    uint64_t content = c->space->content + store_wal_bytes(c->context->store);
+    uint64_t content = c->space->content + store_shared(c->context->store)->wal_bytes;
 
     if (removal == REMOVAL_ROWS) {
         return tried;
@@ -353,7 +353,7 @@ static uint64_t wal_max(const struct capacity *c)
 {
     uint64_t max = c->context->config->wal_max > 0 ? c->context->config->wal_max : UINT64_MAX;
     uint64_t spare = space_spare_bytes(c->space), free = c->space->free;
-    uint64_t half = store_wal_bytes(c->context->store) / 2 + (free > spare ? free - spare : 0) / 2;
+    uint64_t half = store_shared(c->context->store)->wal_bytes / 2 + (free > spare ? free - spare : 0) / 2;
 
     half = half > WAL_FLUSH_KEPT_BYTES ? half : WAL_FLUSH_KEPT_BYTES; /* the file keeps that size anyway */
     return half < max ? half : max;
@@ -363,12 +363,12 @@ void capacity_tick(struct capacity *c)
 {
     space_tick(c->space);
     update_fitness(c);
-    store_limit_wal(c->context->store, wal_max(c));
-    store_save_room(c->context->store, is_any_member_full(c));
+    store_shared(c->context->store)->wal_max = wal_max(c);
+    store_shared(c->context->store)->saves_room = is_any_member_full(c);
     if (c->space->full && !c->context->stopping &&
         env_now_ms(c->context->env) >= c->told_ms + SPACE_ANNOUNCE_MS) {
         announce_to_all(c);
-        if (store_wal_bytes(c->context->store) > WAL_IDLE_BYTES) {
+        if (store_shared(c->context->store)->wal_bytes > WAL_IDLE_BYTES) {
             compactor_make_room(c->context->compactor, applier_floor(c->context->applier));
         }
     }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cluster/disk/drain.h"
+#include "storage/engine/checkpointer.h"
 
 enum {
     AGAIN_MS = 200,    /* the pause after a checkpoint that has left the WAL full */
@@ -14,7 +15,7 @@ enum {
 static void checkpoint_on_thread(struct env_work *work)
 {
     struct compactor *c = CONTAINER_OF(work, struct compactor, work);
-    c->failed = store_checkpoint(c->context->store, &c->durable, &c->error) != 0;
+    c->failed = checkpointer_run(store_checkpointer(c->context->store), &c->durable, &c->error) != 0;
 }
 
 /* The lowest index after which the log has at most BYTES. */
@@ -97,9 +98,10 @@ static void checkpoint_done(struct env_work *work)
     c->busy = false;
     drain_done(c->context->drain, work);
     /* Most of the WAL is copied now, so the transactions wait only for the rest. */
-    c->drains = store_take_blocked_briefly(c->context->store) && !c->drains && !c->failed && !c->held;
+    c->drains = checkpointer_take_blocked_briefly(store_checkpointer(c->context->store)) && !c->drains &&
+                !c->failed && !c->held;
     c->no_room = c->failed && c->error.code == Q_NO_SPACE;
-    c->last_wal = store_wal_bytes(c->context->store);
+    c->last_wal = store_shared(c->context->store)->wal_bytes;
     c->again_ms = store_wal_is_full(c->context->store) ? env_now_ms(c->context->env) + AGAIN_MS : 0;
     if (c->failed && !c->no_room) {
         c->done(c->context, 0, &c->error);
@@ -117,7 +119,7 @@ static void checkpoint_done(struct env_work *work)
 
 void compactor_poll(struct compactor *c, uint64_t applied, uint64_t floor)
 {
-    uint64_t bytes = log_file_bytes(c->context->files->log), wal = store_wal_bytes(c->context->store);
+    uint64_t bytes = log_file_bytes(c->context->files->log), wal = store_shared(c->context->store)->wal_bytes;
 
     c->last_bytes = bytes < c->last_bytes ? bytes : c->last_bytes;
     c->last_wal = wal < c->last_wal ? wal : c->last_wal;

@@ -21,7 +21,7 @@ struct compactor {
     /* A compaction starts when the WAL has grown by this much since the last checkpoint; UINT64_MAX: never.
      * While a reader prevents emptying the WAL, the threshold is half of the WAL if that is more. So a long
      * read causes few checkpoints, and the WAL grows to at most 1.5 times the size that the read forces. A
-     * full WAL (store_limit_wal()) also starts a compaction. */
+     * full WAL (store_wal_is_full()) also starts a compaction. */
     uint64_t wal_bytes;
     /* The most log that is kept for members that lack it. Beyond that, they need a snapshot. */
     uint64_t keep_bytes;

@@ -196,8 +196,8 @@ void disk_watch_tick(struct disk_watch *w, uint64_t long_ms)
     if (c->config->disk_wait == NULL || c->peers == NULL) {
         return;
     }
-    w->is_busy =
-        long_ms >= BUSY_MS || (w->is_busy && store_wal_bytes(c->store) > 2 * c->config->checkpoint_bytes);
+    w->is_busy = long_ms >= BUSY_MS ||
+                 (w->is_busy && store_shared(c->store)->wal_bytes > 2 * c->config->checkpoint_bytes);
     c->config->disk_wait(c->config->ctx, &wait);
     judge_hang(w, &wait);
     judge_majority(w);

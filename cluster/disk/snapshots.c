@@ -164,7 +164,7 @@ uint64_t snapshots_log_limit(const struct snapshots *s)
 
 static void hold_on_thread(struct snapshots *s)
 {
-    s->rv = store_hold(s->context->store, s->insists, &s->held, &s->error);
+    s->rv = checkpointer_hold(store_checkpointer(s->context->store), s->insists, &s->held, &s->error);
     s->holds = s->rv == 0;
 }
 
@@ -244,7 +244,7 @@ static void snapshots_release(struct snapshots *s)
 {
     if (s->holds) {
         s->holds = false;
-        store_release(s->context->store);
+        checkpointer_release(store_checkpointer(s->context->store));
         s->context->compactor->held = false;
     }
 }

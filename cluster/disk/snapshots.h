@@ -30,6 +30,7 @@
 #include "cluster/context/context.h"
 #include "raft_glue/member/consensus.h"
 #include "snapshots/naming.h"
+#include "storage/engine/checkpointer.h"
 #include "storage/engine/store.h"
 
 enum {

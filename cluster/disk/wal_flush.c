@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "base/object.h"
+#include "storage/engine/checkpointer.h"
 
 void wal_flush_init(struct wal_flush *f, struct context *context, uint64_t checkpoint_bytes)
 {
@@ -23,7 +24,7 @@ static void sync_on_thread(struct env_work *work)
     struct wal_flush *f = CONTAINER_OF(work, struct wal_flush, work);
 
     f->error.code = Q_OK;
-    (void)store_sync_wal(f->context->store, &f->error);
+    (void)checkpointer_sync_wal(store_checkpointer(f->context->store), &f->error);
 }
 
 static void trim_on_thread(struct env_work *work)
@@ -31,7 +32,7 @@ static void trim_on_thread(struct env_work *work)
     struct wal_flush *f = CONTAINER_OF(work, struct wal_flush, work);
 
     f->error.code = Q_OK;
-    (void)store_trim_wal(f->context->store, f->kept_bytes, &f->error);
+    (void)checkpointer_trim_wal(store_checkpointer(f->context->store), f->kept_bytes, &f->error);
 }
 
 static void on_done(struct env_work *work)
@@ -55,7 +56,7 @@ static void wal_flush_start(struct wal_flush *f, void (*run)(struct env_work *wo
 
 void wal_flush_poll(struct wal_flush *f, uint64_t applied)
 {
-    uint64_t wal = store_wal_bytes(f->context->store);
+    uint64_t wal = store_shared(f->context->store)->wal_bytes;
 
     if (wal < f->synced) { /* the WAL has restarted */
         f->synced = 0;

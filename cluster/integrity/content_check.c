@@ -6,6 +6,7 @@
 
 #include "cluster/context/command_version.h"
 #include "cluster/requests/requests.h"
+#include "storage/engine/scanner.h"
 #include "storage/sqlite/read_meter.h"
 
 enum {
@@ -226,7 +227,7 @@ static void check_on_thread(struct env_work *work)
     struct replica_check *check = CONTAINER_OF(work, struct replica_check, work);
 
     read_meter_begin_sum(&check->read_bytes);
-    if (store_check(check->owner->context->store, &check->found, &check->error) == 0) {
+    if (scanner_check(store_scanner(check->owner->context->store), &check->found, &check->error) == 0) {
         check->error = (struct error){.code = Q_OK}; /* the scan continues after some errors */
     }
     read_meter_end();
@@ -305,7 +306,7 @@ int content_check_begin(struct content_check *c, struct replica_check *check, st
     c->busy = true;
     c->scan_began_ms = env_now_ms(c->context->env);
     check->owner = c;
-    check->database_bytes = store_database_bytes(c->context->store);
+    check->database_bytes = store_shared(c->context->store)->database_bytes;
     check->read_bytes = 0;
     check->error = (struct error){.code = Q_OK};
     check->found = (struct store_check){.ok = false};

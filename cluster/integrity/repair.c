@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/object.h"
+#include "storage/engine/checkpointer.h"
 
 enum repair_counter { G_DAMAGED, C_REPAIRED, C_LENT };
 
@@ -37,7 +38,7 @@ void repair_init(struct repair *r)
 static void checkpoint_on_thread(struct env_work *work)
 {
     struct repair *r = CONTAINER_OF(work, struct repair, skip.work);
-    r->skip.rv = store_checkpoint(r->context->store, &r->skip.durable, &r->skip.error);
+    r->skip.rv = checkpointer_run(store_checkpointer(r->context->store), &r->skip.durable, &r->skip.error);
 }
 
 /* A member's answer may be late, and the log may change during the checkpoint. */

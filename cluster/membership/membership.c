@@ -14,6 +14,7 @@
 #include "cluster/disk/capacity.h"
 #include "cluster/integrity/fence.h"
 #include "cluster/requests/long_writes.h"
+#include "storage/engine/readers.h"
 
 enum {
     CLOSE_ENTRIES = 1000, /* a log that lacks fewer entries counts as close */
@@ -134,7 +135,7 @@ static bool belongs_in_view(const struct membership *m, const struct member *mem
 static bool is_list_current(const struct membership *m)
 {
     return applier_position(m->context->applier)->term == m->context->raft->term && !m->reading.busy &&
-           m->read_version == store_members_version(m->context->store);
+           m->read_version == store_shared(m->context->store)->members_version;
 }
 
 static const struct policy_view *make_view(struct membership *m, const struct member_request *request,
@@ -428,8 +429,8 @@ static void read_on_thread(struct env_work *work)
 {
     struct membership *m = CONTAINER_OF(work, struct membership, reading.work);
 
-    m->reading.rv = store_members(m->context->store, m->reading.rows, STORE_MEMBERS_MAX, &m->reading.count,
-                                  &m->reading.error);
+    m->reading.rv = readers_members(store_readers(m->context->store), m->reading.rows, STORE_MEMBERS_MAX,
+                                    &m->reading.count, &m->reading.error);
 }
 
 static void read_done(struct env_work *work)
@@ -455,7 +456,7 @@ static void read_done(struct env_work *work)
 
 void membership_applied(struct membership *m)
 {
-    uint64_t version = store_members_version(m->context->store);
+    uint64_t version = store_shared(m->context->store)->members_version;
 
     if (m->reading.busy || m->context->stopping || m->read_version == version) {
         return;
@@ -469,8 +470,9 @@ void membership_applied(struct membership *m)
 /* Blocking: at the start. */
 static int read_table(struct membership *m, struct error *e)
 {
-    uint64_t version = store_members_version(m->context->store);
-    int rv = store_members(m->context->store, m->reading.rows, STORE_MEMBERS_MAX, &m->reading.count, e);
+    uint64_t version = store_shared(m->context->store)->members_version;
+    int rv = readers_members(store_readers(m->context->store), m->reading.rows, STORE_MEMBERS_MAX,
+                             &m->reading.count, e);
 
     if (rv == Q_CORRUPT && members_count(m->context->members) > 1) {
         return 0; /* a snapshot of the others' database will be read */

@@ -63,7 +63,7 @@ struct membership {
     } id_holder;
 };
 
-/* Blocking: reads the table of the open database. Errors: Q_NOMEM, those of store_members(). */
+/* Blocking: reads the table of the open database. Errors: Q_NOMEM, those of readers_members(). */
 [[nodiscard]] int membership_open(struct membership *m, struct error *e);
 void membership_close(struct membership *m); /* M may never have been opened */
 /* Call it after entries were applied: the table may have changed. */

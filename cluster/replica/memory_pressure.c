@@ -7,6 +7,7 @@
 #include "cluster/context/fitness.h"
 #include "cluster/context/handover.h"
 #include "cluster/requests/speculative_runs.h"
+#include "storage/engine/readers.h"
 
 enum {
     IDLE_MS = 10000,
@@ -25,7 +26,7 @@ static void reclaim_on_thread(struct env_work *work)
 {
     struct memory_pressure *m = CONTAINER_OF(work, struct memory_pressure, work);
 
-    store_reclaim(m->context->store, m->keeps_spares);
+    readers_reclaim(store_readers(m->context->store), m->keeps_spares);
     m->is_fragmented = m->releases && memory_budget_release();
 }
 
@@ -99,7 +100,7 @@ static bool can_write(const struct context *c, uint64_t now)
     if (failed_ms == 0 || now - failed_ms >= FAILURE_MS) {
         return memory_budget_can_write(MIB);
     }
-    uint64_t bytes = WRITE_BYTES + WRITE_SCHEMAS * store_schema_bytes(c->store);
+    uint64_t bytes = WRITE_BYTES + WRITE_SCHEMAS * store_readers(c->store)->schema_bytes;
     return memory_budget_can_write(bytes) &&
            (!speculative_runs_idle(c->speculative_runs) || can_allocate(bytes));
 }
@@ -116,7 +117,7 @@ static void judge_fitness(struct memory_pressure *m, uint64_t now)
     bool is_unfit = m->lacking_ms != 0 && now - m->lacking_ms >= UNFIT_AFTER_MS;
     if (is_unfit && !m->is_exhausted) {
         context_log(c, "memory_exhausted memory_bytes=%" PRIu64 " schema_bytes=%" PRIu64,
-                    memory_budget_bytes(), store_schema_bytes(c->store));
+                    memory_budget_bytes(), store_readers(c->store)->schema_bytes);
     }
     m->is_exhausted = is_unfit;
     fitness_set(c->fitness, UNFIT_NO_MEMORY, is_unfit);
@@ -133,7 +134,7 @@ void memory_pressure_tick(struct memory_pressure *m, struct context *c)
         *m = (struct memory_pressure){.context = c, .reclaimed_ms = now, .released_ms = now};
     }
     set_own_bytes(m, c->config->sqlite_cache_bytes + c->config->cache_bytes +
-                         OWN_SCHEMAS * store_schema_bytes(c->store));
+                         OWN_SCHEMAS * store_readers(c->store)->schema_bytes);
     judge_fitness(m, now);
     reclaim_if_due(m, now);
 }

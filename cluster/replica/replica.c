@@ -9,6 +9,8 @@
 #include "cluster/replica/replica_impl.h"
 #include "cluster/transport/peer.h"
 #include "cluster/transport/rivals.h"
+#include "storage/engine/readers.h"
+#include "storage/engine/scanner.h"
 
 enum {
     FOLLOWER_PACE_US = 10 * 1000,    /* see applier_pace() */
@@ -614,7 +616,7 @@ static void continue_stop(struct replica *r)
         return;
     }
     if (is_late) {
-        store_end_reads(r->context.store);
+        store_shared(r->context.store)->ends = true;
         EACH_PART(r, abort);
         requests_abort_waiting(&r->requests);
         batcher_stop(r->context.batcher);
@@ -635,14 +637,14 @@ static void refuse_new_work(struct replica *r)
     takes_stop(&r->takes);
     snapshots_cancel(r->context.snapshots, false);
     EACH_PART(r, stop);
-    store_cancel_scans(r->context.store);
+    store_scanner(r->context.store)->is_cancelled = true;
 }
 
 void replica_abandon(struct replica *r)
 {
     mark_dead(r);
     refuse_new_work(r);
-    store_end_reads(r->context.store);
+    store_shared(r->context.store)->ends = true;
     applier_stop(r->context.applier);
     trials_abandon(r->context.trials);
     EACH_PART(r, abort);
@@ -878,7 +880,7 @@ void replica_read_tables(struct replica *r, const uint8_t *command, size_t n,
     struct error e;
 
     if (command_decode(command, n, &decoded, &e) == 0) {
-        store_read_tables(r->context.store, &decoded, ret_tables);
+        readers_find_tables(store_readers(r->context.store), &decoded, ret_tables);
     } else {
         *ret_tables = (struct touched_tables){.any = true};
     }
@@ -886,7 +888,7 @@ void replica_read_tables(struct replica *r, const uint8_t *command, size_t n,
 
 bool replica_touched(const struct replica *r, const struct touched_tables *tables, uint64_t index)
 {
-    return store_touched(r->context.store, tables, index);
+    return touched_since(&store_shared(r->context.store)->touched, tables, index);
 }
 
 void replica_wait(struct replica *r, struct replica_wait *wait)
@@ -938,7 +940,9 @@ int replica_read_on_caller_thread(struct replica *r, struct cursor command, uint
         !is_read_only(decoded.op)) {
         return Q_BUSY;
     }
-    int rv = store_read_on_caller_thread(r->context.store, &decoded, brief_ms, result, ret_index, &e);
+    int rv = readers_run(store_readers(r->context.store), &decoded,
+                         (struct read_limits){.brief_ms = brief_ms, .on_caller_thread = true}, result,
+                         ret_index, &e);
     if (rv == 0 && (*ret_index < min_index || !atomic_load(&r->readable))) {
         rv = Q_BUSY; /* the database was replaced meanwhile, or was found to be wrong */
     }

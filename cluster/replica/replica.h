@@ -119,10 +119,10 @@ void replica_permit_reads(struct replica *r);
 int replica_read_on_caller_thread(struct replica *r, struct cursor command, uint64_t min_index,
                                   unsigned brief_ms, struct buf *result, uint64_t *ret_index);
 
-/* As store_read_tables(); on a reader thread. */
+/* As readers_find_tables(); on a reader thread. */
 void replica_read_tables(struct replica *r, const uint8_t *command, size_t n,
                          struct touched_tables *ret_tables);
-/* As store_touched(). */
+/* As touched_since(). */
 bool replica_touched(const struct replica *r, const struct touched_tables *tables, uint64_t index);
 
 /* A wait until this node has applied INDEX. REACHED is called once; errors: Q_TIMEOUT, Q_CLOSED. */
@@ -176,7 +176,7 @@ void replica_change_member(struct replica *r, struct replica_change *change);
  * member can provide another, or another member leads). */
 [[nodiscard]] int replica_resolve_dispute(struct replica *r, bool right, struct error *e);
 
-/* Reads this node's whole database and compares it with its digest (store_check()). If they differ, all
+/* Reads this node's whole database and compares it with its digest (scanner_check()). If they differ, all
  * members compute the digests of the affected tables again, and apply nothing meanwhile. CHECK is kept until
  * DONE. Errors, without DONE: Q_BUSY (another check is running), Q_CLOSED. */
 [[nodiscard]] int replica_check(struct replica *r, struct replica_check *check, struct error *e);

@@ -5,6 +5,7 @@
 
 #include "cluster/disk/spill_file.h"
 #include "cluster/replica/replica_impl.h"
+#include "storage/engine/scanner.h"
 #include "storage/transfer/dump.h"
 
 /* Gets the disk space that the dump may still use. DUMP->spare bytes stay free for writes. */
@@ -42,7 +43,7 @@ static int write_sql(struct replica_dump *dump, struct error *e)
 {
     struct dump_out out = {.put = append_to_file, .ctx = dump};
 
-    return store_dump(dump->owner->context.store, dump->tables, &out, &dump->index, e);
+    return scanner_dump(store_scanner(dump->owner->context.store), dump->tables, &out, &dump->index, e);
 }
 
 static int write_file(struct replica_dump *dump, struct error *e)
@@ -51,7 +52,7 @@ static int write_file(struct replica_dump *dump, struct error *e)
     int rv = usable_space(dump, &room, e);
 
     if (rv == 0) {
-        rv = store_vacuum(dump->owner->context.store, dump->path, room, &dump->index, e);
+        rv = scanner_vacuum(store_scanner(dump->owner->context.store), dump->path, room, &dump->index, e);
     }
     if (rv != 0) {
         return rv == Q_NO_SPACE ? no_space_error(dump, e) : rv;

@@ -654,7 +654,7 @@ static int open_snapshots(struct replica *r, struct error *e)
 
 static uint64_t limit_of_entry(void *ctx)
 {
-    return store_instructions_max(replica_of(ctx)->context.store);
+    return store_shared(replica_of(ctx)->context.store)->instructions_max;
 }
 
 static uint64_t time_of_entry(void *ctx)

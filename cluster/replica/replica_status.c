@@ -9,6 +9,8 @@
 #include "cluster/context/api_address.h"
 #include "cluster/replica/replica_impl.h"
 #include "cluster/transport/rivals.h"
+#include "storage/engine/checkpointer.h"
+#include "storage/execute/slow.h"
 
 static void member_status(struct replica *r, const struct member *member, struct replica_member *to)
 {
@@ -86,7 +88,7 @@ void replica_role(struct replica *r, struct replica_role *ret_role)
         .left_behind = fitness_is_left_behind(&r->fitness),
         .files_missing = r->file_watch.missing[0] != '\0',
         .missing_file = r->file_watch.path,
-        .audits = store_audits(r->context.store),
+        .audits = store_shared(r->context.store)->audits,
         .command_version = applier_position(r->context.applier)->command_version,
         .term = r->context.raft->term,
         .leader = r->context.raft->leader,
@@ -140,8 +142,8 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     if (!r->fence.raised && fence_is_catching_up(&r->fence)) {
         s->behind = "its database was rebuilt, and is older than before";
     }
-    s->foreign_keys = store_foreign_keys(r->context.store) == KEYS_ON;
-    s->instructions_max = store_instructions_max(r->context.store);
+    s->foreign_keys = store_shared(r->context.store)->keys == KEYS_ON;
+    s->instructions_max = store_shared(r->context.store)->instructions_max;
     s->disk_hangs = fitness_disk_hangs(&r->fitness);
     s->lacks_memory = r->memory_pressure.is_exhausted;
     s->disk_slow = (r->fitness.own.reasons & UNFIT_DISK_SLOW) != 0;
@@ -203,7 +205,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
 
 unsigned replica_slow_statements(struct replica *r, struct slow_statement ret_statements[SLOW_LIST_MAX])
 {
-    unsigned n = store_slow_statements(r->context.store, ret_statements);
+    unsigned n = slow_list_copy(store_shared(r->context.store)->slow, ret_statements);
     uint64_t now_ns = env_now_us(r->config.env) * 1000;
 
     for (unsigned i = 0; i < n; i++) {
@@ -249,7 +251,7 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     metrics_register(metrics, r->write_lock.counters, WRITE_LOCK_COUNTERS);
     EACH_PART(r, register_metrics, metrics);
     applier_metrics(r->context.applier, metrics);
-    store_metrics(r->context.store, metrics);
+    checkpointer_metrics(store_checkpointer(r->context.store), metrics);
     metrics_register(metrics, r->divergence.counters, DIVERGENCE_COUNTERS);
     metrics_register(metrics, r->requests.counters, REQUESTS_COUNTERS);
     rpc_metrics(r->context.rpc, metrics);

@@ -50,7 +50,7 @@ struct replica_status {
     char cluster_name[256];
     uint64_t incarnation;
     bool foreign_keys;         /* true if they are enforced for all clients */
-    uint64_t instructions_max; /* store_instructions_max() */
+    uint64_t instructions_max; /* the limit for new writes */
     uint64_t log_first, log_last, log_durable, commit, applied;
     uint64_t segment_bytes;          /* size of a new log segment */
     uint8_t digest[DIGEST_BYTES];    /* of the database at APPLIED */

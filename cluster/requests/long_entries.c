@@ -7,7 +7,7 @@ uint64_t long_entries_read_index(const struct context *c, uint64_t commit)
 {
     uint64_t entry = batcher_long_index(c->batcher);
 
-    return entry != 0 && entry <= commit && store_shown_index(c->store) < entry ? entry - 1 : commit;
+    return entry != 0 && entry <= commit && store_shared(c->store)->shown < entry ? entry - 1 : commit;
 }
 
 void long_entries_release(struct long_entries *l, uint64_t index)

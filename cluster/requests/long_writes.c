@@ -29,7 +29,7 @@ const char *long_write_stage_name(enum long_write_stage stage)
 
 uint64_t long_writes_patience_ms(const struct context *c)
 {
-    return PATIENCE_MS + store_database_bytes(c->store) / PATIENCE_BYTES_PER_MS;
+    return PATIENCE_MS + store_shared(c->store)->database_bytes / PATIENCE_BYTES_PER_MS;
 }
 
 static void copy_text(char *to, size_t size, struct cursor text)

@@ -16,6 +16,7 @@
 #include "raft_glue/applier.h"
 #include "storage/command/check_statement.h"
 #include "storage/command/vacuum_statement.h"
+#include "storage/engine/readers.h"
 #include "storage/functions/determinism.h"
 
 enum request_counter {
@@ -173,8 +174,9 @@ static void read_on_thread(struct env_work *work)
     struct error e;
 
     q->decoded.spill = q->spill;
-    int rv = store_read(q->owner->context->store, &q->decoded, time_left_ms(q), work->brief_ms, &q->result,
-                        &q->answer.index, &e);
+    int rv = readers_run(store_readers(q->owner->context->store), &q->decoded,
+                         (struct read_limits){.timeout_ms = time_left_ms(q), .brief_ms = work->brief_ms},
+                         &q->result, &q->answer.index, &e);
 
     if (rv == Q_BUSY && work->brief_ms > 0) {
         work->again = true;
@@ -502,8 +504,10 @@ static void read_early_on_thread(struct env_work *work)
 
     q->decoded.spill = q->spill;
     if (work->brief_ms > 0 || /* this thread must not be blocked */
-        store_try_read(q->owner->context->store, &q->decoded, time_left_ms(q), REQUESTS_EARLY_MS, &q->result,
-                       &q->early.index, &ignored) != 0) {
+        readers_run(store_readers(q->owner->context->store), &q->decoded,
+                    (struct read_limits){
+                        .timeout_ms = time_left_ms(q), .brief_ms = REQUESTS_EARLY_MS, .may_overrun = true},
+                    &q->result, &q->early.index, &ignored) != 0) {
         q->early.index = 0;
     }
 }
@@ -937,7 +941,7 @@ static void route(struct replica_request *q)
 static void classify_on_thread(struct env_work *work)
 {
     struct replica_request *q = CONTAINER_OF(work, struct replica_request, work);
-    q->only_reads = store_is_read_only(q->owner->context->store, &q->decoded);
+    q->only_reads = readers_is_read_only(store_readers(q->owner->context->store), &q->decoded);
     q->reads = q->only_reads && q->level != READ_STRONG;
 }
 

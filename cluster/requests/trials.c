@@ -119,7 +119,7 @@ static struct trials_command *command_of(const struct list *link)
 static void end_ids(const struct trials *t, struct trials_command *c)
 {
     if (c->ids != NULL) {
-        row_ids_end_write(store_row_ids(t->context->store), c->ids);
+        row_ids_end_write(store_shared(t->context->store)->row_ids, c->ids);
         c->ids = NULL;
     }
 }
@@ -432,7 +432,7 @@ static void wait_for_trial(struct trials *t, struct trials_command *c)
 /* While concurrent transactions are open, a single write must not use a row id that they have reserved. */
 static void take_ids(const struct trials *t, struct trials_command *c)
 {
-    struct row_ids *ids = store_row_ids(t->context->store);
+    struct row_ids *ids = store_shared(t->context->store)->row_ids;
     uint32_t entry = t->context->raft->entry_max;
     struct cursor bytes = cursor_of(c->bytes, c->len);
     struct command command;
@@ -781,7 +781,7 @@ static void set_limits(struct trials *t, struct trials_run *run, const struct tr
                   .ends = &run->ends,
                   .running = &run->running},
         .time_ms = clocks_time_ms(t->context->clocks),
-        .instructions = store_instructions_max(t->context->store),
+        .instructions = store_shared(t->context->store)->instructions_max,
         /* A write that will probably exceed a limit should do so here, where it delays nobody. */
         .may_skip = has_default_limit(c) && !is_exact && !c->has_outgrown && c->kind != TRIALS_DRY,
         .exact = is_exact,
@@ -801,7 +801,7 @@ static void start_run(struct trials *t, struct trials_run *run, struct trials_co
     c->began_ms = run->began_ms = env_now_ms(t->context->env);
     c->writing.allowed_ms = time_for(t, c);
     run->command = c;
-    run->wal_bytes = store_wal_bytes(t->context->store);
+    run->wal_bytes = store_shared(t->context->store)->wal_bytes;
     run->until_ms = run->began_ms + c->writing.allowed_ms + TRIALS_HANG_MS;
     run->listed = UINT_MAX;
     atomic_store(&run->ends, false);
@@ -863,9 +863,10 @@ static void watch_run(struct trials *t, struct trials_run *run)
 static void watch_wal(struct trials *t)
 {
     struct trials_run *run = &t->long_run;
-    const struct store *store = t->context->store;
+    struct store *store = t->context->store;
 
-    if (run->command == NULL || !store_wal_is_full(store) || store_wal_bytes(store) <= 2 * run->wal_bytes) {
+    if (run->command == NULL || !store_wal_is_full(store) ||
+        store_shared(store)->wal_bytes <= 2 * run->wal_bytes) {
         return;
     }
     struct trials_command *c = take_from_run(run);

@@ -20,14 +20,14 @@ void concurrent_begin(struct txn *t)
     struct transactions *ts = t->owner;
 
     ts->concurrent_ms = t->since_ms;
-    row_ids_watch(store_row_ids(ts->context->store), true);
+    row_ids_watch(store_shared(ts->context->store)->row_ids, true);
 }
 
 void concurrent_poll(struct transactions *ts, uint64_t now)
 {
     ts->concurrent_ms = ts->open[TXN_CONCURRENT] > 0 ? now : ts->concurrent_ms;
     if (now - ts->concurrent_ms > WATCH_IDS_MS) {
-        row_ids_watch(store_row_ids(ts->context->store), false);
+        row_ids_watch(store_shared(ts->context->store)->row_ids, false);
     }
 }
 

@@ -16,6 +16,7 @@
 #include "cluster/transactions/txn_commit.h"
 #include "cluster/transactions/txn_end.h"
 #include "cluster/transactions/txn_run.h"
+#include "storage/engine/readers.h"
 #include "storage/execute/idempotency.h"
 
 enum {
@@ -65,7 +66,7 @@ bool txn_begin_has_memory(const struct txn *t)
     if (t->kind == TXN_EXCLUSIVE || open == 0) {
         return true;
     }
-    uint64_t bytes = store_memory_for_transactions(ts->context->store, open + 1);
+    uint64_t bytes = readers_memory_for_transactions(store_readers(ts->context->store), open + 1);
     return memory_budget_fits(bytes > 0 ? MEMORY_BEGIN : MEMORY_LARGE, bytes);
 }
 

@@ -13,6 +13,8 @@
 #include "cluster/requests/long_writes.h"
 #include "raft_glue/applier.h"
 #include "snapshots/stage.h"
+#include "storage/engine/checkpointer.h"
+#include "storage/engine/scanner.h"
 
 enum {
     SWAP_RETRY_MS = 1000,
@@ -67,7 +69,8 @@ static int write_and_open(struct rewrite *w, struct error *e)
     TRY(env_space(env, w->context->config->dir, &free, e));
     TRY(env_open(env, w->path, ENV_CREATE | ENV_WRITE, &file, e));
     env_close(env, file);
-    TRY(store_vacuum(w->context->store, w->path, free > w->spare ? free - w->spare : 0, &index, e));
+    TRY(scanner_vacuum(store_scanner(w->context->store), w->path, free > w->spare ? free - w->spare : 0,
+                       &index, e));
     return store_open_beside(w->context->store, w->path, &w->fresh, e);
 }
 
@@ -80,7 +83,7 @@ static int write_new(struct rewrite *w, struct error *e)
 
 static int check_rows(struct rewrite *w, struct error *e)
 {
-    TRY(store_check(w->fresh, &w->found, e));
+    TRY(scanner_check(store_scanner(w->fresh), &w->found, e));
     if (!w->found.ok) {
         return error_set(e, Q_MISMATCH,
                          "the rows of the new file differ from the digest: %s. `quorate verify` finds out "
@@ -94,7 +97,7 @@ static int checkpoint_new(struct rewrite *w, struct error *e)
 {
     uint64_t index;
 
-    return store_checkpoint(w->fresh, &index, e);
+    return checkpointer_run(store_checkpointer(w->fresh), &index, e);
 }
 
 /* Checks that both databases are at LAST with the same digest. Returns Q_BUSY if a reader keeps a page in the
@@ -109,8 +112,8 @@ static int check_equal(struct rewrite *w, struct error *e)
     struct store_snapshot new;
     struct store_position old;
 
-    TRY(store_hold(w->fresh, true, &new, e));
-    store_release(w->fresh);
+    TRY(checkpointer_hold(store_checkpointer(w->fresh), true, &new, e));
+    checkpointer_release(store_checkpointer(w->fresh));
     store_position(w->context->store, &old);
     if (old.index != w->last || new.position.index != w->last ||
         memcmp(old.digest, new.position.digest, sizeof old.digest) != 0) {
@@ -486,7 +489,7 @@ static void on_loan_ended(struct file_loan *loan)
     }
     fail_without_file(w);
     if (w->step == REWRITE_CHECKING) {
-        store_cancel_scans(w->fresh);
+        store_scanner(w->fresh)->is_cancelled = true;
     }
 }
 

@@ -259,7 +259,7 @@ static inline bool command_is_sql(enum command_op op)
 }
 
 /* True if OP may run on a reader, without the log. False for COMMAND_SQL_REQUEST, because only SQLite knows
- * whether its statements write (see store_is_read_only()). */
+ * whether its statements write (see readers_is_read_only()). */
 bool command_reads(enum command_op op);
 
 /* Checks the whole format except the text of SQL (command_check_text()). It walks all statements and

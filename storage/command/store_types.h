@@ -88,28 +88,62 @@ static inline uint64_t store_now_ns(const struct store_config *config)
     return config->elapsed_ns != NULL ? config->elapsed_ns(config->ctx) : 0;
 }
 
-/* State that the parts of a store share, from any thread. */
+/* State that the parts of a store share with each other and with its owner, from any thread. */
 struct store_shared {
-    atomic_bool is_cancelled;          /* store_cancel_scans() */
-    atomic_bool ends;                  /* store_end_reads() */
-    atomic_bool interrupts;            /* store_interrupt_entry() */
-    atomic_bool saves_room;            /* store_save_room() */
-    atomic_bool has_lone_off;          /* store_has_lone_off() */
-    atomic_bool audits;                /* true if the audit is on */
-    _Atomic uint64_t wal_bytes;        /* of the WAL, as of the last commit or checkpoint */
-    _Atomic uint64_t members_version;  /* grows with each new writer and each change of quorate_members */
-    _Atomic uint64_t schema_version;   /* changes with each new writer and each change of the schema */
+    /* Set by the owner. */
+    atomic_bool ends; /* stops running and future read statements, as their timeout would */
+    atomic_bool
+        saves_room; /* deletes write as little as they can: their content stays until it is overwritten */
+    _Atomic int64_t
+        clock_ahead_ms;       /* how far this machine's clock is ahead, so that reads hide no key early */
+    _Atomic uint64_t wal_max; /* bytes at which the WAL counts as full; initially no limit */
+
+    /* Set by the store, as of the last commit. */
+    atomic_bool has_lone_off;          /* true if any account has a lone OFF (run_children.h) */
+    atomic_bool audits;                /* true if writes get a row in the audit table (audit.h) */
+    _Atomic uint64_t wal_bytes;        /* that a start would have to read; a checkpoint lowers it */
+    _Atomic uint64_t database_bytes;   /* with the pages that are only in the WAL; it differs between nodes */
+    _Atomic uint64_t members_version;  /* grows with each database and each change of quorate_members */
+    _Atomic uint64_t schema_version;   /* changes with each database, its schema and its procedures */
     _Atomic uint64_t changes;          /* changes after each commit, before it is reported */
-    _Atomic uint64_t shown;            /* store_shown_index() */
-    _Atomic uint64_t database_bytes;   /* store_database_bytes() */
-    _Atomic uint64_t instructions_max; /* store_instructions_max() */
-    _Atomic int64_t clock_ahead_ms;    /* store_correct_clock() */
+    _Atomic uint64_t instructions_max; /* the limit for new writes (instruction_limit.h) */
     _Atomic uint64_t zone;             /* the hash of store_time_zone() */
-    _Atomic enum foreign_keys_default keys; /* store_foreign_keys() */
+    _Atomic enum foreign_keys_default keys; /* the default for the next entry; never KEYS_AS_OPTION */
     _Atomic enum which_sqlite sqlite;       /* of the writer; other connections follow it */
     struct touched touched;                 /* the tables that each entry changes */
     struct touched rewritten; /* clients' tables that it writes without a change of the digest */
-    struct row_ids *row_ids;  /* storage/row_ids/row_ids.h */
+    /* The highest index that a reader may have seen. It can be ahead of the position for a moment. No read
+     * that begins later sees a lower one. */
+    _Atomic uint64_t shown;
+    /* What large entries have added to the WAL since the start. A long entry is large if it alone makes a
+     * checkpoint due. */
+    _Atomic uint64_t large_bytes;
+
+    atomic_bool interrupts; /* store_interrupt_entry() */
+    const char *absence; /* why there is no database, or NULL; changes only while nothing reads or writes */
+    struct row_ids *row_ids; /* storage/row_ids/row_ids.h */
+    struct slow_list *slow;  /* storage/execute/slow.h */
+};
+
+/* Errors: Q_CORRUPT the store has no database. */
+static inline int store_check_present(const struct store_config *config, const struct store_shared *shared,
+                                      struct error *e)
+{
+    return shared->absence == NULL ? 0 : error_set(e, Q_CORRUPT, "%s %s", config->path, shared->absence);
+}
+
+/* The limits of a read. For both times, 0 means none. */
+struct read_limits {
+    uint64_t timeout_ms; /* a statement that runs longer is stopped (error item "query timeout") */
+    /* If the whole command takes longer, the read fails with Q_BUSY and has no result. The caller then runs
+     * it again without this limit. */
+    unsigned brief_ms;
+    /* True if a step that cannot be interrupted may exceed BRIEF_MS. That saves compiling each statement
+     * twice. */
+    bool may_overrun;
+    /* True on a thread of the program that embeds the store. Such reads have separate connections, so no
+     * other read waits for them. They fail with Q_BUSY if none becomes free soon. */
+    bool on_caller_thread;
 };
 
 /* Index of the last applied entry, its term, and the digest after it; 0 before the first. A read may return
@@ -125,10 +159,10 @@ struct store_position {
     uint16_t lease_ms;     /* of the last batch (batch.h) */
     struct zone_id zone;
 };
-/* An entry to be applied: the arguments of store_apply() and its outcome. */
+/* An entry to be applied: its payload and its outcome. */
 struct store_entry {
     uint64_t index, term;
-    const void *p;
+    const void *p; /* a batch (batch.h); NULL, with an N of 0, for a barrier or a configuration */
     size_t n;
     bool is_long;      /* as in struct batch */
     bool is_unawaited; /* true if no client waits: each result may then be its result_put_summary() */
@@ -218,7 +252,7 @@ struct speculative_outcome {
 struct trial_limits {
     struct write_limits write;
     uint64_t time_ms;      /* the time that the write sees, Unix ms */
-    uint64_t instructions; /* store_instructions_max(); 0: the limit of an entry that carries none */
+    uint64_t instructions; /* the limit in force; 0: the limit of an entry that carries none */
     bool may_skip;         /* do not run a plain change of the schema (plain_change.h) */
     bool exact;            /* count also what would only be written at the commit */
     bool saves;            /* run it with BATCH_SAVES */

@@ -56,13 +56,13 @@ void checkpoint_free(struct checkpoint *c);
 /* After this call, closing the connection leaves the database file and the WAL unchanged. */
 void checkpoint_keep_wal(struct checkpoint *c);
 
-/* Syncs the WAL as far as it is written, and copies nothing. Errors: as store_checkpoint(). */
+/* Syncs the WAL as far as it is written, and copies nothing. Errors: as checkpointer_run(). */
 [[nodiscard]] int checkpoint_sync_wal(struct checkpoint *c, struct error *e);
 
 /* Truncates the WAL file by at most 2 MiB, but keeps KEEP_BYTES and the WAL_PAGES that are in use.
  * WAL_PAGES must be above 0: recovery from a truncated old WAL would undo what a checkpoint has copied. The
  * writer is stopped during the call. *RET_MORE is true if more can be truncated. Errors: as
- * store_checkpoint(). */
+ * checkpointer_run(). */
 [[nodiscard]] int checkpoint_trim_wal(struct checkpoint *c, uint64_t keep_bytes, uint64_t wal_pages,
                                       bool *ret_more, struct error *e);
 
@@ -72,7 +72,7 @@ void checkpoint_keep_wal(struct checkpoint *c);
 uint64_t checkpoint_left(const struct checkpoint *c, uint64_t index, uint64_t wal_pages);
 constexpr uint64_t CHECKPOINT_LEFT_UNKNOWN = UINT64_MAX;
 /* Copies and syncs the WAL's pages while the writer runs. checkpoint_left() must have returned more than 0
- * since the last step. Errors: as store_checkpoint(). */
+ * since the last step. Errors: as checkpointer_run(). */
 [[nodiscard]] int checkpoint_step(struct checkpoint *c, struct error *e);
 
 struct checkpoint_end {
@@ -82,7 +82,7 @@ struct checkpoint_end {
     uint64_t bytes;    /* of the file */
 };
 /* Copies the remaining pages while the writer is stopped. Waits for no reader: unless WHOLE is true, INDEX is
- * durable only after checkpoint_sync_wal(). Errors: as store_checkpoint(). */
+ * durable only after checkpoint_sync_wal(). Errors: as checkpointer_run(). */
 [[nodiscard]] int checkpoint_finish(struct checkpoint *c, struct checkpoint_end *ret_end, struct error *e);
 
 #endif

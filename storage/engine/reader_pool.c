@@ -350,7 +350,7 @@ static int run_on_snapshot(struct store_shared *shared, struct reader *reader, s
         reader->sql.instructions_max = atomic_load(&shared->instructions_max);
         TRY(cluster_zone_use(&reader->zone, reader->db, reader->sql.config, zone, e));
         WITH_LOCAL_TIME(&reader->zone.local);
-        return sql_run(&reader->sql, command, q->timeout_ms, &q->answer, e);
+        return sql_run(&reader->sql, command, q->limits.timeout_ms, &q->answer, e);
     }
     if (command_reads(command->op)) {
         return kv_run(&reader->kv, command, &q->answer, e);
@@ -369,9 +369,9 @@ int reader_pool_run(struct reader_pool *pool, struct reader_query *q, struct err
     WITH_SQLITE(reader->sqlite);
     struct sql *sql = &reader->sql;
     assert(sql->reading == NULL);
-    bool brief = q->brief_ms > 0 && pool->config->elapsed_ns != NULL;
-    sql->brief_until_ns = brief ? store_now_ns(pool->config) + q->brief_ms * UINT64_C(1000000) : 0;
-    sql->may_overrun = q->may_overrun;
+    bool brief = q->limits.brief_ms > 0 && pool->config->elapsed_ns != NULL;
+    sql->brief_until_ns = brief ? store_now_ns(pool->config) + q->limits.brief_ms * UINT64_C(1000000) : 0;
+    sql->may_overrun = q->limits.may_overrun;
     sql->reading = &q->reading;
     int rv = run_on_snapshot(pool->shared, reader, q, e);
     q->index = reader->held_index;
@@ -381,7 +381,7 @@ int reader_pool_run(struct reader_pool *pool, struct reader_query *q, struct err
         end_snapshot(reader);
     }
     if (sql->is_long) { /* the interrupted statement looks like any failure, as do the others */
-        rv = error_set(e, Q_BUSY, "the read takes longer than %u ms", q->brief_ms);
+        rv = error_set(e, Q_BUSY, "the read takes longer than %u ms", q->limits.brief_ms);
     }
     sql->brief_until_ns = 0;
     sql->is_long = false;

@@ -32,12 +32,10 @@ bool reader_pool_reclaim(struct reader_pool *pool, bool all);
 /* Frees the caches and large schemas of all free connections. Accepts NULL. */
 void reader_pool_drop_schemas(struct reader_pool *pool);
 
-/* A client's command that only reads, with the limits of store_read(). */
+/* A client's command that only reads. */
 struct reader_query {
     const struct command *command;
-    uint64_t timeout_ms;
-    unsigned brief_ms;
-    bool on_caller_thread, may_overrun;
+    struct read_limits limits;
     struct reading reading;
     struct memory_claim claim; /* the caller begins and ends it */
     struct buf answer;

@@ -31,7 +31,7 @@
 [[nodiscard]] int member_table_run(struct sql *w, const struct command *command, struct buf *result,
                                    struct error *e);
 
-/* As store_members(), in the caller's snapshot. */
+/* As readers_members(), in the caller's snapshot. */
 [[nodiscard]] int member_table_list(sqlite3 *db, struct member *ret_members, unsigned max,
                                     unsigned *ret_count, struct error *e);
 

@@ -2,6 +2,7 @@
  */
 #include "storage/transfer/load_source.h"
 #include "tests/alloc/failing.h"
+#include "tests/lib/apply_entry.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"
 
@@ -36,7 +37,7 @@ static bool load_short_of_memory(struct kit *k, const struct buf *stream, uint64
     kit_build(k, index, &entry);
 
     failing_arm(nth, 1);
-    int rv = store_apply(k->s, index, k->term, entry.data, entry.len, &results, &e);
+    int rv = apply_entry(k->s, index, k->term, entry.data, entry.len, &results, &e);
     failing_disarm();
 
     buf_close(&entry);

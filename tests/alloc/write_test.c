@@ -6,6 +6,7 @@
 #include "storage/sql/build.h"
 #include "storage/transactions/open_transaction.h"
 #include "tests/alloc/failing.h"
+#include "tests/lib/apply_entry.h"
 #include "tests/unit/storage/kit.h"
 
 enum { STEP = 149, TRIAL_STEP = 2999 /* each opens a connection */, SQL_MAX = 512 };
@@ -58,7 +59,7 @@ static struct buf next_entry(struct scene *s, struct buf command)
     assert_in_range(kit_run_speculatively(k, 0, &limits, &entry).end, SPECULATIVE_PENDING,
                     SPECULATIVE_PASSED);
     buf_clear(&k->results);
-    must(store_apply(k->s, kit_position(k).index + 1, k->term, entry.data, entry.len, &k->results, &e), &e);
+    must(apply_entry(k->s, kit_position(k).index + 1, k->term, entry.data, entry.len, &k->results, &e), &e);
     assert_null(strstr(kit_result(k, 0), "error"));
     return entry;
 }
@@ -66,7 +67,7 @@ static struct buf next_entry(struct scene *s, struct buf command)
 static int try_to_apply(struct kit *k, const struct buf *entry, struct error *e)
 {
     buf_clear(&k->results);
-    return store_apply(k->s, kit_position(k).index + 1, k->term, entry->data, entry->len, &k->results, e);
+    return apply_entry(k->s, kit_position(k).index + 1, k->term, entry->data, entry->len, &k->results, e);
 }
 
 static void expect_as_oracle(struct scene *s, const char *sql)

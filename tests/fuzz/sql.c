@@ -1,15 +1,18 @@
-/* sql: arbitrary SQL through store_apply(). Two nodes apply the same entries: one runs without a break; the
- * other one closes its file and opens it again, or loses power. No client's statement makes a node fail; both
- * answer the same, byte for byte, and have the same digest, which is that of a scan of the whole content. So
- * they draw the line of what takes too many instructions in the same place.
+/* sql: arbitrary SQL through store_apply_some(). Two nodes apply the same entries: one runs without a break;
+ * the other one closes its file and opens it again, or loses power. No client's statement makes a node fail;
+ * both answer the same, byte for byte, and have the same digest, which is that of a scan of the whole
+ * content. So they draw the line of what takes too many instructions in the same place.
  *
  * The input is a list of words of a table of SQL's vocabulary, so that what is made of it often has a
  * grammar. */
 #include <sqlite3.h>
 #include <string.h>
 
+#include "storage/engine/checkpointer.h"
+#include "storage/engine/readers.h"
 #include "storage/engine/store.h"
 #include "tests/fuzz/machine.h"
+#include "tests/lib/apply_entry.h"
 
 enum {
     ENTRIES_MAX = 12,
@@ -116,7 +119,7 @@ static bool apply(struct scene *s, struct store *store, unsigned which, struct b
     struct entry *entry = &s->entries[which];
     struct error e;
 
-    bool done = store_apply(store, which + 1, 1, entry->bytes.data, entry->bytes.len, results, &e) == 0;
+    bool done = apply_entry(store, which + 1, 1, entry->bytes.data, entry->bytes.len, results, &e) == 0;
     FUZZ_CHECK(done || e.code == Q_NOMEM, e.text);
     return done;
 }
@@ -139,7 +142,7 @@ static void checkpoint(struct scene *s)
     struct error e;
     uint64_t index;
 
-    if (store_checkpoint(s->restarted, &index, &e) != 0) {
+    if (checkpointer_run(store_checkpointer(s->restarted), &index, &e) != 0) {
         FUZZ_CHECK(e.code == Q_NOMEM, e.text);
         s->over = true;
     } else {
@@ -305,8 +308,9 @@ static void read_commands(struct scene *s, const struct buf *commands)
         buf_init(&result, RESULT_MAX);
         (void)command_decode(bytes.p, cursor_left(&bytes), &command, NULL);
         s->reading = true;
-        store_is_read_only(s->restarted, &command);
-        if (store_read(s->restarted, &command, READ_TIMEOUT_MS, 0, &result, &index, &e) != 0) {
+        readers_is_read_only(store_readers(s->restarted), &command);
+        if (readers_run(store_readers(s->restarted), &command,
+                        (struct read_limits){.timeout_ms = READ_TIMEOUT_MS}, &result, &index, &e) != 0) {
             FUZZ_CHECK(e.code == Q_NOMEM, e.text);
         }
         s->reading = false;

@@ -43,7 +43,7 @@ unsigned peek_members(struct replica *r, struct consensus_member *ret_members, u
 
 uint64_t peek_database_bytes(struct replica *r)
 {
-    return r->space.content + r->space.unused + store_wal_bytes(r->context.store);
+    return r->space.content + r->space.unused + store_shared(r->context.store)->wal_bytes;
 }
 
 void peek_transfer(struct replica *r, bool planned)

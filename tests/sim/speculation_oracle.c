@@ -61,7 +61,7 @@ int __wrap_store_run_speculatively(struct store *s, const struct store_entry *en
     if (ret_outcome->end != SPECULATIVE_PENDING && ret_outcome->end != SPECULATIVE_PASSED) {
         return 0;
     }
-    if (ret_outcome->cost.bytes > limits->write.bytes || store_shown_index(s) >= entry->index) {
+    if (ret_outcome->cost.bytes > limits->write.bytes || store_shared(s)->shown >= entry->index) {
         group_fail(group, "entry %" PRIu64 " has exceeded its limit in its speculative run, or is visible",
                    entry->index);
     }

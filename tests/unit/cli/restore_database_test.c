@@ -5,7 +5,9 @@
 #include <inttypes.h>
 
 #include "cli/common/local_files.h"
+#include "storage/engine/checkpointer.h"
 #include "storage/sql/build.h"
+#include "tests/lib/apply_entry.h"
 #include "tests/unit/node/scratch.h"
 #include "tests/unit/snapshots/take.h"
 #include "tests/unit/storage/kit.h"
@@ -48,7 +50,7 @@ static void write_sql(struct scene *s, const char *sql)
     batch.digest[0] ^= before.index == s->wrong_digest;
     batch_put_header(&entry, &batch);
     buf_put_blob(&entry, command.data, command.len);
-    assert_int_equal(store_apply(s->kit.s, batch.index, 1, entry.data, entry.len, &results, &e), 0);
+    assert_int_equal(apply_entry(s->kit.s, batch.index, 1, entry.data, entry.len, &results, &e), 0);
     const struct archive_entry archived = {.index = batch.index,
                                            .term = 1,
                                            .type = ARCHIVE_COMMANDS,
@@ -103,7 +105,7 @@ static void back_up(struct scene *s)
     bool copied;
 
     assert_int_equal(backup_open(s->place.env, s->place.dir, BACKUP_CREATE, &backup, &e), 0);
-    assert_int_equal(store_hold(s->kit.s, true, &held, &e), 0);
+    assert_int_equal(checkpointer_hold(store_checkpointer(s->kit.s), true, &held, &e), 0);
     struct take_config config = {
         s->place.env, held.path, held.bytes, backup->chunks,
         .manifest = {.history = at.history,
@@ -121,7 +123,7 @@ static void back_up(struct scene *s)
     manifest_close(&s->last_backup);
     assert_int_equal(manifest_copy(&take->config.manifest, &s->last_backup, &e), 0);
     take_free(take);
-    store_release(s->kit.s);
+    checkpointer_release(store_checkpointer(s->kit.s));
     backup_close(backup);
 }
 

@@ -3,6 +3,7 @@
 #include "cluster/disk/compactor.h"
 
 #include "cluster/disk/drain.h"
+#include "storage/engine/checkpointer.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/test.h"
 
@@ -23,7 +24,8 @@ struct consensus {
 };
 
 struct store {
-    uint64_t applied, wal, durable; /* durable: by the last checkpoint */
+    struct store_shared shared;
+    uint64_t applied, durable;      /* durable: by the last checkpoint */
     uint64_t wal_max;               /* 0: none */
     unsigned checkpoints;
     bool failing, full, read; /* read: a reader keeps the WAL as it is */
@@ -51,17 +53,22 @@ uint64_t log_index_within(const struct log *l, uint64_t bytes)
     return CONTAINER_OF(l, struct consensus, log)->status.applicable - bytes / l->per_index + 1;
 }
 
-uint64_t store_wal_bytes(const struct store *s)
+struct store_shared *store_shared(struct store *s)
 {
-    return s->wal;
+    return &s->shared;
+}
+
+struct checkpointer *store_checkpointer(struct store *s)
+{
+    return (struct checkpointer *)s;
 }
 
 bool store_wal_is_full(const struct store *s)
 {
-    return s->wal_max > 0 && s->wal >= s->wal_max;
+    return s->wal_max > 0 && s->shared.wal_bytes >= s->wal_max;
 }
 
-bool store_take_blocked_briefly(struct store *s)
+bool checkpointer_take_blocked_briefly(struct checkpointer *c)
 {
     return false;
 }
@@ -70,8 +77,10 @@ void drain_done(struct drain *d, const struct env_work *work)
 {
 }
 
-int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e)
+int checkpointer_run(struct checkpointer *c, uint64_t *ret_index, struct error *e)
 {
+    struct store *s = (struct store *)c;
+
     s->checkpoints++;
     if (s->full) {
         return error_set(e, Q_NO_SPACE, "the disk is full");
@@ -79,7 +88,7 @@ int store_checkpoint(struct store *s, uint64_t *ret_index, struct error *e)
     if (s->failing) {
         return error_set(e, Q_IO, "the disk is gone");
     }
-    s->wal = s->read ? s->wal : 0;
+    s->shared.wal_bytes = s->read ? s->shared.wal_bytes : 0;
     s->durable = s->applied;
     *ret_index = s->durable;
     return 0;
@@ -197,7 +206,7 @@ static void poll_and_settle(uint64_t floor)
 TEST_CASE_WITH(nothing_happens_before_enough_has_come, set_up, tear_down)
 {
     scene.consensus.log.bytes = LOG_BYTES - 1;
-    scene.store.wal = WAL_BYTES - 1;
+    scene.store.shared.wal_bytes = WAL_BYTES - 1;
     poll_and_settle(100);
     assert_int_equal(scene.store.checkpoints, 0);
 }
@@ -225,7 +234,7 @@ TEST_CASE_WITH(a_grown_log_is_let_go_up_to_what_the_database_holds, set_up, tear
 
 TEST_CASE_WITH(a_grown_wal_is_enough, set_up, tear_down)
 {
-    scene.store.wal = WAL_BYTES;
+    scene.store.shared.wal_bytes = WAL_BYTES;
     poll_and_settle(100);
     assert_int_equal(scene.store.checkpoints, 1);
     assert_int_equal(scene.consensus.meta.snapshot_index, 100);
@@ -237,16 +246,16 @@ TEST_CASE_WITH(a_long_read_does_not_make_checkpoints_follow_each_other, set_up, 
 {
     scene.store.read = true;
     for (unsigned i = 0; i < 10; i++) {
-        scene.store.wal += WAL_BYTES / 2;
+        scene.store.shared.wal_bytes += WAL_BYTES / 2;
         poll_and_settle(100);
     }
     assert_int_equal(scene.store.checkpoints, 4);
 
     scene.store.read = false;
-    scene.store.wal += 2 * WAL_BYTES;
+    scene.store.shared.wal_bytes += 2 * WAL_BYTES;
     poll_and_settle(100);
-    assert_int_equal(scene.store.wal, 0);
-    scene.store.wal = WAL_BYTES;
+    assert_int_equal(scene.store.shared.wal_bytes, 0);
+    scene.store.shared.wal_bytes = WAL_BYTES;
     poll_and_settle(100);
     assert_int_equal(scene.store.checkpoints, 6);
 }
@@ -255,21 +264,21 @@ TEST_CASE_WITH(checkpoints_behind_a_long_read_get_rarer_as_the_wal_grows, set_up
 {
     scene.store.read = true;
     for (unsigned i = 0; i < 1000; i++) {
-        scene.store.wal += WAL_BYTES;
+        scene.store.shared.wal_bytes += WAL_BYTES;
         poll_and_settle(100);
     }
     assert_in_range(scene.store.checkpoints, 10, 20);
 
     scene.store.read = false;
-    scene.store.wal += scene.store.wal / 2; /* what the disk has to have room for */
+    scene.store.shared.wal_bytes += scene.store.shared.wal_bytes / 2; /* what the disk has to have room for */
     poll_and_settle(100);
-    assert_int_equal(scene.store.wal, 0);
+    assert_int_equal(scene.store.shared.wal_bytes, 0);
 }
 
 TEST_CASE_WITH(a_full_wal_starts_a_checkpoint_but_not_one_with_each_entry, set_up, tear_down)
 {
     scene.store.read = true;
-    scene.store.wal = scene.store.wal_max = WAL_BYTES / 2;
+    scene.store.shared.wal_bytes = scene.store.wal_max = WAL_BYTES / 2;
 
     poll(100);
     while (scene.compactor.busy) {
@@ -351,7 +360,7 @@ TEST_CASE_WITH(a_disk_that_fails_is_told, set_up, tear_down)
 
 TEST_CASE_WITH(a_checkpoint_without_room_waits_until_it_is_told_to_try_again, set_up, tear_down)
 {
-    scene.store.wal = WAL_BYTES;
+    scene.store.shared.wal_bytes = WAL_BYTES;
     scene.store.full = true;
     for (unsigned i = 0; i < 3; i++) {
         poll_and_settle(100);
@@ -500,7 +509,7 @@ TEST_CASE_WITH(what_this_node_needs_itself_stays_however_long_it_is, set_up, tea
 TEST_CASE_WITH(nothing_is_started_while_checkpoints_do_nothing, set_up, tear_down)
 {
     scene.compactor.held = true;
-    scene.store.wal = WAL_BYTES;
+    scene.store.shared.wal_bytes = WAL_BYTES;
     poll(100);
     compactor_make_room(&scene.compactor, 100);
     settle();

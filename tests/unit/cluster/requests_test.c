@@ -386,7 +386,7 @@ CLUSTER_TEST(a_client_does_not_change_the_members, cluster_set_up_encrypted)
     expect_failed(ask_bytes(&client.b, leader, b.data, b.len), Q_INVALID,
                   "a change of members is no client command");
 
-    assert_true(store_members_version(leader->replica->context.store) == 1);
+    assert_true(store_shared(leader->replica->context.store)->members_version == 1);
     buf_close(&b);
 }
 

@@ -4,6 +4,8 @@
 #include "cluster/directory/members.h"
 #include "raft_glue/log/meta.h"
 #include "storage/command/member_change.h"
+#include "storage/engine/readers.h"
+#include "tests/lib/apply_entry.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/storage/behind.h"
 #include "tests/unit/test.h"
@@ -44,7 +46,7 @@ static void apply(struct store *store, uint64_t index, const struct buf *command
     buf_init(&results, SIZE_MAX);
     batch_put_header(&entry, &batch);
     buf_put_blob(&entry, command->data, command->len);
-    if (store_apply(store, index, TERM, entry.data, entry.len, &results, &e) != 0) {
+    if (apply_entry(store, index, TERM, entry.data, entry.len, &results, &e) != 0) {
         fail_msg("%s", e.text);
     }
     buf_close(&entry);
@@ -69,7 +71,7 @@ static void make_database(void)
         change.address = cursor_of("next:1", 6);
         buf_close(&command);
     }
-    assert_int_equal(store_members(store, found, 4, &count, &e), 0);
+    assert_int_equal(readers_members(store_readers(store), found, 4, &count, &e), 0);
     assert_int_equal(count, 2);
     store_position(store, &scene.was);
     store_close(store);
@@ -174,7 +176,8 @@ TEST_CASE_WITH(the_old_members_are_forgotten_and_the_digest_is_right, set_up, te
 
     found(&at);
     struct store *store = open_store();
-    int listed = store_members(store, rows, 4, &count, &e), verified = store_verify(store, &e);
+    int listed = readers_members(store_readers(store), rows, 4, &count, &e),
+        verified = store_verify(store, &e);
     store_position(store, &again);
     store_close(store);
 
@@ -243,7 +246,7 @@ TEST_CASE_WITH(a_wrong_digest_is_told_and_corrected_and_the_content_restored, se
     struct store *store = open_store();
     struct buf nothing;
     buf_init(&nothing, SIZE_MAX);
-    assert_int_equal(store_apply(store, ENTRIES + 1, TERM, NULL, 0, &nothing, &e), 0); /* saves the digest */
+    assert_int_equal(apply_entry(store, ENTRIES + 1, TERM, NULL, 0, &nothing, &e), 0); /* saves the digest */
     store_close(store);
     behind_run(sim_node_vfs(scene.node), "data/db.sqlite", "INSERT INTO t VALUES (1)");
     scene.config.notes = &notes;

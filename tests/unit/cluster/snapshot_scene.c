@@ -205,11 +205,11 @@ void snapshot_checkpointed(struct group_node *node)
     }
     assert_true(status_of(node).snapshot_index >= applied);
     /* A reader may have kept the last one from copying all of the WAL. */
-    for (unsigned i = 0; i < 50 && store_wal_bytes(node->replica->context.store) > 0; i++) {
+    for (unsigned i = 0; i < 50 && store_shared(node->replica->context.store)->wal_bytes > 0; i++) {
         replica_compact(node->replica);
         cluster_run_ms(100);
     }
-    assert_int_equal(store_wal_bytes(node->replica->context.store), 0);
+    assert_int_equal(store_shared(node->replica->context.store)->wal_bytes, 0);
 }
 
 static void change_last_page(struct group_node *node, bool right_checksum)

@@ -7,6 +7,7 @@
 #include "cluster/context/context.h"
 #include "cluster/disk/compactor.h"
 #include "cluster/disk/drain.h"
+#include "storage/engine/checkpointer.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/page_vfs.h"
 #include "tests/lib/sim.h"
@@ -62,8 +63,16 @@ int compaction_at(struct compaction *c, uint64_t index, struct consensus_snapsho
     return 0;
 }
 
-int store_hold(struct store *s, bool insists, struct store_snapshot *ret_snapshot, struct error *e)
+struct checkpointer *store_checkpointer(struct store *s)
 {
+    return (struct checkpointer *)s;
+}
+
+int checkpointer_hold(struct checkpointer *c, bool insists, struct store_snapshot *ret_snapshot,
+                      struct error *e)
+{
+    struct store *s = (struct store *)c;
+
     assert_false(s->held);
     if (s->busy > 0) {
         s->busy--;
@@ -75,8 +84,10 @@ int store_hold(struct store *s, bool insists, struct store_snapshot *ret_snapsho
     return 0;
 }
 
-void store_release(struct store *s)
+void checkpointer_release(struct checkpointer *c)
 {
+    struct store *s = (struct store *)c;
+
     s->held = false;
     s->releases++;
     scene.held_bytes = scene.snapshots->progress.bytes_done;

@@ -341,7 +341,8 @@ TEST_CASE_WITH(a_delete_that_does_not_fit_is_refused_and_a_drop_goes_on, set_up,
     expect_sql("INSERT INTO t WITH RECURSIVE c(x) AS (VALUES (1) UNION ALL SELECT x + 1 FROM c LIMIT 1000) "
                "SELECT zeroblob(1000) FROM c",
                Q_OK);
-    for (unsigned i = 0; i < 50 && store_wal_bytes(cluster.nodes[0].replica->context.store) > 0; i++) {
+    for (unsigned i = 0; i < 50 && store_shared(cluster.nodes[0].replica->context.store)->wal_bytes > 0;
+         i++) {
         replica_compact(cluster.nodes[0].replica); /* the file has its size then */
         cluster_run_ms(100);
     }

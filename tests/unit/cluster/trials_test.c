@@ -22,10 +22,11 @@ struct batcher {
 };
 
 struct store {
+    struct store_shared shared;
     struct trial next; /* what the next try finds */
     struct trial_limits limits;
     unsigned tries;
-    uint64_t wal_bytes, wal_max;
+    uint64_t wal_max;
 };
 
 struct env_timer {
@@ -238,32 +239,23 @@ uint64_t long_writes_patience_ms(const struct context *c)
     return 600000;
 }
 
-struct row_ids *store_row_ids(struct store *s)
-{
-    static struct row_ids unwatched;
-
-    return &unwatched;
-}
-
-uint64_t store_instructions_max(const struct store *s)
-{
-    (void)s;
-    return STORE_INSTRUCTIONS_DEFAULT;
-}
-
 uint64_t applier_long_run_ms(const struct applier *a)
 {
     return 0;
 }
 
-uint64_t store_wal_bytes(const struct store *s)
+struct store_shared *store_shared(struct store *s)
 {
-    return s->wal_bytes;
+    static struct row_ids unwatched;
+
+    s->shared.row_ids = &unwatched;
+    s->shared.instructions_max = STORE_INSTRUCTIONS_DEFAULT;
+    return &s->shared;
 }
 
 bool store_wal_is_full(const struct store *s)
 {
-    return s->wal_bytes >= s->wal_max;
+    return s->shared.wal_bytes >= s->wal_max;
 }
 
 uint64_t capacity_for_write(void *ctx, bool by_option, bool *ret_full)
@@ -823,7 +815,7 @@ TEST_CASE_WITH(beside_a_full_wal_a_long_write_is_tried_after_earlier_writes_and_
 {
     push_long(0);
     push(1, "UPDATE t SET a = 3");
-    scene.store.wal_bytes = scene.store.wal_max = 1000;
+    scene.store.shared.wal_bytes = scene.store.wal_max = 1000;
     trials_tick(scene.trials);
     finish(&scene.long_work);
     assert_null(scene.long_work);
@@ -944,14 +936,14 @@ TEST_CASE_WITH(a_long_trial_that_is_refused_causes_no_pause, set_up, tear_down)
 TEST_CASE_WITH(a_long_write_is_refused_if_the_wal_is_filled_although_it_has_the_write_lock, set_up, tear_down)
 {
     scene.store.wal_max = 1000;
-    scene.store.wal_bytes = 600;
+    scene.store.shared.wal_bytes = 600;
     scene.write[0].runs_commit = true;
     push_long(0);
 
-    scene.store.wal_bytes = 1200;
+    scene.store.shared.wal_bytes = 1200;
     trials_tick(scene.trials);
     assert_int_equal(scene.write[0].answers, 0);
-    scene.store.wal_bytes = 1201;
+    scene.store.shared.wal_bytes = 1201;
     trials_tick(scene.trials);
 
     assert_int_equal(scene.write[0].said.code, Q_SQL);

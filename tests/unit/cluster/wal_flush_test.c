@@ -1,28 +1,38 @@
 /* When the database's WAL is synced before a checkpoint needs it. The store is played by the test. */
 #include "cluster/disk/wal_flush.h"
 
+#include "storage/engine/checkpointer.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/test.h"
 
 struct store {
-    uint64_t wal;
+    struct store_shared shared;
     unsigned syncs, trims;
     bool failing;
 };
 
-uint64_t store_wal_bytes(const struct store *s)
+struct store_shared *store_shared(struct store *s)
 {
-    return s->wal;
+    return &s->shared;
 }
 
-int store_sync_wal(struct store *s, struct error *e)
+struct checkpointer *store_checkpointer(struct store *s)
 {
+    return (struct checkpointer *)s;
+}
+
+int checkpointer_sync_wal(struct checkpointer *c, struct error *e)
+{
+    struct store *s = (struct store *)c;
+
     s->syncs++;
     return s->failing ? error_set(e, Q_IO, "the disk is gone") : 0;
 }
 
-int store_trim_wal(struct store *s, uint64_t keep_bytes, struct error *e)
+int checkpointer_trim_wal(struct checkpointer *c, uint64_t keep_bytes, struct error *e)
 {
+    struct store *s = (struct store *)c;
+
     s->trims++;
     return 0;
 }
@@ -61,7 +71,7 @@ static int tear_down(void **state)
 
 static void grow(uint64_t wal)
 {
-    scene.store.wal = wal;
+    scene.store.shared.wal_bytes = wal;
     wal_flush_poll(&scene.flush, ++scene.applied);
 }
 

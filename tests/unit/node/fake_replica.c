@@ -12,7 +12,10 @@
 #include "cluster/replica/replica_status.h"
 #include "cluster/streams/streams.h"
 #include "cluster/vacuum/vacuum.h"
+#include "storage/engine/readers.h"
+#include "storage/engine/scanner.h"
 #include "storage/transfer/dump.h"
+#include "tests/lib/apply_entry.h"
 #include "tests/unit/test.h"
 
 /* ---- env ---- */
@@ -223,7 +226,7 @@ static void apply(struct job *job)
     batch.index = at.index + 1;
     batch_put_header(&entry, &batch);
     buf_put_blob(&entry, job->request->command, job->request->len);
-    if (store_apply(r->store, batch.index, 1, entry.data, entry.len, &results, &e) != 0) {
+    if (apply_entry(r->store, batch.index, 1, entry.data, entry.len, &results, &e) != 0) {
         fail_msg("%s", e.text);
     }
     uv_mutex_unlock(&r->writing);
@@ -248,7 +251,8 @@ static void dump(struct replica *r, struct replica_dump *d)
         d->error = r->take_fails;
         return;
     }
-    int rv = d->vacuum ? store_vacuum(r->store, d->path, UINT64_MAX, &d->index, &d->error) : 0;
+    int rv =
+        d->vacuum ? scanner_vacuum(store_scanner(r->store), d->path, UINT64_MAX, &d->index, &d->error) : 0;
     FILE *f = rv == 0 ? fopen(d->path, d->vacuum ? "r" : "wx") : NULL;
     struct dump_out out = {.put = put_dump, .ctx = f};
 
@@ -259,7 +263,7 @@ static void dump(struct replica *r, struct replica_dump *d)
     if (d->vacuum) {
         fseek(f, 0, SEEK_END);
     } else {
-        (void)store_dump(r->store, d->tables, &out, &d->index, &d->error);
+        (void)scanner_dump(store_scanner(r->store), d->tables, &out, &d->index, &d->error);
     }
     d->bytes = (uint64_t)ftell(f);
     fclose(f);
@@ -285,14 +289,15 @@ static void on_thread(uv_work_t *work)
         return;
     }
     assert_int_equal(command_decode(request->command, request->len, &command, &e), 0);
-    reads = command_reads(command.op) ||
-            (command.op == COMMAND_SQL_REQUEST && store_is_read_only(job->replica->store, &command));
+    reads = command_reads(command.op) || (command.op == COMMAND_SQL_REQUEST &&
+                                          readers_is_read_only(store_readers(job->replica->store), &command));
     if (!reads || request->level == READ_STRONG) {
         apply(job);
         return;
     }
-    assert_int_equal(store_read(job->replica->store, &command, request->sql_timeout_ms, 0, &job->result,
-                                &job->answer.index, &e),
+    assert_int_equal(readers_run(store_readers(job->replica->store), &command,
+                                 (struct read_limits){.timeout_ms = request->sql_timeout_ms}, &job->result,
+                                 &job->answer.index, &e),
                      0);
     if (request->format != NULL) {
         request->format(request, job->result.data, job->result.len);
@@ -444,12 +449,12 @@ void replica_read_tables(struct replica *r, const uint8_t *command, size_t n,
     struct error e;
 
     assert_int_equal(command_decode(command, n, &decoded, &e), 0);
-    store_read_tables(r->store, &decoded, ret_tables);
+    readers_find_tables(store_readers(r->store), &decoded, ret_tables);
 }
 
 bool replica_touched(const struct replica *r, const struct touched_tables *tables, uint64_t index)
 {
-    return store_touched(r->store, tables, index);
+    return touched_since(&store_shared(r->store)->touched, tables, index);
 }
 
 void replica_wait(struct replica *r, struct replica_wait *wait)
@@ -571,7 +576,7 @@ void replica_role(struct replica *r, struct replica_role *ret_role)
     store_position(r->store, &at);
     *ret_role = (struct replica_role){.leads = r->status.leader == r->status.id,
                                       .removed = r->status.removed,
-                                      .audits = store_audits(r->store),
+                                      .audits = store_shared(r->store)->audits,
                                       .command_version = r->status.command_version,
                                       .term = r->status.term,
                                       .leader = r->status.leader,

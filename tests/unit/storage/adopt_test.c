@@ -1,4 +1,5 @@
 /* SQLite files that become a store's database. */
+#include "storage/engine/scanner.h"
 #include "storage/transfer/adopt.h"
 
 #include <stdio.h>
@@ -130,7 +131,7 @@ KIT_TEST(rowids_and_values_stay_whatever_the_table_also_when_written_anew, kit_o
             expect_read(k, expected[i][0], expected[i][1]);
         }
         unlink(source(k));
-        must(store_vacuum(k->s, source(k), UINT64_MAX, &index, &e), &e);
+        must(scanner_vacuum(store_scanner(k->s), source(k), UINT64_MAX, &index, &e), &e);
     }
 }
 

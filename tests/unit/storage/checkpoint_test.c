@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 #include <sys/stat.h>
 
+#include "storage/engine/checkpointer.h"
 #include "tests/unit/storage/faulty_vfs.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"
@@ -111,15 +112,15 @@ KIT_TEST(the_wal_s_file_is_cut_only_behind_a_commit_and_keeps_all_that_is_in_use
     struct error e;
     RUN(k, "CREATE TABLE t AS SELECT zeroblob(5000000) AS x");
     kit_checkpoint(k);
-    must(store_trim_wal(k->s, 0, &e), &e);
+    must(checkpointer_trim_wal(store_checkpointer(k->s), 0, &e), &e);
     assert_true(wal_bytes(k) > 5000000);
     put_some(k, 3);
 
-    must(store_trim_wal(k->s, 1000000, &e), &e);
+    must(checkpointer_trim_wal(store_checkpointer(k->s), 1000000, &e), &e);
     assert_int_equal(wal_bytes(k), 1000000);
-    must(store_trim_wal(k->s, 0, &e), &e);
+    must(checkpointer_trim_wal(store_checkpointer(k->s), 0, &e), &e);
 
-    assert_in_range(wal_bytes(k), store_wal_bytes(k->s), store_wal_bytes(k->s) + 4096);
+    assert_in_range(wal_bytes(k), store_shared(k->s)->wal_bytes, store_shared(k->s)->wal_bytes + 4096);
     assert_int_equal(index_on_disk(k, true), 4);
     put_some(k, 3);
     assert_int_equal(kit_checkpoint(k), 7);
@@ -296,7 +297,7 @@ KIT_TEST(a_sync_that_fails_is_an_error, kit_open_faulty)
     put_some(k, 3);
 
     faulty_vfs_fail_syncs(SQLITE_IOERR_FSYNC);
-    must_fail(store_checkpoint(k->s, &index, &e), &e, Q_IO, "sync of /tmp/");
+    must_fail(checkpointer_run(store_checkpointer(k->s), &index, &e), &e, Q_IO, "sync of /tmp/");
     faulty_vfs_fail_syncs(SQLITE_OK);
     assert_says(e.text, ": Input/output error");
 
@@ -342,7 +343,7 @@ static uint64_t sabotage(void *ctx)
         put_some(m->k, 3);
         kit_checkpoint(m->k);
         faulty_vfs_fail_syncs(SQLITE_IOERR_FSYNC);
-        (void)store_checkpoint(m->k->s, &index, &m->error);
+        (void)checkpointer_run(store_checkpointer(m->k->s), &index, &m->error);
         faulty_vfs_fail_syncs(SQLITE_OK);
     }
     return m->looks;
@@ -371,7 +372,7 @@ KIT_TEST(a_full_disk_is_an_error, kit_open_faulty)
     put_some(k, 3);
 
     faulty_vfs_fail_writes(SQLITE_FULL);
-    assert_int_equal(store_checkpoint(k->s, &index, &e), Q_NO_SPACE);
+    assert_int_equal(checkpointer_run(store_checkpointer(k->s), &index, &e), Q_NO_SPACE);
     faulty_vfs_fail_writes(SQLITE_OK);
 
     assert_int_equal(index, 4711);

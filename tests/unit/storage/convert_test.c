@@ -2,6 +2,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "storage/engine/checkpointer.h"
 #include "storage/engine/writer.h"
 #include "storage/row_ids/row_ids.h"
 #include "storage/sqlite/page_sum.h"
@@ -205,12 +206,12 @@ static bool cut_at(unsigned steps)
     sim_node_boot(node);
     make_old("/db", config.vfs, HISTORY, &was);
     sim_node_crash_in(node, steps);
-    bool cut = store_open(&config, &s, &e) != 0 || store_checkpoint(s, &index, &e) != 0;
+    bool cut = store_open(&config, &s, &e) != 0 || checkpointer_run(store_checkpointer(s), &index, &e) != 0;
     sim_node_kill(node);
     store_close(s);
     sim_node_boot(node);
     if (store_open(&config, &s, &e) != 0 || store_verify(s, &e) != 0 ||
-        store_checkpoint(s, &index, &e) != 0) {
+        checkpointer_run(store_checkpointer(s), &index, &e) != 0) {
         fail_msg("cut in operation %u: %s", steps, e.text);
     }
     store_position(s, &is);

@@ -4,9 +4,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "storage/engine/scanner.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/wal_sums.h"
 #include "storage/transfer/adopt.h"
+#include "tests/lib/apply_entry.h"
 #include "tests/unit/storage/faulty_vfs.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"
@@ -104,7 +106,7 @@ static int open_and_check(struct kit *k)
     int rc = store_open(&k->config, &k->s, &e);
 
     if (rc == 0) {
-        rc = store_check(k->s, &check, &e);
+        rc = scanner_check(store_scanner(k->s), &check, &e);
         kit_stop(k);
     }
     assert_true(rc != 0 || check.ok);
@@ -226,11 +228,11 @@ KIT_TEST(pages_that_a_full_disk_frees_without_overwriting_are_no_damage, fill)
 {
     struct store_check check;
     struct error e;
-    store_save_room(k->s, true);
+    store_shared(k->s)->saves_room = true;
 
     kit_answer(k, TOGETHER("CREATE TABLE gone AS SELECT randomblob(100000)", "DROP TABLE gone"));
 
-    must(store_check(k->s, &check, &e), &e);
+    must(scanner_check(store_scanner(k->s), &check, &e), &e);
     kit_stop(k);
     assert_int_equal(pages_without_checksum(k->path), 0);
     kit_start(k);
@@ -264,9 +266,9 @@ KIT_TEST(zeros_or_a_cut_in_the_wal_of_a_running_store_are_found, fill)
     long last = size_of(k->wal) - PAGE_BYTES; /* a page of the index */
 
     put_bytes(k->wal, last, zeros, PAGE_BYTES);
-    must_fail(store_check(k->s, &check, &e), &e, Q_CORRUPT, "frame");
+    must_fail(scanner_check(store_scanner(k->s), &check, &e), &e, Q_CORRUPT, "frame");
     assert_int_equal(truncate(k->wal, last), 0);
-    must_fail(store_check(k->s, &check, &e), &e, Q_CORRUPT, "frame");
+    must_fail(scanner_check(store_scanner(k->s), &check, &e), &e, Q_CORRUPT, "frame");
 }
 
 /* Two entries are in the WAL, and COPIED into the file or not. Returns the index of the first. */
@@ -320,7 +322,7 @@ static void lose_write_and_find_it(struct kit *k)
     assert_false(kit_can_read(k, QUERY("SELECT b FROM u INDEXED BY by_a WHERE a = 2")));
 
     assert_true(store_is_malformed(k->s));
-    must(store_check(k->s, &check, &e), &e);
+    must(scanner_check(store_scanner(k->s), &check, &e), &e);
     assert_string_equal(check.wrong_index, "by_a");
     assert_false(store_is_malformed(k->s));
 }
@@ -358,7 +360,7 @@ KIT_TEST(a_lost_write_that_breaks_a_tree_is_damage, fill)
 
     assert_false(kit_can_read(k, QUERY("SELECT b FROM u INDEXED BY by_a WHERE a > 0")));
 
-    must_fail(store_check(k->s, &check, &e), &e, Q_CORRUPT, "in database main");
+    must_fail(scanner_check(store_scanner(k->s), &check, &e), &e, Q_CORRUPT, "in database main");
 }
 
 KIT_TEST(a_full_text_table_that_a_client_has_broken_is_no_damage, fill)
@@ -464,7 +466,7 @@ KIT_TEST(a_look_at_a_wal_of_empty_entries_does_no_harm, fill)
     struct error e;
     k->config.has_peers = true;
     kit_reopen(k);
-    must(store_apply(k->s, kit_position(k).index + 1, k->term, NULL, 0, &k->results, &e), &e);
+    must(apply_entry(k->s, kit_position(k).index + 1, k->term, NULL, 0, &k->results, &e), &e);
 
     kill_and_look(k);
 

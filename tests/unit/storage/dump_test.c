@@ -1,4 +1,5 @@
 /* The database as SQL text. */
+#include "storage/engine/scanner.h"
 #include "storage/transfer/dump.h"
 
 #include "tests/unit/storage/kit.h"
@@ -276,8 +277,8 @@ SCENE_TEST(a_store_leaves_its_keys_out_only_on_request)
     kit_open_file(&k);
     kit_execute(&k, "CREATE TABLE t (a)");
     kit_put(&k, "app", "key", "value");
-    assert_int_equal(store_dump(k.s, NULL, &s->out, &index, &s->e), Q_INVALID);
-    must(store_dump(k.s, DUMP_ALL_TABLES, &s->out, &index, &s->e), &s->e);
+    assert_int_equal(scanner_dump(store_scanner(k.s), NULL, &s->out, &index, &s->e), Q_INVALID);
+    must(scanner_dump(store_scanner(k.s), DUMP_ALL_TABLES, &s->out, &index, &s->e), &s->e);
     buf_put_u8(&s->text, 0);
     assert_string_equal((char *)s->text.data, BEGIN "CREATE TABLE t (a);\nCOMMIT;\n");
     assert_int_equal(index, 2);

@@ -1,5 +1,6 @@
 #include "storage/functions/functions.h"
 
+#include "storage/engine/scanner.h"
 #include "storage/sqlite/connection.h"
 #include "storage/transfer/load_source.h"
 #include "tests/unit/storage/kit.h"
@@ -358,7 +359,7 @@ EXTENDED_TEST(a_vacuum_needs_no_function_that_an_extension_may_replace, replace_
     struct error e;
     uint64_t index;
 
-    must(store_vacuum(k->s, kit_beside(k, "vacuumed"), UINT64_MAX, &index, &e), &e);
+    must(scanner_vacuum(store_scanner(k->s), kit_beside(k, "vacuumed"), UINT64_MAX, &index, &e), &e);
 }
 
 /* The members that still run it do so. */

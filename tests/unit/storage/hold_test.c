@@ -5,6 +5,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "storage/engine/checkpointer.h"
+#include "storage/engine/scanner.h"
+#include "tests/lib/apply_entry.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"
 
@@ -23,7 +26,7 @@ static struct store_snapshot hold(struct kit *k)
     struct store_snapshot snapshot;
     struct error e;
 
-    must(store_hold(k->s, false, &snapshot, &e), &e);
+    must(checkpointer_hold(store_checkpointer(k->s), false, &snapshot, &e), &e);
     return snapshot;
 }
 
@@ -66,7 +69,7 @@ KIT_TEST(a_release_lets_the_wal_go_back, kit_open_file)
     put_some(k, 5);
     assert_int_equal(kit_checkpoint(k), 3);
 
-    store_release(k->s);
+    checkpointer_release(store_checkpointer(k->s));
 
     assert_int_equal(kit_checkpoint(k), 8);
     assert_false(same_file(k->path, held));
@@ -93,7 +96,7 @@ KIT_TEST(a_reader_of_an_older_snapshot_is_in_the_way_of_a_hold, kit_open_file)
     plain_run(db, "BEGIN; SELECT * FROM quorate_state");
     put_some(k, 5);
 
-    assert_int_equal(store_hold(k->s, false, &snapshot, &e), Q_BUSY);
+    assert_int_equal(checkpointer_hold(store_checkpointer(k->s), false, &snapshot, &e), Q_BUSY);
     assert_int_equal(snapshot.bytes, 7);
     sqlite3_close(db);
 
@@ -133,7 +136,7 @@ static void assert_at(struct kit *k, uint64_t index)
 KIT_TEST(a_swap_puts_another_database_in_the_place_of_this_one, open_with_snapshot)
 {
     struct error e;
-    store_release(k->s);
+    checkpointer_release(store_checkpointer(k->s));
     kit_execute(k, "CREATE TABLE late(x)");
     put_some(k, 50);
     kit_checkpoint(k);
@@ -204,9 +207,10 @@ KIT_TEST(after_a_swap_that_failed_there_is_no_database_until_one_succeeds, open_
     assert_int_equal(store_swap(k->s, TIMED_WAIT_NO_LIMIT, fail_to_replace, NULL, &e), Q_IO);
 
     assert_int_equal(store_verify(k->s, &e), Q_CORRUPT);
-    assert_int_equal(store_apply(k->s, kit_position(k).index + 1, 1, NULL, 0, &k->results, &e), Q_CORRUPT);
-    assert_int_equal(store_checkpoint(k->s, &index, &e), Q_CORRUPT);
-    must_fail(store_hold(k->s, false, &snapshot, &e), &e, Q_CORRUPT, "was being replaced when that failed");
+    assert_int_equal(apply_entry(k->s, kit_position(k).index + 1, 1, NULL, 0, &k->results, &e), Q_CORRUPT);
+    assert_int_equal(checkpointer_run(store_checkpointer(k->s), &index, &e), Q_CORRUPT);
+    must_fail(checkpointer_hold(store_checkpointer(k->s), false, &snapshot, &e), &e, Q_CORRUPT,
+              "was being replaced when that failed");
 
     must(store_swap(k->s, TIMED_WAIT_NO_LIMIT, replace, k, &e), &e);
     assert_at(k, 3);
@@ -237,9 +241,9 @@ KIT_TEST(an_absent_database_answers_nothing_until_a_swap_brings_one, open_with_s
 
     must(store_open_absent(&k->config, &k->s, &e), &e);
     assert_int_equal(kit_position(k).index, 0);
-    assert_int_equal(store_apply(k->s, 1, 1, NULL, 0, &k->results, &e), Q_CORRUPT);
-    assert_int_equal(store_check(k->s, &check, &e), Q_CORRUPT);
-    must_fail(store_checkpoint(k->s, &index, &e), &e, Q_CORRUPT, "has no database yet");
+    assert_int_equal(apply_entry(k->s, 1, 1, NULL, 0, &k->results, &e), Q_CORRUPT);
+    assert_int_equal(scanner_check(store_scanner(k->s), &check, &e), Q_CORRUPT);
+    must_fail(checkpointer_run(store_checkpointer(k->s), &index, &e), &e, Q_CORRUPT, "has no database yet");
     assert_int_not_equal(access(k->path, F_OK), 0);
 
     must(store_swap(k->s, TIMED_WAIT_NO_LIMIT, replace, k, &e), &e);
@@ -261,11 +265,11 @@ KIT_TEST(the_watcher_learns_of_checkpoints_and_not_of_a_copy, kit_open_file)
     put_some(k, 3);
     store_watch_pages(k->s, count_change, &changes);
 
-    must(store_vacuum(k->s, kit_beside(k, "copy"), UINT64_MAX, &index, &e), &e);
+    must(scanner_vacuum(store_scanner(k->s), kit_beside(k, "copy"), UINT64_MAX, &index, &e), &e);
     assert_int_equal(changes, 0);
     hold(k);
     assert_true(changes > 0);
 
-    store_release(k->s);
+    checkpointer_release(store_checkpointer(k->s));
     store_watch_pages(k->s, NULL, NULL);
 }

@@ -51,10 +51,10 @@ KIT_TEST(the_growth_of_the_default_covers_a_rebuild_of_narrow_rows_with_five_ind
     struct trial trial;
 
     RUN(k, "CREATE TABLE t (id INTEGER PRIMARY KEY, a, b, c, d, e)");
-    uint64_t empty = store_database_bytes(k->s);
+    uint64_t empty = store_shared(k->s)->database_bytes;
     RUN(k, "WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n LIMIT 5000) "
            "INSERT INTO t SELECT x, x % 2, x % 3, x % 5, x % 7, x FROM n");
-    uint64_t bytes = store_database_bytes(k->s) - empty;
+    uint64_t bytes = store_shared(k->s)->database_bytes - empty;
 
     uint64_t rebuild = instructions_of(
         k,
@@ -73,12 +73,12 @@ KIT_TEST(the_size_follows_each_commit_and_is_known_at_the_start, kit_open_file)
     char pages[60];
 
     RUN(k, "CREATE TABLE t AS SELECT zeroblob(300000)");
-    uint64_t bytes = store_database_bytes(k->s);
+    uint64_t bytes = store_shared(k->s)->database_bytes;
 
     snprintf(pages, sizeof pages, "rows page_count | %u", (unsigned)(bytes / 4096));
     expect_read(k, "PRAGMA page_count", pages);
     kit_reopen(k);
-    assert_int_equal(store_database_bytes(k->s), bytes);
+    assert_int_equal(store_shared(k->s)->database_bytes, bytes);
 }
 
 KIT_TEST(the_setting_replaces_the_option_and_outlasts_a_restart, open_with_option)
@@ -87,17 +87,17 @@ KIT_TEST(the_setting_replaces_the_option_and_outlasts_a_restart, open_with_optio
 
     expect_read(k, "PRAGMA cluster_sql_instructions", "rows cluster_sql_instructions | 200000");
     RUN(k, SET "5000000000", "INSERT INTO t VALUES (1)");
-    assert_int_equal(store_instructions_max(k->s), 5000000000);
+    assert_int_equal(store_shared(k->s)->instructions_max, 5000000000);
 
     kit_reopen(k);
     expect_read(k, "PRAGMA cluster_sql_instructions", "rows cluster_sql_instructions | 5000000000");
 
     RUN(k, SET "DEFAULT");
     kit_reopen(k);
-    assert_int_equal(store_instructions_max(k->s), STORE_INSTRUCTIONS_DEFAULT);
+    assert_int_equal(store_shared(k->s)->instructions_max, STORE_INSTRUCTIONS_DEFAULT);
 
     must(store_edit(k->s, EDIT_FORGET_INSTRUCTIONS, &e), &e);
-    assert_int_equal(store_instructions_max(k->s), OPTION);
+    assert_int_equal(store_shared(k->s)->instructions_max, OPTION);
 }
 
 KIT_TEST(an_invalid_or_undone_setting_changes_nothing, open_with_option)
@@ -112,7 +112,7 @@ KIT_TEST(an_invalid_or_undone_setting_changes_nothing, open_with_option)
     kit_answer(k, TOGETHER(SET "300000", "INSERT INTO missing VALUES (1)"));
     expect_read(k, SET "300000", "error ...only by a write");
 
-    assert_int_equal(store_instructions_max(k->s), OPTION);
+    assert_int_equal(store_shared(k->s)->instructions_max, OPTION);
 }
 
 KIT_TEST(a_write_cannot_read_the_limit_of_its_node, open_with_option)
@@ -164,10 +164,10 @@ KIT_TEST(a_trial_has_the_limit_that_it_is_given, open_with_option)
 KIT_TEST(the_limit_in_force_grows_with_the_commit_that_enlarges_the_database, kit_open_file)
 {
     RUN(k, "CREATE TABLE t (x)");
-    assert_int_equal(store_instructions_max(k->s), STORE_INSTRUCTIONS_DEFAULT);
+    assert_int_equal(store_shared(k->s)->instructions_max, STORE_INSTRUCTIONS_DEFAULT);
 
     RUN(k, "WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n LIMIT 63) "
            "INSERT INTO t SELECT zeroblob(1000000) FROM n");
 
-    assert_in_range(store_instructions_max(k->s), 16 * 63000000, 16 * 65000000);
+    assert_in_range(store_shared(k->s)->instructions_max, 16 * 63000000, 16 * 65000000);
 }

@@ -4,7 +4,10 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "storage/engine/checkpointer.h"
+#include "storage/engine/readers.h"
 #include "storage/sqlite/page_sum.h"
+#include "tests/lib/apply_entry.h"
 #include "tests/unit/storage/faulty_vfs.h"
 
 struct cursor kit_cursor(const char *text)
@@ -275,7 +278,7 @@ uint64_t kit_checkpoint(struct kit *k)
     struct error e;
     uint64_t index;
 
-    must(store_checkpoint(k->s, &index, &e), &e);
+    must(checkpointer_run(store_checkpointer(k->s), &index, &e), &e);
     return index;
 }
 
@@ -311,7 +314,7 @@ int kit_try(struct kit *k, struct error *e)
 
     kit_build(k, index, &entry);
     buf_clear(&k->results);
-    int rc = store_apply(k->s, index, k->term, entry.data, entry.len, &k->results, e);
+    int rc = apply_entry(k->s, index, k->term, entry.data, entry.len, &k->results, e);
     buf_close(&entry);
     if (rc == 0) {
         kit_begin(k);
@@ -563,7 +566,9 @@ const char *kit_read(struct kit *k, struct buf bytes, uint64_t timeout_ms, uint6
     struct buf result = new_buf();
     struct error e;
 
-    must(store_read(k->s, &command, timeout_ms, 0, &result, ret_index, &e), &e);
+    must(readers_run(store_readers(k->s), &command, (struct read_limits){.timeout_ms = timeout_ms}, &result,
+                     ret_index, &e),
+         &e);
     const char *shown = show(k, result.data, result.len);
     buf_close(&bytes);
     buf_close(&result);
@@ -583,7 +588,7 @@ bool kit_can_read(struct kit *k, struct buf bytes)
     struct buf result = new_buf();
     struct error e;
     uint64_t index;
-    int rc = store_read(k->s, &command, 0, 0, &result, &index, &e);
+    int rc = readers_run(store_readers(k->s), &command, (struct read_limits){}, &result, &index, &e);
 
     buf_close(&bytes);
     buf_close(&result);
@@ -593,7 +598,7 @@ bool kit_can_read(struct kit *k, struct buf bytes)
 bool kit_only_reads(struct kit *k, struct buf command)
 {
     struct command decoded = kit_decode(&command);
-    bool reads = store_is_read_only(k->s, &decoded);
+    bool reads = readers_is_read_only(store_readers(k->s), &decoded);
 
     buf_close(&command);
     return reads;

@@ -1,4 +1,5 @@
 /* The whole content is replaced by that of an SQLite file, through the log. */
+#include "storage/engine/scanner.h"
 #include "storage/transfer/load.h"
 
 #include <unistd.h>
@@ -177,7 +178,7 @@ SCENE_TEST(a_copy_of_a_stores_database_may_have_an_index_on_any_function)
     RUN(&s->kit, "CREATE TABLE t (a)", "CREATE INDEX i ON t (log10(a))",
         "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT 1000)"
         " INSERT INTO t SELECT x / 100.0 FROM c");
-    must(store_vacuum(s->kit.s, s->source, UINT64_MAX, &index, &e), &e);
+    must(scanner_vacuum(store_scanner(s->kit.s), s->source, UINT64_MAX, &index, &e), &e);
 
     expect_step(s, LOAD_BEGIN, 0, NULL, 0, "load changed");
     send_pieces(s, LOAD_PIECE_MAX);
@@ -437,7 +438,7 @@ SCENE_TEST(the_last_entry_of_a_load_writes_no_rows)
 
     expect_step(s, LOAD_FINISH, s->pieces, NULL, 0, "load changed");
 
-    assert_in_range(store_wal_bytes(s->kit.s), 1, 64 * 4096);
+    assert_in_range(store_shared(s->kit.s)->wal_bytes, 1, 64 * 4096);
     expect_sound(s);
     kit_check(&s->kit);
     expect_read(&s->kit, "SELECT count(*) FROM quorate_load", "rows count(*) | 1");

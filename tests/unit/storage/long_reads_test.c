@@ -4,6 +4,9 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "storage/engine/checkpointer.h"
+#include "storage/engine/readers.h"
+#include "storage/engine/scanner.h"
 #include "storage/execute/reads.h"
 #include "storage/transfer/dump.h"
 #include "tests/unit/storage/kit.h"
@@ -63,7 +66,9 @@ static void *query(void *arg)
     struct command command = kit_decode(&bytes);
 
     self = arg;
-    self->rc = store_read(self->k->s, &command, TIMEOUT_MS, 0, &result, &self->index, &self->error);
+    self->rc =
+        readers_run(store_readers(self->k->s), &command, (struct read_limits){.timeout_ms = TIMEOUT_MS},
+                    &result, &self->index, &self->error);
     self->ended = true;
     buf_close(&result);
     buf_close(&bytes);
@@ -115,7 +120,7 @@ static void checkpoint_until_the_wal_is_empty(struct kit *k)
 {
     do {
         kit_checkpoint(k);
-    } while (store_wal_bytes(k->s) > 0);
+    } while (store_shared(k->s)->wal_bytes > 0);
 }
 
 static uint64_t insist_on_a_hold(struct kit *k)
@@ -124,10 +129,10 @@ static uint64_t insist_on_a_hold(struct kit *k)
     struct error e;
     int rc;
 
-    while ((rc = store_hold(k->s, true, &snapshot, &e)) == Q_BUSY) {
+    while ((rc = checkpointer_hold(store_checkpointer(k->s), true, &snapshot, &e)) == Q_BUSY) {
     }
     must(rc, &e);
-    store_release(k->s);
+    checkpointer_release(store_checkpointer(k->s));
     return snapshot.position.index;
 }
 
@@ -140,7 +145,7 @@ KIT_TEST(a_checkpoint_neither_waits_for_a_long_read_nor_disturbs_it, open_with_c
     assert_int_equal(kit_checkpoint(k), 2);
 
     assert_int_equal(sleeps, 0);
-    assert_true(store_wal_bytes(k->s) >= 500 * 1024);
+    assert_true(store_shared(k->s)->wal_bytes >= 500 * 1024);
     assert_int_equal(finish_query(&r), 1);
 }
 
@@ -159,7 +164,7 @@ KIT_TEST(a_short_read_begins_again_so_that_the_wal_can_be_emptied, open_with_clo
 KIT_TEST(the_read_that_has_filled_the_wal_ends_with_the_reason_and_a_later_one_begins_again, open_with_clock)
 {
     struct reader first, later;
-    store_limit_wal(k->s, WAL_MAX);
+    store_shared(k->s)->wal_max = WAL_MAX;
     start_query(&first, k, READS_LONG_MS);
     write_kib(k, 800);
     start_query(&later, k, READS_LONG_MS);
@@ -178,7 +183,7 @@ static void open_for_migration(struct kit *k)
     open_with_clock(k);
     k->config.checkpoint_bytes = WAL_MAX / 4;
     kit_reopen(k);
-    store_limit_wal(k->s, WAL_MAX);
+    store_shared(k->s)->wal_max = WAL_MAX;
 }
 
 /* Applies a long entry that fills the WAL. */
@@ -236,7 +241,7 @@ KIT_TEST(a_hold_waits_for_a_long_read_unless_it_insists, open_with_clock)
     start_query(&r, k, READS_LONG_MS);
     write_kib(k, 1);
 
-    assert_int_equal(store_hold(k->s, false, &snapshot, &e), Q_BUSY);
+    assert_int_equal(checkpointer_hold(store_checkpointer(k->s), false, &snapshot, &e), Q_BUSY);
     assert_int_equal(insist_on_a_hold(k), 2);
 
     assert_int_equal(finish_query(&r), 2);
@@ -290,13 +295,13 @@ KIT_TEST(a_dump_goes_on_beside_a_full_wal, open_with_clock)
     const struct dump_out out = {.put = fill_the_wal, .ctx = k};
     struct error e;
     uint64_t index;
-    store_limit_wal(k->s, WAL_MAX);
+    store_shared(k->s)->wal_max = WAL_MAX;
 
-    must(store_dump(k->s, NULL, &out, &index, &e), &e);
+    must(scanner_dump(store_scanner(k->s), NULL, &out, &index, &e), &e);
 
     assert_int_equal(index, 1);
     assert_int_equal(sleeps, 0);
     assert_true(store_wal_is_full(k->s));
     kit_checkpoint(k);
-    assert_int_equal(store_wal_bytes(k->s), 0);
+    assert_int_equal(store_shared(k->s)->wal_bytes, 0);
 }

@@ -1,6 +1,7 @@
 #include <inttypes.h>
 
 #include "storage/command/member_change.h"
+#include "storage/engine/readers.h"
 #include "tests/unit/storage/kit.h"
 
 static struct member_change change_of(enum member_change_kind kind, uint64_t id, uint64_t incarnation,
@@ -50,7 +51,7 @@ static const char *rows(struct kit *k)
     unsigned count;
     size_t n = 0;
 
-    must(store_members(k->s, members, 8, &count, &e), &e);
+    must(readers_members(store_readers(k->s), members, 8, &count, &e), &e);
     k->shown[0] = '\0';
     for (unsigned i = 0; i < count; i++) {
         n += (size_t)snprintf(k->shown + n, sizeof k->shown - n, "%s%" PRIu64 "/%" PRIu64 " %s %s @%" PRIu64,
@@ -63,14 +64,14 @@ static const char *rows(struct kit *k)
 KIT_TEST(a_member_is_admitted_and_asking_again_changes_nothing, kit_open_file)
 {
     assert_string_equal(rows(k), "");
-    uint64_t version = store_members_version(k->s);
+    uint64_t version = store_shared(k->s)->members_version;
 
     expect_answer(k, admission(4, 77, "d:1"), "member changed");
-    assert_true(store_members_version(k->s) > version);
-    version = store_members_version(k->s);
+    assert_true(store_shared(k->s)->members_version > version);
+    version = store_shared(k->s)->members_version;
     expect_answer(k, admission(4, 77, "d:1"), "member as it was");
 
-    assert_true(store_members_version(k->s) == version);
+    assert_true(store_shared(k->s)->members_version == version);
     assert_string_equal(rows(k), "4/77 d:1 auto @1");
 }
 
@@ -197,6 +198,6 @@ KIT_TEST(more_rows_than_there_is_room_for_are_an_error, kit_open_file)
     kit_answer(k, admission(4, 77, "d:1"));
     kit_answer(k, admission(5, 78, "e:1"));
 
-    assert_int_equal(store_members(k->s, one, 1, &count, &e), Q_TOO_BIG);
+    assert_int_equal(readers_members(store_readers(k->s), one, 1, &count, &e), Q_TOO_BIG);
     assert_int_equal(count, 7);
 }

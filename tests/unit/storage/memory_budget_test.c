@@ -1,9 +1,11 @@
 /* What a store does when the memory budget of the process is used up. */
 #include "base/memory_budget.h"
 
+#include "storage/engine/readers.h"
 #include "storage/sqlite/memory_watch.h"
 #include "storage/transactions/open_transaction.h"
 #include "storage/transactions/private_pool.h"
+#include "tests/lib/apply_entry.h"
 #include "tests/unit/storage/kit.h"
 
 enum { MIB = 1024 * 1024, BUDGET = 96 * MIB, TRANSACTIONS_MAX = 100 };
@@ -134,12 +136,12 @@ SCENE_TEST(connections_that_stay_unused_are_closed_without_a_checkpoint)
     assert_true(open_one(s) && open_one(s) && open_one(s));
     end_transactions(s);
 
-    store_reclaim(s->k.s, false);
+    readers_reclaim(store_readers(s->k.s), false);
     assert_true(open_one(s));
     end_transactions(s);
-    store_reclaim(s->k.s, false);
+    readers_reclaim(store_readers(s->k.s), false);
     assert_int_equal(private_pool_connections(store_transactions(s->k.s)), 1);
-    store_reclaim(s->k.s, false);
+    readers_reclaim(store_readers(s->k.s), false);
     assert_int_equal(private_pool_connections(store_transactions(s->k.s)), 0);
 }
 
@@ -147,10 +149,10 @@ SCENE_TEST(only_transactions_without_a_spare_connection_need_a_copy_of_the_schem
 {
     assert_true(open_one(s));
     end_transactions(s);
-    store_reclaim(s->k.s, false);
+    readers_reclaim(store_readers(s->k.s), false);
 
-    assert_int_equal(store_memory_for_transactions(s->k.s, 1), 0);
-    assert_in_range(store_memory_for_transactions(s->k.s, 3), 3 * MIB, 12 * MIB);
+    assert_int_equal(readers_memory_for_transactions(store_readers(s->k.s), 1), 0);
+    assert_in_range(readers_memory_for_transactions(store_readers(s->k.s), 3), 3 * MIB, 12 * MIB);
 }
 
 SCENE_TEST(reads_and_writes_work_after_their_schemas_were_dropped)
@@ -164,7 +166,7 @@ SCENE_TEST(reads_and_writes_work_after_their_schemas_were_dropped)
     kit_run_speculatively(&s->k, 0, &limits, &entry);
     store_defragment(s->k.s);
     uint64_t index = kit_position(&s->k).index + 1;
-    assert_int_equal(store_apply(s->k.s, index, s->k.term, entry.data, entry.len, &results, &e), 0);
+    assert_int_equal(apply_entry(s->k.s, index, s->k.term, entry.data, entry.len, &results, &e), 0);
 
     store_defragment(s->k.s);
 

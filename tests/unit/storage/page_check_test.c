@@ -1,10 +1,12 @@
 /* Databases that another SQLite program has opened: what was sound stays so, and what is damaged is found. */
+#include "storage/engine/scanner.h"
 #include "storage/integrity/page_check.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "storage/transfer/adopt.h"
+#include "tests/lib/apply_entry.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"
 
@@ -98,7 +100,7 @@ KIT_TEST(a_look_at_a_wal_of_empty_entries_does_no_harm_to_a_doubted_database, fi
 {
     struct error e;
     kit_reopen(k);
-    must(store_apply(k->s, kit_position(k).index + 1, k->term, NULL, 0, &k->results, &e), &e);
+    must(apply_entry(k->s, kit_position(k).index + 1, k->term, NULL, 0, &k->results, &e), &e);
     struct store_position was = kit_position(k);
     kill_store(k);
 
@@ -144,7 +146,7 @@ KIT_TEST(a_row_that_was_written_by_hand_is_named_with_a_cure, fill)
     kit_stop(k);
     plain_run_file(k->path, "UPDATE t SET x = 'by hand' WHERE id = 7");
     if (store_open(&k->config, &k->s, &e) == 0) { /* it is met by the first who reads the row */
-        assert_int_equal(store_check(k->s, &check, &e), Q_CORRUPT);
+        assert_int_equal(scanner_check(store_scanner(k->s), &check, &e), Q_CORRUPT);
         kit_stop(k);
     }
 

@@ -2,6 +2,9 @@
 #include <sqlite3.h>
 #include <sys/stat.h>
 
+#include "storage/engine/checkpointer.h"
+#include "storage/engine/readers.h"
+#include "storage/engine/scanner.h"
 #include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/page_vfs.h"
 #include "tests/unit/storage/kit.h"
@@ -82,7 +85,7 @@ static void assert_found(struct kit *k, long number)
     int rc = store_open(&k->config, &k->s, &e);
 
     if (rc == 0) {
-        rc = store_check(k->s, &check, &e);
+        rc = scanner_check(store_scanner(k->s), &check, &e);
         if (rc == 0) {
             kit_add(k, EXECUTE("UPDATE t SET x = x || 'y'"));
             rc = kit_try(k, &e);
@@ -161,9 +164,10 @@ KIT_TEST(whoever_meets_a_bad_page_says_so, fill)
     const char *text = bad("page", damage_root(k), k->path);
     buf_init(&result, SIZE_MAX);
 
-    must_fail(store_read(k->s, &command, 0, 0, &result, &index, &e), &e, Q_CORRUPT, text);
+    must_fail(readers_run(store_readers(k->s), &command, (struct read_limits){}, &result, &index, &e), &e,
+              Q_CORRUPT, text);
     assert_int_equal(result.len, 0);
-    must_fail(store_check(k->s, &check, &e), &e, Q_CORRUPT, text);
+    must_fail(scanner_check(store_scanner(k->s), &check, &e), &e, Q_CORRUPT, text);
     struct store_position before = kit_position(k), now;
     kit_add(k, EXECUTE("INSERT INTO t VALUES (1000, 'x')"));
     must_fail(kit_try(k, &e), &e, Q_CORRUPT, text);
@@ -195,8 +199,8 @@ KIT_TEST(a_flipped_bit_in_the_wal_is_found_by_reads_and_checkpoints, fill)
     struct error e;
     uint64_t index;
 
-    must_fail(store_check(k->s, &check, &e), &e, Q_CORRUPT, text);
-    must_fail(store_checkpoint(k->s, &index, &e), &e, Q_CORRUPT, text);
+    must_fail(scanner_check(store_scanner(k->s), &check, &e), &e, Q_CORRUPT, text);
+    must_fail(checkpointer_run(store_checkpointer(k->s), &index, &e), &e, Q_CORRUPT, text);
     assert_true(store_bad_pages(k->s) >= 2);
 }
 
@@ -213,7 +217,7 @@ KIT_TEST(a_wal_that_an_earlier_process_left_is_verified_too, fill)
     must(store_swap(k->s, TIMED_WAIT_NO_LIMIT, leave_everything, NULL, &e), &e);
 
     const char *text = damage_wal(k);
-    must_fail(store_check(k->s, &check, &e), &e, Q_CORRUPT, text);
+    must_fail(scanner_check(store_scanner(k->s), &check, &e), &e, Q_CORRUPT, text);
 }
 
 /* More than the writer's cache holds: SQLite writes pages into the WAL before the commit, and writes them
@@ -229,10 +233,10 @@ KIT_TEST(a_transaction_that_does_not_fit_the_cache_reads_back_as_written, fill)
                             "UPDATE large SET x = zeroblob(length(x)) WHERE rowid % 5 = 0",
                             "DELETE FROM large"));
         kit_apply(k);
-        assert_int_equal(store_check(k->s, &check, NULL), 0);
+        assert_int_equal(scanner_check(store_scanner(k->s), &check, NULL), 0);
         assert_true(check.ok);
         kit_checkpoint(k);
-        assert_int_equal(store_check(k->s, &check, NULL), 0);
+        assert_int_equal(scanner_check(store_scanner(k->s), &check, NULL), 0);
     }
 
     assert_int_equal(store_bad_pages(k->s), 0);

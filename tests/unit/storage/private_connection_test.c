@@ -2,6 +2,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "storage/engine/checkpointer.h"
 #include "storage/transactions/open_transaction.h"
 #include "storage/transactions/private_run.h"
 #include "tests/unit/storage/kit.h"
@@ -173,7 +174,7 @@ KIT_TEST(a_transaction_continues_after_the_wal_has_restarted, open_bank)
 
     kit_put(k, "test", "0", "b");
     kit_checkpoint(k);
-    assert_int_equal(store_wal_bytes(k->s), 0);
+    assert_int_equal(store_shared(k->s)->wal_bytes, 0);
 
     assert_int_equal(ask(&c, "SELECT sum(balance) FROM account"), 2 * ACCOUNTS);
     assert_int_equal(ask(&c, "ROLLBACK TO s; SELECT sum(balance) FROM account"), ACCOUNTS);
@@ -241,11 +242,11 @@ static void *checkpoint(void *arg)
     struct error e;
 
     while (!t->over) {
-        CHECK(store_checkpoint(t->s, &index, &e) == 0);
+        CHECK(checkpointer_run(store_checkpointer(t->s), &index, &e) == 0);
         if (++t->checkpoints % 8 == 0) {
-            int rc = store_hold(t->s, true, &snapshot, &e);
+            int rc = checkpointer_hold(store_checkpointer(t->s), true, &snapshot, &e);
             CHECK(rc == 0 || rc == Q_BUSY);
-            store_release(t->s);
+            checkpointer_release(store_checkpointer(t->s));
         }
     }
     return NULL;
@@ -440,7 +441,7 @@ static void *read_and_checkpoint(void *ctx)
 
     d->sum = ask(&c, "SELECT sum(balance) FROM account");
     open_transaction_free(c.transaction);
-    CHECK(store_checkpoint(d->k->s, &index, &e) == 0);
+    CHECK(checkpointer_run(store_checkpointer(d->k->s), &index, &e) == 0);
     return NULL;
 }
 
@@ -476,7 +477,7 @@ KIT_TEST(neither_a_transaction_nor_a_checkpoint_waits_for_a_long_entry, open_ban
     assert_int_equal(store_apply_some(k->s, &entry, 1, &results, &applied, &e), 0);
 
     assert_int_equal(d.sum, SUM);
-    assert_int_equal(store_shown_index(k->s), entry.index);
+    assert_int_equal(store_shared(k->s)->shown, entry.index);
     buf_close(&bytes);
     buf_close(&results);
 }

@@ -6,6 +6,8 @@
 
 #include <sqlite3.h>
 
+#include "storage/engine/readers.h"
+#include "storage/engine/scanner.h"
 #include "storage/transfer/dump.h"
 #include "tests/unit/storage/behind.h"
 #include "tests/unit/storage/kit.h"
@@ -56,7 +58,9 @@ static int read_briefly(struct kit *k, struct buf b, unsigned brief_ms)
     uint64_t index;
 
     buf_init(&result, SIZE_MAX);
-    int rc = store_read(k->s, &command, 10000, brief_ms, &result, &index, &e);
+    int rc =
+        readers_run(store_readers(k->s), &command,
+                    (struct read_limits){.timeout_ms = 10000, .brief_ms = brief_ms}, &result, &index, &e);
     assert_int_equal(result.len > 0, rc == 0);
     buf_close(&b);
     buf_close(&result);
@@ -117,10 +121,15 @@ KIT_TEST(a_thread_of_the_program_reads_what_is_applied_or_leaves_it_to_others, k
     buf_init(&result, SIZE_MAX);
     for (unsigned i = 1; i < 4; i++) {
         kit_put(k, "ns", "key", "value");
-        must(store_read_on_caller_thread(k->s, &first, 50, &result, &index, &e), &e);
+        must(readers_run(store_readers(k->s), &first,
+                         (struct read_limits){.brief_ms = 50, .on_caller_thread = true}, &result, &index, &e),
+             &e);
         assert_int_equal(index, i);
         buf_clear(&result);
-        assert_int_equal(store_read_on_caller_thread(k->s, &second, 50, &result, &index, &e), Q_BUSY);
+        assert_int_equal(readers_run(store_readers(k->s), &second,
+                                     (struct read_limits){.brief_ms = 50, .on_caller_thread = true}, &result,
+                                     &index, &e),
+                         Q_BUSY);
         assert_int_equal(result.len, 0);
     }
     buf_close(&brief);
@@ -223,7 +232,7 @@ static void *look(void *arg)
         uint64_t index;
 
         buf_clear(&result);
-        if (store_read(crowd->k->s, &command, 0, 0, &result, &index, &e)) {
+        if (readers_run(store_readers(crowd->k->s), &command, (struct read_limits){}, &result, &index, &e)) {
             crowd->wrong++;
             break;
         }
@@ -285,7 +294,8 @@ KIT_TEST(a_result_that_does_not_fit_the_callers_buffer_is_an_error, kit_open_fil
     uint64_t index = 4711;
     buf_init(&result, 8);
 
-    assert_int_equal(store_read(k->s, &command, 0, 0, &result, &index, &e), Q_TOO_BIG);
+    assert_int_equal(readers_run(store_readers(k->s), &command, (struct read_limits){}, &result, &index, &e),
+                     Q_TOO_BIG);
 
     assert_int_equal(index, 4711);
     buf_close(&b);
@@ -296,27 +306,27 @@ KIT_TEST(a_scan_finds_what_no_statement_changed, kit_open_file)
 {
     struct store_check check;
     k->damaged = true;
-    assert_int_equal(store_check(k->s, &check, NULL), 0);
+    assert_int_equal(scanner_check(store_scanner(k->s), &check, NULL), 0);
     assert_true(check.ok && check.index == 0);
     RUN(k, "CREATE TABLE t (id INTEGER PRIMARY KEY, x)", "CREATE TABLE u (x)",
         "INSERT INTO t VALUES (1, 'right'), (2, 'right')", "CREATE VIRTUAL TABLE f USING fts5 (x)",
         "INSERT INTO f VALUES ('some words')");
     struct store_position at = kit_position(k);
 
-    assert_int_equal(store_check(k->s, &check, NULL), 0);
+    assert_int_equal(scanner_check(store_scanner(k->s), &check, NULL), 0);
     assert_true(check.ok);
     assert_int_equal(check.index, 5);
     assert_memory_equal(check.digest, at.digest, DIGEST_BYTES);
     assert_string_equal(check.differing, "");
 
     behind_run(NULL, k->path, "UPDATE t SET x = 'wrong' WHERE id = 2");
-    assert_int_equal(store_check(k->s, &check, NULL), 0);
+    assert_int_equal(scanner_check(store_scanner(k->s), &check, NULL), 0);
     assert_false(check.ok);
     assert_string_equal(check.differing, "t");
     assert_memory_not_equal(check.digest, at.digest, DIGEST_BYTES);
 
     behind_run(NULL, k->path, "DELETE FROM f_content; CREATE VIEW v AS SELECT 1");
-    assert_int_equal(store_check(k->s, &check, NULL), 0);
+    assert_int_equal(scanner_check(store_scanner(k->s), &check, NULL), 0);
     assert_string_equal(check.differing, "f_content, t, sqlite_schema");
 }
 
@@ -334,13 +344,14 @@ KIT_TEST(what_reads_the_whole_content_gives_up_when_the_process_ends, kit_open_f
     kit_execute(k, "CREATE TABLE t (a)");
     kit_execute(k, "WITH RECURSIVE c (x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT 5000)"
                    " INSERT INTO t SELECT x FROM c");
-    must(store_dump(k->s, NULL, &out, &index, &e), &e);
+    must(scanner_dump(store_scanner(k->s), NULL, &out, &index, &e), &e);
 
-    store_cancel_scans(k->s);
+    store_scanner(k->s)->is_cancelled = true;
 
-    assert_int_equal(store_dump(k->s, NULL, &out, &index, &e), Q_TIMEOUT);
-    assert_int_equal(store_check(k->s, &check, &e), Q_TIMEOUT);
-    assert_int_equal(store_vacuum(k->s, kit_beside(k, "anew"), UINT64_MAX, &index, &e), Q_TIMEOUT);
+    assert_int_equal(scanner_dump(store_scanner(k->s), NULL, &out, &index, &e), Q_TIMEOUT);
+    assert_int_equal(scanner_check(store_scanner(k->s), &check, &e), Q_TIMEOUT);
+    assert_int_equal(scanner_vacuum(store_scanner(k->s), kit_beside(k, "anew"), UINT64_MAX, &index, &e),
+                     Q_TIMEOUT);
     expect_read(k, "SELECT count(*) AS n FROM t WHERE a > 0", "rows n | 5000");
 }
 
@@ -361,11 +372,12 @@ KIT_TEST(a_copy_that_finds_no_room_says_why_and_the_store_goes_on, kit_open_file
     signal(SIGXFSZ, SIG_IGN); /* as in the daemon */
 
     limit_files(100 * 1000);
-    assert_int_equal(store_vacuum(k->s, kit_beside(k, "anew"), UINT64_MAX, &index, &e), Q_IO);
+    assert_int_equal(scanner_vacuum(store_scanner(k->s), kit_beside(k, "anew"), UINT64_MAX, &index, &e),
+                     Q_IO);
     limit_files(RLIM_INFINITY);
 
     assert_says(e.text, kit_beside(k, "anew"));
     assert_says(e.text, strerror(EFBIG));
-    must(store_vacuum(k->s, kit_beside(k, "again"), UINT64_MAX, &index, &e), &e);
+    must(scanner_vacuum(store_scanner(k->s), kit_beside(k, "again"), UINT64_MAX, &index, &e), &e);
     kit_execute(k, "INSERT INTO t VALUES (1)");
 }

@@ -1,6 +1,7 @@
 /* A kept digest that does not name the content is replaced by the right one, by an entry of the log. */
 #include <sqlite3.h>
 
+#include "storage/engine/scanner.h"
 #include "tests/unit/storage/behind.h"
 #include "tests/unit/storage/kit.h"
 
@@ -32,7 +33,7 @@ KIT_TEST(a_wrong_digest_becomes_that_of_the_rows, kit_open_file)
     kit_stop(k);
     assert_int_equal(behind_run(NULL, k->path, "UPDATE t SET a = 'other' WHERE rowid = 1"), 1);
     kit_start(k);
-    assert_int_equal(store_check(k->s, &check, NULL), 0);
+    assert_int_equal(scanner_check(store_scanner(k->s), &check, NULL), 0);
     assert_string_equal(check.differing, "t");
     assert_int_equal(check.recount.count, 1);
 
@@ -94,7 +95,7 @@ KIT_TEST(the_wrong_digest_of_a_renamed_table_is_corrected, kit_open_file)
     kit_stop(k);
     assert_int_equal(behind_run(NULL, k->path, "UPDATE t SET b = 3"), 1);
     kit_start(k);
-    assert_int_equal(store_check(k->s, &check, NULL), 0);
+    assert_int_equal(scanner_check(store_scanner(k->s), &check, NULL), 0);
     assert_string_equal(check.differing, "t");
 
     expect_answer(k, recount(&check.recount), "digest changed");

@@ -8,6 +8,7 @@
 #include "storage/command/result.h"
 #include "storage/command/rights.h"
 #include "storage/stores/procedures.h"
+#include "tests/lib/apply_entry.h"
 #include "tests/unit/storage/kit.h"
 
 struct scene {
@@ -56,7 +57,7 @@ static void apply(struct scene *s, struct kit *k)
     struct error e;
 
     buf_clear(&k->results);
-    must(store_apply(k->s, kit_position(k).index + 1, k->term, s->entry.data, s->entry.len, &k->results, &e),
+    must(apply_entry(k->s, kit_position(k).index + 1, k->term, s->entry.data, s->entry.len, &k->results, &e),
          &e);
 }
 

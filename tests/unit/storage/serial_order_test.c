@@ -55,7 +55,7 @@ static void open_tables(struct kit *k)
 {
     kit_open_file(k);
     RUN(k, schema);
-    row_ids_watch(store_row_ids(k->s), true);
+    row_ids_watch(store_shared(k->s)->row_ids, true);
 }
 
 /* ---- plain SQLite ---- */
@@ -130,12 +130,12 @@ static void write_alone(struct kit *k, const char *sql)
     struct buf sent = single_write(sql), proposed = {.max = SIZE_MAX};
     const struct command command = kit_decode(&sent);
     struct cursor bytes;
-    struct row_ids_write *write =
-        row_ids_begin_write(store_row_ids(k->s), &command, cursor_of(sent.data, sent.len), 65536, &bytes);
+    struct row_ids_write *write = row_ids_begin_write(store_shared(k->s)->row_ids, &command,
+                                                      cursor_of(sent.data, sent.len), 65536, &bytes);
 
     buf_put_bytes(&proposed, bytes.p, cursor_left(&bytes));
     assert_says(kit_answer(k, proposed), "write");
-    row_ids_end_write(store_row_ids(k->s), write);
+    row_ids_end_write(store_shared(k->s)->row_ids, write);
     buf_close(&sent);
 }
 

@@ -1,4 +1,5 @@
 /* What a disk has that failed to sync, or lost power, and what the page cache shows. */
+#include "storage/engine/checkpointer.h"
 #include "tests/lib/sim.h"
 #include "tests/unit/storage/kit.h"
 
@@ -48,11 +49,11 @@ static void fail_to_sync(struct kit *k, struct sim_node *node)
     struct error e;
 
     put_some(k, ENTRIES / 2 + 1);
-    must(store_sync_wal(k->s, &e), &e);
+    must(checkpointer_sync_wal(store_checkpointer(k->s), &e), &e);
     put_some(k, ENTRIES / 2 - 1);
 
     sim_node_disk_faults(node, &(struct sim_disk_faults){.sync_eio = 1000000});
-    assert_int_not_equal(store_checkpoint(k->s, &durable, &e), 0);
+    assert_int_not_equal(checkpointer_run(store_checkpointer(k->s), &durable, &e), 0);
     sim_node_disk_faults(node, &(struct sim_disk_faults){.sync_eio = 0});
     restart(k, node, sim_node_kill);
     assert_int_equal(kit_checkpoint(k), ENTRIES);
@@ -71,7 +72,7 @@ static void hold_and_lose_the_wal(struct kit *k, struct sim_node *node)
     struct error e;
 
     put_some(k, ENTRIES);
-    must(store_hold(k->s, false, &snapshot, &e), &e);
+    must(checkpointer_hold(store_checkpointer(k->s), false, &snapshot, &e), &e);
     assert_int_equal(snapshot.position.index, ENTRIES);
     put_some(k, ENTRIES);
     sim_node_crash(node);

@@ -4,6 +4,8 @@
  * pending entry. */
 #include <inttypes.h>
 
+#include "storage/engine/scanner.h"
+#include "tests/lib/apply_entry.h"
 #include "tests/unit/storage/generated_sql.h"
 #include "tests/unit/storage/kit.h"
 
@@ -132,7 +134,7 @@ static void expect_same(struct scene *s, struct kit *other, const struct store_e
     struct error e;
 
     buf_clear(&other->results);
-    must(store_apply(other->s, entry->index, entry->term, entry->p, entry->n, &other->results, &e), &e);
+    must(apply_entry(other->s, entry->index, entry->term, entry->p, entry->n, &other->results, &e), &e);
     shown->results = (struct buf){.data = s->leader.results.data + entry->results, .len = entry->results_len};
     struct cursor results = cursor_of(shown->results.data, shown->results.len);
     for (unsigned i = 0; cursor_left(&results) > 0; i++, cursor_blob(&results)) {
@@ -180,7 +182,7 @@ static void scan_leader(struct scene *s)
     struct store_check found;
     struct error e;
 
-    must(store_check(s->leader.s, &found, &e), &e);
+    must(scanner_check(store_scanner(s->leader.s), &found, &e), &e);
     if (!found.ok || found.index != position.index ||
         memcmp(found.digest, position.digest, DIGEST_BYTES) != 0) {
         fail_msg("seed %" PRIu64 ": the leader's file differs at %" PRIu64, s->seed, position.index);

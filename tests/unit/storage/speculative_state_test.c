@@ -7,6 +7,7 @@
 #include "storage/sqlite/memory_watch.h"
 #include "storage/transfer/load_source.h"
 #include "storage/transfer/script_parts.h"
+#include "tests/lib/apply_entry.h"
 #include "tests/unit/storage/faulty_vfs.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"
@@ -72,7 +73,7 @@ static void commit(struct scene *s)
     struct error e;
 
     buf_clear(&s->k.results);
-    must(store_apply(s->k.s, kit_position(&s->k).index + 1, s->k.term, s->entry.data, s->entry.len,
+    must(apply_entry(s->k.s, kit_position(&s->k).index + 1, s->k.term, s->entry.data, s->entry.len,
                      &s->k.results, &e),
          &e);
 }
@@ -106,7 +107,7 @@ static void expect_refused(struct scene *s, const char *sql, enum error_code cod
 SCENE_TEST(nothing_of_an_entry_is_published_before_it_is_applied)
 {
     const struct store_position before = kit_position(&s->k);
-    uint64_t schema = store_schema_version(s->k.s), wal = store_wal_bytes(s->k.s);
+    uint64_t schema = store_shared(s->k.s)->schema_version, wal = store_shared(s->k.s)->wal_bytes;
     struct touched_tables tables;
     touched_init_tables(&tables);
 
@@ -115,14 +116,14 @@ SCENE_TEST(nothing_of_an_entry_is_published_before_it_is_applied)
     const struct store_position after = kit_position(&s->k);
     expect_same_position(&before, &after);
     expect_read(&s->k, "SELECT count(*) AS n FROM log", "rows n | 0");
-    assert_int_equal(store_schema_version(s->k.s), schema);
-    assert_int_equal(store_wal_bytes(s->k.s), wal);
-    assert_false(store_touched(s->k.s, &tables, before.index));
+    assert_int_equal(store_shared(s->k.s)->schema_version, schema);
+    assert_int_equal(store_shared(s->k.s)->wal_bytes, wal);
+    assert_false(touched_since(&store_shared(s->k.s)->touched, &tables, before.index));
 
     commit(s);
     expect_read(&s->k, "SELECT a FROM log", "rows a | 7");
-    assert_int_not_equal(store_schema_version(s->k.s), schema);
-    assert_true(store_touched(s->k.s, &tables, before.index));
+    assert_int_not_equal(store_shared(s->k.s)->schema_version, schema);
+    assert_true(touched_since(&store_shared(s->k.s)->touched, &tables, before.index));
 }
 
 SCENE_TEST(another_entry_with_the_same_index_and_term_does_not_get_the_pages_of_the_run)
@@ -191,7 +192,7 @@ SCENE_TEST(pages_are_not_kept_if_the_disk_cannot_hold_them_twice)
 
 SCENE_TEST(a_snapshot_does_not_count_as_having_the_ids_of_a_pending_entry)
 {
-    struct row_ids *ids = store_row_ids(s->k.s);
+    struct row_ids *ids = store_shared(s->k.s)->row_ids;
     row_ids_watch(ids, true);
     uint64_t before = row_ids_clock(ids);
 
@@ -204,7 +205,7 @@ SCENE_TEST(a_snapshot_does_not_count_as_having_the_ids_of_a_pending_entry)
 
 SCENE_TEST(ids_that_are_watched_only_after_the_run_are_noted_at_the_commit)
 {
-    struct row_ids *ids = store_row_ids(s->k.s);
+    struct row_ids *ids = store_shared(s->k.s)->row_ids;
     assert_true(passes(s, "INSERT INTO p VALUES (5)"));
     row_ids_watch(ids, true);
 
@@ -223,9 +224,9 @@ KIT_TEST(a_full_disk_at_the_commit_keeps_the_entry_for_a_retry, kit_open_faulty)
     kit_run_speculatively(k, 0, &limits, &entry);
 
     faulty_vfs_fail_writes(SQLITE_FULL);
-    assert_int_equal(store_apply(k->s, 2, k->term, entry.data, entry.len, &k->results, &e), Q_NO_SPACE);
+    assert_int_equal(apply_entry(k->s, 2, k->term, entry.data, entry.len, &k->results, &e), Q_NO_SPACE);
     faulty_vfs_fail_writes(SQLITE_OK);
-    must(store_apply(k->s, 2, k->term, entry.data, entry.len, &k->results, &e), &e);
+    must(apply_entry(k->s, 2, k->term, entry.data, entry.len, &k->results, &e), &e);
 
     expect_read(k, "SELECT a FROM t", "rows a | 1");
     buf_close(&entry);
@@ -251,10 +252,10 @@ KIT_TEST(a_read_that_fails_while_pages_are_stored_commits_none_of_them, kit_open
         kit_run_speculatively(k, 0, &limits, &schema);
         kit_add(k, EXECUTE("INSERT INTO t VALUES (1)"));
         has_pages = kit_run_speculatively(k, 1, &limits, &row).end == SPECULATIVE_PENDING;
-        must(store_apply(k->s, index + 1, k->term, schema.data, schema.len, &k->results, &e), &e);
+        must(apply_entry(k->s, index + 1, k->term, schema.data, schema.len, &k->results, &e), &e);
 
         faulty_vfs_fail_read(++nth);
-        int rv = store_apply(k->s, index + 2, k->term, row.data, row.len, &k->results, &e);
+        int rv = apply_entry(k->s, index + 2, k->term, row.data, row.len, &k->results, &e);
         has_failed = faulty_vfs_fail_read(0);
 
         kit_reopen(k);
@@ -694,7 +695,7 @@ SCENE_TEST_UNDER(a_write_that_needs_too_much_space_is_refused_without_a_speculat
 SCENE_TEST(a_table_can_be_dropped_with_little_space)
 {
     kit_execute(&s->k, ENDLESS "INSERT INTO log SELECT randomblob(1000) FROM c LIMIT 3000");
-    store_save_room(s->k.s, true);
+    store_shared(s->k.s)->saves_room = true;
 
     assert_true(passes(s, "DROP TABLE log"));
 
@@ -712,7 +713,7 @@ SCENE_TEST(a_drop_that_may_save_space_takes_little)
     assert_true(passes(s, "DROP TABLE t"));
     commit(s);
 
-    assert_in_range(store_wal_bytes(s->k.s), 1, MIB);
+    assert_in_range(store_shared(s->k.s)->wal_bytes, 1, MIB);
 }
 
 SCENE_TEST(a_write_that_ends_the_transaction_needs_an_entry_of_its_own)

@@ -2,6 +2,8 @@
  * as 0.3, and the pinned one with all its digits. */
 #include <sys/resource.h>
 
+#include "storage/engine/checkpointer.h"
+#include "storage/engine/scanner.h"
 #include "storage/transactions/open_transaction.h"
 #include "storage/transfer/adopt.h"
 #include "storage/transfer/load_source.h"
@@ -175,7 +177,7 @@ KIT_TEST(a_file_whose_index_the_systems_sqlite_has_computed_is_loaded_unless_ano
     RUN(k, "CREATE INDEX computed ON t (json_array(x))", "CREATE INDEX plain ON t (x)",
         "INSERT INTO t VALUES (0.1 + 0.2, 1)");
     uint64_t index;
-    must(store_vacuum(k->s, kit_beside(k, "old"), UINT64_MAX, &index, &e), &e);
+    must(scanner_vacuum(store_scanner(k->s), kit_beside(k, "old"), UINT64_MAX, &index, &e), &e);
     plain_run_file(kit_beside(k, "old"),
                    "DROP TABLE quorate_state; DROP TABLE quorate_kv; DROP TABLE quorate_kv_floor");
 
@@ -227,7 +229,7 @@ KIT_TEST(a_default_in_double_quotes_counts_too_and_a_copy_of_such_a_database_can
     upgrade(k);
     assert_says(logged, "t.share");
 
-    must(store_vacuum(k->s, kit_beside(k, "copy"), UINT64_MAX, &index, &e), &e);
+    must(scanner_vacuum(store_scanner(k->s), kit_beside(k, "copy"), UINT64_MAX, &index, &e), &e);
     must(load_source_open(kit_beside(k, "copy"), FAULTY_VFS, &is_cancelled, &source, &e), &e);
     load_source_close(source);
 }
@@ -335,9 +337,9 @@ KIT_TEST(an_old_file_is_adopted_with_new_stored_values_unless_they_break_a_const
     struct error e;
 
     begin_with_a_stored_column(k);
-    must(store_vacuum(k->s, kit_beside(k, "copy"), UINT64_MAX, &index, &e), &e);
+    must(scanner_vacuum(store_scanner(k->s), kit_beside(k, "copy"), UINT64_MAX, &index, &e), &e);
     RUN(k, "INSERT INTO g VALUES (0, json_object('j', " NEW_JSON "))");
-    must(store_vacuum(k->s, kit_beside(k, "twice"), UINT64_MAX, &index, &e), &e);
+    must(scanner_vacuum(store_scanner(k->s), kit_beside(k, "twice"), UINT64_MAX, &index, &e), &e);
     kit_stop(k);
     assert_int_equal(remove(k->path), 0);
 
@@ -372,7 +374,7 @@ KIT_TEST(a_load_is_refused_if_its_sqlite_would_change_a_stored_column, kit_open_
     begin_old(k);
     RUN(k, "CREATE TABLE g (same TEXT AS (x * 2) STORED, v AS (1), x, j AS (json_array(x)) STORED)",
         "INSERT INTO g VALUES (1), (NULL), (''), (0.1 + 0.2)");
-    must(store_vacuum(k->s, kit_beside(k, "copy"), UINT64_MAX, &index, &e), &e);
+    must(scanner_vacuum(store_scanner(k->s), kit_beside(k, "copy"), UINT64_MAX, &index, &e), &e);
     must(load_source_open(kit_beside(k, "copy"), NULL, &is_cancelled, &source, &e), &e);
 
     must(load_source_compare(source, LOADED_SQLITE, &e), &e);
@@ -414,7 +416,7 @@ KIT_TEST(an_old_file_with_a_nul_in_a_trigram_index_is_adopted_with_a_new_index, 
     struct error e;
 
     begin_with_a_nul_in_trigrams(k);
-    must(store_vacuum(k->s, kit_beside(k, "copy"), UINT64_MAX, &index, &e), &e);
+    must(scanner_vacuum(store_scanner(k->s), kit_beside(k, "copy"), UINT64_MAX, &index, &e), &e);
     kit_stop(k);
     assert_int_equal(remove(k->path), 0);
 
@@ -459,14 +461,14 @@ KIT_TEST(a_held_file_stays_as_it_is_and_the_next_one_names_the_pinned_sqlite, ki
     struct error e;
 
     begin_old(k);
-    must(store_hold(k->s, false, &old, &e), &e);
+    must(checkpointer_hold(store_checkpointer(k->s), false, &old, &e), &e);
     copy_file(k->path, kit_beside(k, "held"));
     upgrade(k);
     RUN(k, "CREATE VIEW newer AS SELECT group_concat(x ORDER BY x) FROM t"); /* 3.40 cannot read that */
     assert_true(same_file(k->path, kit_beside(k, "held")));
-    store_release(k->s);
-    must(store_hold(k->s, false, &new, &e), &e);
-    store_release(k->s);
+    checkpointer_release(store_checkpointer(k->s));
+    must(checkpointer_hold(store_checkpointer(k->s), false, &new, &e), &e);
+    checkpointer_release(store_checkpointer(k->s));
 
     assert_int_equal(build_id_of(old.sqlite).number, build_id_of(build_sqlite(LOADED_SQLITE)).number);
     assert_int_equal(build_id_of(new.sqlite).number, SQLITE_VERSION_NUMBER / 1000);

@@ -1,6 +1,7 @@
 /* ANALYZE, PRAGMA optimize, user_version and application_id as commands like others. */
 #include <sqlite3.h>
 
+#include "storage/engine/scanner.h"
 #include "tests/unit/storage/kit.h"
 
 #define STATISTICS "SELECT rowid, tbl, idx, stat FROM sqlite_stat1"
@@ -67,7 +68,7 @@ static void vacuum(struct kit *k)
     uint64_t index;
     struct error e;
 
-    must(store_vacuum(k->s, path, UINT64_MAX, &index, &e), &e);
+    must(scanner_vacuum(store_scanner(k->s), path, UINT64_MAX, &index, &e), &e);
     kit_stop(k);
     assert_int_equal(rename(path, k->path), 0);
     kit_start(k);

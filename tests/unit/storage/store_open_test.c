@@ -2,6 +2,7 @@
 #include <sqlite3.h>
 #include <sys/stat.h>
 
+#include "storage/engine/checkpointer.h"
 #include "storage/sql/build.h"
 #include "tests/unit/storage/behind.h"
 #include "tests/unit/storage/faulty_vfs.h"
@@ -121,14 +122,14 @@ KIT_TEST(the_architecture_is_recorded_with_the_first_entry_of_newer_rules, kit_o
     k->command_version = COMMAND_VERSION_0;
     kit_put(k, "a", "b", "c");
     kit_reopen(k);
-    must(store_hold(k->s, false, &snapshot, &e), &e);
+    must(checkpointer_hold(store_checkpointer(k->s), false, &snapshot, &e), &e);
     assert_null(strstr(snapshot.sqlite, build_architecture));
-    store_release(k->s);
+    checkpointer_release(store_checkpointer(k->s));
     k->command_version = COMMAND_VERSION_1;
     kit_put(k, "a", "b", "d");
-    must(store_hold(k->s, false, &snapshot, &e), &e);
+    must(checkpointer_hold(store_checkpointer(k->s), false, &snapshot, &e), &e);
     assert_says(snapshot.sqlite, build_architecture);
-    store_release(k->s);
+    checkpointer_release(store_checkpointer(k->s));
 }
 
 KIT_TEST(a_file_that_is_no_database_is_corrupt, kit_open_file)

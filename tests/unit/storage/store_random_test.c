@@ -1,6 +1,7 @@
 /* Three nodes apply the same random entries. One restarts and makes checkpoints when it likes;
  * one runs without a break; one lags behind, and applies several entries in one transaction where
  * it can. Whatever the commands do, results, position and digest are the same. */
+#include "storage/engine/checkpointer.h"
 #include "tests/unit/storage/generated_sql.h"
 #include "tests/unit/storage/kit.h"
 
@@ -177,7 +178,7 @@ static unsigned run_seed(uint64_t seed)
             kit_reopen(&a);
         }
         if (rng_between(&r, 0, 9) == 0) {
-            must(store_checkpoint(a.s, &index, &e), &e);
+            must(checkpointer_run(store_checkpointer(a.s), &index, &e), &e);
         }
         if (late.count == BEHIND_MAX || step == 39 || rng_between(&r, 0, 3) == 0) {
             catch_up(&late, seed);

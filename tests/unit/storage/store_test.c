@@ -1,3 +1,4 @@
+#include "tests/lib/apply_entry.h"
 #include "tests/unit/storage/faulty_vfs.h"
 #include "tests/unit/storage/kit.h"
 #include "tests/unit/storage/plain.h"
@@ -211,7 +212,7 @@ KIT_TEST(an_entry_without_commands_only_moves_the_index, kit_open_file)
     kit_execute(k, "CREATE TABLE t (id)");
     struct store_position before = kit_position(k), after;
 
-    must(store_apply(k->s, 2, 5, NULL, 0, &k->results, &e), &e);
+    must(apply_entry(k->s, 2, 5, NULL, 0, &k->results, &e), &e);
 
     after = kit_position(k);
     assert_int_equal(after.index, 2);
@@ -232,10 +233,10 @@ KIT_TEST(a_batch_of_another_index_or_term_is_corrupt, kit_open_file)
     batch_put_header(&b, &batch);
     buf_put_blob(&b, "", 0);
 
-    assert_int_equal(store_apply(k->s, 1, 3, b.data, b.len, &k->results, &e), Q_CORRUPT);
+    assert_int_equal(apply_entry(k->s, 1, 3, b.data, b.len, &k->results, &e), Q_CORRUPT);
     put_le64(b.data + 16, 2);
-    assert_int_equal(store_apply(k->s, 1, 2, b.data, b.len, &k->results, &e), Q_CORRUPT);
-    assert_int_equal(store_apply(k->s, 1, 2, b.data, b.len - 1, &k->results, &e), Q_CORRUPT);
+    assert_int_equal(apply_entry(k->s, 1, 2, b.data, b.len, &k->results, &e), Q_CORRUPT);
+    assert_int_equal(apply_entry(k->s, 1, 2, b.data, b.len - 1, &k->results, &e), Q_CORRUPT);
     assert_int_equal(k->results.len, 0);
     buf_close(&b);
 }
@@ -252,7 +253,7 @@ KIT_TEST(each_entry_runs_at_its_own_time_though_one_was_ahead, kit_open_file)
     expect_read(k, "SELECT * FROM t",
                 "rows n,at:TEXT | 1,'2090-05-04 00:46:27' | 2,'2023-11-14 22:13:20' | "
                 "3,'2023-11-14 22:13:21'");
-    assert_int_equal(store_apply(k->s, 5, k->term, NULL, 0, &k->results, NULL), 0);
+    assert_int_equal(apply_entry(k->s, 5, k->term, NULL, 0, &k->results, NULL), 0);
     assert_int_equal(kit_position(k).time_ms, 1700000001000);
 }
 

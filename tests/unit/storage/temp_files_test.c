@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "storage/engine/scanner.h"
 #include "storage/transfer/adopt.h"
 #include "storage/transfer/load_source.h"
 #include "tests/unit/storage/faulty_vfs.h"
@@ -67,7 +68,7 @@ KIT_TEST(dumps_and_adopted_files_need_no_other_directory, open_store)
     uint64_t index;
     struct error e;
 
-    must(store_vacuum(k->s, plain, UINT64_MAX, &index, &e), &e);
+    must(scanner_vacuum(store_scanner(k->s), plain, UINT64_MAX, &index, &e), &e);
     must(store_adopt(plain, adopted, FAULTY_VFS, true, 0, NULL, &e), &e);
     must(load_source_open(plain, FAULTY_VFS, &stopped, &source, &e), &e);
     load_source_close(source);

@@ -1,6 +1,7 @@
 /* Which reads an entry has something new for (storage/command/touched.h). */
 #include "storage/command/touched.h"
 
+#include "storage/engine/readers.h"
 #include "tests/unit/storage/kit.h"
 
 static void set_up(struct kit *k)
@@ -21,7 +22,7 @@ static struct touched_tables tables_of(struct kit *k, const char *sql)
     struct buf b = QUERY(sql);
     struct command command = kit_decode(&b);
 
-    store_read_tables(k->s, &command, &tables);
+    readers_find_tables(store_readers(k->s), &command, &tables);
     buf_close(&b);
     return tables;
 }
@@ -65,10 +66,10 @@ KIT_TEST(a_read_is_touched_by_changes_of_its_tables_alone, set_up)
         uint64_t before = kit_position(k).index;
 
         RUN(k, cases[i].write);
-        if (store_touched(k->s, &tables, before) != cases[i].touched) {
+        if (touched_since(&store_shared(k->s)->touched, &tables, before) != cases[i].touched) {
             fail_msg("%s, then %s", cases[i].write, cases[i].read);
         }
-        assert_false(!tables.any && store_touched(k->s, &tables, before + 1));
+        assert_false(!tables.any && touched_since(&store_shared(k->s)->touched, &tables, before + 1));
     }
 }
 
@@ -76,6 +77,6 @@ KIT_TEST(after_a_start_everything_may_be_new, set_up)
 {
     kit_reopen(k);
     struct touched_tables tables = tables_of(k, "SELECT * FROM t");
-    assert_true(store_touched(k->s, &tables, kit_position(k).index - 1));
-    assert_false(store_touched(k->s, &tables, kit_position(k).index));
+    assert_true(touched_since(&store_shared(k->s)->touched, &tables, kit_position(k).index - 1));
+    assert_false(touched_since(&store_shared(k->s)->touched, &tables, kit_position(k).index));
 }
