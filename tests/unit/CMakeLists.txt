@@ -21,6 +21,7 @@ include(crypt.cmake)
 include(raft_glue.cmake)
 include(cluster.cmake)
 include(node.cmake)
+include(clients.cmake)
 include(cli.cmake)
 include(sim.cmake)
 

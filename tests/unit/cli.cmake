@@ -1,4 +1,4 @@
-foreach(test args fields latencies progress process records reply setup_files text time_option)
+foreach(test args fields latencies progress process records setup_files text time_option)
     quorate_test(cli_${test}_test LABEL unit SOURCES cli/${test}_test.c LINKS quorate_cli)
 endforeach()
 quorate_test(cli_splitter_test LABEL unit SOURCES cli/splitter_test.c LINKS quorate_cli quorate_storage)
@@ -8,10 +8,8 @@ endforeach()
 quorate_test(cli_importer_test LABEL unit SOURCES cli/importer_test.c cli/fake_node.c LINKS quorate_cli PkgConfig::JANSSON Threads::Threads)
 quorate_test(cli_loader_test LABEL unit SOURCES cli/loader_test.c cli/fake_node.c LINKS quorate_cli PkgConfig::JANSSON Threads::Threads)
 quorate_test(cli_sql_stream_test LABEL unit SOURCES cli/sql_stream_test.c cli/fake_node.c LINKS quorate_cli PkgConfig::JANSSON Threads::Threads)
-quorate_test(cli_wire_test LABEL unit SOURCES cli/wire_test.c cli/fake_node.c LINKS quorate_cli Threads::Threads ${CMAKE_DL_LIBS})
 quorate_test(cli_restore_race_test LABEL unit SOURCES cli/restore_race_test.c
     LINKS quorate_cli quorate_cluster quorate_sqlite)
 quorate_test(cli_restore_database_test LABEL unit SOURCES cli/restore_database_test.c snapshots/take.c
     LINKS quorate_cli quorate_node quorate_cluster storage_kit)
 quorate_test(cli_backup_log_text_test LABEL unit SOURCES cli/backup_log_text_test.c LINKS quorate_cli storage_kit)
-quorate_test(clients_retry_test LABEL unit SOURCES clients/retry_test.c LINKS quorate_clients)

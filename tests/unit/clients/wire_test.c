@@ -7,7 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/common/clock.h"
+#include "env/clock.h"
 #include "tests/unit/cli/fake_node.h"
 
 enum { DEADLINE_MS = 60000 };

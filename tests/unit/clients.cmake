@@ -1,0 +1,6 @@
+foreach(test reply retry)
+    quorate_test(clients_${test}_test LABEL unit SOURCES clients/${test}_test.c LINKS quorate_clients)
+endforeach()
+foreach(test client wire)
+    quorate_test(clients_${test}_test LABEL unit SOURCES clients/${test}_test.c cli/fake_node.c LINKS quorate_clients quorate_env PkgConfig::JANSSON Threads::Threads ${CMAKE_DL_LIBS})
+endforeach()
