@@ -1,5 +1,5 @@
 set(library libquorate-file.so)
-quorate_folder(clients EXCEPT file/entry.c file/intercept.c LINKS quorate_base PRIVATE quorate_backup quorate_stores quorate_env Threads::Threads PkgConfig::CURL PkgConfig::JANSSON PkgConfig::SODIUM PkgConfig::XXHASH)
+quorate_folder(clients EXCEPT file/entry.c file/intercept.c LINKS quorate_base PRIVATE quorate_backup quorate_stores quorate_env Threads::Threads PkgConfig::CURL PkgConfig::JANSSON PkgConfig::SODIUM PkgConfig::XXHASH ${HTTP_PARSER_LIBRARY})
 # The library takes SQLite's header, and never its code.
 target_include_directories(quorate_clients PUBLIC $<TARGET_PROPERTY:quorate_sqlite,INTERFACE_INCLUDE_DIRECTORIES>)
 target_include_directories(quorate_clients SYSTEM PUBLIC ${CURL_INCLUDE_DIRS})

@@ -83,8 +83,10 @@ TEST_CASE(a_body_over_the_limit_is_refused_by_its_length)
 
 TEST_CASE(a_head_without_end_is_refused)
 {
+    static const char begin[] = "HTTP/1.1 200 OK\r\nX: ";
     char *text = malloc(REPLY_HEAD_MAX);
     memset(text, 'x', REPLY_HEAD_MAX);
+    memcpy(text, begin, sizeof begin - 1);
 
     assert_int_equal(parse_bytes(text, REPLY_HEAD_MAX), Q_TOO_BIG);
 
