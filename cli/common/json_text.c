@@ -36,7 +36,8 @@ static int append(const char *p, size_t n, void *to)
     return 0;
 }
 
-void json_text_put(struct buf *to, const json_t *v)
+/* Appends V as jansson writes it, without white space. */
+static void json_text_put(struct buf *to, const json_t *v)
 {
     done_or_end(json_dump_callback(v, append, to, JSON_ENCODE_ANY | JSON_COMPACT) == 0);
 }

@@ -10,8 +10,6 @@
 /* Returns V as one line of JSON with the reals of real_text(), which jansson lacks, or "" if V is NULL. The
  * caller frees the string. */
 char *json_text(const json_t *v);
-/* Appends V as jansson writes it, without white space. */
-void json_text_put(struct buf *to, const json_t *v);
 /* Appends the N bytes at P as a JSON string; unlike js_text(), leaves < and & as they are. Returns false if
  * they are not UTF-8. */
 bool json_text_put_string(struct buf *to, const char *p, size_t n);

@@ -55,12 +55,10 @@ static int ask_to_wipe(struct client *client, const struct node_view *node, uint
                        struct round *round, struct error *e)
 {
     char target[60];
-    const struct client_request request = {
-        .method = "POST", .target = target, .policy = CLIENT_REPEATABLE, .endpoint = node->url};
     json_t *root;
 
     snprintf(target, sizeof target, "/v1/wipe?index=%" PRIu64, index);
-    int rv = answer_fetch(client, &request, &root, e);
+    int rv = answer_ask(client, node->url, "POST", target, &root, e);
     if (rv == 0) {
         const char *needs = answer_text(root, "needs");
 

@@ -102,7 +102,6 @@ static int change(const struct args *a, struct client *client, struct client_req
                   json_t **ret_root, struct error *e)
 {
     char condition[COMMAND_CONDITION_MAX];
-    struct client_response response;
 
     if (command_condition(a, "if-etag", condition, e) != 0) {
         buf_close(request.path);
@@ -113,11 +112,7 @@ static int change(const struct args *a, struct client *client, struct client_req
     /* Send the precondition as an HTTP header, unless the request has a JSON body, which contains it. */
     request.headers[0] = condition[0] != '\0' && request.json == NULL ? condition : NULL;
     request.policy = condition[0] != '\0' ? CLIENT_KEYED : CLIENT_REPEATABLE;
-    TRY(client_ask(client, &request, &response, e));
-    *ret_root = answer_read(&response);
-    int rv = *ret_root != NULL ? 0 : error_set(e, Q_CORRUPT, "%s: the answer is not JSON", response.endpoint);
-    client_response_close(&response);
-    return rv;
+    return answer_fetch(client, &request, ret_root, e);
 }
 
 #define CONDITION_OPTIONS                                                                                    \

@@ -49,20 +49,11 @@ static int check_members(struct cluster_view *view, struct error *e)
     return rv;
 }
 
-static int ask_node(struct client *client, const char *url, const char *method, const char *target,
-                    json_t **ret_root, struct error *e)
-{
-    const struct client_request request = {
-        .method = method, .target = target, .policy = CLIENT_REPEATABLE, .endpoint = url};
-
-    return answer_fetch(client, &request, ret_root, e);
-}
-
 /* Polls the node at URL until the boolean member FLAG of its JSON answer equals VALUE. */
 static int ask_until(struct client *client, const char *url, const char *method, const char *target,
                      const char *flag, bool value, uint64_t until_ms, json_t **ret_root, struct error *e)
 {
-    while (ask_node(client, url, method, target, ret_root, e) == 0) {
+    while (answer_ask(client, url, method, target, ret_root, e) == 0) {
         if (answer_flag(*ret_root, flag) == value) {
             return 0;
         }
@@ -104,7 +95,7 @@ static int vacuum_nodes(struct client *client, const struct node_view *node, str
     json_decref(state);
     state = NULL;
     if (rv == 0) {
-        rv = ask_node(client, node->url, "POST", "/v1/vacuum", NULL, e);
+        rv = answer_ask(client, node->url, "POST", "/v1/vacuum", NULL, e);
     }
     if (rv == 0) {
         rv = ask_until(client, node->url, "GET", "/v1/vacuum", "running", false, UINT64_MAX, &state, e);

@@ -36,6 +36,15 @@ int answer_probe(struct client *client, const char *url, const char *method, con
     return answer_fetch(client, &request, ret_root, e);
 }
 
+int answer_ask(struct client *client, const char *url, const char *method, const char *target,
+               json_t **ret_root, struct error *e)
+{
+    const struct client_request request = {
+        .method = method, .target = target, .policy = CLIENT_REPEATABLE, .endpoint = url};
+
+    return answer_fetch(client, &request, ret_root, e);
+}
+
 int answer_manage(struct client *client, const char *method, const char *path, const char *name, json_t *body,
                   json_t **ret_root, struct error *e)
 {

@@ -19,6 +19,11 @@ json_t *answer_read(const struct client_response *response);
 [[nodiscard]] int answer_probe(struct client *client, const char *url, const char *method, const char *target,
                                uint64_t timeout_ms, json_t **ret_root, struct error *e);
 
+/* Like answer_fetch(), for a request without a body that is safe to repeat. It goes only to the node at URL,
+ * or to any node if that is NULL. */
+[[nodiscard]] int answer_ask(struct client *client, const char *url, const char *method, const char *target,
+                             json_t **ret_root, struct error *e);
+
 /* Like answer_fetch(), for METHOD on PATH followed by NAME. NAME and BODY may be NULL. Releases BODY. The
  * request must be safe to repeat. */
 [[nodiscard]] int answer_manage(struct client *client, const char *method, const char *path, const char *name,

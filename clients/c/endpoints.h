@@ -24,9 +24,6 @@ bool endpoint_is_https(const char *url);
 /* Returns the part of URL after "://". */
 const char *endpoint_address(const char *url);
 
-/* Appends the N bytes at P percent-encoded, for a URL's path segment or query value (RFC 3986, section 2.1).
- * All bytes but letters, digits and -._~ become %XX. */
-void percent_put(struct buf *b, const void *p, size_t n);
 /* Returns Q_INVALID if one of URLS, which endpoints_add() has accepted, names another machine without a
  * scheme. The default scheme would send a login in plain text. */
 [[nodiscard]] int endpoints_check_schemes(const char *urls, struct error *e);
