@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "env/temporary_file.h"
 #include "env/text_file.h"
 
 enum { PART = 64 * 1024 };
@@ -38,4 +39,19 @@ bool input_copy(FILE *from, FILE *to, uint64_t *ret_bytes)
         *ret_bytes = bytes;
     }
     return !ferror(from) && !ferror(to);
+}
+
+int input_keep(FILE *from, const char *name, FILE **ret_kept, struct error *e)
+{
+    FILE *kept = temporary_file();
+
+    if (kept != NULL && input_copy(from, kept, NULL) && fseeko(kept, 0, SEEK_SET) == 0) {
+        *ret_kept = kept;
+        return 0;
+    }
+    int rv = error_errno(e, errno, "copying %s to a temporary file", name);
+    if (kept != NULL) {
+        fclose(kept);
+    }
+    return rv;
 }

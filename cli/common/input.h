@@ -11,5 +11,8 @@
 [[nodiscard]] int input_read_file(const char *path, struct buf *to, struct error *e);
 /* Copies the rest of FROM to TO. RET_BYTES may be NULL. Returns false if a read or write failed. */
 bool input_copy(FILE *from, FILE *to, uint64_t *ret_bytes);
+/* Copies the rest of FROM, which messages call NAME, to a temporary file. The caller closes RET_KEPT, which
+ * is at its start. Errors: Q_IO, Q_NO_SPACE. */
+[[nodiscard]] int input_keep(FILE *from, const char *name, FILE **ret_kept, struct error *e);
 
 #endif

@@ -167,9 +167,7 @@ static int read_table(struct table *x, const char *key, struct error *e)
     }
     json_decref(results);
     x->cluster.existing = x->cluster.fields.column_count;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     if (key != NULL) {
         TRY(add_named_keys(x, key, e));
         for (unsigned i = 0; i < x->target.key_count; i++) {
@@ -535,9 +533,7 @@ static int send_rows(struct table *x, const struct buf *body, unsigned count, si
         x->target.unmet += count - written;
     }
     json_decref(results);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     return import_wrote(x->target.im, count, bytes, e);
 }
 

@@ -302,9 +302,7 @@ static int begin_history(struct once *x, bool *ret_by_line, struct error *e)
     /* Turn --replace off now. If this function runs again, it must not delete the rows that this import has
      * added. */
     x->im->replace = false;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     return match_file(x, e);
 }
 
@@ -390,9 +388,7 @@ static int write_batches(struct once *x, struct error *e)
     }
     x->im->read = x->done.print.records;
     buf_close(&s.body);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     return history_finish(&x->history, false, e);
 }
 

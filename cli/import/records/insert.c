@@ -362,9 +362,7 @@ static int add_statement(struct buf *to, struct buf *sql, const struct buf *para
         (insert_is_packed(to) ? add_packed : add_json)(to, sql, parameters);
     }
     buf_close(sql);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     return buf_check(to, "a request", e);
 }
 

@@ -357,9 +357,7 @@ static int read_fields(struct json_fields *f, const char *text, size_t n, const 
         rv = add_fields(f, id != NULL, e);
     }
     buf_put_u8(&f->texts, 0);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     TRY(buf_check(&f->texts, "an object", e));
     TRY(buf_check(&f->labels, "an object", e));
     set_pointers(f);
@@ -379,9 +377,7 @@ static int read_fields(struct json_fields *f, const char *text, size_t n, const 
     }
     record.count = f->count;
     *ret_record = record;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     return check_names(f, e);
 }
 

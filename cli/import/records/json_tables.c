@@ -217,8 +217,6 @@ int json_tables_choose(struct records *r, const struct records_json_options *opt
     buf_close(&v.name);
     int rv = ferror(r->from) ? records_read_error(v.stream.line, e) : choose_json_tables(&v, whole, &t, e);
     *ret_closer = t->closer;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     return records_return(r, &t->place, e);
 }

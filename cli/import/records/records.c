@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 
 #include "cli/common/input.h"
-#include "env/temporary_file.h"
 
 enum { PROGRESS_ROWS = 4096, PROGRESS_RECORDS = 256 };
 
@@ -50,16 +49,7 @@ int records_keep(struct records *r, struct error *e)
     if (ftello(r->from) >= 0) {
         return 0;
     }
-    FILE *kept = temporary_file();
-    if (kept == NULL) {
-        return error_errno(e, errno, "creating a temporary file for the input");
-    }
-    if (!input_copy(r->from, kept, NULL) || fseeko(kept, 0, SEEK_SET) != 0) {
-        int rv = error_errno(e, errno, "copying the input to a temporary file");
-        fclose(kept);
-        return rv;
-    }
-    r->from = kept;
+    TRY(input_keep(r->from, "the input", &r->from, e));
     r->owns_from = true;
     return 0;
 }

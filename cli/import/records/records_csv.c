@@ -731,9 +731,7 @@ static int open_table(struct table *t, struct error *e)
     int rv = records_keep(&t->records, e);
 
     t->csv.from = t->records.from;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     TRY(csv_layout_find(&t->csv, &t->options, &t->layout, e));
     t->is_export = t->layout.has_exact_quotes && !t->csv.has_returns && !t->options.for_spreadsheets &&
                    (t->csv.separator == ',' || t->layout.width == 1);

@@ -169,13 +169,10 @@ static int convert(const struct source *s, FILE *from, FILE *to, struct error *e
     if (fstat(fileno(from), &st) == 0 && S_ISREG(st.st_mode)) {
         return bson_file_to_json(from, s->options->json.is_plain, to, e);
     }
-    FILE *kept = temporary_file();
-    int rv = kept != NULL && input_copy(from, kept, NULL) && fflush(kept) == 0
-                 ? bson_file_to_json(kept, s->options->json.is_plain, to, e)
-                 : error_errno(e, errno, "copying it to a temporary file");
-    if (kept != NULL) {
-        fclose(kept);
-    }
+    FILE *kept;
+    TRY(input_keep(from, "it", &kept, e));
+    int rv = bson_file_to_json(kept, s->options->json.is_plain, to, e);
+    fclose(kept);
     return rv;
 }
 
@@ -291,11 +288,7 @@ static int list_tinydb_tables(struct source *s, struct error *e)
 {
     uint64_t documents = 0;
 
-    s->tinydb = temporary_file();
-    if (s->tinydb == NULL || !input_copy(s->input->text.from, s->tinydb, NULL) ||
-        fseeko(s->tinydb, 0, SEEK_SET) != 0) {
-        return error_errno(e, errno, "copying %s to a temporary file", s->path);
-    }
+    TRY(input_keep(s->input->text.from, s->path, &s->tinydb, e));
     struct json_stream j = {.from = s->tinydb, .line = 1};
     return list_tinydb(&j, &s->names, &documents)
                ? 0
@@ -386,9 +379,7 @@ int source_open(struct source *s, const char *chosen, struct error *e)
         }
         break;
     }
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     return source_choose(s, chosen, e);
 }
 

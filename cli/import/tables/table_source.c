@@ -134,9 +134,7 @@ static int open_rows(struct table_source *s, struct error *e)
 
     s->rows_all = statement_next(row, "counting rows", &rv, e) ? (uint64_t)sqlite3_column_int64(row, 0) : 0;
     sqlite3_finalize(row);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     TRY(schema_rows_open(s->db, s->table, &s->rows, e));
     s->batch.columns = s->rows.columns + (s->rows.rowid != NULL);
     return 0;

@@ -110,9 +110,7 @@ int destination_read(struct destination *t, const struct records *from, struct e
     } else if (rv == 0 && t->key != NULL && t->existing > 0 && !f->is_key[reserved]) {
         rv = destination_read_keys(t, t->im->table, (unsigned)reserved, e);
     }
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     return fields_reserve(f, reserved, t->key, e);
 }
 
@@ -196,9 +194,7 @@ static int create_destination(struct destination *t, const struct records *from,
     }
     int rv = import_statement(t->im, NULL, e, "%s)", insert_end_text(&sql));
     buf_close(&sql);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     t->is_created = true;
     TRY(destination_read(t, from, e));
     if (t->existing == 0) {
@@ -311,9 +307,7 @@ int destination_check_unreferenced(const struct destination *t, struct error *e)
         "s.type = 'table' AND k.\"table\" = %Q COLLATE NOCASE",
         t->im->table);
 
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     if (results_row(results, 0) != NULL) {
         rv = error_set(e, Q_CONFLICT,
                        "--replace would delete rows that a foreign key of table %s refers to; nothing was "

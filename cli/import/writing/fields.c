@@ -272,9 +272,7 @@ static int fields_take(struct fields *f, const char *name, const char *type, con
         rv = fields_add_column(f, numbered, type, e);
     }
     free(numbered);
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     return set_column(f, name, column, e);
 }
 

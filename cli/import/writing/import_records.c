@@ -81,9 +81,7 @@ static int create_with_schema(struct rows *r, struct error *e)
         rv = fields_add_column(f, columns->names[i], "", e);
     }
     r->table.existing = f->column_count;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     return fields_reserve(f, fields_find_column(f, r->key), r->key, e);
 }
 
@@ -133,9 +131,7 @@ static int begin_table(struct rows *r, struct error *e)
     int rv = create_table(r, e);
 
     r->begun = true;
-    if (rv != 0) {
-        return rv;
-    }
+    TRY(rv);
     return check_key(r, e);
 }
 

@@ -147,25 +147,18 @@ static const char *name_of(const struct upload *u)
 int upload_keep(const struct upload *u, FILE *from, FILE **ret_file, uint64_t *ret_bytes, struct error *e)
 {
     struct stat st;
+    FILE *file = from;
 
-    if (ftello(from) == 0 && fstat(fileno(from), &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0) {
-        *ret_file = from;
-        *ret_bytes = (uint64_t)st.st_size;
-        return 0;
+    if (ftello(from) != 0 || fstat(fileno(from), &st) != 0 || !S_ISREG(st.st_mode) || st.st_size == 0) {
+        TRY(input_keep(from, name_of(u), &file, e));
+        if (fstat(fileno(file), &st) != 0 || st.st_size == 0) {
+            fclose(file);
+            return error_set(e, Q_INVALID, "%s is empty", name_of(u));
+        }
     }
-    FILE *kept = temporary_file();
-    int rv = 0;
-    if (kept == NULL || !input_copy(from, kept, ret_bytes) || fflush(kept) != 0) {
-        rv = error_errno(e, errno, "copying %s to a temporary file", name_of(u));
-    } else if (*ret_bytes == 0) {
-        rv = error_set(e, Q_INVALID, "%s is empty", name_of(u));
-    }
-    if (rv != 0 && kept != NULL) {
-        fclose(kept);
-        kept = NULL;
-    }
-    *ret_file = kept;
-    return rv;
+    *ret_file = file;
+    *ret_bytes = (uint64_t)st.st_size;
+    return 0;
 }
 
 int upload_file(const struct upload *u, FILE *file, uint64_t bytes, struct error *e)
