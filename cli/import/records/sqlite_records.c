@@ -210,6 +210,7 @@ static int select_table(struct rows *r, const char *name, struct error *e)
 static int select_entries(struct rows *r, const char *ns, struct error *e)
 {
     struct buf sql = {.max = SIZE_MAX};
+    struct timespec now;
     int64_t tables;
 
     if (statement_ask(r->db,
@@ -222,12 +223,13 @@ static int select_entries(struct rows *r, const char *ns, struct error *e)
     }
     /* Put a fixed time into the query, so that every pass over the SQLite file agrees on which key-value
      * entries have expired. */
+    clock_gettime(CLOCK_REALTIME, &now);
     insert_format(&sql, "SELECT CAST(key AS TEXT) AS %w, ", SQLITE_RECORDS_KEY);
     insert_format(&sql,
                   tables > 1
                       ? "(SELECT until - %d FROM quorate_kv_expiry AS e WHERE e.ns = k.ns AND e.key = k.key)"
                       : "NULL",
-                  (int64_t)time(NULL) * 1000);
+                  (int64_t)now.tv_sec * 1000);
     insert_format(
         &sql, " AS ttl, CAST(value AS BLOB) FROM quorate_kv AS k WHERE ns = %Q AND ifnull(ttl, 1) > 0", ns);
     int rv = statement_new(r->db, insert_end_text(&sql), &r->table.select, e) == 0 ? 0 : unreadable(r->db, e);
