@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/percent.h"
+#include "base/quote.h"
 #include "base/text.h"
 #include "storage/command/result.h"
 #include "storage/command/statement_error.h"
@@ -144,22 +145,19 @@ struct leftovers {
     struct buf keys, failures;
 };
 
-static void put_quoted(struct buf *query, const uint8_t *p, size_t n)
+/* An index without positions refuses a phrase, so it is asked for each token. */
+static void put_phrase(struct buf *query, const uint8_t *p, size_t n)
 {
-    buf_put_text(query, query->len > 0 ? " \"" : "\"");
-    for (size_t i = 0; i < n; i++) {
-        buf_put_bytes(query, p[i] == '"' ? (const uint8_t *)"\"\"" : p + i, p[i] == '"' ? 2 : 1);
-    }
-    buf_put_u8(query, '"');
+    buf_put_text(query, query->len > 0 ? " " : "");
+    quote_put(query, '"', p, n);
 }
 
-/* An index without positions refuses a phrase, so it is asked for each token. */
 static void put_queries(struct buf query[QUERIES], const uint8_t *p, size_t n)
 {
-    put_quoted(&query[PHRASE], p, n);
+    put_phrase(&query[PHRASE], p, n);
     for (size_t from = 0, to = 0; to <= n; to++) {
         if (to == n || (p[to] < 0x80 && !isalnum(p[to]))) {
-            put_quoted(&query[WORDS], p + from, to - from);
+            put_phrase(&query[WORDS], p + from, to - from);
             from = to + 1;
         }
     }
@@ -171,7 +169,7 @@ static void put_queries(struct buf query[QUERIES], const uint8_t *p, size_t n)
             characters += (p[to] & 0xc0) != 0x80;
         }
         if (characters == 3 || from == 0) {
-            put_quoted(&query[TRIGRAMS], p + from, to - from);
+            put_phrase(&query[TRIGRAMS], p + from, to - from);
         }
     }
 }

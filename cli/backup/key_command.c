@@ -11,6 +11,7 @@
 #include "cli/backup/place.h"
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
+#include "cli/common/json_text.h"
 #include "cli/terminal/command.h"
 #include "clients/c/memory.h"
 
@@ -55,16 +56,6 @@ static const char *state_name(enum keyring_state state)
     }
 }
 
-static bool has_string(const json_t *strings, const char *text)
-{
-    for (size_t i = 0; i < json_array_size(strings); i++) {
-        if (strcmp(json_string_value(json_array_get(strings, i)), text) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void report_keyring(void *report, const struct keyring_summary *s)
 {
     json_t *masters = json_object_get(report, "master_keys");
@@ -75,7 +66,7 @@ static void report_keyring(void *report, const struct keyring_summary *s)
         json_object_set_new(report, "needs_repair", json_true());
     }
     for (unsigned i = 0; i < s->masters; i++) {
-        if (!has_string(masters, key_id_text(&s->master[i], id))) {
+        if (!json_text_is_listed(masters, key_id_text(&s->master[i], id))) {
             json_array_append_new(masters, json_string(id));
         }
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/shorten.h"
+#include "cli/common/json_text.h"
 #include "clients/c/answer.h"
 #include "clients/c/credentials.h"
 #include "clients/c/memory.h"
@@ -266,16 +267,6 @@ static void look_at_one(const struct doctor_node *node, uint64_t applied, struct
 
 /* ---- checks of the cluster as a whole ---- */
 
-static bool has_text(const json_t *texts, const char *text)
-{
-    for (size_t i = 0; i < json_array_size(texts); i++) {
-        if (strcmp(json_string_value(json_array_get(texts, i)), text) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Reports nodes whose sets of cluster secrets differ. The order does not matter, since a node accepts each of
  * its secrets. Nodes without secrets use certificates, and are skipped. */
 static void look_at_secrets(struct doctor_cluster *d)
@@ -292,7 +283,7 @@ static void look_at_secrets(struct doctor_cluster *d)
         }
         first = first == NULL ? &d->nodes[i] : first;
         for (size_t k = 0; k < json_array_size(ids); k++) {
-            differ = differ || !has_text(others, json_string_value(json_array_get(ids, k)));
+            differ = differ || !json_text_is_listed(others, json_string_value(json_array_get(ids, k)));
         }
         if (differ) {
             add(d, DOCTOR_SECRETS, d->nodes[i].id, NULL, "has other secrets than node %" PRIu64, first->id);

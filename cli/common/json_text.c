@@ -69,3 +69,13 @@ json_t *json_text_parameter(const char *text, size_t flags)
     buf_close(&copy);
     return value;
 }
+
+bool json_text_is_listed(const json_t *strings, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(strings); i++) {
+        if (strcmp(json_string_value(json_array_get(strings, i)), text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}

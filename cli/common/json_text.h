@@ -16,5 +16,7 @@ bool json_text_put_string(struct buf *to, const char *p, size_t n);
 /* Parses the value of a parameter NAME:=TEXT with jansson's FLAGS, or returns NULL. An object or array
  * becomes a string with its JSON, as in a node, so that its numbers keep their digits. */
 json_t *json_text_parameter(const char *text, size_t flags);
+/* True if TEXT is in STRINGS, an array of only strings. */
+bool json_text_is_listed(const json_t *strings, const char *text);
 
 #endif

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cli/common/files.h"
+#include "cli/common/json_text.h"
 #include "cli/setup/setup_accounts.h"
 #include "clients/c/answer.h"
 #include "clients/c/databases.h"
@@ -380,12 +381,7 @@ const char *local_flags_value(const json_t *flags, const char *name)
 
 bool local_flags_are_temporary(const json_t *flags)
 {
-    for (size_t i = 0; i < json_array_size(flags); i++) {
-        if (strcmp(json_string_value(json_array_get(flags, i)), "--temporary") == 0) {
-            return true;
-        }
-    }
-    return false;
+    return json_text_is_listed(flags, "--temporary");
 }
 
 /* ---- adding and removing members ---- */

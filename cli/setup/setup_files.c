@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "base/base64.h"
+#include "base/quote.h"
 #include "cli/common/files.h"
-#include "cli/setup/shell.h"
 #include "clients/c/databases.h"
 #include "env/clock.h"
 #include "env/text_file.h"
@@ -235,7 +235,7 @@ static void put_quoted_path(struct buf *text, const char *dir, const char *name)
     char path[PATH_MAX + NAME_MAX + 1];
 
     snprintf(path, sizeof path, "%s/%s", dir, name);
-    shell_put_quoted(text, path);
+    quote_put_for_shell(text, path);
 }
 
 int setup_put_env(struct setup_files *f, const char *name, const char *endpoints, const char *ca,
@@ -259,7 +259,7 @@ int setup_put_env(struct setup_files *f, const char *name, const char *endpoints
     buf_put_text(&text, "\nexport QUORATE_USER=admin\nQUORATE_PASSWORD=$(cat ");
     put_quoted_path(&text, path, "admin/password");
     buf_put_text(&text, ")\nexport QUORATE_PASSWORD\nexport QUORATE_DIRECTORY=");
-    shell_put_quoted(&text, top);
+    quote_put_for_shell(&text, top);
     buf_put_u8(&text, '\n');
     if (setup_files_has(f, "backup.key")) {
         buf_put_text(&text, "export QUORATE_BACKUP_KEY_FILE=");

@@ -9,29 +9,12 @@
 
 #include "backup/place/backup_place.h"
 #include "backup/s3/credentials.h"
-#include "cli/setup/shell.h"
+#include "base/quote.h"
 #include "clients/c/memory.h"
 #include "cluster/directory/restoring.h"
 #include "env/crypt/master_key.h"
 
 /* ---- commands ---- */
-
-struct word {
-    char text[4 * PATH_MAX];
-};
-
-/* Returns TEXT, quoted as one shell word if necessary. */
-static struct word word(const char *text)
-{
-    struct buf quoted = {.max = SIZE_MAX};
-    struct word result;
-
-    shell_put_word(&quoted, text);
-    done_or_end(quoted.failed == Q_OK);
-    snprintf(result.text, sizeof result.text, "%.*s", (int)quoted.len, (const char *)quoted.data);
-    buf_close(&quoted);
-    return result;
-}
 
 static const char *text_of(struct buf *b)
 {
@@ -65,7 +48,7 @@ static void put_remote(const struct setup *s, const struct setup_node *node, str
         buf_put_text(line, text_of(command));
     } else {
         buf_printf(line, "ssh root@%.*s ", (int)strcspn(host, "]"), host);
-        shell_put_quoted(line, text_of(command));
+        quote_put_for_shell(line, text_of(command));
     }
     buf_close(command);
 }
@@ -117,13 +100,13 @@ int steps_run(const struct steps *t, bool goes_on, struct reporter *reporter, st
 
 static void put_option(struct buf *command, const char *name, const char *value)
 {
-    buf_printf(command, " --%s %s", name, word(value).text);
+    buf_printf(command, " --%s %s", name, quote_word(value).text);
 }
 
 /* Prints the shell command that starts NODE of a --trial setup. */
 static void print_trial_start(struct steps *t, const struct setup *s, const struct setup_node *node)
 {
-    const struct word dir = word(s->dir);
+    const struct quote_word dir = quote_word(s->dir);
 
     /* Unset QUORATE_BACKUP_KEY_FILE for a named database. The script admin/env sets it to the default
      * database's key, which would override the node's configuration file. */
@@ -175,7 +158,7 @@ static void put_machine_check(const struct setup *s, const struct setup_node *no
                "{ test ! -e %s/meta || test ! -e %s/quorated.ini || "
                "tr -d \" \\t\\042\" <%s/quorated.ini | grep -v \"^[#;]\" | grep -qwF %s || "
                "{ echo \"this machine is not %s: its %s/quorated.ini lacks\" %s >&2; false; }; } && ",
-               data, s->etc, s->etc, word(line).text, node->name, s->etc, word(line).text);
+               data, s->etc, s->etc, quote_word(line).text, node->name, s->etc, quote_word(line).text);
 }
 
 /* Appends to the shell COMMAND a test that fails if a running node has locked the data directory DATA. */
@@ -230,7 +213,7 @@ static void put_backup_line(const char *dir, const char *data, const char *line_
                "mount=$(findmnt -fno TARGET -T %s) && line=ReadWritePaths=-$mount && "
                "case $mount in *[!/[:alnum:]._-]*) mount=/ ;; esac && "
                "case %s/ in ${mount%%/}/*) line=%s ;; esac",
-               word(dir).text, word(data).text, word(line_of_dir).text);
+               quote_word(dir).text, quote_word(data).text, quote_word(line_of_dir).text);
 }
 
 /* Appends the shell command that lets NODE write to the directory in OPTION (dir or backup-dir). By default,
@@ -248,14 +231,14 @@ static void put_rights(const struct setup *s, const struct setup_node *node, enu
         put_writable_path(dir, &line);
         buf_put_text(command, command->len > 0 ? " && " : "");
         if (is_data) {
-            buf_printf(command, "install -d -m 0700 -o quorate %s && line=%s", word(dir).text,
-                       word((const char *)line.data).text);
+            buf_printf(command, "install -d -m 0700 -o quorate %s && line=%s", quote_word(dir).text,
+                       quote_word((const char *)line.data).text);
         } else {
             /* The user comes first, because shared storage may give root no rights. */
             buf_printf(command,
                        "{ runuser -u quorate -- install -d -o quorate %s 2>/dev/null || "
                        "install -d -o quorate %s; } && ",
-                       word(dir).text, word(dir).text);
+                       quote_word(dir).text, quote_word(dir).text);
             put_backup_line(dir, setup_option(s, node, OPTION_dir).text, (const char *)line.data, command);
         }
         buf_printf(command,
@@ -287,7 +270,8 @@ static bool may_get_key_from_unit(const struct setup *s, const struct options *o
 static void put_key_command(const struct setup *s, const struct options *o, struct buf *command)
 {
     if (key_option(o, OPTION_key_command)[0] != '\0') {
-        buf_printf(command, "env QUORATE_KEY_COMMAND=%s ", word(options_text(o, OPTION_key_command)).text);
+        buf_printf(command, "env QUORATE_KEY_COMMAND=%s ",
+                   quote_word(options_text(o, OPTION_key_command)).text);
     } else if (may_get_key_from_unit(s, o)) {
         if (!setup_files_has(&s->files, setup_key_files[SETUP_NODE_KEY])) {
             buf_printf(command, "test ! -e %s/key.cred || ", s->etc);
@@ -334,7 +318,7 @@ static void put_restore(const struct steps *t, const struct setup *s, const stru
 {
     put_key_command(s, o, command);
     buf_printf(command, "quorate restore --from %s --dir %s%s --id %u --members %u=%s:%u",
-               word(s->request->restore.from).text, word(options_text(o, OPTION_dir)).text,
+               quote_word(s->request->restore.from).text, quote_word(options_text(o, OPTION_dir)).text,
                s->is_copy ? "" : "/" STAGE, node->id, node->id, node->host, node->peer_port);
     if (o->source[OPTION_cluster_name] == FROM_FILE) {
         put_option(command, "cluster-name", options_text(o, OPTION_cluster_name));
@@ -411,16 +395,17 @@ static void put_key_check(const struct setup *s, const struct setup_node *node, 
                           struct buf *command)
 {
     if (key_option(o, OPTION_key_command)[0] != '\0') {
-        buf_printf(command, " && { sh -c %s >/dev/null", word(options_text(o, OPTION_key_command)).text);
+        buf_printf(command, " && { sh -c %s >/dev/null",
+                   quote_word(options_text(o, OPTION_key_command)).text);
     } else if (key_option(o, OPTION_key_file)[0] != '\0') {
-        buf_printf(command, " && { test -r %s", word(options_text(o, OPTION_key_file)).text);
+        buf_printf(command, " && { test -r %s", quote_word(options_text(o, OPTION_key_file)).text);
     } else if (!may_get_key_from_unit(s, o) || key_option(o, OPTION_key)[0] != '\0') {
         return;
     } else if (setup_has_node_key(s, node)) {
         buf_printf(command, " && { test -e %s/key.cred", s->etc);
     } else {
         buf_printf(command, " && { test ! -e %s/keys || test -e %s/key.cred",
-                   word(options_text(o, OPTION_dir)).text, s->etc);
+                   quote_word(options_text(o, OPTION_dir)).text, s->etc);
     }
     buf_printf(command,
                " || { echo \"no master key: correct key-file or key-command in %s/quorated.ini, and repeat "
@@ -437,7 +422,7 @@ static void put_credentials_check(const struct setup_node *node, const struct op
         buf_printf(command,
                    " && { test -r %s || { echo %s lacks %s \"(backup-credentials): copy it there, with mode "
                    "640 and the group quorate\" >&2; false; }; }",
-                   word(path).text, node->name, word(path).text);
+                   quote_word(path).text, node->name, quote_word(path).text);
     }
 }
 
@@ -454,8 +439,8 @@ static void print_new_machine(struct steps *t, const struct setup *s, const stru
     buf_printf(&rights, "chgrp quorate %s %s/*", s->etc, s->etc);
     put_rights(s, node, OPTION_dir, &rights);
     put_rights(s, node, OPTION_backup_dir, &rights);
-    buf_printf(&copy, " | if grep -qx new; then scp %s/%s/* root@%s:%s/ && ", word(s->dir).text, node->name,
-               node->host, s->etc);
+    buf_printf(&copy, " | if grep -qx new; then scp %s/%s/* root@%s:%s/ && ", quote_word(s->dir).text,
+               node->name, node->host, s->etc);
     put_remote(s, node, &rights, &copy);
     buf_put_text(&copy, "; fi");
     there(t, s, node, &probe, text_of(&copy));
@@ -469,7 +454,7 @@ static void print_preparation(struct steps *t, const struct setup *s, const stru
                               const struct options *o)
 {
     struct buf directory = {.max = SIZE_MAX}, files = {.max = SIZE_MAX};
-    const struct word dir = word(options_text(o, OPTION_dir));
+    const struct quote_word dir = quote_word(options_text(o, OPTION_dir));
 
     print_progress(t, "Checking ", node->name);
     put_machine_check(s, node, dir.text, &directory);
@@ -499,7 +484,7 @@ static void print_staging(struct steps *t, const struct setup *s, const struct o
                           const struct options *source)
 {
     struct buf command = {.max = SIZE_MAX};
-    const struct word dir = word(options_text(o, OPTION_dir));
+    const struct quote_word dir = quote_word(options_text(o, OPTION_dir));
 
     print_progress(t, "Restoring on ", s->node->name);
     put_machine_check(s, s->node, dir.text, &command);
@@ -515,7 +500,7 @@ static void print_stop(struct steps *t, const struct setup *s, const struct setu
     struct buf command = {.max = SIZE_MAX};
 
     print_progress(t, "Stopping ", node->name);
-    put_machine_check(s, node, word(options_text(o, OPTION_dir)).text, &command);
+    put_machine_check(s, node, quote_word(options_text(o, OPTION_dir)).text, &command);
     buf_printf(&command, "systemctl stop %s", s->unit);
     print_step(t, s, node, &command);
 }
@@ -528,7 +513,7 @@ static void put_joining(const struct setup *s, const struct setup_node *node, st
                           "-e \"/^ *id *=/a ");
     setup_put_join(s, node, command);
     if (s->trial) {
-        buf_printf(command, "\" %s/%s/quorated.ini", word(s->dir).text, node->name);
+        buf_printf(command, "\" %s/%s/quorated.ini", quote_word(s->dir).text, node->name);
     } else {
         buf_printf(command, "\" %s/quorated.ini", s->etc);
     }
@@ -540,7 +525,7 @@ static void print_exchange(struct steps *t, const struct setup *s, const struct 
                            const struct options *o)
 {
     struct buf command = {.max = SIZE_MAX};
-    const struct word dir = word(options_text(o, OPTION_dir));
+    const struct quote_word dir = quote_word(options_text(o, OPTION_dir));
 
     print_progress(t, "Moving the old data away on ", node->name);
     put_machine_check(s, node, dir.text, &command);
@@ -569,7 +554,7 @@ static void print_restart(struct steps *t, const struct setup *s, const struct s
         print_trial_start(t, s, node);
     } else {
         buf_printf(&command, "chown -R quorate: %s/ && systemctl enable --now %s",
-                   word(options_text(o, OPTION_dir)).text, s->unit);
+                   quote_word(options_text(o, OPTION_dir)).text, s->unit);
         print_step(t, s, node, &command);
     }
 }
@@ -649,11 +634,11 @@ static void print_rights(struct steps *t, const struct setup *s, const struct se
 }
 
 /* Returns NODE's data directory as a shell word. */
-static struct word data_of(const struct setup *s, const struct setup_node *node)
+static struct quote_word data_of(const struct setup *s, const struct setup_node *node)
 {
     const struct setup_value dir = setup_option(s, node, OPTION_dir);
 
-    return word(dir.text[0] == '/' ? dir.text : s->data);
+    return quote_word(dir.text[0] == '/' ? dir.text : s->data);
 }
 
 /* Prints the line that stops the replaced member on NODE's machine, moves its data away, and then copies the
@@ -661,7 +646,7 @@ static struct word data_of(const struct setup *s, const struct setup_node *node)
 static void print_replacement(struct steps *t, const struct setup *s, const struct setup_node *node)
 {
     struct buf command = {.max = SIZE_MAX}, copy = {.max = SIZE_MAX};
-    const struct word data = data_of(s, node);
+    const struct quote_word data = data_of(s, node);
 
     fprintf(t->out, "  # If it has old data, this stops its node, and moves the data to a folder old.*\n");
     buf_printf(&command, "grep -sq \"^ *id *= *%u\\b\" %s/quorated.ini || { ", node->id, s->etc);
@@ -671,7 +656,7 @@ static void print_replacement(struct steps *t, const struct setup *s, const stru
     put_stop_check(data.text, &command);
     put_move_away(data.text, false, &command);
     buf_put_text(&command, "; }");
-    buf_printf(&copy, " && scp %s/%s/* root@%s:%s/", word(s->dir).text, node->name, node->host, s->etc);
+    buf_printf(&copy, " && scp %s/%s/* root@%s:%s/", quote_word(s->dir).text, node->name, node->host, s->etc);
     there(t, s, node, &command, text_of(&copy));
     buf_close(&copy);
 }
@@ -718,8 +703,8 @@ static void print_files_but_keys(struct steps *t, const struct setup *s, const s
     int count = scandir(path, &entries, is_no_key, alphasort);
     buf_put_text(&command, "scp");
     for (int i = 0; i < count; i++) {
-        buf_printf(&command, " %s/%s/", word(s->dir).text, node->name);
-        shell_put_word(&command, entries[i]->d_name);
+        buf_printf(&command, " %s/%s/", quote_word(s->dir).text, node->name);
+        buf_put_text(&command, quote_word(entries[i]->d_name).text);
         free(entries[i]);
     }
     free(entries);
@@ -740,7 +725,7 @@ static void print_given_key(struct steps *t, const struct setup *s, const struct
             t->out,
             "  # It gets the master key %s. If quorate status shows another, first copy the present key to "
             "%s/key and %s/%s/key\n",
-            key_id_text(&key->id, id), word(s->dir).text, word(s->dir).text, node->name);
+            key_id_text(&key->id, id), quote_word(s->dir).text, quote_word(s->dir).text, node->name);
     }
     if (key != NULL && node->replaces != 0) {
         fprintf(t->out, "  # If you keep its old directory, first save %s/key, which opens that\n", s->etc);
@@ -787,7 +772,7 @@ static void print_differences(struct steps *t, const struct setup *s, const stru
 
             if (!told[option] && strcmp(options_text(&o, option), options_text(&own, option)) != 0) {
                 fprintf(t->out, "  # Its option %s differs from that of %s: check %s/%s/quorated.ini\n",
-                        options_name(option), other->name, word(s->dir).text, node->name);
+                        options_name(option), other->name, quote_word(s->dir).text, node->name);
                 told[option] = true;
             }
         }
@@ -798,7 +783,7 @@ static void print_differences(struct steps *t, const struct setup *s, const stru
 
 static void print_copying(struct steps *t, const struct setup *s, const struct setup_node *node)
 {
-    const struct word shown = word(s->dir);
+    const struct quote_word shown = quote_word(s->dir);
     const char *dir = shown.text;
 
     if (node->added && node->joins && s->state == SETUP_EXISTS) {
@@ -862,7 +847,7 @@ static int print_installation(struct steps *t, const struct setup *s, const stru
         fprintf(t->out,
                 "  # If member %u never joined, first set replace in %s/%s/quorated.ini to this machine's id "
                 "in quorate member list; if it has none, delete the line\n",
-                node->replaces, word(s->dir).text, node->name);
+                node->replaces, quote_word(s->dir).text, node->name);
     }
     if (!s->trial) {
         print_copying(t, s, node);
@@ -888,13 +873,13 @@ static void print_token_file(struct steps *t, const struct setup *s, const char 
 
     snprintf(path, sizeof path, "%s/admin/%s.%s", s->dir, name, suffix);
     fprintf(t->out, access(path, F_OK) == 0 ? " in %s." : ", whose file %s was moved or deleted.",
-            word(path).text);
+            quote_word(path).text);
 }
 
 static void print_account(struct steps *t, const struct setup *s)
 {
     const struct account_change *change = &s->request->account;
-    const struct word shown = word(s->dir);
+    const struct quote_word shown = quote_word(s->dir);
     const char *dir = shown.text;
     const char *name = change->name, *kind = change->has_token ? "token" : "password";
 
@@ -923,7 +908,7 @@ static void print_account(struct steps *t, const struct setup *s)
 /* Prints the steps that turn on encryption on existing machines. A key that is in use is not overwritten. */
 static void print_switch(struct steps *t, const struct setup *s)
 {
-    const struct word shown = word(s->dir);
+    const struct quote_word shown = quote_word(s->dir);
     const char *dir = shown.text;
     bool any = false;
 
@@ -1015,7 +1000,8 @@ static void print_new_backups(struct steps *t, const struct setup *s)
             any = true;
         }
         if (node->got_backups && !s->trial) {
-            here(t, "scp %s/%s/quorated.ini root@%s:%s/", word(s->dir).text, node->name, node->host, s->etc);
+            here(t, "scp %s/%s/quorated.ini root@%s:%s/", quote_word(s->dir).text, node->name, node->host,
+                 s->etc);
             print_rights(t, s, node, OPTION_backup_dir);
             run_on(t, s, node, "systemctl restart %s", s->unit);
         }
@@ -1093,7 +1079,7 @@ static int print_database(struct steps *t, const struct setup *s, struct error *
 static void print_use(struct steps *t, const struct setup *s)
 {
     const struct setup_directory *r = t->directory;
-    const struct word dir = word(s->dir), top = word(s->files.top);
+    const struct quote_word dir = quote_word(s->dir), top = quote_word(s->files.top);
 
     fprintf(t->out, "\nUse the cluster from this machine:\n  . %s/admin/env\n  quorate status%s%s\n",
             top.text, s->database[0] != '\0' ? " --database " : "", s->database);
@@ -1140,7 +1126,7 @@ void steps_drop(struct steps *t)
         if (setup_node_has(s, node, "dropped")) {
             continue;
         }
-        const struct word data = data_of(s, node);
+        const struct quote_word data = data_of(s, node);
         put_machine_check(s, node, data.text, &command);
         put_own_check(data.text, &command);
         if (!s->trial) {
@@ -1156,8 +1142,8 @@ void steps_drop(struct steps *t)
         if (!s->trial) {
             buf_printf(&command, " && rm -rf %s " SETUP_UNITS "/%s.service.d", s->etc, s->unit);
         }
-        buf_printf(&confirmation, " && quorate setup %s --database %s --drop %s", word(s->files.top).text,
-                   s->database, node->name);
+        buf_printf(&confirmation, " && quorate setup %s --database %s --drop %s",
+                   quote_word(s->files.top).text, s->database, node->name);
         there(t, s, node, &command, text_of(&confirmation));
         buf_close(&confirmation);
     }

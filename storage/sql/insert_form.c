@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/quote.h"
 #include "storage/statement/token.h"
 
 #define NEW_ID INSERT_ID_FUNCTION "(NULL)"
@@ -198,15 +199,6 @@ bool insert_form_gives_id(const struct insert_form *form, const struct insert_ta
     return false;
 }
 
-static void put_quoted(struct buf *out, const char *name)
-{
-    buf_put_u8(out, '"');
-    for (; *name != '\0'; name++) {
-        buf_put_bytes(out, *name == '"' ? "\"\"" : name, *name == '"' ? 2 : 1);
-    }
-    put_string(out, "\", ");
-}
-
 /* Appends the text before the source, with the rowid as the last column. */
 static void put_head_with_id(const struct insert_form *form, const struct insert_target *target,
                              struct buf *out)
@@ -217,7 +209,8 @@ static void put_head_with_id(const struct insert_form *form, const struct insert
     put_string(out, form->columns != NULL ? ", " : "(");
     while (form->columns == NULL && form->source != INSERT_DEFAULTS &&
            column < (const char *)target->columns.end) {
-        put_quoted(out, column);
+        quote_put(out, '"', column, strlen(column));
+        put_string(out, ", ");
         column += strlen(column) + 1;
     }
     buf_printf(out, "%s) ", target->rowid);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/quote.h"
 #include "storage/sql/authorizer.h"
 #include "storage/sql/sql_bind.h"
 #include "storage/sqlite/statement.h"
@@ -146,16 +147,6 @@ bool schema_is_listed(const char *list, const char *name)
     return false;
 }
 
-void schema_put_name(struct buf *b, const char *name, size_t n)
-{
-    buf_put_u8(b, '"');
-    for (size_t i = 0; i < n; i++) {
-        buf_put_bytes(b, "\"\"", name[i] == '"' ? 2 : 0);
-        buf_put_bytes(b, name + i, name[i] != '"');
-    }
-    buf_put_u8(b, '"');
-}
-
 static int read_columns(sqlite3 *db, const char *table, struct columns *c, struct schema_rows *r,
                         struct error *e)
 {
@@ -172,7 +163,7 @@ static int read_columns(sqlite3 *db, const char *table, struct columns *c, struc
             r->generated = true;
         } else if (name != NULL) {
             buf_put_bytes(&c->sql, ",", r->columns > 0);
-            schema_put_name(&c->sql, name, strlen(name));
+            quote_put(&c->sql, '"', name, strlen(name));
             r->columns++;
         }
     }

@@ -42,9 +42,6 @@ void schema_list_close(struct schema_list *l);
 
 /* True if NAME is in LIST, which has commas between its names. Case is ignored, as in SQL. */
 bool schema_is_listed(const char *list, const char *name);
-/* Appends a name of N bytes as a quoted SQL identifier. */
-void schema_put_name(struct buf *b, const char *name, size_t n);
-
 /* Returns Q_INVALID, with the table's name, if COLUMNS are too many. A whole row is read at once, including
  * its rowid, and SQLite limits the columns of a result. */
 [[nodiscard]] int schema_check_width(sqlite3 *db, const char *table, int columns, struct error *e);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/quote.h"
 #include "base/shorten.h"
 #include "storage/functions/functions.h"
 #include "storage/integrity/digest_table.h"
@@ -459,7 +460,7 @@ static int empty_table(struct stream *s, struct cursor name, struct error *e)
     struct buf empty = {.max = SIZE_MAX};
 
     buf_printf(&empty, "DELETE FROM main.");
-    schema_put_name(&empty, (const char *)name.p, cursor_left(&name));
+    quote_put(&empty, '"', (const char *)name.p, cursor_left(&name));
     buf_put_u8(&empty, 0);
     int rv = buf_check(&empty, "a statement", e);
     if (rv == 0) {
@@ -477,12 +478,12 @@ static int begin_rows(struct stream *s, const struct table *t, struct cursor int
 
     /* The table's own ON CONFLICT could drop rows for which this SQLite computes other values. */
     buf_printf(&insert, "INSERT %sINTO main.", sql_can(s->w, ABILITY_WIDER_GUARDS) ? "OR ABORT " : "");
-    schema_put_name(&insert, (const char *)into.p, cursor_left(&into));
+    quote_put(&insert, '"', (const char *)into.p, cursor_left(&into));
     buf_printf(&insert, "(%s", t->rowid > 0 ? schema_rowid_names[t->rowid - 1] : "");
     for (unsigned i = 0; i < t->columns; i++) {
         struct cursor name = cursor_blob(c);
         buf_put_bytes(&insert, ",", i > 0 || t->rowid > 0);
-        schema_put_name(&insert, (const char *)name.p, cursor_left(&name));
+        quote_put(&insert, '"', (const char *)name.p, cursor_left(&name));
     }
     buf_printf(&insert, ") VALUES (");
     s->values = t->columns + (t->rowid > 0);

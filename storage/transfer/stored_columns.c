@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/quote.h"
 #include "base/shorten.h"
 #include "base/text.h"
 #include "storage/functions/determinism.h"
@@ -44,7 +45,7 @@ static int list_columns(struct comparison *c, sqlite3 *db, int64_t hidden, int *
             rv = no_memory(e);
         } else {
             buf_put_u8(&c->columns, ',');
-            schema_put_name(&c->columns, name, strlen(name));
+            quote_put(&c->columns, '"', name, strlen(name));
         }
     }
     sqlite3_finalize(rows);

@@ -6,6 +6,7 @@ quorate_test(base_json_scan_test LABEL unit SOURCES base/json_scan_test.c LINKS 
 quorate_test(base_memory_budget_test LABEL unit SOURCES base/memory_budget_test.c LINKS quorate_base)
 quorate_test(base_metrics_test LABEL unit SOURCES base/metrics_test.c LINKS quorate_base)
 quorate_test(base_pace_test LABEL unit SOURCES base/pace_test.c LINKS quorate_base)
+quorate_test(base_quote_test LABEL unit SOURCES base/quote_test.c LINKS quorate_base)
 quorate_test(base_shorten_test LABEL unit SOURCES base/shorten_test.c LINKS quorate_base)
 quorate_test(base_time_text_test LABEL unit SOURCES base/time_text_test.c LINKS quorate_base)
 quorate_test(base_word_test LABEL unit SOURCES base/word_test.c LINKS quorate_base)

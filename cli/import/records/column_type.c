@@ -5,6 +5,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/quote.h"
 #include "base/text.h"
 #include "cli/import/records/numeral.h"
 #include "clients/c/memory.h"
@@ -565,10 +566,10 @@ static void column_type_begin(const struct line *l, enum trait trait)
 
 static void propose_type(const struct line *l, const char *type, const char *effect)
 {
-    char *option, word[QUOTING_WORD_MAX];
+    char *option;
 
     done_or_end(asprintf(&option, "%s=%s", l->c->name, type) >= 0);
-    fprintf(l->to, ": --type %s%s %s", quoting_for_shell(option, word), l->again, effect);
+    fprintf(l->to, ": --type %s%s %s", quote_word(option).text, l->again, effect);
     free(option);
 }
 

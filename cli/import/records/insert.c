@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/hex.h"
+#include "base/quote.h"
 #include "base/utf8.h"
 #include "cli/common/json_text.h"
 #include "clients/c/memory.h"
@@ -194,17 +195,6 @@ static void put_rows(struct buf *places, struct buf *parameters, const struct in
 
 /* ---- statements ---- */
 
-/* Appends TEXT between two QUOTE characters, and doubles each QUOTE inside it. */
-static void put_quoted(struct buf *sql, char quote, const char *text)
-{
-    buf_put_u8(sql, (uint8_t)quote);
-    for (const char *p = text; *p != 0; p++) {
-        buf_put_bytes(sql, &quote, *p == quote);
-        buf_put_u8(sql, (uint8_t)*p);
-    }
-    buf_put_u8(sql, (uint8_t)quote);
-}
-
 static void put_sql(struct buf *sql, const char *format, va_list args)
 {
     for (const char *p = format; *p != 0; p++) {
@@ -213,8 +203,13 @@ static void put_sql(struct buf *sql, const char *format, va_list args)
             continue;
         }
         switch (*++p) {
-        case 'w': put_quoted(sql, '"', va_arg(args, const char *)); break;
-        case 'Q': put_quoted(sql, '\'', va_arg(args, const char *)); break;
+        case 'w':
+        case 'Q': {
+            const char *text = va_arg(args, const char *);
+
+            quote_put(sql, *p == 'w' ? '"' : '\'', text, strlen(text));
+            break;
+        }
         case 's': buf_put_text(sql, va_arg(args, const char *)); break;
         case 'd': buf_printf(sql, "%" PRId64, va_arg(args, int64_t)); break;
         default: assert(false);

@@ -4,8 +4,8 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/quote.h"
 #include "cli/common/json_stream.h"
-#include "cli/import/records/quoting.h"
 
 enum { NAME_MAX_BYTES = 200, LIST_MAX = 200 };
 
@@ -126,13 +126,12 @@ static int choose_tinydb(const struct survey *v, const struct table **ret_table,
 {
     const struct table *t =
         v->named.closer != 0 && (v->named.rows > 0 || v->filled == 0) ? &v->named : &v->first;
-    char word[QUOTING_WORD_MAX];
 
     if (t != &v->named && v->filled > 1) {
         return error_set(e, Q_INVALID,
                          "the file is a database of TinyDB with the tables %s: import each by itself, such "
                          "as with --rows %s",
-                         v->list, quoting_for_shell(t->name, word));
+                         v->list, quote_word(t->name).text);
     }
     if (v->filled > 1) {
         reporter_note(v->options->reporter,
@@ -156,7 +155,6 @@ static int choose_json_tables(const struct survey *v, bool whole, const struct t
     const struct records_json_options *o = v->options;
     bool is_tinydb =
         v->is_tinydb && !o->is_plain && (v->filled > 0 || strcmp(v->first.name, "_default") == 0);
-    char word[QUOTING_WORD_MAX];
 
     if (!whole) {
         if (o->rows == NULL && (!is_tinydb || v->is_closed)) {
@@ -187,13 +185,13 @@ static int choose_json_tables(const struct survey *v, bool whole, const struct t
         return error_set(e, Q_TOO_BIG,
                          "the file is one object, and longer than the %d bytes of a row: --rows %s makes a "
                          "row of each object in that field",
-                         RECORD_MAX_BYTES, quoting_for_shell(v->first.name, word));
+                         RECORD_MAX_BYTES, quote_word(v->first.name).text);
     }
     if (v->filled > 0 && !o->is_plain) {
         reporter_note(
             v->options->reporter,
             "the file is one object, so it is one row: --rows %s%s makes a row of each object in that field",
-            quoting_for_shell(v->first.name, word), o->again);
+            quote_word(v->first.name).text, o->again);
     } else if (!v->has_other && v->values > 0 && !o->is_plain) {
         reporter_note(v->options->reporter,
                       "the file is one object, so it is one row: several rows are an array of objects, as "

@@ -31,17 +31,3 @@ const char *quoting_excerpt(const char *p, size_t n, char to[QUOTING_EXCERPT_MAX
     snprintf(to + len, QUOTING_EXCERPT_MAX - len, "%s", len < n ? "..." : "");
     return to;
 }
-
-const char *quoting_for_shell(const char *text, char to[QUOTING_WORD_MAX])
-{
-    bool plain = *text != 0;
-    size_t len = 0;
-
-    to[len++] = '\'';
-    for (const char *p = text; *p != 0 && len + sizeof "'\\'''" <= QUOTING_WORD_MAX; p++) {
-        plain = plain && (isalnum((unsigned char)*p) || strchr("_-=./", *p) != NULL);
-        len += (size_t)snprintf(to + len, QUOTING_WORD_MAX - len, "%c%s", *p, *p == '\'' ? "\\''" : "");
-    }
-    snprintf(to + len, QUOTING_WORD_MAX - len, "'");
-    return plain ? text : to;
-}

@@ -10,6 +10,8 @@
 #include "cli/import/records/records.h"
 #include "clients/c/memory.h"
 
+enum { BAD_LINE_MAX = 4096 }; /* how much of a line that is no object is read, to say what it is */
+
 struct objects {
     /* This member must be first, because the reader's callbacks cast its pointer to the enclosing struct. */
     struct records records;
@@ -59,7 +61,7 @@ static int read_text(struct objects *j, struct json_stream *s, uint64_t line, st
         json_stream_value(s, &j->text);
     } else {
         buf_clear(&j->text);
-        for (int c; j->text.len < QUOTING_WORD_MAX && (c = getc_unlocked(s->from)) != EOF && c != '\n';) {
+        for (int c; j->text.len < BAD_LINE_MAX && (c = getc_unlocked(s->from)) != EOF && c != '\n';) {
             buf_put_u8(&j->text, (uint8_t)c);
         }
     }

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
+#include "base/quote.h"
 #include "base/text.h"
-#include "cli/import/records/quoting.h"
 
 enum { HEAD_BYTES = 4096, MAGIC_MAX = 16 };
 
@@ -114,7 +114,6 @@ static int refuse_binary(const char *path, const char *head, size_t n, struct er
         {MAGIC(0, "%PDF"), "a PDF file, which cannot be imported", NULL},
     };
 #undef MAGIC
-    char word[QUOTING_WORD_MAX];
 
     for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (n < rows[i].at + rows[i].len || memcmp(head + rows[i].at, rows[i].magic, rows[i].len) != 0) {
@@ -124,7 +123,7 @@ static int refuse_binary(const char *path, const char *head, size_t n, struct er
             return error_set(e, Q_INVALID, "%s is %s", path, rows[i].text);
         }
         return error_set(e, Q_INVALID, "%s is %s: %s %s | quorate import - --table TABLE", path, rows[i].text,
-                         rows[i].program, strcmp(path, "-") != 0 ? quoting_for_shell(path, word) : "FILE");
+                         rows[i].program, strcmp(path, "-") != 0 ? quote_word(path).text : "FILE");
     }
     return 0;
 }

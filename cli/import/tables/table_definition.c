@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 
+#include "base/quote.h"
 #include "storage/statement/token.h"
 
 /* The state of rewriting an SQL statement token by token. The input before the pointer COPIED has already
@@ -37,7 +38,7 @@ static void leave_out(struct rewriter *r, const char *from)
 static void replace_name(struct rewriter *r, const char *name)
 {
     leave_out(r, take(r).p);
-    schema_put_name(r->out, name, strlen(name));
+    quote_put(r->out, '"', name, strlen(name));
 }
 
 static void take_list(struct rewriter *r)

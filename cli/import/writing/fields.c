@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/quote.h"
 #include "cli/import/records/quoting.h"
 #include "clients/c/memory.h"
 
@@ -69,13 +70,14 @@ static void tell_of_type(struct fields *f, unsigned column, const struct column_
 static int refuse_value(const struct fields *f, unsigned column, uint64_t line,
                         const struct insert_value *value, enum affinity_fit fit, struct error *e)
 {
-    char shown[QUOTING_EXCERPT_MAX], number[FIELDS_NUMBER_MAX], word[QUOTING_WORD_MAX];
+    char shown[QUOTING_EXCERPT_MAX], number[FIELDS_NUMBER_MAX];
     struct insert_value spelled = *value;
     size_t len;
 
     affinity_convert(AFFINITY_TEXT, false, &spelled);
-    const char *text = fields_text(&spelled, number, &len),
-               *name = quoting_for_shell(f->columns[column], word);
+    const char *text = fields_text(&spelled, number, &len);
+    const struct quote_word word = quote_word(f->columns[column]);
+    const char *name = word.text;
     error_set(e, Q_INVALID, "line %" PRIu64 " has \"%s\", which the %s column %s ", line,
               quoting_excerpt(text, len, shown), f->types[column], f->columns[column]);
     if (fit == FIT_NULL_WORD) {

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <xxhash.h>
 
+#include "base/quote.h"
 #include "cli/import/records/quoting.h"
 #include "clients/c/memory.h"
 
@@ -118,7 +119,7 @@ int key_forms_check(struct key_forms *k, const struct record *record, const char
 int key_forms_check_spelling(struct key_forms *k, const struct insert_value *key, uint64_t line,
                              const char *name, struct error *e)
 {
-    char shown[QUOTING_EXCERPT_MAX], word[QUOTING_WORD_MAX];
+    char shown[QUOTING_EXCERPT_MAX];
 
     if (key->type != INSERT_INTEGER && key->type != INSERT_REAL) {
         return 0;
@@ -136,7 +137,7 @@ int key_forms_check_spelling(struct key_forms *k, const struct insert_value *key
             "line %" PRIu64 " has the key %s, and an earlier line has the same number in another "
             "spelling, so nothing was imported: give --type %s=text to keep both, or --type %s=real "
             "if one replaces the other",
-            line, quoting_excerpt(key->text, key->len, shown), quoting_for_shell(name, word), word);
+            line, quoting_excerpt(key->text, key->len, shown), quote_word(name).text, quote_word(name).text);
     }
     if (k->keys.count < (size_t)2 * FORMS_KEPT) {
         seen_add(&k->keys, &number, sizeof number);
