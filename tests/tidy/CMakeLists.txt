@@ -22,7 +22,7 @@ add_test(NAME tidy_run_pages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run_pages ${CMA
 set_tests_properties(tidy_run_pages PROPERTIES LABELS tidy)
 add_test(NAME tidy_blocks COMMAND ${CMAKE_SOURCE_DIR}/tests/scripts/page_commands ${CMAKE_SOURCE_DIR})
 set_tests_properties(tidy_blocks PROPERTIES LABELS tidy)
-foreach(rule abilities conditionals core files holds layers mentions names public reasons rings tokens transactions)
+foreach(rule abilities conditionals core files holds layers mentions names public reasons rings sizes terminal tokens transactions)
     add_test(NAME tidy_${rule} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/structure ${rule} ${CMAKE_SOURCE_DIR})
     set_tests_properties(tidy_${rule} PROPERTIES LABELS tidy)
 endforeach()
