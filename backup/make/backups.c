@@ -406,17 +406,24 @@ static uint64_t retry_ms(const struct backups *b)
     return b->config.every_ms < RETRY_MS ? b->config.every_ms : RETRY_MS;
 }
 
-static void fail_backup(struct backups *b, const struct error *why)
+/* TEXT is B->error or B->prune_error. */
+static void fail_and_pause(struct backups *b, char text[ERROR_TEXT_MAX], const struct error *why,
+                           uint64_t pause_ms)
 {
     struct error advised = *why;
 
     path_advice_add(&advised, b->config.dir, true);
-    shorten_printf(b->error, sizeof b->error, "%s", advised.text);
+    shorten_printf(text, ERROR_TEXT_MAX, "%s", advised.text);
+    metric_add(&b->counters[C_FAILURES], 1);
+    log_event(b, "backup_failed error=\"%s\" retry_ms=%" PRIu64, text, pause_ms);
+    become_idle(b, pause_ms);
+}
+
+static void fail_backup(struct backups *b, const struct error *why)
+{
     b->is_backing_off = true;
     b->has_failed = why->code != Q_CONFLICT; /* another node would find the lock taken, too */
-    metric_add(&b->counters[C_FAILURES], 1);
-    log_event(b, "backup_failed error=\"%s\" retry_ms=%" PRIu64, b->error, retry_ms(b));
-    become_idle(b, retry_ms(b));
+    fail_and_pause(b, b->error, why, retry_ms(b));
 }
 
 /* The directory must not be busy. */
@@ -669,15 +676,8 @@ static void after_copy(struct backups *b)
 /* The backup has succeeded, so the node keeps its turn. A prune may read much, so the pauses grow. */
 static void fail_prune(struct backups *b, const struct error *why)
 {
-    struct error advised = *why;
-
-    path_advice_add(&advised, b->config.dir, true);
-    shorten_printf(b->prune_error, sizeof b->prune_error, "%s", advised.text);
     b->prune_pause_ms = MIN(MAX(2 * b->prune_pause_ms, RETRY_MS), b->config.every_ms);
-    uint64_t pause_ms = MIN(b->prune_pause_ms, ms_to_backup(b));
-    metric_add(&b->counters[C_FAILURES], 1);
-    log_event(b, "backup_failed error=\"%s\" retry_ms=%" PRIu64, b->prune_error, pause_ms);
-    become_idle(b, pause_ms);
+    fail_and_pause(b, b->prune_error, why, MIN(b->prune_pause_ms, ms_to_backup(b)));
 }
 
 /* No backup is removed while the newest is damaged. */

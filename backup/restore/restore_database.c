@@ -35,7 +35,7 @@ static bool leaves_out(const struct restore_database *d)
 
 int restore_database_open(struct restore_database *d, const struct backup_place *place, struct error *e)
 {
-    TRY(restore_source_open_near(place, BACKUP_READ, &d->target, &d->source, e));
+    TRY(restore_source_open(place, BACKUP_READ, &d->target, &d->source, e));
     /* An error names the nearest moments, and entries that are left out may need an older backup. */
     if (leaves_out(d) || restore_point_find(&d->source, &d->target, &d->point, e) != 0) {
         TRY(restore_source_list_all(&d->source, e));

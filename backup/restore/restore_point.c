@@ -74,9 +74,9 @@ static int list_near(struct restore_source *s, const struct restore_target *targ
     return archive_list_part(s->env, s->dir, first != NULL ? first->index : 0, s->until, &s->log, e);
 }
 
-int restore_source_open_near(const struct backup_place *place, enum backup_use use,
-                             const struct restore_target *target, struct restore_source *ret_source,
-                             struct error *e)
+int restore_source_open(const struct backup_place *place, enum backup_use use,
+                        const struct restore_target *target, struct restore_source *ret_source,
+                        struct error *e)
 {
     struct restore_source s = {
         .env = place->env, .dir = place->dir, .history = backup_place_history_option(place)};
@@ -89,12 +89,6 @@ int restore_source_open_near(const struct backup_place *place, enum backup_use u
     }
     *ret_source = s;
     return 0;
-}
-
-int restore_source_open(const struct backup_place *place, enum backup_use use,
-                        struct restore_source *ret_source, struct error *e)
-{
-    return restore_source_open_near(place, use, NULL, ret_source, e);
 }
 
 int restore_source_list_all(struct restore_source *s, struct error *e)

@@ -19,13 +19,11 @@ struct restore_source {
 
 struct restore_target;
 
-/* PLACE is kept. Errors: those of backup_open() and archive_list_read(). */
+/* PLACE is kept. May list only the log near TARGET (archive_list_part()), unless that is NULL. Errors: those
+ * of backup_open() and archive_list_read(). */
 [[nodiscard]] int restore_source_open(const struct backup_place *place, enum backup_use use,
-                                      struct restore_source *ret_source, struct error *e);
-/* The same, but may list only the log near TARGET (archive_list_part()), unless that is NULL. */
-[[nodiscard]] int restore_source_open_near(const struct backup_place *place, enum backup_use use,
-                                           const struct restore_target *target,
-                                           struct restore_source *ret_source, struct error *e);
+                                      const struct restore_target *target, struct restore_source *ret_source,
+                                      struct error *e);
 /* Lists the whole log, if a part was left out. Errors: those of archive_list_read(). */
 [[nodiscard]] int restore_source_list_all(struct restore_source *s, struct error *e);
 void restore_source_close(struct restore_source *s); /* a zeroed one is fine */

@@ -145,7 +145,7 @@ int place_open_backups(const struct args *a, struct env *env, const struct resto
                        enum backup_use use, struct opened_backups *o, struct error *e)
 {
     TRY(place_open_history(a, env, a->words[0], target, use, &o->place, e));
-    TRY(restore_source_open(o->place, use, &o->source, e));
+    TRY(restore_source_open(o->place, use, NULL, &o->source, e));
     TRY(whose_read(o->place, NULL, &o->whose, e));
     return whose_check(&o->whose, place_wanted(a), a->words[0], use, e);
 }

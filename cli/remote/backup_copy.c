@@ -201,8 +201,8 @@ static const struct node_view *best_source(const struct cluster_view *view, cons
 
 /* Chooses the node to copy from, among those that have applied INDEX; NULL if there is none. Nodes with a
  * full disk come last, because the checkpoint before a snapshot may need room. */
-static const struct node_view *backup_create_choose(const struct cluster_view *view, const char *from,
-                                                    uint64_t index)
+static const struct node_view *choose_source(const struct cluster_view *view, const char *from,
+                                             uint64_t index)
 {
     const struct node_view *n = best_source(view, from, (struct needs){.index = index, .room = true});
 
@@ -297,12 +297,12 @@ static int choose_node(struct copy *c, struct error *e)
     int rv = fetch_view(c, &view, e);
 
     if (rv == 0 && c->only.count == 0) {
-        n = backup_create_choose(&view, from, 0);
+        n = choose_source(&view, from, 0);
     }
     c->index = MAX(c->config->min_index, c->acknowledged);
     for (unsigned i = 0; i < view.count; i++) {
         uint64_t commit = answer_number(view.nodes[i].own, "commit");
-        c->index = commit > c->index ? commit : c->index;
+        c->index = MAX(c->index, commit);
         n = c->only.count > 0 && view.nodes[i].answered ? &view.nodes[i] : n;
     }
     if (rv == 0 && n == NULL) {
@@ -336,8 +336,8 @@ static int choose_node(struct copy *c, struct error *e)
 /* ---- asking the node for a snapshot ---- */
 
 /* Sends one request, without retries, to the node that the backup is copied from. */
-static int backup_create_ask(const struct copy *c, const char *method, const char *target,
-                             uint64_t timeout_ms, struct client_response *ret_response, struct error *e)
+static int ask_source(const struct copy *c, const char *method, const char *target, uint64_t timeout_ms,
+                      struct client_response *ret_response, struct error *e)
 {
     const struct client_request request = {.method = method,
                                            .target = target,
@@ -358,7 +358,7 @@ static int ask_to_take(struct copy *c, uint64_t timeout_ms, bool *ret_again, uin
     *ret_again = false;
     snprintf(target, sizeof target, "/v1/snapshots?index=%" PRIu64 "&timeout=%" PRIu64 "ms", c->index,
              timeout_ms);
-    int rv = backup_create_ask(c, "POST", target, timeout_ms + SILENCE_MS, &response, e);
+    int rv = ask_source(c, "POST", target, timeout_ms + SILENCE_MS, &response, e);
     if (rv != 0) {
         return rv;
     }
@@ -385,7 +385,7 @@ static int fetch_manifest(const struct copy *c, uint64_t index, uint64_t term, s
     char target[120];
 
     snprintf(target, sizeof target, "/v1/snapshots/%" PRIu64 "-%" PRIu64 "/manifest", index, term);
-    int rv = backup_create_ask(c, "GET", target, SILENCE_MS, &response, e);
+    int rv = ask_source(c, "GET", target, SILENCE_MS, &response, e);
     if (rv != 0) {
         return rv;
     }
@@ -444,7 +444,7 @@ static void replace_source_if_behind(struct copy *c)
         return;
     }
     if (c->only.count == 0 && fetch_view(c, &view, &ignored) == 0) {
-        n = backup_create_choose(&view, c->config->from, c->index);
+        n = choose_source(&view, c->config->from, c->index);
     }
     if (n != NULL) {
         note_node(c, &view, n);
@@ -549,37 +549,30 @@ static void try_again(struct copy *c, struct fetch *one, const struct error *why
     c->try_at_ms = now + c->retry.pause_ms;
 }
 
-/* Finishes or retries the chunk download ONE, depending on E, the result of storing the chunk. */
-static void end_fetch(struct copy *c, struct fetch *one, struct error *e)
+/* Stores the chunk in REPLY, and finishes or retries its download ONE. */
+static void end_fetch(struct copy *c, struct fetch *one, const struct reply *reply)
 {
     char hex[CHUNK_HEX];
+    struct error e;
 
-    if (e->code == Q_OK) {
+    c->fetched += reply->len;
+    pace_spend(&c->pace, reply->len);
+    int rv = backup_put(c->run.backup, one->chunk, one->delta, reply->body, reply->len, &e);
+    c->answered_ms = clock_ms(); /* the time for storing must not count toward the node's timeout */
+    if (rv == 0) {
         c->progress.units++;
         c->progress.bytes += manifest_chunk_bytes(&c->run.manifest, one->chunk);
         one->used = false;
         return;
     }
     chunk_name_text(&c->run.manifest.chunk[one->chunk], hex);
-    error_wrap(e, "chunk %" PRIu32 " (%s) from node %" PRIu64, one->chunk, hex, c->id);
-    if ((e->code == Q_CORRUPT || e->code == Q_CONFLICT) && ++one->tries < CHUNK_TRIES) {
+    error_wrap(&e, "chunk %" PRIu32 " (%s) from node %" PRIu64, one->chunk, hex, c->id);
+    if ((rv == Q_CORRUPT || rv == Q_CONFLICT) && ++one->tries < CHUNK_TRIES) {
         one->whole = true;
-        try_again(c, one, e);
+        try_again(c, one, &e);
     } else {
-        c->failed = *e;
+        c->failed = e;
     }
-}
-
-static void backup_create_take(struct copy *c, struct fetch *one, const struct reply *reply)
-{
-    struct error e;
-
-    c->fetched += reply->len;
-    pace_spend(&c->pace, reply->len);
-    e.code = (enum error_code)backup_put(c->run.backup, one->chunk, one->delta, reply->body, reply->len, &e);
-    c->answered_ms =
-        clock_ms(); /* The time spent storing a chunk must not count toward the node's timeout. */
-    end_fetch(c, one, &e);
 }
 
 /* True if the node refuses connections, or has been silent for as long as a request may take. */
@@ -588,21 +581,19 @@ static bool is_dead(const struct copy *c, const struct error *why)
     return why->code == Q_NO_LEADER || clock_ms() - c->answered_ms >= SILENCE_MS - TURN_MS;
 }
 
-static void on_done(void *ctx, unsigned connection, void *tag, const struct reply *reply,
-                    const struct error *why)
+static void on_done(void *ctx, unsigned, void *tag, const struct reply *reply, const struct error *why)
 {
     struct copy *c = ctx;
     struct fetch *one = tag;
     struct error e;
 
-    (void)connection;
     if (reply == NULL && c->has_spare && is_dead(c, why)) {
         c->failed = *why;
         error_wrap(&c->failed, "node %" PRIu64 " is lost", c->id);
     } else if (reply == NULL) {
         try_again(c, one, why);
     } else if (reply->status == 200) {
-        backup_create_take(c, one, reply);
+        end_fetch(c, one, reply);
     } else {
         error_set(&e, reply->status == 404 ? Q_NOT_FOUND : Q_IO,
                   "node %" PRIu64 " does not give chunk %" PRIu32 ": status %d: %s", c->id, one->chunk,
@@ -746,11 +737,8 @@ static int fetch_chunks(struct chunk_source *source, struct backup_run *, struct
     }
     reporter_end(c->config->reporter);
     wire_free(c->wire);
-    if (rv == 0 && c->failed.code != Q_OK) {
-        *e = c->failed;
-        rv = (int)e->code;
-    }
-    return rv;
+    TRY(rv);
+    return c->failed.code == Q_OK ? 0 : error_copy(e, &c->failed);
 }
 
 /* ---- the backup directory ---- */

@@ -1,9 +1,9 @@
 #include "cli/remote/whose.h"
 
-#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/shorten.h"
 #include "clients/c/answer.h"
 
@@ -121,7 +121,7 @@ static int compare_with_node(const struct whose *w, const json_t *own, const cha
     char database[DATABASE_CLUSTER_MAX], id[2 * sizeof w->cluster_id + 1];
     bool is_named = databases_of_cluster(answer_text(own, "cluster_name"), database);
 
-    sodium_bin2hex(id, sizeof id, w->cluster_id, sizeof w->cluster_id);
+    hex_text(w->cluster_id, sizeof w->cluster_id, id);
     if (strcmp(id, answer_text(own, "cluster_id")) == 0 || (is_named && is_source_of(w, database))) {
         return 0;
     }

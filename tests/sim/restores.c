@@ -60,7 +60,7 @@ static void list_dir(const struct restores *r, const char *dir, struct listing *
     struct error e;
     int rv = open_place(r, dir, &place, &e);
 
-    rv = rv == 0 ? restore_source_open(place, BACKUP_READ, &source, &e) : rv;
+    rv = rv == 0 ? restore_source_open(place, BACKUP_READ, NULL, &source, &e) : rv;
     for (unsigned i = rv == 0 ? source.backup->catalog->count : 0; rv == 0 && i-- > 0;) {
         const struct catalog_entry *backup = &source.backup->catalog->entry[i];
         bool has_chunks = false;

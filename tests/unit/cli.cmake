@@ -13,3 +13,4 @@ quorate_test(cli_restore_race_test LABEL unit SOURCES cli/restore_race_test.c
 quorate_test(cli_restore_database_test LABEL unit SOURCES cli/restore_database_test.c snapshots/take.c
     LINKS quorate_cli quorate_node quorate_cluster storage_kit)
 quorate_test(cli_backup_log_text_test LABEL unit SOURCES cli/backup_log_text_test.c LINKS quorate_cli storage_kit)
+quorate_test(cli_whose_test LABEL unit SOURCES cli/whose_test.c LINKS quorate_cli PkgConfig::JANSSON)

@@ -3,7 +3,7 @@ target_include_directories(snapshots_kit PUBLIC ${CMAKE_SOURCE_DIR})
 target_compile_definitions(snapshots_kit PRIVATE _GNU_SOURCE)
 target_link_libraries(snapshots_kit PUBLIC quorate_backup quorate_testlib PRIVATE PkgConfig::CMOCKA quorate_warnings)
 
-foreach(test backup backup_crash backup_history backup_verify claims difference)
+foreach(test backup backup_crash backup_history backup_run backup_verify claims difference)
     quorate_test(snapshots_${test}_test LABEL unit
         SOURCES snapshots/${test}_test.c snapshots/backup_kit.c snapshots/row_backups.c LINKS snapshots_kit)
 endforeach()

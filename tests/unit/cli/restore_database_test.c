@@ -4,6 +4,11 @@
 
 #include <inttypes.h>
 
+#include "backup/restore/log_search.h"
+#include "backup/restore/restore_node.h"
+#include "backup/restore/succession.h"
+#include "base/shorten.h"
+#include "cli/common/files.h"
 #include "cli/common/local_files.h"
 #include "storage/engine/checkpointer.h"
 #include "storage/sql/build.h"
@@ -266,7 +271,7 @@ SCENE(what_a_node_archives_during_a_restore_does_not_disturb_it)
     struct restore_point point;
 
     archive_up_to(s, 15);
-    assert_int_equal(restore_source_open(&s->place, BACKUP_READ, &source, &s->error), 0);
+    assert_int_equal(restore_source_open(&s->place, BACKUP_READ, NULL, &source, &s->error), 0);
     archive_up_to(s, 20);
 
     assert_int_equal(restore_point_find(&source, &AT(18000), &point, &s->error), Q_NOT_FOUND);
@@ -485,7 +490,7 @@ SCENE(a_backup_by_a_fast_clock_promises_no_later_moment)
     back_up(s);
 
     expect_refused(s, AT(25000), Q_NOT_FOUND, "--index 20-1");
-    assert_int_equal(restore_source_open(&s->place, BACKUP_READ, &source, &s->error), 0);
+    assert_int_equal(restore_source_open(&s->place, BACKUP_READ, NULL, &source, &s->error), 0);
     assert_int_equal(restore_source_reach(&source, &source.backup->catalog->entry[1]).time_ms, 20000);
     restore_source_close(&source);
 }
@@ -498,7 +503,7 @@ SCENE(a_time_in_the_future_is_neither_promised_nor_in_the_way)
     s->clock_ms = (int64_t)env_wall_ms(s->place.env) + 86400000;
     archive_up_to(s, 20);
 
-    assert_int_equal(restore_source_open(&s->place, BACKUP_READ, &source, &s->error), 0);
+    assert_int_equal(restore_source_open(&s->place, BACKUP_READ, NULL, &source, &s->error), 0);
     assert_int_equal(restore_source_reach(&source, &source.backup->catalog->entry[0]).time_ms, 15000);
     restore_source_close(&source);
 
@@ -540,4 +545,112 @@ TEST_CASE_OPENED(the_log_is_applied_by_the_options_of_the_backup, struct scene, 
     archive_up_to(s, 15);
 
     expect_restored(s, NEWEST, 15);
+}
+
+/* ---- what leads to a restore, and what follows it ---- */
+
+struct finds {
+    struct log_search search;
+    char text[100];
+};
+
+static bool on_found(struct log_search *search, const struct archive_entry *entry,
+                     const struct logged_write *, const uint8_t *)
+{
+    struct finds *f = (struct finds *)search;
+
+    shorten_append(f->text, sizeof f->text, "%" PRIu64 " ", entry->index);
+    return true;
+}
+
+static void on_skipped(struct log_search *search, const struct error *why)
+{
+    struct finds *f = (struct finds *)search;
+
+    shorten_append(f->text, sizeof f->text, "%s ", why->code == Q_NOT_FOUND ? "hole" : "damage");
+}
+
+static void expect_found(struct scene *s, const char *find, uint64_t since_ms, uint64_t until_ms,
+                         const char *expected)
+{
+    struct finds f = {.search = {.find = find,
+                                 .since_ms = since_ms,
+                                 .until_ms = until_ms,
+                                 .found = on_found,
+                                 .skipped = on_skipped}};
+    struct restore_source source;
+
+    assert_int_equal(restore_source_open(&s->place, BACKUP_READ, NULL, &source, &s->error), 0);
+    assert_int_equal(log_search_run(&f.search, &source, &s->error), 0);
+    restore_source_close(&source);
+    assert_string_equal(f.text, expected);
+}
+
+SCENE(a_search_finds_writes_by_text_and_time_and_continues_after_a_hole)
+{
+    archive_up_to(s, 13);
+    lose_up_to(s, 15);
+    archive_up_to(s, 17);
+
+    expect_found(s, NULL, 0, UINT64_MAX, "11 12 13 hole 16 17 ");
+    expect_found(s, "values   (16,", 0, UINT64_MAX, "hole 16 ");
+    expect_found(s, NULL, 12000, 12999, "12 ");
+}
+
+SCENE(a_named_history_is_a_folder_of_the_directory)
+{
+    const struct backup_place_config config = {.env = s->place.env, .dir = s->place.dir};
+    char dir[WHOLE_FILE_PATH_MAX];
+
+    assert_int_equal(succession_find(&config, NULL, &NEWEST, dir, &s->error), 0);
+    assert_string_equal(dir, s->place.dir);
+    assert_int_equal(succession_find(&config, BACKUP_PLACE_TOP, &NEWEST, dir, &s->error), 0);
+    assert_string_equal(dir, s->place.dir);
+    assert_int_equal(succession_find(&config, "0a1b2c3d", &NEWEST, dir, &s->error), 0);
+    assert_string_equal(dir, scratch_path(&s->scratch, "backups/0a1b2c3d"));
+}
+
+static int try_node(struct scene *s, uint64_t *ret_index)
+{
+    char dir[sizeof s->scratch.path];
+    struct restore_node r = {.env = s->place.env,
+                             .make_dir = files_make_folder,
+                             .empty_dir = files_empty_folder,
+                             .database = &s->made,
+                             .dir = dir,
+                             .id = 1,
+                             .members = &(struct peers_member){.id = 1, .address = "127.0.0.1:7001"},
+                             .count = 1,
+                             .cluster_name = "new",
+                             .notes = &s->notes};
+
+    snprintf(dir, sizeof dir, "%s", scratch_path(&s->scratch, "node"));
+    restore_database_close(&s->made);
+    s->made = (struct restore_database){.notes = &s->notes};
+    assert_int_equal(restore_database_open(&s->made, &s->place, &s->error), 0);
+    int rv = restore_node_run(&r, &s->error);
+    *ret_index = r.at_index;
+    return rv;
+}
+
+SCENE(a_node_is_restored_once_into_a_directory)
+{
+    uint64_t index;
+
+    archive_up_to(s, 13);
+
+    assert_int_equal(try_node(s, &index), 0);
+    assert_int_equal(index, 13);
+    assert_int_equal(try_node(s, &index), Q_CONFLICT);
+    assert_int_equal(access(scratch_path(&s->scratch, "node/db.sqlite"), F_OK), 0);
+}
+
+SCENE(a_failed_restore_of_a_node_leaves_its_directory_empty)
+{
+    uint64_t index;
+
+    damage_last_backup(s);
+
+    assert_int_equal(try_node(s, &index), Q_CORRUPT);
+    assert_int_equal(rmdir(scratch_path(&s->scratch, "node")), 0);
 }

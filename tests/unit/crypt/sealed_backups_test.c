@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "backup/format/backup.h"
+#include "backup/place/place_keys.h"
 #include "backup/sealed/backup_keys.h"
 #include "backup/sealed/sealed_env.h"
 #include "base/env_layer.h"
@@ -429,4 +430,31 @@ TEST_CASE(power_loss_in_a_change_of_the_key_leaves_one_key_that_opens_all)
         must(get(s, open_layer(s, s->b), "backups/log/2"), &s->e);
         tear_down(s);
     }
+}
+
+static void count_keyring(void *count, const struct keyring_summary *)
+{
+    ++*(unsigned *)count;
+}
+
+SCENE_TEST(the_keys_of_a_place_are_listed_without_a_key_and_changed_with_it)
+{
+    unsigned keyrings = 0;
+    const struct place_keys keys = {
+        .config = {.env = s->r.env, .dir = "backups", .key_file = s->a, .as_stored = true},
+        .keyring = count_keyring,
+        .ctx = &keyrings};
+    bool is_node = true;
+
+    assert_int_equal(place_keys_change(&keys, s->b, false, &s->e), Q_NOT_FOUND);
+    must(try_open(s, s->r.env, s->a, true), &s->e);
+    must(place_keys_inspect(&keys, NULL, &is_node, &s->e), &s->e);
+    assert_false(is_node);
+    assert_int_equal(keyrings, 1);
+    assert_int_equal(place_keys_inspect(&keys, s->b, &is_node, &s->e), Q_DENIED);
+
+    must(place_keys_change(&keys, s->b, false, &s->e), &s->e);
+
+    must(place_keys_inspect(&keys, s->b, &is_node, &s->e), &s->e);
+    assert_int_equal(place_keys_inspect(&keys, s->a, &is_node, &s->e), Q_DENIED);
 }
