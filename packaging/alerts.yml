@@ -68,7 +68,7 @@ groups:
         expr: quorate_sqlite_differs == 1
         for: 1d
         labels: {severity: info}
-        annotations: {summary: "{{ $labels.instance }}{{ with $labels.database }}/{{ . }}{{ end }} has another version of SQLite than other nodes"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.database }}/{{ . }}{{ end }} refuses a member with another SQLite or architecture"}
       - alert: QuorateClockWrong
         expr: quorate_clock_wrong == 1 or quorate_clock_behind_seconds > 5
         for: 1m

@@ -72,7 +72,7 @@ struct applier {
     struct store_position position;
     uint64_t first_ms; /* applier_first_ms() */
     uint64_t floor;
-    bool stopped, failed, diverted;
+    bool stopped, failed;
     int store_rv; /* error of a failed entry, after which none is applied. The thread owns it during a run */
     struct own_digest own[DIGESTS]; /* by index modulo DIGESTS */
     struct histogram apply;
@@ -163,7 +163,7 @@ static void finish_entry(struct applier *a, struct apply_run *run, unsigned i)
     if (a->config.batcher != NULL && store_entry->is_unawaited) { /* see give_up_results() */
         batcher_fail_unknown(a->config.batcher, store_entry->index, "out of memory for the result");
     }
-    if (a->config.batcher != NULL && !a->diverted) {
+    if (a->config.batcher != NULL) {
         batcher_applied(a->config.batcher, store_entry->index, store_entry->term, results);
     } else if (a->config.applied != NULL) {
         a->config.applied(a->config.ctx, store_entry->index, store_entry->term, results);
@@ -459,16 +459,6 @@ void applier_need(struct applier *a, uint64_t index)
         a->needed = index;
         applier_poll(a);
     }
-}
-
-void applier_divert(struct applier *a, bool diverted)
-{
-    a->diverted = diverted;
-}
-
-bool applier_is_diverted(const struct applier *a)
-{
-    return a->diverted;
 }
 
 void applier_stop(struct applier *a)

@@ -35,7 +35,7 @@ struct applier_config {
     struct consensus *consensus;
     struct store *store;
     struct batcher *batcher; /* gets the position and the results; may be NULL */
-    /* Called instead of batcher_applied() if there is no batcher, or after applier_divert(). Entry INDEX of
+    /* Called instead of batcher_applied() if there is no batcher. Entry INDEX of
      * TERM has been applied. RESULTS is borrowed, and holds one blob for each command. May be NULL. */
     void (*applied)(void *ctx, uint64_t index, uint64_t term, struct cursor results);
     /* Optional. Returns false if the long entry INDEX of TERM must wait. Each applier_poll() asks again. */
@@ -60,9 +60,6 @@ void applier_poll(struct applier *a);
 void applier_pace(struct applier *a, uint64_t us);
 /* Records that a request waits for INDEX, so that the interval does not delay it. */
 void applier_need(struct applier *a, uint64_t index);
-/* While DIVERTED is true, results go to applied() instead of the batcher. The default is false. */
-void applier_divert(struct applier *a, bool diverted);
-bool applier_is_diverted(const struct applier *a);
 /* Starts no further runs. Runs in progress finish. */
 void applier_stop(struct applier *a);
 /* Applies no entry after INDEX until the limit changes; UINT64_MAX removes the limit. INDEX must be at least

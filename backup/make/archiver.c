@@ -210,7 +210,7 @@ static void check_for_upgrade(struct archiver *a, const struct replica_status *s
     a->sqlite = status->sqlite;
     a->command_version =
         status->command_version > a->command_version ? status->command_version : a->command_version;
-    if (a->other_sqlite_backup != 0 && status->sqlite_differs[0] == '\0') {
+    if (a->other_sqlite_backup != 0) {
         want_backup(a, a->other_sqlite_backup + 1);
     }
 }
@@ -603,7 +603,7 @@ static bool needs_new_look(const struct archiver *a)
 static void note_status(struct archiver *a, const struct replica_status *status)
 {
     a->position = status->position;
-    a->trusts_digest = !status->fenced && !status->dispute.open && status->sqlite_differs[0] == '\0';
+    a->trusts_digest = !status->fenced && !status->dispute.open;
     a->has_peers = status->count > 1;
 }
 

@@ -70,9 +70,14 @@ static bool has_content_below(const struct context *c, uint8_t command_version)
     return at->command_version < command_version && (at->time_ms != 0 || at->history.began);
 }
 
-bool command_version_is_too_old(const struct context *c)
+bool command_version_is_below_minimum(const struct context *c)
 {
     return has_content_below(c, COMMAND_VERSION_MIN);
+}
+
+bool command_version_is_too_old(const struct context *c)
+{
+    return command_version_is_below_minimum(c) || store_sqlite(c->store) != LINKED_SQLITE;
 }
 
 bool command_version_can_rise(const struct context *c)

@@ -7,9 +7,9 @@
  * the option max-rules a node announces a lower version than it knows, so that the operator can still
  * downgrade.
  *
- * A database is too old if it has content and its version is below the minimum. Its node takes part in Raft
- * and applies entries, but serves no client until an entry has raised the version
- * (cluster/replica/version_raise.h).
+ * A database is too old if it has content and its version is below the minimum, or if it is on the system's
+ * SQLite. Its node takes part in Raft and applies entries, but serves no client until an entry has raised the
+ * version (cluster/replica/version_raise.h) and switched the SQLite (cluster/replica/sqlite_switch.h).
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_COMMAND_VERSION_H
@@ -37,6 +37,8 @@ uint8_t command_version_common(const struct context *c, uint64_t *ret_waiting);
 /* Returns the version of an entry that is written now, as far as this node knows. It is never below the
  * version in force. */
 uint8_t command_version_next(const struct context *c);
+/* True if this node's database has content, and a version below COMMAND_VERSION_MIN. */
+bool command_version_is_below_minimum(const struct context *c);
 /* True if this node's database is too old to be served. */
 bool command_version_is_too_old(const struct context *c);
 /* True if the database has content, and a lower version than command_version_next(). */

@@ -63,12 +63,10 @@ struct context {
     struct rpc *rpc;
     struct requests *requests;
     struct member_versions *versions;
-    struct sqlite_versions *sqlite_versions;
     struct fitness *fitness;
     struct preference *preference;
     struct clocks *clocks;
     struct disk_watch *disk_watch;
-    struct confirmations *confirmations;
     struct divergence *divergence;
     struct content_check *check;
     struct fence *fence;

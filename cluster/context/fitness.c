@@ -151,14 +151,6 @@ static enum consensus_claim own_claim(const struct fitness *f)
                : CONSENSUS_FOLLOWS_ONLY;
 }
 
-void fitness_limit_claim(struct fitness *f, enum consensus_claim limit)
-{
-    enum consensus_claim claim = own_claim(f);
-
-    f->limit = limit;
-    consensus_set_claim(f->context->consensus, claim > limit ? claim : limit);
-}
-
 static void find_successor(struct fitness *f)
 {
     struct context *c = f->context;
@@ -166,7 +158,7 @@ static void find_successor(struct fitness *f)
                             env_now_ms(c->env) - f->changed_ms < HANG_SPREAD_MS;
 
     f->successor = f->own.reasons == 0 || waits_for_others || c->peers == NULL ? 0 : f->fitter_voter(c);
-    fitness_limit_claim(f, f->limit);
+    consensus_set_claim(c->consensus, own_claim(f));
 }
 
 void fitness_set(struct fitness *f, enum unfit_reason reason, bool applies)

@@ -67,7 +67,6 @@ struct fitness {
     struct member_fitness members[PEERS_MAX]; /* by slot: what they have announced last */
     struct member_memory memory;              /* the owner opens it */
     /* Private. */
-    enum consensus_claim limit;
     uint64_t changed_ms;    /* when the reasons last changed */
     uint64_t leaderless_ms; /* since when this node knows no leader; 0: it knows one */
     uint64_t transfer_term; /* of the last transfer, which began at TRANSFER_MS */
@@ -80,8 +79,6 @@ void fitness_set(struct fitness *f, enum unfit_reason reason, bool applies);
 void fitness_set_disk_wait(struct fitness *f, uint32_t ms);
 void fitness_set_candidacy(struct fitness *f, struct candidacy candidacy);
 void fitness_set_unsafe_guard(struct fitness *f, bool is_unsafe);
-/* This node leads at most to the extent of LIMIT, however fit it is. */
-void fitness_limit_claim(struct fitness *f, enum consensus_claim limit);
 void fitness_tick(struct fitness *f); /* call about every 50 ms */
 
 /* The reasons of member ID, which may be this node. */

@@ -36,7 +36,7 @@ struct replica_config {
     const struct peers_secrets *secrets; /* copied */
     const char *vfs;
     const char *extensions;      /* kept; as in struct store_config */
-    unsigned sqlite_later;       /* for upgrade tests: added to the SQLite version that is announced */
+    const char *sqlite_repair;   /* kept; SQL for a database that cannot switch its SQLite; may be NULL */
     unsigned versions_held_back; /* number of the newest command versions that are not used yet */
     bool adopt_sqlite;           /* true to accept a database or snapshot of another SQLite */
     bool foreign_keys;           /* the same on all members */

@@ -51,6 +51,7 @@ struct rpc {
     struct context *context;
     size_t reply_max; /* bytes of a reply's body */
     bool stopped;
+    bool refuses_clients;
     struct buf body; /* of the frame that is sent */
 
     /* Client. */
@@ -432,17 +433,21 @@ static void serve(struct rpc *rpc, const struct rpc_request *head)
     bool full = handler->max != 0 && rpc->waiting[head->kind] == handler->max;
     bool is_of_client = head->kind == RPC_COMMAND || head->kind == RPC_QUERY || head->kind == RPC_STREAM;
     bool fits = !is_of_client || memory_budget_admits(rpc->held_bytes, head->len);
-    struct rpc_request *request = rpc->stopped || full || !fits ? NULL : malloc(handler->size + head->len);
+    bool is_closed = rpc->stopped || (is_of_client && rpc->refuses_clients);
+    struct rpc_request *request = is_closed || full || !fits ? NULL : malloc(handler->size + head->len);
     struct rpc_reply refused = {.result = NULL};
 
     assert(handler->max == 0 || rpc->waiting[head->kind] <= handler->max);
     metric_add(&rpc->served, 1);
     if (request == NULL) {
-        const char *why = full ? "too many requests of other nodes wait here"
-                               : "the leader has no memory for this request now: retry later";
-
-        error_set(&refused.error, rpc->stopped ? Q_NOT_LEADER : Q_BUSY, "%s",
-                  rpc->stopped ? stopping.text : why);
+        if (is_closed) {
+            error_set(&refused.error, Q_NOT_LEADER, "%s",
+                      rpc->stopped ? stopping.text : "this node serves no clients yet");
+        } else {
+            error_set(&refused.error, Q_BUSY, "%s",
+                      full ? "too many requests of other nodes wait here"
+                           : "the leader has no memory for this request now: retry later");
+        }
         send_reply(rpc, head, &refused);
         return;
     }
@@ -510,6 +515,11 @@ int rpc_received(struct rpc *rpc, uint64_t from, uint8_t frame, const uint8_t *b
 {
     return frame == FRAME_QUESTION ? receive_request(rpc, from, body, n, e)
                                    : receive_reply(rpc, from, body, n, e);
+}
+
+void rpc_refuse_clients(struct rpc *rpc, bool refuses)
+{
+    rpc->refuses_clients = refuses;
 }
 
 void rpc_stop(struct rpc *rpc)

@@ -162,6 +162,8 @@ void rpc_reply(struct rpc_request *request, const struct rpc_reply *reply);
                                struct error *e);
 /* From now on requests are refused with Q_NOT_LEADER, and calls with a timeout end with Q_CLOSED. */
 void rpc_stop(struct rpc *rpc);
+/* While REFUSES is true, the commands, queries and streams that other nodes forward get Q_NOT_LEADER. */
+void rpc_refuse_clients(struct rpc *rpc, bool refuses);
 /* Calls DONE of the calls given to rpc_end() now, without waiting for the timer. Do not call it inside
  * another function of this module. */
 void rpc_deliver_replies(struct rpc *rpc);

@@ -72,7 +72,7 @@ static int inspect_database(struct recovery *r, struct error *e)
     r->bytes = bytes + wal;
     r->needed = r->bytes + SPARE_BYTES;
     path_of(r->dir, database_files[0], path);
-    if (store_peek(path, r->vfs, wal > 0, &at, NULL, e) != 0) {
+    if (store_peek(path, r->vfs, wal > 0, &at, e) != 0) {
         return error_wrap(e, "its database cannot be read");
     }
     r->applied = at.index;

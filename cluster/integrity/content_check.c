@@ -297,6 +297,9 @@ static void check_done(struct env_work *work)
 int content_check_begin(struct content_check *c, struct replica_check *check, struct error *e)
 {
     TRY(context_check(c->context, e));
+    if (store_sqlite(c->context->store) != LINKED_SQLITE) { /* a scan would take its indexes for damage */
+        return error_set(e, Q_BUSY, "the database has not switched to the built-in SQLite yet");
+    }
     if (c->busy || c->step != CORRECTION_IDLE) {
         return error_set(e, Q_BUSY, "the database is being checked already");
     }

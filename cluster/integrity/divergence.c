@@ -378,14 +378,6 @@ bool divergence_poll(struct divergence *d, uint64_t index)
     return compare(d, index, open_uncounted);
 }
 
-void divergence_ask(struct divergence *d, uint64_t to, uint64_t index)
-{
-    struct member_digest own;
-
-    get_own_digest(d, index, &own);
-    send_ask(d, to, index, &own);
-}
-
 bool divergence_is_comparing(const struct divergence *d)
 {
     return d->is_open && (d->comparing || !d->disputed);
@@ -459,8 +451,11 @@ static void compare_when_idle(struct divergence *d)
         d->idle = (struct idle_comparison){.index = index, .since_ms = now};
     } else if (!d->idle.is_answered && !d->is_open && !d->disputed &&
                now - d->idle.since_ms >= DIVERGENCE_IDLE_MS) {
+        struct member_digest own;
+
         d->idle.since_ms = now;
-        divergence_ask(d, leader, index);
+        get_own_digest(d, index, &own);
+        send_ask(d, leader, index, &own);
     }
 }
 
@@ -481,9 +476,6 @@ int divergence_received(struct divergence *d, uint64_t from, const uint8_t *body
         return error_set(e, Q_CORRUPT, "a statement about a digest of %zu bytes is not understood", n);
     }
     memcpy(reported.digest, digest, DIGEST_BYTES);
-    if (d->heard != NULL) {
-        d->heard(d->context, kind == KIND_ASK, index, &reported);
-    }
     if (kind == KIND_ASK) {
         on_ask(d, index, &reported);
     } else if (d->is_open && index == d->index) {

@@ -98,8 +98,6 @@ struct divergence {
     void (*settled)(void *ctx, const struct divergence_verdict *verdict);
     /* A dispute begins. ODD or SETTLED is called when it ends. */
     void (*undecided)(void *ctx, const struct divergence_verdict *verdict);
-    /* Optional. A member has reported its digest at INDEX, in an ASK (ASKS is true) or in a SAY. */
-    void (*heard)(void *ctx, bool asks, uint64_t index, const struct member_digest *reported);
 
     /* Set by the owner. True if this node has applied entries that the other members have lost. Then no
      * majority proves that its content is wrong. */
@@ -145,8 +143,6 @@ void divergence_differs(struct divergence *d, uint64_t index);
 bool divergence_compare(struct divergence *d, uint64_t index);
 /* The same for a comparison that is repeated, which the metric of inquiries does not count. */
 bool divergence_poll(struct divergence *d, uint64_t index);
-/* Asks member TO once for its digest at INDEX, without opening an inquiry. HEARD gets the answer. */
-void divergence_ask(struct divergence *d, uint64_t to, uint64_t index);
 /* True if an inquiry is open that ends soon, unlike the repeated inquiries of a dispute. */
 bool divergence_is_comparing(const struct divergence *d);
 /* Handles a frame from member FROM. Errors: Q_CORRUPT, Q_MISMATCH (a newer version). */

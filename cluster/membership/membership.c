@@ -10,7 +10,6 @@
 #include "cluster/context/fitness.h"
 #include "cluster/context/handover.h"
 #include "cluster/context/preference.h"
-#include "cluster/context/sqlite_versions.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/integrity/fence.h"
 #include "cluster/requests/long_writes.h"
@@ -112,7 +111,6 @@ static void add_to_view(struct membership *m, const struct member *member, uint6
         .close = membership_is_close(m, member->id),
         .caught_up = progress.catch_up == CONSENSUS_CATCH_UP_FINISHED,
         .match = progress.match,
-        .other_sqlite = sqlite_versions_check_leader(m->context->sqlite_versions, member->id, NULL) != 0,
         .agrees = fence_agrees(m->context->fence, member->id),
         .unfit =
             unfit_reasons(m->context, member->id) | (announced != NULL && announced->lags ? FITNESS_LAGS : 0),
@@ -204,7 +202,7 @@ static int check_successor(struct membership *m, uint64_t to, struct error *e)
     if (!membership_answers(m->context, to)) {
         return error_set(e, Q_CONFLICT, "node %" PRIu64 " does not answer", to);
     }
-    return sqlite_versions_check_leader(m->context->sqlite_versions, to, e);
+    return 0;
 }
 
 int membership_transfer(struct membership *m, uint64_t to, struct error *e)

@@ -634,7 +634,7 @@ const struct policy_member *policy_next_leader(const struct policy_view *view)
 
     for (EACH(m, view)) {
         bool is_candidate = m->role == ROLE_VOTER && m->id != view->leader && m->answers &&
-                            may_relieve(m, policy_find(view, view->leader)) && !m->other_sqlite;
+                            may_relieve(m, policy_find(view, view->leader));
         if (is_candidate && (best == NULL || is_better_leader(view, m, best))) {
             best = m;
         }
@@ -646,7 +646,7 @@ bool policy_may_stay_leader(const struct policy_view *view, uint64_t id)
 {
     const struct policy_member *m = policy_find(view, id);
 
-    return m != NULL && m->role == ROLE_VOTER && keeps_vote(m) && m->agrees && !m->other_sqlite;
+    return m != NULL && m->role == ROLE_VOTER && keeps_vote(m) && m->agrees;
 }
 
 /* True if M has no vote, and should get one when N voters count towards the target. */

@@ -37,7 +37,6 @@ struct policy_member {
     bool close;       /* true if its log lacks at most the leader's last entries, and it needs no snapshot */
     bool caught_up;   /* true if consensus_catch_up() has finished */
     uint64_t match;
-    bool other_sqlite; /* true if its SQLite version may not lead (cluster/context/sqlite_versions.h) */
     bool agrees;       /* true unless its content is known to be wrong */
     unsigned unfit;    /* why it should not lead: enum unfit_reason (cluster/context/fitness.h) */
 };

@@ -5,7 +5,6 @@
 
 #include "base/shorten.h"
 #include "cluster/context/command_version.h"
-#include "cluster/context/sqlite_versions.h"
 #include "cluster/directory/members.h"
 #include "cluster/membership/membership.h"
 #include "cluster/transport/peer.h"
@@ -134,10 +133,6 @@ static bool explain_bootstrap(const struct context *c, struct error *ret_why)
     bool restored = c->raft->meta->snapshot_index > 0; /* a new log begins with entry 1 */
     char missing[LIST_BYTES];
 
-    if (!admission_is_superseded(c->admission) &&
-        sqlite_versions_block_bootstrap(c->sqlite_versions, ret_why)) {
-        return true;
-    }
     if (c->raft->removed) {
         return false;
     }
@@ -161,7 +156,31 @@ static bool explain_bootstrap(const struct context *c, struct error *ret_why)
     return true;
 }
 
-/* The database is too old to be served. OLD_MEMBER is that of peers_old_member(). */
+/* The database has not switched to the built-in SQLite. */
+static void explain_old_sqlite(const struct context *c, struct error *ret_why)
+{
+    static const char waits[] = "the database of this node is on the system's SQLite, and is served only "
+                                "after the switch to the built-in one";
+    uint64_t leader = c->raft->leader, lagging = 0;
+
+    command_version_common(c, &lagging);
+    if (leader == 0) {
+        error_set(ret_why, Q_NO_LEADER, "leader not found: %s. Start all members with this release", waits);
+    } else if (!store_keeps_sqlite(c->store) && !peers_is_previous_release(c->peers, leader)) {
+        error_set(ret_why, Q_BUSY, "%s: try again", waits);
+    } else if (lagging != 0) {
+        error_set(ret_why, Q_BUSY,
+                  "%s: start node %" PRIu64 " with this release and without max-rules, or remove it", waits,
+                  lagging);
+    } else {
+        error_set(ret_why, Q_BUSY,
+                  "%s, which its rows forbid: see sqlite_kept in the log, and set sqlite-repair "
+                  "(docs/reference/sqlite-versions.md)",
+                  waits);
+    }
+}
+
+/* The command version of the database is below the minimum. OLD_MEMBER is that of peers_old_member(). */
 static void explain_old_database(const struct context *c, const char *old_member, struct error *ret_why)
 {
     static const char waits[] = "the database of this node is below command version 6, as after a release "
@@ -189,9 +208,10 @@ bool operator_log_waits_to_begin(void *ctx, struct error *ret_why)
 {
     const struct context *c = ctx;
     const char *old_member = peers_old_member(c->peers);
+    const char *refused = old_member != NULL ? old_member : peers_refused_member(c->peers);
 
-    if (old_member != NULL && c->raft->leader == 0 && !admission_is_superseded(c->admission)) {
-        error_set(ret_why, Q_NO_LEADER, "leader not found: %s", old_member);
+    if (refused != NULL && c->raft->leader == 0 && !admission_is_superseded(c->admission)) {
+        error_set(ret_why, Q_NO_LEADER, "leader not found: %s", refused);
         return true;
     }
     if (explain_bootstrap(c, ret_why)) {
@@ -200,7 +220,11 @@ bool operator_log_waits_to_begin(void *ctx, struct error *ret_why)
     if (!command_version_is_too_old(c)) {
         return false;
     }
-    explain_old_database(c, old_member, ret_why);
+    if (command_version_is_below_minimum(c)) {
+        explain_old_database(c, old_member, ret_why);
+    } else {
+        explain_old_sqlite(c, ret_why);
+    }
     return true;
 }
 

@@ -127,7 +127,7 @@ static struct batcher_conditions write_conditions(struct replica *r)
 {
     return (struct batcher_conditions){.command_version = command_version_common(&r->context, NULL),
                                        .keys_by_client = store_begins_keys_by_client(r->context.store),
-                                       .pinned_sqlite = sqlite_versions_pinned(&r->sqlite_versions),
+                                       .pinned_sqlite = sqlite_switch_named(&r->sqlite_switch),
                                        .may_refuse = r->space.full || replica_refuses(r, NULL, NULL) != 0};
 }
 
@@ -136,11 +136,8 @@ void replica_update_writes(void *ctx)
     struct replica *r = replica_of(ctx);
 
     if (r->tick != NULL) { /* all modules are open */
-        uint64_t spare = space_spare_bytes(&r->space);
-
-        sqlite_versions_follow_store(&r->sqlite_versions, r->space.free > spare ? r->space.free - spare : 0);
         batcher_set_conditions(r->context.batcher, write_conditions(r));
-        applier_divert(r->context.applier, confirmations_needed(&r->confirmations));
+        rpc_refuse_clients(r->context.rpc, store_sqlite(r->context.store) != LINKED_SQLITE);
     }
 }
 
@@ -230,7 +227,7 @@ void replica_on_advanced(void *ctx)
     write_lock_poll(&r->write_lock);
     trials_poll(r->context.trials);
     batcher_poll(r->context.batcher);
-    r->compactor.hurries = sqlite_versions_has_old_log(&r->sqlite_versions);
+    r->compactor.hurries = sqlite_switch_has_old_log(&r->sqlite_switch);
     compactor_poll(&r->compactor, at->index, applier_floor(r->context.applier));
     wal_flush_poll(&r->wal_flush, at->index);
 }
@@ -367,7 +364,7 @@ static int dispatch_frame(struct replica *r, uint64_t from, uint8_t type, const 
     case FRAME_SNAPSHOT_QUESTION: return snapshot_sender_received(r->snapshot_sender, from, body, n, e);
     case FRAME_SNAPSHOT_ANSWER: return snapshot_receiver_received(r->installer.receiver, from, body, n, e);
     case FRAME_COMMAND_VERSION: return command_version_received(&r->versions, from, body, n, e);
-    case FRAME_SQLITE: return sqlite_versions_received(&r->sqlite_versions, from, body, n, e);
+    case FRAME_SQLITE: return sqlite_report_received(&r->context, r->sqlite, from, body, n, e);
     case FRAME_VACUUM:
     case FRAME_BACKUPS:
     case FRAME_RESTORE_RESULT: break;
@@ -388,8 +385,7 @@ static void replica_on_received(void *ctx, uint64_t from, uint8_t type, const ui
         return;
     }
     int rv = dispatch_frame(r, from, type, body, n, &e);
-    if (type == FRAME_SPACE || type == FRAME_FITNESS || type == FRAME_COMMAND_VERSION ||
-        type == FRAME_SQLITE) {
+    if (type == FRAME_SPACE || type == FRAME_FITNESS || type == FRAME_COMMAND_VERSION) {
         replica_update_writes(r);
     }
     if (rv != 0) {
@@ -434,7 +430,7 @@ static void on_peer_up(void *ctx, uint64_t id)
                     id, now.refusal);
     }
     peers_send(r->context.peers, id, PEERS_URGENT, FRAME_COMMAND_VERSION, &r->versions.own, 1);
-    sqlite_versions_up(&r->sqlite_versions, id);
+    sqlite_report_send(&r->context, r->sqlite, id);
     clocks_report(&r->clocks, id);
     fitness_up(&r->fitness, id); /* else two unfit nodes would each take the other for fit */
     preference_up(&r->preference, id);
@@ -451,7 +447,6 @@ static void on_peer_down(void *ctx, uint64_t id)
     replica_log(r, "peer_down id=%" PRIu64, id);
     save_peer_state(r); /* the member may come back with another disk */
     report_living(r);
-    sqlite_versions_down(&r->sqlite_versions, id);
     replica_update_writes(r);
     rpc_down(r->context.rpc, id);
     snapshot_receiver_disconnected(r->installer.receiver, id);
@@ -463,7 +458,6 @@ static void on_peer_reconnected(void *ctx, uint64_t id)
     /* The member may have restarted, and may now run another release. */
     member_slots_forget(&r->versions.slots, id);
     member_slots_forget(&r->fitness.slots, id);
-    sqlite_versions_down(&r->sqlite_versions, id);
     replica_update_writes(r);
     EACH_PART(r, reconnected, id);
     rpc_lost(r->context.rpc, id);
@@ -775,15 +769,14 @@ void replica_on_tick(void *owner)
     lease_setting_tick(&r->context);
     key_clock_tick(&r->key_clock, &r->context);
     membership_tick(&r->membership);
-    sqlite_versions_tick(&r->sqlite_versions);
     replica_update_writes(r);
+    sqlite_switch_tick(&r->sqlite_switch);
     version_raise_tick(&r->version_raise, &r->context);
     copy_watch_tick(&r->copy_watch, &r->context);
     first_zone_tick(&r->first_zone, &r->context);
     operator_log_bootstrap(&r->bootstrap_log, &r->context);
     repair_poll(&r->repair);
     divergence_tick(&r->divergence);
-    confirmations_tick(&r->confirmations);
     save_peer_state_if_due(r);
     report_living(r);
     fence_tick(&r->fence);
@@ -810,9 +803,6 @@ static const char *check_write_conditions(struct replica *r)
 
     if (set.command_version != now.command_version || (now.may_refuse && !set.may_refuse)) {
         return "replica: the batcher knows the rules of the members, and a lack of room";
-    }
-    if (!applier_is_diverted(r->context.applier) && confirmations_needed(&r->confirmations)) {
-        return "replica: results that a majority must confirm do not go straight to the batcher";
     }
     return NULL;
 }

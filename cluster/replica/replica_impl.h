@@ -14,7 +14,6 @@
 #include "cluster/context/fitness.h"
 #include "cluster/context/handover.h"
 #include "cluster/context/preference.h"
-#include "cluster/context/sqlite_versions.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/disk/compactor.h"
 #include "cluster/disk/disk_watch.h"
@@ -26,13 +25,14 @@
 #include "cluster/integrity/fence.h"
 #include "cluster/integrity/repair.h"
 #include "cluster/membership/membership.h"
-#include "cluster/replica/confirmations.h"
 #include "cluster/replica/copy_watch.h"
 #include "cluster/replica/entry_watch.h"
 #include "cluster/replica/first_zone.h"
 #include "cluster/replica/memory_pressure.h"
 #include "cluster/replica/operator_log.h"
 #include "cluster/replica/replica.h"
+#include "cluster/replica/sqlite_report.h"
+#include "cluster/replica/sqlite_switch.h"
 #include "cluster/replica/version_raise.h"
 #include "cluster/requests/key_clock.h"
 #include "cluster/requests/long_entries.h"
@@ -71,13 +71,13 @@ struct replica {
     struct version_raise version_raise;
     struct first_zone first_zone;
     uint8_t logged_version; /* the command version that was logged last */
-    struct sqlite_versions sqlite_versions;
+    struct build_id sqlite; /* the built-in one */
+    struct sqlite_switch sqlite_switch;
     struct fitness fitness;
     struct preference preference;
     struct clocks clocks;
     struct disk_watch disk_watch;
     struct file_watch file_watch;
-    struct confirmations confirmations;
     struct log_limit {
         uint64_t wanted, needed;
         bool compacted_for_space; /* true if a compaction was started because the disk is full */

@@ -450,8 +450,7 @@ static int open_store(struct replica *r, struct error *e)
         .entering_ctx = &r->entry_watch,
     };
     struct error absent = {.code = Q_OK};
-    char notice[BUILD_NOTICE_MAX];
-    TRY(sqlite_versions_open(&r->sqlite_versions, e));
+    TRY(build_id_own(&r->sqlite, e));
     TRY(member_memory_open(&r->fitness.memory, &r->context, e));
     int rv = store_open(&config, &r->context.store, e);
     if (rv == Q_CORRUPT && config.has_peers) {
@@ -461,10 +460,6 @@ static int open_store(struct replica *r, struct error *e)
     if (rv != 0) {
         return rv;
     }
-    if (build_notice(store_sqlite(r->context.store), notice)) {
-        replica_log(r, "%s", notice);
-    }
-    sqlite_versions_follow_store(&r->sqlite_versions, UINT64_MAX);
     TRY(context_keep_wal_name(&r->context, e));
     /* The bad pages that were counted so far are handled. */
     fence_opened(&r->fence, absent.code != Q_OK ? &absent : NULL, config.doubted && absent.code == Q_OK,
@@ -684,7 +679,6 @@ static int open_batcher_and_applier(struct replica *r, struct error *e)
         .env = env,
         .consensus = r->context.consensus,
         .store = r->context.store,
-        .applied = confirmations_applied,
         .may_apply_long = long_entries_may_apply,
         .advanced = replica_on_advanced,
         .differs = fence_differs,
@@ -720,7 +714,6 @@ static void configure_modules(struct replica *r)
         .outvoted = fence_outvoted,
         .settled = fence_settled,
         .undecided = fence_undecided,
-        .heard = confirmations_heard,
     };
     divergence_init(&r->divergence);
     r->speculative_runs = (struct speculative_runs){
@@ -739,7 +732,6 @@ static int open_modules(struct replica *r, struct error *e)
     r->entry_watch = (struct entry_watch){.context = &r->context, .lock = r->lock};
     operator_log_clock_init(&r->clock);
     r->logged_version = applier_position(r->context.applier)->command_version;
-    TRY(confirmations_open(&r->confirmations, e));
     TRY(rpc_new(&r->context, &r->context.rpc, e));
     long_writes_init(&r->long_writes);
     TRY(trials_new(&r->context, fence_apply_failed, replica_on_write_hung, &r->context.trials, e));
@@ -782,9 +774,7 @@ static void link_modules(struct replica *r, struct env *env)
     r->repair.context = &r->context;
     r->repair.run = replica_run;
     r->context.versions = &r->versions;
-    r->context.sqlite_versions = &r->sqlite_versions;
-    r->sqlite_versions =
-        (struct sqlite_versions){.context = &r->context, .next_leader = membership_next_leader};
+    sqlite_switch_init(&r->sqlite_switch, &r->context);
     r->context.clocks = &r->clocks;
     clocks_init(&r->clocks, &r->context);
     r->context.fitness = &r->fitness;
@@ -794,8 +784,6 @@ static void link_modules(struct replica *r, struct env *env)
     r->context.disk_watch = &r->disk_watch;
     r->disk_watch = (struct disk_watch){.context = &r->context, .answers = membership_answers};
     r->file_watch.context = &r->context;
-    r->context.confirmations = &r->confirmations;
-    r->confirmations = (struct confirmations){.context = &r->context};
     r->context.divergence = &r->divergence;
     r->context.check = &r->check;
     r->context.fence = &r->fence;
@@ -890,8 +878,7 @@ int replica_rewrite_files(struct replica *r, struct error *e)
     TRY(context_check(&r->context, e));
     TRY(members_rewrite(r->context.members, e));
     TRY(cluster_info_save(r->config.env, r->dir, &r->context.info, e));
-    TRY(member_memory_rewrite(&r->fitness.memory, e));
-    return sqlite_versions_rewrite(&r->sqlite_versions, e);
+    return member_memory_rewrite(&r->fitness.memory, e);
 }
 
 void replica_retry_certificates(struct replica *r)
@@ -912,11 +899,11 @@ void replica_free(struct replica *r)
     snapshots_free(r->context.snapshots);
     buf_close(&r->repair.body);
     requests_close(&r->requests);
-    confirmations_close(&r->confirmations);
     rpc_free(r->context.rpc);
     applier_free(r->context.applier);
     trials_free(r->context.trials);
     batcher_free(r->context.batcher);
+    sqlite_switch_close(&r->sqlite_switch);
     write_lock_close(&r->write_lock);
     drain_close(&r->drain);
     consensus_free(r->context.consensus);

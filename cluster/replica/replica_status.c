@@ -193,8 +193,9 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->command_version_next = command_version_next(&r->context);
     command_version_common(&r->context, &s->version_waits_for);
     s->sqlite = store_sqlite(r->context.store);
-    sqlite_versions_describe(&r->sqlite_versions, s->sqlite_differs);
-    s->sqlite_kept = metric_get(&r->sqlite_versions.gauges[SQLITE_GAUGE_KEPT]) != 0;
+    const char *refused = peers_refused_member(r->context.peers);
+    shorten_printf(s->sqlite_differs, sizeof s->sqlite_differs, "%s", refused != NULL ? refused : "");
+    s->sqlite_kept = store_keeps_sqlite(r->context.store);
     s->time_zone = store_time_zone(r->context.store, at);
     s->clock_wrong = replica_clock_is_wrong(r);
     s->count = members_count(r->context.members);
@@ -259,7 +260,7 @@ void replica_metrics(struct replica *r, struct metrics *metrics)
     metrics_register(metrics, r->space.gauges, SPACE_GAUGES);
     metrics_register(metrics, r->disk_watch.gauges, DISK_WATCH_GAUGES);
     metrics_register(metrics, r->repair.counters, REPAIR_COUNTERS);
-    metrics_register(metrics, r->sqlite_versions.gauges, SQLITE_GAUGES);
+    metrics_register(metrics, r->sqlite_switch.gauges, SQLITE_GAUGES);
     metrics_register(metrics, &r->clocks.gauge, 1);
     metrics_register(metrics, &r->clock.behind, 1);
     metrics_register(metrics, &r->clock.delay, 1);

@@ -79,7 +79,7 @@ struct replica_status {
     uint8_t command_version_next;        /* as command_version_next() */
     uint64_t version_waits_for;          /* a member that holds back the newest version; 0: none */
     enum which_sqlite sqlite;            /* as replica_sqlite() */
-    char sqlite_differs[ERROR_TEXT_MAX]; /* which member has which SQLite; "" if all have the same */
+    char sqlite_differs[ERROR_TEXT_MAX]; /* why a member is refused (sqlite_report.h); "" if none is */
     bool sqlite_kept;                    /* true if the built-in SQLite cannot take over */
     struct zone_id time_zone;            /* store_time_zone() */
     bool clock_wrong;                    /* as replica_clock_is_wrong() */

@@ -9,7 +9,7 @@ enum { DOUBLINGS_MAX = 6, WRITE_MS = 10000 };
 /* Unless clients wait for it, the entry yields to a short disk and to an open transaction. */
 static void raise_as_leader(struct context *c)
 {
-    if (command_version_is_too_old(c) ||
+    if (command_version_is_below_minimum(c) ||
         (command_version_can_rise(c) && !batcher_conditions(c->batcher).may_refuse &&
          write_lock_held_ms(c->write_lock) == UINT64_MAX)) {
         batcher_write_header(c->batcher);
@@ -54,7 +54,7 @@ static void raise_as_follower(struct version_raise *v, struct context *c)
     uint64_t leader = c->raft->leader, now = env_now_ms(c->env);
     uint64_t applied = applier_position(c->applier)->index;
 
-    if (!command_version_is_too_old(c) || !peers_is_previous_release(c->peers, leader) ||
+    if (!command_version_is_below_minimum(c) || !peers_is_previous_release(c->peers, leader) ||
         peers_old_member(c->peers) != NULL || rpc_is_pending(&v->call) || now < v->next_ms ||
         applied < c->raft->leader_commit || applied < v->written_index) {
         return;

@@ -3,7 +3,7 @@
  * A leader appends an empty entry as soon as it would write a higher version than its database has. A new
  * cluster needs none: its first write sets the version.
  *
- * A leader of release 0.6.0 appends no such entry, and a follower whose database is too old
+ * A leader of release 0.6.0 appends no such entry, and a follower whose database is below the minimum
  * (cluster/context/command_version.h) would never serve. That follower sends the leader an empty write. The
  * write does not raise the version while a member has not announced its own to that leader, so the follower
  * then requests the leadership. It does neither while it refuses a member as too old, because that member

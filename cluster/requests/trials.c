@@ -824,17 +824,6 @@ static struct trials_command *take_from_run(struct trials_run *run)
     return c;
 }
 
-/* True if the next entry changes the SQLite. Reads get the newer SQL only then, so the entry does not wait
- * for a client's write. */
-static bool changes_sqlite(const struct trials *t)
-{
-    const struct context *c = t->context;
-    struct batcher_conditions now = batcher_conditions(c->batcher);
-
-    return now.pinned_sqlite != 0 && !now.may_refuse && !c->stopping &&
-           store_sqlite(c->store) == LOADED_SQLITE && !store_keeps_sqlite(c->store);
-}
-
 /* A trial can hang in a single long instruction of SQLite, or while it is rolled back. Its caller gets a
  * definite refusal, so that the write is not tried on another node. If the trial waits for the disk, the
  * write is not to blame. */
@@ -958,9 +947,6 @@ static void resume_retries(struct trials *t)
 
 void trials_tick(struct trials *t)
 {
-    if (t->context->raft->leads && changes_sqlite(t)) {
-        batcher_write_header(t->context->batcher);
-    }
     update_left(t);
     watch_run(t, &t->long_run);
     watch_run(t, &t->side_run);

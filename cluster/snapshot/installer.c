@@ -163,7 +163,7 @@ static void swap_on_thread(struct env_work *work)
  * must not lose a source for that. */
 static bool may_blame_sender(const struct installer *i)
 {
-    return !i->resets_log || !command_version_is_too_old(i->context);
+    return !i->resets_log || !command_version_is_below_minimum(i->context);
 }
 
 static void log_install(struct installer *i)

@@ -128,11 +128,14 @@ static void on_ready(void *owner)
         return;
     }
     i->member = transport_member(peers, i->session.handshake.other.id);
-    if (i->member == NULL) { /* it was removed during its handshake */
+    /* It may have been removed or refused during its handshake. */
+    if (i->member == NULL || peer_is_banned(i->member, &i->session.handshake.other)) {
+        i->member = NULL;
         session_close(&i->session);
         return;
     }
     close_connections_of(i->member, i);
+    i->member->mark = i->session.handshake.other.life.mark;
     i->is_accepted = peer_version_is_known(&i->member->announcement, &i->session.handshake.other);
     i->member->report.len = 0;
     i->pong_ms = env_now_ms(peers->env);

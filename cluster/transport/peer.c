@@ -29,6 +29,11 @@ bool peer_up(const struct peer *p)
     return p->session.state == SESSION_READY && p->has_come_up;
 }
 
+bool peer_is_banned(const struct peer *p, const struct hello *other)
+{
+    return p->ban[0] != '\0' && p->banned_mark == other->life.mark;
+}
+
 bool peer_is_foreign(const struct peers *peers, uint64_t id)
 {
     const struct peer *p = peers != NULL ? transport_member(peers, id) : NULL;
@@ -45,6 +50,9 @@ bool peer_record_handshake(struct peer *p, const struct handshake *h)
     snprintf(p->reported_address, sizeof p->reported_address, "%s", address);
     p->refusal[0] = '\0';
     p->was_too_old = false;
+    if (!peer_is_banned(p, &h->other)) {
+        p->ban[0] = '\0';
+    }
     p->foreign_until_ms = 0;
     return is_new;
 }

@@ -66,6 +66,9 @@ struct peer {
     uint64_t told_us;                /* when TOLD was sent */
     struct peer_rival rival, copy;   /* the last one, and the last one that a probe has proved to be a copy */
     struct peer_announcement announcement;
+    uint32_t mark;            /* of the process whose frames arrive */
+    uint32_t banned_mark;     /* of the process that peers_refuse() has refused */
+    char ban[ERROR_TEXT_MAX]; /* the reason for that; "": none is refused */
     bool gone;
     bool has_come_up;        /* true if up() was called for SESSION */
     struct session session;  /* the outgoing connection */
@@ -105,6 +108,8 @@ void peer_notify_moved(const struct peer *p);
 /* Brings the connection up, if it only waits for the member's command version, and that is known now. */
 void peer_come_up(struct peer *p);
 
+/* True if peers_refuse() has refused the process that has sent OTHER. */
+bool peer_is_banned(const struct peer *p, const struct hello *other);
 bool peer_up(const struct peer *p);
 /* Returns the address of the current or the next attempt. */
 const char *peer_address(const struct peer *p);

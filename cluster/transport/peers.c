@@ -45,6 +45,9 @@ static int refuse_old(const void *peers, const struct hello *other, struct error
 {
     const struct peer *m = transport_member(peers, other->id);
 
+    if (m != NULL && peer_is_banned(m, other)) {
+        return error_set(e, Q_MISMATCH, "%s", m->ban);
+    }
     return m != NULL && peer_version_is_too_old(&m->announcement, other)
                ? handshake_explain_old(m->peers->self.id, m->id, e)
                : 0;
@@ -468,6 +471,33 @@ struct peers_protection peers_protection(const struct peers *p, uint64_t id)
             "the member answers, but has not connected to this node to announce its command version";
     }
     return now;
+}
+
+void peers_refuse(struct peers *p, uint64_t id, const char *why)
+{
+    struct peer *member = transport_member(p, id);
+
+    if (member != NULL) {
+        member->banned_mark = member->mark;
+        shorten_printf(member->ban, sizeof member->ban, "%s", why);
+        inbounds_leave(member);
+        peer_redial(member, true); /* the next handshake tells the member why */
+    }
+}
+
+const char *peers_refused_member(const struct peers *p)
+{
+    if (p == NULL) {
+        return NULL;
+    }
+    LIST_EACH (&p->members, item) {
+        const struct peer *peer = CONTAINER_OF(item, struct peer, link);
+
+        if (peer->ban[0] != '\0') {
+            return peer->ban;
+        }
+    }
+    return NULL;
 }
 
 const char *peers_old_member(const struct peers *p)

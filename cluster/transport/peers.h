@@ -63,6 +63,12 @@ struct peers_protection {
     const char *refusal;
 };
 struct peers_protection peers_protection(const struct peers *p, uint64_t id);
+/* Closes the connections with member ID, whose frame has just arrived. Further handshakes with that process
+ * fail with the text WHY, on both sides. May be called from any callback. */
+void peers_refuse(struct peers *p, uint64_t id, const char *why);
+/* Returns such a text, until that member has restarted and connected; NULL if there is none. Borrowed until
+ * the next callback. */
+const char *peers_refused_member(const struct peers *p);
 /* Returns the refusal of a member whose command version is too old, with the remedy; NULL if there is none.
  * Borrowed until the next callback. */
 const char *peers_old_member(const struct peers *p);

@@ -94,7 +94,8 @@ struct peers_self {
      * a living member. The second is true if that process is proved to be a copy. See rivals.h. */
     int (*refuse_rival)(const void *peers, const struct hello *other, struct error *e);
     bool (*is_copy)(const void *peers, const struct hello *other);
-    /* May be NULL. Returns Q_MISMATCH if the sender of OTHER is known to be too old; see peer_version.h. */
+    /* May be NULL. Returns Q_MISMATCH if the sender of OTHER is known to be too old (peer_version.h), or is
+     * refused by peers_refuse(). */
     int (*refuse_old)(const void *peers, const struct hello *other, struct error *e);
     const void *peers;
 };

@@ -81,7 +81,7 @@ const struct condition_row condition_table[CONDITIONS] = {
          "set preferred-leader to the id of the same voter on all nodes: docs/run/data-centres.md"},
     [CONDITION_SQLITE_KEPT] = {"sqlite_kept", "warning", "sqlite-kept", NULL,
                                "the cluster cannot switch to the built-in SQLite",
-                               "each schema change retries the switch, while reads and writes wait",
+                               "nodes of this release serve no client until the switch",
                                "remove the cause that the node logs with sqlite_kept: docs/run/upgrade.md"},
     [CONDITION_FILE_REFUSED] =
         {"file_refused", "warning", "config", NULL,
@@ -153,7 +153,7 @@ const struct condition_row condition_table[CONDITIONS] = {
     [CONDITION_SQLITE_DIFFERS] =
         {"sqlite_differs", "info", "sqlite", "QuorateSqliteDiffers",
          "the nodes run different versions of SQLite",
-         "another version of SQLite can give other rows, and such a node is rebuilt",
+         "another version of SQLite can give other rows, so such nodes do not connect",
          "finish the upgrade, with the same version of SQLite on all machines: docs/run/upgrade.md"},
     [CONDITION_ACCOUNTS_DIFFER] = {"accounts_differ", "warning", "accounts", "QuorateAccountsDiffer",
                                    "the nodes have different accounts",

@@ -421,7 +421,7 @@ static int open_file(void *x, struct error *e)
         rv = check_scope(r, e);
     }
     if (rv == 0) {
-        rv = load_source_compare(r->source, replica_sqlite(r->x.api->config.replica), e);
+        rv = load_source_compare(r->source, e);
     }
     read_meter_end();
     return rv;

@@ -153,6 +153,9 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(adopt_sqlite, "adopt-sqlite", OPTION_FLAG, "false", 0, 1,                                              \
       "accept a database that another version of SQLite has written",                                        \
       "Set it only during an [upgrade](../run/upgrade.md#another-version-of-sqlite).")                       \
+    X(sqlite_repair, "sqlite-repair", OPTION_TEXT, "", 0, 4000,                                              \
+      "SQL that the leader runs if the database cannot switch to the built-in SQLite",                       \
+      "Set it only after [`sqlite_kept`](sqlite-versions.md).")                                              \
     X(max_rules, "max-rules", OPTION_NUMBER, "255", 0, 255,                                                  \
       "highest command version that the cluster may use, even if all members support a newer one",           \
       "Set it during an [upgrade](../run/upgrade.md#go-back-to-the-older-version), so that you can "         \

@@ -431,6 +431,7 @@ static int make(const struct options *o, struct settings *s, struct error *e)
         e->code = Q_INVALID;
         return error_wrap(e, "option time-zone");
     }
+    s->replica.sqlite_repair = options_text(o, OPTION_sqlite_repair);
     s->replica.extensions = options_text(o, OPTION_extensions);
     s->replica.instructions_max = chosen_number(o, OPTION_sql_instructions);
     s->replica.write_time_max_ms = (uint64_t)options_number(o, OPTION_write_time_max);

@@ -31,7 +31,6 @@ static const struct {
 } files[] = {
     {"members", write_replica_files},
     {"charter", write_replica_files},
-    {"sqlite-versions", write_replica_files},
     {"member-memory", write_replica_files},
     {"keys", write_keyring},
     {"keys.2", write_keyring},

@@ -110,6 +110,7 @@ enum ability {
     ABILITY_TIME_ZONE,     /* 'localtime' and 'utc' follow the cluster's time zone */
     ABILITY_WHOLE_LOAD,    /* a load brings keys and stores */
     ABILITY_WHOLE_PURGE,   /* forget and a purge reach pseudonyms and full-text indexes */
+    ABILITY_RECOMPUTING,   /* the switch of SQLite may change computed values (sqlite_choice.h) */
 };
 
 bool command_version_has(unsigned command_version, enum ability ability);

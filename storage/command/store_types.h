@@ -109,7 +109,7 @@ struct store_shared {
     _Atomic uint64_t instructions_max; /* the limit for new writes (instruction_limit.h) */
     _Atomic uint64_t zone;             /* the hash of store_time_zone() */
     _Atomic enum foreign_keys_default keys; /* the default for the next entry; never KEYS_AS_OPTION */
-    _Atomic enum which_sqlite sqlite;       /* of the writer; other connections follow it */
+    _Atomic enum which_sqlite sqlite;       /* of the writer; all others use the linked one */
     struct touched touched;                 /* the tables that each entry changes */
     struct touched rewritten; /* clients' tables that it writes without a change of the digest */
     /* The highest index that a reader may have seen. It can be ahead of the position for a moment. No read

@@ -20,7 +20,6 @@ enum {
 };
 
 struct checkpoint {
-    enum which_sqlite sqlite;
     struct vfs_layer *vfs; /* a clock layer (vfs_layer.h), used because it records failures */
     sqlite3 *db;
     sqlite3_stmt *index;
@@ -34,7 +33,6 @@ static int open_connection(struct checkpoint *c, const struct connection_place *
 {
     struct connection_place own = *place;
 
-    c->sqlite = dispatch_current();
     TRY(vfs_layer_new_clock(place->vfs, &c->vfs, e));
     own.vfs = c->vfs->name;
     TRY(connection_open(&own, CONNECTION_CHECKPOINT, &c->db, e));
@@ -62,7 +60,6 @@ int checkpoint_new(const struct connection_place *place, struct checkpoint **ret
 void checkpoint_free(struct checkpoint *c)
 {
     if (c != NULL) {
-        WITH_SQLITE(c->sqlite);
         sqlite3_finalize(c->index);
         sqlite3_close(c->db);
         vfs_layer_free(c->vfs);
@@ -72,34 +69,13 @@ void checkpoint_free(struct checkpoint *c)
 
 void checkpoint_keep_wal(struct checkpoint *c)
 {
-    WITH_SQLITE(c->sqlite);
+    WITH_SQLITE(LINKED_SQLITE); /* the store calls this while it opens an older database */
     connection_keep_wal(c->db);
 }
 
-int checkpoint_use_sqlite(struct checkpoint *c, const struct connection_place *place, enum which_sqlite which,
-                          struct error *e)
+void checkpoint_ignore_bad_schema(struct checkpoint *c, bool ignores)
 {
-    WITH_SQLITE(which);
-    struct checkpoint *other;
-
-    if (c->sqlite == which) {
-        return 0;
-    }
-    TRY(checkpoint_new(place, &other, e));
-    const struct checkpoint old = *c;
-    c->sqlite = other->sqlite;
-    c->vfs = other->vfs;
-    c->db = other->db;
-    c->index = other->index;
-    *other = old;
-    checkpoint_keep_wal(other);
-    checkpoint_free(other);
-    return 0;
-}
-
-enum which_sqlite checkpoint_sqlite(const struct checkpoint *c)
-{
-    return c->sqlite;
+    connection_ignore_bad_schema(c->db, ignores);
 }
 
 static int read_index(struct checkpoint *c, uint64_t *ret_index, struct error *e)
@@ -144,14 +120,12 @@ static int sync_file(struct checkpoint *c, int which, struct error *e)
 
 int checkpoint_sync_wal(struct checkpoint *c, struct error *e)
 {
-    WITH_SQLITE(c->sqlite);
     return sync_file(c, SQLITE_FCNTL_JOURNAL_POINTER, e);
 }
 
 int checkpoint_trim_wal(struct checkpoint *c, uint64_t keep_bytes, uint64_t wal_pages, bool *ret_more,
                         struct error *e)
 {
-    WITH_SQLITE(c->sqlite);
     sqlite3_file *wal = file_of(c, SQLITE_FCNTL_JOURNAL_POINTER);
     uint64_t used = WAL_HEADER_BYTES + wal_pages * (WAL_FRAME_HEADER_BYTES + PAGE_BYTES);
     sqlite3_int64 size = 0, least = (sqlite3_int64)(used > keep_bytes ? used : keep_bytes);
@@ -193,7 +167,6 @@ static int rewrite(sqlite3_file *wal)
 
 int checkpoint_settle(struct checkpoint *c, struct error *e)
 {
-    WITH_SQLITE(c->sqlite);
     uint64_t index = 0;
 
     assert(!c->has_run);
@@ -208,7 +181,7 @@ int checkpoint_settle(struct checkpoint *c, struct error *e)
 
 int checkpoint_find_foreign_commit(struct checkpoint *c, bool *ret_found, struct error *e)
 {
-    WITH_SQLITE(c->sqlite);
+    WITH_SQLITE(LINKED_SQLITE); /* the store calls this while it opens an older database */
     sqlite3_file *wal = file_of(c, SQLITE_FCNTL_JOURNAL_POINTER);
     uint32_t frames = wal != NULL ? wal_index_last_commit(c->db).frames : 0;
     uint8_t header[WAL_FRAME_HEADER_BYTES];
@@ -236,7 +209,6 @@ int checkpoint_find_foreign_commit(struct checkpoint *c, bool *ret_found, struct
 
 bool checkpoint_has_lost_index(struct checkpoint *c)
 {
-    WITH_SQLITE(c->sqlite);
     bool is_lost = false;
 
     sqlite3_file_control(c->db, "main", VFS_LAYER_LOST_WAL_INDEX, &is_lost);
@@ -246,7 +218,6 @@ bool checkpoint_has_lost_index(struct checkpoint *c)
 /* The VFS knows the checksum of each page that this process has written or recovered (wal_sums.h). */
 int checkpoint_keep_own_frames(struct checkpoint *c, struct error *e)
 {
-    WITH_SQLITE(c->sqlite);
     sqlite3_file *wal = file_of(c, SQLITE_FCNTL_JOURNAL_POINTER);
     uint32_t frames = wal != NULL ? wal_index_last_commit(c->db).frames : 0, own = 0;
     uint8_t page[PAGE_BYTES];
@@ -279,7 +250,6 @@ uint64_t checkpoint_left(const struct checkpoint *c, uint64_t index, uint64_t wa
  * would otherwise be done while the writer is stopped. */
 int checkpoint_step(struct checkpoint *c, struct error *e)
 {
-    WITH_SQLITE(c->sqlite);
     int pages, copied;
 
     TRY(checkpoint_copy(c, SQLITE_CHECKPOINT_PASSIVE, &pages, &copied, e));
@@ -298,7 +268,7 @@ static int file_bytes(struct checkpoint *c, uint64_t *ret_bytes, struct error *e
 
 int checkpoint_finish(struct checkpoint *c, struct checkpoint_end *ret_end, struct error *e)
 {
-    WITH_SQLITE(c->sqlite);
+    WITH_SQLITE(LINKED_SQLITE); /* the store calls this while it opens an older database */
     int pages, copied;
     struct checkpoint_end end = {.index = 0};
 

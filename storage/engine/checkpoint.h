@@ -16,7 +16,6 @@
 #include <stdint.h>
 
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/dispatch.h"
 
 struct checkpoint;
 
@@ -25,14 +24,11 @@ enum {
     CHECKPOINT_REMAINDER_PAGES = 64, /* small enough to stop the writer for */
 };
 
-/* Uses the selected SQLite (dispatch.h). Errors: SQLite's; Q_NOMEM. */
+/* Errors: SQLite's; Q_NOMEM. */
 [[nodiscard]] int checkpoint_new(const struct connection_place *place, struct checkpoint **ret_checkpoint,
                                  struct error *e);
-/* Continues on a new connection if C has another SQLite than WHICH. Call it before checkpoint_finish(), which
- * reads the schema. Errors: as checkpoint_new(). */
-[[nodiscard]] int checkpoint_use_sqlite(struct checkpoint *c, const struct connection_place *place,
-                                        enum which_sqlite which, struct error *e);
-enum which_sqlite checkpoint_sqlite(const struct checkpoint *c);
+/* As connection_ignore_bad_schema(). Only checkpoint_finish() reads the schema again. */
+void checkpoint_ignore_bad_schema(struct checkpoint *c, bool ignores);
 /* Rewrites and syncs the WAL that an earlier process left. Blocking; call it before anything is written.
  * Otherwise (Rebello et al., "Can Applications Recover from fsync Failures?", ATC'20):
  * 1. A sync of the WAL fails in the earlier process. The page cache still shows the bytes, but no later sync

@@ -89,10 +89,9 @@ static int copy_back(struct checkpointer *c, bool force, struct checkpoint_end *
     pthread_mutex_unlock(c->position_lock);
     if (is_exclusive) {
         private_pool_yield(c->transactions, force); /* for the leases that have run since */
-        rv = checkpoint_use_sqlite(c->connection, c->place, c->shared->sqlite, e);
-        if (rv == 0) {
-            rv = checkpoint_finish(c->connection, ret_end, e);
-        }
+        c->sqlite = c->shared->sqlite;
+        checkpoint_ignore_bad_schema(c->connection, c->sqlite != LINKED_SQLITE);
+        rv = checkpoint_finish(c->connection, ret_end, e);
         if (rv == 0 && ret_end->restarts_wal) {
             atomic_store(&c->shared->wal_bytes, 0);
             c->copied_large_bytes = c->shared->large_bytes;
@@ -182,7 +181,7 @@ int checkpointer_hold(struct checkpointer *c, bool force, struct store_snapshot 
                          c->config->path);
     }
     TRY(copy_back(c, force, &end, &snapshot.position, e));
-    WITH_SQLITE(checkpoint_sqlite(c->connection));
+    WITH_SQLITE(c->sqlite);
     TRY(build_text(snapshot.sqlite, snapshot.position.command_version, e));
     if (!end.whole) {
         return error_set(e, Q_BUSY, "a reader of an older snapshot keeps the file from holding index %llu",

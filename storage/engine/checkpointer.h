@@ -17,7 +17,6 @@
 /* The store provides the memory, and sets the first group of fields. */
 struct checkpointer {
     const struct store_config *config;
-    const struct connection_place *place;
     struct store_shared *shared;
     struct gate *writing;
     struct readers *readers;
@@ -29,6 +28,7 @@ struct checkpointer {
     /* Private. */
     atomic_bool held;
     uint64_t held_index;
+    enum which_sqlite sqlite;    /* the one that the file records after the last checkpoint */
     uint64_t copied_large_bytes; /* the shared LARGE_BYTES when a checkpoint last had little left */
     struct metric metric;
     struct histogram times;

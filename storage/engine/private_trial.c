@@ -104,7 +104,6 @@ static int try_on_pin(const struct private_pool *pool, const struct pin *pin,
                       const struct trial_limits *limits, struct cursor command, struct trial *ret_trial,
                       struct error *e)
 {
-    WITH_SQLITE(pin->sqlite);
     struct private_trial *t = calloc(1, sizeof *t);
 
     if (t == NULL) {

@@ -22,8 +22,8 @@ enum reader_use { READER_SHRUNK, READER_UNUSED, READER_USED }; /* since the last
  * reads the applied index: it stays open, at its one row, until the command has run, and SQLite's other
  * statements share the snapshot of the first. So the index is that of the answer. */
 struct reader {
-    enum which_sqlite sqlite, selected_before; /* the second: while it is lent */
-    sqlite3 *db;                               /* NULL if it could not be opened again */
+    sqlite3 *db;
+    bool ignores_bad_schema; /* as in struct connection_place */
     sqlite3_stmt *index;
     struct authorizer authorizer;
     struct sql sql;
@@ -56,18 +56,23 @@ struct reader_pool {
 
 static void end_snapshot(struct reader *reader)
 {
-    WITH_SQLITE(reader->sqlite);
     statement_end(reader->index);
     reader->has_snapshot = false;
+}
+
+/* True if the database is still on the system's SQLite. Only the node's own reads run then. */
+static bool is_older(const struct reader_pool *pool)
+{
+    return atomic_load(&pool->shared->sqlite) != LINKED_SQLITE;
 }
 
 static int open_reader(const struct reader_pool *pool, struct reader *r, struct error *e)
 {
     const struct store_config *config = pool->config;
+    struct connection_place place = *pool->place;
 
-    r->sqlite = atomic_load(&pool->shared->sqlite);
-    WITH_SQLITE(r->sqlite);
-    TRY(connection_open(pool->place, CONNECTION_READ, &r->db, e));
+    place.ignores_bad_schema = r->ignores_bad_schema = is_older(pool);
+    TRY(connection_open(&place, CONNECTION_READ, &r->db, e));
     TRY(extensions_load(r->db, config->extensions, e));
     TRY(determinism_attach_reader(&r->authorizer, r->db, e));
     TRY(call_functions_correct_now(r->db, &pool->shared->clock_ahead_ms, e));
@@ -93,7 +98,6 @@ static int open_reader(const struct reader_pool *pool, struct reader *r, struct 
 
 static void close_reader(struct reader *r)
 {
-    WITH_SQLITE(r->sqlite);
     kv_close(&r->kv);
     cluster_zone_close(&r->zone);
     procedures_close(&r->procedures);
@@ -106,7 +110,6 @@ static void close_reader(struct reader *r)
 /* Frees the cached pages of R, and a large schema unless KEEPS_SCHEMA. The next read parses it again. */
 static void shrink_reader(struct reader *r, bool keeps_schema)
 {
-    WITH_SQLITE(r->sqlite);
     struct error ignored;
 
     end_snapshot(r);
@@ -117,20 +120,6 @@ static void shrink_reader(struct reader *r, bool keeps_schema)
         authorizer_trust(&r->authorizer, false);
     }
     r->use = READER_SHRUNK;
-}
-
-/* Opens R again if the writer has changed to the other SQLite. */
-static int follow_writer(const struct reader_pool *pool, struct reader *r, struct error *e)
-{
-    if (r->db != NULL && r->sqlite == atomic_load(&pool->shared->sqlite)) {
-        return 0;
-    }
-    close_reader(r);
-    int rv = open_reader(pool, r, e);
-    if (rv != 0) {
-        close_reader(r);
-    }
-    return rv;
 }
 
 void reader_pool_free(struct reader_pool *pool)
@@ -219,16 +208,17 @@ static void return_reader(struct reader_pool *pool, struct reader *reader)
     }
 }
 
-/* As take_reader(), for a reader that has the writer's SQLite. Errors: also Q_BUSY. */
+/* As take_reader(), but with the error Q_BUSY. */
 static struct reader *take_open_reader(struct reader_pool *pool, struct error *e)
 {
     struct reader *reader = take_reader(pool);
 
     if (reader == NULL) {
         error_set(e, Q_BUSY, "all connections are in use");
-    } else if (follow_writer(pool, reader, e) != 0) {
-        return_reader(pool, reader);
-        return NULL;
+    } else if (reader->ignores_bad_schema || is_older(pool)) {
+        end_snapshot(reader);
+        reader->ignores_bad_schema = is_older(pool);
+        connection_ignore_bad_schema(reader->db, reader->ignores_bad_schema);
     }
     return reader;
 }
@@ -242,9 +232,7 @@ void reader_pool_keep_snapshots(struct reader_pool *pool, bool keeps)
     pool->keeps_none = !keeps;
     for (struct reader *reader = pool->free_list; reader != NULL && pool->keeps_none;
          reader = reader->next_free) {
-        if (reader->db != NULL) {
-            end_snapshot(reader);
-        }
+        end_snapshot(reader);
     }
     pthread_mutex_unlock(&pool->lock);
 }
@@ -260,7 +248,7 @@ bool reader_pool_reclaim(struct reader_pool *pool, bool all)
     for (struct reader *reader = pool->free_list; reader != NULL; reader = reader->next_free) {
         if (reader->use == READER_USED && (!all || reader == pool->free_list)) {
             reader->use = READER_UNUSED;
-        } else if (reader->use != READER_SHRUNK && reader->db != NULL) {
+        } else if (reader->use != READER_SHRUNK) {
             shrink_reader(reader, reader == pool->free_list);
             has_freed = true;
         }
@@ -276,9 +264,7 @@ void reader_pool_drop_schemas(struct reader_pool *pool)
     }
     pthread_mutex_lock(&pool->lock);
     for (struct reader *reader = pool->free_list; reader != NULL; reader = reader->next_free) {
-        if (reader->db != NULL) {
-            shrink_reader(reader, false);
-        }
+        shrink_reader(reader, false);
     }
     pthread_mutex_unlock(&pool->lock);
 }
@@ -366,7 +352,6 @@ int reader_pool_run(struct reader_pool *pool, struct reader_query *q, struct err
     if (reader == NULL) {
         return (int)e->code;
     }
-    WITH_SQLITE(reader->sqlite);
     struct sql *sql = &reader->sql;
     assert(sql->reading == NULL);
     bool brief = q->limits.brief_ms > 0 && pool->config->elapsed_ns != NULL;
@@ -397,7 +382,6 @@ struct sql *reader_pool_take(struct reader_pool *pool, struct error *e)
     if (reader == NULL) {
         return NULL;
     }
-    reader->selected_before = dispatch_select(reader->sqlite);
     end_snapshot(reader);
     return &reader->sql;
 }
@@ -423,6 +407,5 @@ void reader_pool_give_back(struct reader_pool *pool, struct sql *sql)
         authorizer_trust(&reader->authorizer, false);
         sql_allow_timeouts(sql);
     }
-    dispatch_select(reader->selected_before);
     return_reader(pool, reader);
 }

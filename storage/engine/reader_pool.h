@@ -1,4 +1,4 @@
-/* reader_pool: read-only connections to the database of a store, which follow the writer's SQLite. A command
+/* reader_pool: read-only connections to the database of a store. A command
  * runs on one snapshot, and its answer has the index of that snapshot.
  *
  * A connection keeps its snapshot for its next read, which reuses it if nothing was committed since: taking
@@ -45,7 +45,7 @@ struct reader_query {
 /* Runs Q once. Errors: also Q_BUSY if it takes longer than its BRIEF_MS. */
 [[nodiscard]] int reader_pool_run(struct reader_pool *pool, struct reader_query *q, struct error *e);
 
-/* Lends a connection without a snapshot, and selects its SQLite (dispatch.h). Returns NULL after an error. */
+/* Lends a connection without a snapshot. Returns NULL after an error. */
 struct sql *reader_pool_take(struct reader_pool *pool, struct error *e);
 /* Lets the lent SQL run the store's own statements, on a new snapshot whose index is *RET_INDEX. */
 [[nodiscard]] int reader_pool_begin_own(struct reader_pool *pool, struct sql *sql, uint64_t *ret_index,

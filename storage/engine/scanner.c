@@ -110,7 +110,7 @@ int scanner_vacuum(struct scanner *s, const char *path, uint64_t room, uint64_t 
     reading_enter(&scan.reading);
     int rv = store_check_present(r->config, r->shared, e);
     if (rv == 0) {
-        WITH_SQLITE(r->shared->sqlite);
+        WITH_SQLITE(r->shared->sqlite); /* the built-in one may refuse the schema of an older database */
         rv = vacuum_into(r->place, path, room, must_stop, &scan, ret_index, e);
     }
     reading_leave(&scan.reading);

@@ -1,5 +1,6 @@
 #include "storage/engine/sqlite_choice.h"
 
+#include "storage/command/batch.h"
 #include "storage/integrity/state.h"
 #include "storage/sql/build.h"
 #include "storage/sqlite/pristine.h"
@@ -37,7 +38,7 @@ static int read_recorded_on(const char *path, const char *vfs, struct buf *text,
     TRY(open_to_read(path, vfs, &db, e));
     connection_keep_wal(db);
     sqlite3_busy_timeout(db, CONNECTION_BUSY_MS);
-    sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1, NULL);
+    connection_ignore_bad_schema(db, true);
     int rv = state_read(db, &at, NULL, text, e);
     sqlite3_close(db);
     if (rv != 0 || at.index == 0) {
@@ -96,8 +97,9 @@ int sqlite_choice_for_file(const struct connection_place *plain, const struct st
 
 /* ---- entries ---- */
 
-/* A restored database has content, though it may have had no batch. */
-bool sqlite_choice_is_open(const struct store_position *at)
+/* True if a database at AT is new, so that its next batch chooses. A restored database has content, though it
+ * may have had no batch. */
+static bool is_new(const struct store_position *at)
 {
     return at->time_ms == 0 && !command_version_has(at->command_version, ABILITY_PINNED_SQLITE) &&
            !at->history.began;
@@ -109,7 +111,7 @@ unsigned sqlite_choice_count(enum which_sqlite current, const struct store_posit
     struct error ignored; /* the writer reports a bad batch */
     struct batch batch;
 
-    if (current == LINKED_SQLITE && !sqlite_choice_is_open(at)) {
+    if (current == LINKED_SQLITE && !is_new(at)) {
         return count;
     }
     for (unsigned i = 0; i < count; i++) {
@@ -125,4 +127,13 @@ unsigned sqlite_choice_count(enum which_sqlite current, const struct store_posit
         }
     }
     return count;
+}
+
+bool sqlite_choice_may_recompute(const struct store_entry *entry)
+{
+    struct error ignored;
+    struct batch batch;
+
+    return batch_decode(entry->p, entry->n, &batch, &ignored) == 0 && batch.pinned_sqlite == build_pinned() &&
+           command_version_has(batch.command_version, ABILITY_RECOMPUTING);
 }

@@ -33,7 +33,7 @@
 #include "storage/sqlite/temp_vfs.h"
 #include "storage/transactions/private_pool.h"
 
-enum { STORE_MAGIC = 0x51535452, MEASURE_BYTES = 1024 * 1024 };
+enum { STORE_MAGIC = 0x51535452 };
 
 struct store {
     OBJECT_MAGIC;
@@ -47,7 +47,7 @@ struct store {
     /* At most one of these two is open: see use_writer() and use_speculative_state(). */
     struct writer *writer;
     struct speculative_state *speculative;
-    enum writer_takeover takeover; /* while the writer is opened */
+    enum sqlite_takeover takeover; /* while the writer is opened */
 
     struct gate writing; /* shared by an entry, exclusive for a checkpoint's end or a swap; before reads */
     /* Either all of these have their connections, or none has. */
@@ -57,9 +57,7 @@ struct store {
     struct private_pool transactions;
 
     struct row_ids row_ids;
-    _Atomic uint64_t takeover_bytes;            /* store_takeover_bytes() */
-    uint64_t measured_schema, unmeasured_bytes; /* at its last measurement; growth of the WAL since */
-    _Atomic uint64_t kept_schema; /* the schema version when a change of SQLite failed; 0: none has */
+    atomic_bool keeps_sqlite;
 
     pthread_mutex_t position_lock;
     struct store_position position;
@@ -132,6 +130,7 @@ static void publish_commit(struct store *s)
 static void publish_new_writer(struct store *s)
 {
     atomic_store(&s->shared.sqlite, dispatch_current());
+    atomic_store(&s->keeps_sqlite, false);
     commit_news_publish_first(&s->writer->executor.news, &s->shared);
     pthread_mutex_lock(&s->position_lock);
     s->recount = s->writer->executor.news.recount;
@@ -185,8 +184,8 @@ static int init_place(struct store *s, struct error *e)
     TRY(temp_vfs_new(s->vfs, s->path, &s->temps, e));
     TRY(page_vfs_new(s->temps->name, &s->pages, e));
     s->scanner = (struct scanner){.readers = &s->readers, .pages = s->pages};
-    s->place =
-        (struct connection_place){s->path, page_vfs_name(s->pages), PAGE_SUM_BYTES, s->config.cache_bytes};
+    s->place = (struct connection_place){s->path, page_vfs_name(s->pages), PAGE_SUM_BYTES,
+                                         s->config.cache_bytes, false};
     return 0;
 }
 
@@ -235,7 +234,6 @@ static int new_store(const struct store_config *config, struct store **ret_store
                                             .position = &s->position};
     private_pool_init(&s->transactions);
     s->checkpointer = (struct checkpointer){.config = &s->config,
-                                            .place = &s->place,
                                             .shared = &s->shared,
                                             .writing = &s->writing,
                                             .readers = &s->readers,
@@ -337,6 +335,7 @@ static bool use_speculative_state(struct store *s)
 
 static void close_connections(struct store *s)
 {
+    WITH_SQLITE(LINKED_SQLITE);
     private_pool_disconnect(&s->transactions);
     readers_disconnect(&s->readers);
     checkpoint_free(s->checkpointer.connection);
@@ -350,16 +349,6 @@ static struct connection_place plain_place(const struct store *s)
     return (struct connection_place){.name = s->path, .vfs = s->temps->name};
 }
 
-/* Takes over the WAL that an earlier process may have left. */
-static int open_checkpoint(struct store *s, struct error *e)
-{
-    const struct connection_place plain = plain_place(s);
-
-    TRY(page_check_wal(&plain, s->writer->executor.news.position.index, e));
-    TRY(checkpoint_new(&s->place, &s->checkpointer.connection, e));
-    return checkpoint_settle(s->checkpointer.connection, e);
-}
-
 /* SQLite ignores statistics that it cannot read, and would then choose other query plans than the other
  * nodes. */
 static int check_no_bad_page(struct store *s, uint64_t bad_before, struct error *e)
@@ -369,24 +358,6 @@ static int check_no_bad_page(struct store *s, uint64_t bad_before, struct error 
                : error_set(e, Q_CORRUPT, "a page of %s fails its checksum", s->path);
 }
 
-/* Without a computed index, the schema is read only after it has changed. After an error the last value
- * stays. */
-static void measure_takeover(struct store *s)
-{
-    uint64_t bytes = 0;
-    struct error ignored;
-
-    if (store_sqlite(s) == LINKED_SQLITE) {
-        atomic_store(&s->takeover_bytes, 0);
-    } else if ((s->measured_schema != s->shared.schema_version ||
-                (atomic_load(&s->takeover_bytes) > 0 && s->unmeasured_bytes >= MEASURE_BYTES)) &&
-               writer_takeover_bytes(s->writer, &bytes, &ignored) == 0) {
-        s->measured_schema = s->shared.schema_version;
-        s->unmeasured_bytes = 0;
-        atomic_store(&s->takeover_bytes, bytes);
-    }
-}
-
 static int open_writer_and_readers(struct store *s, struct error *e)
 {
     uint64_t bad = store_bad_pages(s);
@@ -394,8 +365,14 @@ static int open_writer_and_readers(struct store *s, struct error *e)
     TRY(writer_take_over(&s->config, &s->place, &s->shared, s->takeover, &s->writer, e));
     s->takeover = TAKEOVER_NONE;
     publish_new_writer(s);
-    measure_takeover(s);
-    TRY(open_checkpoint(s, e));
+    const struct connection_place plain = plain_place(s);
+    TRY(page_check_wal(&plain, s->writer->executor.news.position.index, e));
+
+    WITH_SQLITE(LINKED_SQLITE); /* only the writer may use another */
+    struct connection_place place = s->place;
+    place.ignores_bad_schema = store_sqlite(s) != LINKED_SQLITE;
+    TRY(checkpoint_new(&place, &s->checkpointer.connection, e));
+    TRY(checkpoint_settle(s->checkpointer.connection, e));
     TRY(readers_connect(&s->readers, e));
     return check_no_bad_page(s, bad, e);
 }
@@ -617,16 +594,14 @@ enum which_sqlite store_sqlite(const struct store *s)
     return atomic_load(&s->shared.sqlite);
 }
 
-uint64_t store_takeover_bytes(const struct store *s)
-{
-    return atomic_load(&s->takeover_bytes);
-}
-
 bool store_keeps_sqlite(const struct store *s)
 {
-    uint64_t kept = atomic_load(&s->kept_schema);
+    return atomic_load(&s->keeps_sqlite);
+}
 
-    return kept != 0 && kept == s->shared.schema_version;
+void store_retry_sqlite(struct store *s)
+{
+    atomic_store(&s->keeps_sqlite, false);
 }
 
 /* Logs the change of SQLite before entry INDEX, or the reason in FAILURE why there was none. */
@@ -646,10 +621,24 @@ static void say_sqlite(const struct store *s, uint64_t index, const struct error
     }
 }
 
-/* Gives the database to the other SQLite before entry INDEX. A failure that the content causes is the same
- * on every node, and no error. */
-static int change_sqlite(struct store *s, uint64_t index, struct error *e)
+/* Leaves *RET_WRITER NULL, and the reason in E, if the content forbids the takeover. That is the same on
+ * every node, and no error. */
+static int try_takeover(struct store *s, enum sqlite_takeover takeover, struct writer **ret_writer,
+                        struct error *e)
 {
+    uint64_t bad = store_bad_pages(s);
+    int rv = writer_take_over(&s->config, &s->place, &s->shared, takeover, ret_writer, e);
+
+    return rv == Q_SQL || rv == Q_TOO_BIG || rv == Q_DENIED || (rv == Q_CORRUPT && store_bad_pages(s) == bad)
+               ? 0
+               : rv;
+}
+
+/* Gives the database to the other SQLite before ENTRY. */
+static int change_sqlite(struct store *s, const struct store_entry *entry, struct error *e)
+{
+    const uint64_t index = entry->index;
+
     if (store_sqlite(s) == LINKED_SQLITE && build_load(e) != 0) {
         const struct error why = *e;
 
@@ -662,18 +651,20 @@ static int change_sqlite(struct store *s, uint64_t index, struct error *e)
                                index, why.text, build_advice(""));
     }
     WITH_SQLITE(store_sqlite(s) == LINKED_SQLITE ? LOADED_SQLITE : LINKED_SQLITE);
-    uint64_t bad = store_bad_pages(s);
     struct writer *next = NULL;
 
     TRY(need_bridges(s, dispatch_current(), e));
-    int rv = writer_take_over(&s->config, &s->place, &s->shared, TAKEOVER_EXACT, &next, e);
-    if (rv == Q_SQL || rv == Q_TOO_BIG || rv == Q_DENIED || (rv == Q_CORRUPT && store_bad_pages(s) == bad)) {
-        atomic_store(&s->kept_schema, s->shared.schema_version);
-        say_sqlite(s, index, e);
-        return 0;
+    int rv = try_takeover(s, TAKEOVER_EXACT, &next, e);
+    if (rv == 0 && next == NULL && sqlite_choice_may_recompute(entry)) {
+        rv = try_takeover(s, TAKEOVER_RECOMPUTING, &next, e);
     }
     if (rv != 0) {
         return error_wrap(e, "changing to SQLite %s before entry %" PRIu64, sqlite3_libversion(), index);
+    }
+    if (next == NULL) {
+        atomic_store(&s->keeps_sqlite, true);
+        say_sqlite(s, index, e);
+        return 0;
     }
     write_connection_keep_wal(&s->writer->executor.conn);
     writer_free(s->writer);
@@ -728,17 +719,13 @@ static int apply_statements(struct store *s, struct store_entry *entries, unsign
     TRY(use_writer(s, e));
     count = sqlite_choice_count(store_sqlite(s), &s->position, entries, count);
     if (count == 0) {
-        TRY(change_sqlite(s, entries->index, e));
+        TRY(change_sqlite(s, entries, e));
         count = 1;
     }
-    uint64_t wal_before = s->shared.wal_bytes;
     TRY(apply_interruptibly(s, entries, count, results, ret_applied, e));
     assert(*ret_applied > 0);
     assert(*ret_applied <= count);
     publish_commit(s);
-    uint64_t wal = s->shared.wal_bytes;
-    s->unmeasured_bytes += wal >= wal_before ? wal - wal_before : wal;
-    measure_takeover(s);
     uint64_t each_ns = (store_now_ns(&s->config) - began_ns) / *ret_applied;
     for (unsigned i = 0; i < *ret_applied; i++) {
         entries[i].elapsed_ns = each_ns;

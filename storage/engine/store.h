@@ -90,10 +90,9 @@ struct zone_id store_time_zone(const struct store *s, const struct store_positio
 
 /* Returns the SQLite that runs the next entry, unless that entry changes it (sqlite_choice.h). */
 enum which_sqlite store_sqlite(const struct store *s);
-/* Returns the most bytes on the disk that the change to the pinned SQLite can need. */
-uint64_t store_takeover_bytes(const struct store *s);
-/* True if the change to the pinned SQLite has failed, and the schema is the same since. */
+/* True if the content has forbidden the last switch to the built-in SQLite, until store_retry_sqlite(). */
 bool store_keeps_sqlite(const struct store *s);
+void store_retry_sqlite(struct store *s);
 
 /* Replaces the database, in the same struct store. It stops the running queries and blocks new reads, closes
  * every connection without a checkpoint (the WAL would be copied over the new file), calls SWAP, which may

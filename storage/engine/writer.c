@@ -327,11 +327,15 @@ static int check_defaults(struct write_connection *c, struct error *e)
     return rv;
 }
 
-static int renew_rows(struct write_connection *c, struct buf *renewed, struct error *e)
+static int renew_rows(struct write_connection *c, enum sqlite_takeover takeover, struct buf *renewed,
+                      struct error *e)
 {
     int rv = computed_rows_renew(c->db, renewed, e);
 
-    if (rv == Q_SQL) {
+    if (rv == 0 && takeover == TAKEOVER_RECOMPUTING) {
+        return computed_rows_check(c->db, e); /* also the foreign keys of virtual columns */
+    }
+    if (rv == Q_SQL && takeover == TAKEOVER_BLIND) {
         error_append(
             e, ": name a folder with the earlier libsqlite3.so.0 in LD_LIBRARY_PATH (docs/run/upgrade.md)");
     }
@@ -353,7 +357,7 @@ static void say_renewed(const struct write_connection *c, const struct buf *tabl
     }
 }
 
-static int commit_takeover(struct executor *x, enum writer_takeover takeover, struct buf *renewed,
+static int commit_takeover(struct executor *x, enum sqlite_takeover takeover, struct buf *renewed,
                            struct error *e)
 {
     static const uint8_t seed[BATCH_SEED_BYTES];
@@ -370,8 +374,8 @@ static int commit_takeover(struct executor *x, enum writer_takeover takeover, st
         TRY(computed_rows_check(c->db, e));
         TRY(state_sum_renew(c->db, e));
     } else {
-        TRY(statement_once(c->db, "REINDEX", e));
-        TRY(renew_rows(c, renewed, e));
+        TRY(computed_indexes_rebuild_all(c->db, e));
+        TRY(renew_rows(c, takeover, renewed, e));
         TRY(trigram_indexes_rebuild(c->db, e));
         TRY(digest_settle(c->digest, e));
         TRY(digest_recount(c->digest, NULL, 0, &c->recounted, e));
@@ -381,7 +385,7 @@ static int commit_takeover(struct executor *x, enum writer_takeover takeover, st
 }
 
 int writer_take_over(const struct store_config *config, const struct connection_place *place,
-                     struct store_shared *shared, enum writer_takeover takeover, struct writer **ret_writer,
+                     struct store_shared *shared, enum sqlite_takeover takeover, struct writer **ret_writer,
                      struct error *e)
 {
     struct buf renewed = {.max = SIZE_MAX};
@@ -403,10 +407,4 @@ int writer_take_over(const struct store_config *config, const struct connection_
     }
     buf_close(&renewed);
     return rv == 0 ? 0 : give_up(w, e);
-}
-
-int writer_takeover_bytes(struct writer *w, uint64_t *ret_bytes, struct error *e)
-{
-    WITH_SQLITE(w->executor.conn.sqlite);
-    return computed_indexes_need(w->executor.conn.db, ret_bytes, e);
 }

@@ -11,6 +11,7 @@
 #define QUORATE_STORAGE_ENGINE_WRITER_H
 
 #include "storage/engine/executor.h"
+#include "storage/engine/sqlite_choice.h"
 
 struct writer {
     struct executor executor;
@@ -32,21 +33,11 @@ void writer_free(struct writer *w);
 /* As store_edit(). */
 [[nodiscard]] int writer_edit(struct writer *w, enum store_edit edit, struct error *e);
 
-enum writer_takeover {
-    TAKEOVER_NONE,
-    /* From the other SQLite of this process. Fails with Q_SQL if a value would change (added_defaults.h). */
-    TAKEOVER_EXACT,
-    /* From an SQLite that is not there to be compared. All indexes and the digest are computed anew. */
-    TAKEOVER_BLIND,
-};
-
 /* As writer_new(), for a database that another SQLite has written. One transaction rebuilds its computed
  * indexes (computed_indexes.h) and records this SQLite. An earlier writer may stay open, and works on after
  * an error. Errors: also those of computed_indexes_rebuild(). */
 [[nodiscard]] int writer_take_over(const struct store_config *config, const struct connection_place *place,
-                                   struct store_shared *shared, enum writer_takeover takeover,
+                                   struct store_shared *shared, enum sqlite_takeover takeover,
                                    struct writer **ret_writer, struct error *e);
-/* As computed_indexes_need(). */
-[[nodiscard]] int writer_takeover_bytes(struct writer *w, uint64_t *ret_bytes, struct error *e);
 
 #endif

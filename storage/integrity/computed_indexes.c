@@ -5,7 +5,6 @@
 
 #include "base/shorten.h"
 #include "storage/integrity/trigram_indexes.h"
-#include "storage/sqlite/page_sum.h"
 #include "storage/sqlite/statement.h"
 #include "storage/statement/token.h"
 
@@ -16,10 +15,6 @@ static const char indexes_sql[] =
     " temp.pragma_table_xinfo(s.tbl_name) AS t USING (cid) WHERE i.cid = -2 OR t.hidden = 2),"
     " EXISTS (SELECT 1 FROM temp.pragma_table_xinfo(s.tbl_name) WHERE hidden = 2)"
     " FROM sqlite_schema AS s WHERE type = 'index' ORDER BY name";
-
-/* Of an index while it is rebuilt: in the WAL, in the sorter's files, and in the journal of the statement. An
- * index of 82 MB did not fit into 176 MB, and just fitted into 213 MB. */
-enum { COPIES = 4 };
 
 enum { NAME, DEFINITION, HAS_COMPUTED_COLUMN, TABLE_HAS_VIRTUAL_COLUMN };
 
@@ -119,30 +114,94 @@ static int find_computed(sqlite3 *db, struct buf *names, struct error *e)
     return rv != 0 ? rv : buf_check(names, "the names of indexes", e);
 }
 
+/* Appends the terms in the first parentheses of DEFINITION, without ASC and DESC. AFTER follows each, and
+ * SEPARATOR is between two. */
+static void put_terms(sqlite3_str *sql, const char *definition, const char *separator, const char *after)
+{
+    const char *at = definition, *end = at + strlen(at), *from = NULL, *to = NULL;
+    struct token t;
+
+    for (int depth = 0; token_next(&at, end, &t);) {
+        depth += token_is_byte(&t, '(') - token_is_byte(&t, ')');
+        if (from == NULL) {
+            from = to = depth > 0 ? at : NULL;
+        } else if (depth == 0 || (depth == 1 && token_is_byte(&t, ','))) {
+            sqlite3_str_appendf(sql, "(%.*s)%s%s", (int)(to - from), from, after, depth > 0 ? separator : "");
+            if (depth == 0) {
+                return;
+            }
+            from = to = at;
+        } else if (depth > 1 || !token_is_one_of(&t, "asc desc")) {
+            to = at;
+        }
+    }
+}
+
+/* Returns a query for the first groups of rows of TABLE that are equal in the index of DEFINITION. */
+static char *duplicates_sql(const char *table, const char *definition)
+{
+    const char *condition = condition_of(definition, definition + strlen(definition));
+    sqlite3_str *sql = sqlite3_str_new(NULL);
+
+    sqlite3_str_appendf(sql,
+                        "SELECT group_concat(_rowid_, ' = ') FROM main.\"%w\" NOT INDEXED WHERE (%s\n) AND ",
+                        table, condition != NULL ? condition : "1");
+    put_terms(sql, definition, " AND ", " IS NOT NULL");
+    sqlite3_str_appendall(sql, " GROUP BY ");
+    put_terms(sql, definition, ", ", "");
+    sqlite3_str_appendall(sql, " HAVING count(*) > 1 LIMIT 5");
+    return sqlite3_str_finish(sql);
+}
+
+/* Appends to E the rows that break the UNIQUE index of ROW, if its table has rowids. They are no user data.
+ */
+static void name_duplicates(sqlite3 *db, sqlite3_stmt *row, struct error *e)
+{
+    const char *table = (const char *)sqlite3_column_text(row, 0),
+               *definition = (const char *)sqlite3_column_text(row, 1);
+    char *sql = table != NULL && definition != NULL ? duplicates_sql(table, definition) : NULL;
+    sqlite3_stmt *groups = NULL;
+    struct error ignored;
+    int rv = sql != NULL ? statement_new(db, sql, &groups, &ignored) : Q_NOMEM;
+
+    for (unsigned i = 0; statement_next(groups, "finding duplicates", &rv, &ignored); i++) {
+        const struct cursor ids = statement_bytes(groups, 0);
+
+        if (i == 0) {
+            error_append(e, "; equal rows of table %s, by rowid:", SHORTENED(table, 60));
+        }
+        error_append(e, "%s %s", i > 0 ? "," : "", SHORTENED_N(ids.p, cursor_left(&ids), 40));
+    }
+    sqlite3_finalize(groups);
+    sqlite3_free(sql);
+}
+
+static void explain_rebuild(sqlite3 *db, const char *name, struct error *e)
+{
+    static const char unique_sql[] =
+        "SELECT tbl_name, coalesce(sql, (SELECT '(' || group_concat(printf('\"%w\"', name)) || ')' FROM"
+        " temp.pragma_index_info(?1))) FROM sqlite_schema WHERE type = 'index' AND name = ?1 AND"
+        " (SELECT \"unique\" FROM temp.pragma_index_list(tbl_name) WHERE name = ?1)";
+    sqlite3_stmt *row = NULL;
+    struct error ignored;
+    int rv = statement_with(db, unique_sql, &row, &ignored, "s", name);
+
+    if (statement_next(row, "reading the schema", &rv, &ignored)) {
+        name_duplicates(db, row, e);
+    }
+    sqlite3_finalize(row);
+}
+
 static int rebuild(sqlite3 *db, const char *name, struct error *e)
 {
     char *sql = sqlite3_mprintf("REINDEX main.\"%w\"", name);
     int rv = sql != NULL ? statement_once(db, sql, e) : error_set(e, Q_NOMEM, "out of memory");
 
     sqlite3_free(sql);
-    return rv;
-}
-
-int computed_indexes_need(sqlite3 *db, uint64_t *ret_bytes, struct error *e)
-{
-    struct buf names = {.max = SIZE_MAX};
-    int64_t pages = 0, unused = 0;
-    int rv = find_computed(db, &names, e);
-    bool has_some = names.len > 0;
-
-    buf_close(&names);
-    TRY(rv);
-    if (has_some) {
-        TRY(statement_ask(db, "PRAGMA page_count", NULL, &pages, e));
-        TRY(statement_ask(db, "PRAGMA freelist_count", NULL, &unused, e));
+    if (rv == Q_SQL) {
+        explain_rebuild(db, name, e);
     }
-    *ret_bytes = COPIES * (uint64_t)(pages - unused) * PAGE_BYTES;
-    return 0;
+    return rv;
 }
 
 int computed_indexes_rebuild(sqlite3 *db, struct error *e)
@@ -155,6 +214,13 @@ int computed_indexes_rebuild(sqlite3 *db, struct error *e)
     }
     buf_close(&names);
     return rv;
+}
+
+/* The computed ones come first, for their better error. */
+int computed_indexes_rebuild_all(sqlite3 *db, struct error *e)
+{
+    TRY(computed_indexes_rebuild(db, e));
+    return statement_once(db, "REINDEX", e);
 }
 
 /* SQLite writes "row 1 missing from index NAME", "wrong # of entries in index NAME", and "index NAME stores

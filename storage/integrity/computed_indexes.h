@@ -7,7 +7,6 @@
 
 #include <sqlite3.h>
 #include <stddef.h>
-#include <stdint.h>
 
 #include "base/error.h"
 
@@ -15,11 +14,10 @@
 bool computed_indexes_may_differ(const char *at, const char *end);
 /* Rebuilds the indexes on expressions and on virtual generated columns, and the partial indexes whose
  * condition does more than compare columns, integers and texts. Errors: SQLite's, with the name of the index;
- * Q_SQL if a UNIQUE index now has equal entries. */
+ * Q_SQL, with the first rowids, if a UNIQUE index now has equal entries. */
 [[nodiscard]] int computed_indexes_rebuild(sqlite3 *db, struct error *e);
-/* Gets the most bytes that a rebuild can need on the disk: four times the content, or 0 without such an
- * index. Errors: SQLite's. */
-[[nodiscard]] int computed_indexes_need(sqlite3 *db, uint64_t *ret_bytes, struct error *e);
+/* The same for all indexes. */
+[[nodiscard]] int computed_indexes_rebuild_all(sqlite3 *db, struct error *e);
 /* Runs PRAGMA integrity_check, and gets its first line that is not about the entries of such an index or of
  * one of trigram_indexes.h, truncated to SIZE bytes; "" if there is none. Errors: SQLite's. */
 [[nodiscard]] int computed_indexes_check_rest(sqlite3 *db, char *ret_line, size_t size, struct error *e);

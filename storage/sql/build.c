@@ -1,12 +1,10 @@
 #include "storage/sql/build.h"
 
 #include <sqlite3.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 
-#include "base/shorten.h"
 #include "storage/command/batch.h"
 #include "storage/sqlite/memory_watch.h"
 
@@ -150,10 +148,7 @@ int build_compare(const char *recorded, const char *mine, struct error *e)
     if (lacks_n == 0 && adds_n == 0) {
         return 0;
     }
-#define CURE                                                                                                 \
-    ". All members need the same SQLite. If you upgrade all of them now, stop each cleanly and start it "    \
-    "with --adopt-sqlite: "                                                                                  \
-    "docs/run/upgrade.md"
+#define CURE ". --adopt-sqlite takes it over without that SQLite: docs/run/upgrade.md"
     if (build_id_of(recorded).number != build_id_of(mine).number) {
         return error_set(e, Q_MISMATCH,
                          "the database was written by SQLite %.*s, and this node has %s%s" CURE,
@@ -183,9 +178,8 @@ struct build_id build_id_of(const char *text)
     return id;
 }
 
-int build_id_own(enum which_sqlite which, struct build_id *ret_id, struct error *e)
+int build_id_own(struct build_id *ret_id, struct error *e)
 {
-    WITH_SQLITE(which);
     char text[BUILD_TEXT_MAX];
 
     TRY(build_text(text, COMMAND_VERSION_MAX, e));
@@ -212,12 +206,6 @@ const char *build_other_architecture(struct build_id other, struct build_id own)
         }
     }
     return NULL;
-}
-
-int build_id_compare(struct build_id a, struct build_id b)
-{
-    return a.number != b.number ? (a.number > b.number) - (a.number < b.number)
-                                : (a.options > b.options) - (a.options < b.options);
 }
 
 static int compare_with(enum which_sqlite which, const char *text, struct error *e)
@@ -290,26 +278,4 @@ int build_load(struct error *e)
     TRY(check_loaded(e));
     memory_watch_install();
     return check_threads(e);
-}
-
-/* Repaired in 3.51.3, and in 3.44.6 and 3.50.7 of the older branches. */
-bool build_has_wal_reset_bug(int version)
-{
-    enum { FIXED = 3051003, FIXED_3_50 = 3050007, FIXED_3_44 = 3044006 };
-    int minor = version / 1000;
-
-    if (minor == FIXED_3_50 / 1000) {
-        return version < FIXED_3_50;
-    }
-    return minor == FIXED_3_44 / 1000 ? version < FIXED_3_44 : version < FIXED;
-}
-
-bool build_notice(enum which_sqlite which, char ret_line[BUILD_NOTICE_MAX])
-{
-    WITH_SQLITE(which);
-    snprintf(ret_line, BUILD_NOTICE_MAX,
-             "sqlite_bug_avoided version=%s fixed_in=3.51.3 detail=\"a checkpoint of this version of SQLite "
-             "can lose commits; this node runs checkpoints only when that cannot happen\"",
-             sqlite3_libversion());
-    return build_has_wal_reset_bug(sqlite3_libversion_number());
 }

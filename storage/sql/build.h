@@ -47,24 +47,15 @@ struct build_id {
 
 /* A text without an architecture is taken to have this program's. */
 struct build_id build_id_of(const char *text);
-/* Errors: as build_text(). */
-[[nodiscard]] int build_id_own(enum which_sqlite which, struct build_id *ret_id, struct error *e);
+/* Gets the id of this build. Errors: as build_text(). */
+[[nodiscard]] int build_id_own(struct build_id *ret_id, struct error *e);
 /* Returns a name such as "x86_64". */
 const char *build_own_architecture(void);
 /* Returns the architecture of OTHER if its options differ only in that from OWN, which is this program's id.
  * Otherwise NULL. */
 const char *build_other_architecture(struct build_id other, struct build_id own);
-/* As strcmp(): the older version comes first. */
-int build_id_compare(struct build_id a, struct build_id b);
 
 /* Returns SQLite's version, such as "3.40.1". */
 const char *build_sqlite(enum which_sqlite which);
-
-/* True if SQLite VERSION, as from sqlite3_libversion_number(), can lose commits in a checkpoint
- * (https://www.sqlite.org/wal.html#walresetbug). checkpoint.h avoids the bug. */
-bool build_has_wal_reset_bug(int version);
-enum { BUILD_NOTICE_MAX = 300 };
-/* True if WHICH has that bug. RET_LINE is then the log line, as `event key=value ...`. */
-bool build_notice(enum which_sqlite which, char ret_line[BUILD_NOTICE_MAX]);
 
 #endif

@@ -68,6 +68,11 @@ static int check_encoding(sqlite3 *db, struct error *e)
                            encoding);
 }
 
+void connection_ignore_bad_schema(sqlite3 *db, bool ignores)
+{
+    sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, ignores ? 1 : 0, NULL);
+}
+
 static int configure(sqlite3 *db, const struct connection_place *place, enum connection_use use,
                      struct error *e)
 {
@@ -78,7 +83,7 @@ static int configure(sqlite3 *db, const struct connection_place *place, enum con
         TRY(connection_reserve(db, place->reserved, e));
         return use_wal(db, e);
     case CONNECTION_PAGES: /* it lacks the functions and modules that the schema may name */
-        sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1, NULL);
+        connection_ignore_bad_schema(db, true);
         TRY(statement_once(db, ALL_PAGES, e));
         return use_wal(db, e);
     case CONNECTION_READ: connection_keep_wal(db); return statement_once(db, read_settings, e);
@@ -161,6 +166,7 @@ int connection_open(const struct connection_place *place, enum connection_use us
 
     TRY(connection_open_file(place->name, place->vfs, flags, place->name, &db, e));
     sqlite3_busy_timeout(db, CONNECTION_BUSY_MS);
+    connection_ignore_bad_schema(db, place->ignores_bad_schema);
     if (use == CONNECTION_WRITE || use == CONNECTION_ASIDE) {
         widen_lookaside(db, connection_cache_bytes(place, use));
     }

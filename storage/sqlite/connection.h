@@ -16,6 +16,7 @@ struct connection_place {
     /* SQLite's page cache of the writer, which spills further changed pages into the WAL. Other connections
      * get a share of it. 0: 32,000 KiB. */
     uint64_t cache_bytes;
+    bool ignores_bad_schema; /* for connection_ignore_bad_schema() */
 };
 
 enum connection_use {
@@ -55,5 +56,8 @@ void connection_may_give_up(sqlite3 *db, atomic_bool *is_cancelled);
 /* After this call, closing DB leaves the database file and the WAL unchanged, even if it is the last
  * connection. */
 void connection_keep_wal(sqlite3 *db);
+/* While IGNORES is true, DB skips the definitions that it cannot read, such as those that only an older
+ * SQLite accepts. */
+void connection_ignore_bad_schema(sqlite3 *db, bool ignores);
 
 #endif

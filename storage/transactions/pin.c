@@ -20,7 +20,6 @@ int pin_new(const struct connection_place *place, struct pin **ret_pin, struct e
         return error_set(e, Q_NOMEM, "out of memory for a transaction");
     }
     list_init(&pin->link);
-    pin->sqlite = dispatch_current();
     if (open_pin(pin, place, e)) {
         pin_free(pin);
         return (int)e->code;
@@ -32,7 +31,6 @@ int pin_new(const struct connection_place *place, struct pin **ret_pin, struct e
 void pin_free(struct pin *pin)
 {
     if (pin != NULL) {
-        WITH_SQLITE(pin->sqlite);
         sqlite3_finalize(pin->read);
         sqlite3_close(pin->db);
         wal_index_close(&pin->wal_index);
@@ -42,7 +40,6 @@ void pin_free(struct pin *pin)
 
 int pin_take(struct pin *pin, struct error *e)
 {
-    WITH_SQLITE(pin->sqlite);
     int rv = 0;
 
     if (statement_next(pin->read, "taking a snapshot", &rv, e)) { /* the statement stays open */
@@ -53,6 +50,5 @@ int pin_take(struct pin *pin, struct error *e)
 
 void pin_end(struct pin *pin)
 {
-    WITH_SQLITE(pin->sqlite);
     statement_end(pin->read);
 }

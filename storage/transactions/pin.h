@@ -12,12 +12,10 @@
 #include "base/list.h"
 #include "storage/command/foreign_keys_default.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/dispatch.h"
 #include "storage/sqlite/wal_index.h"
 
 struct pin {
     struct wal_index wal_index;
-    enum which_sqlite sqlite; /* the one that was selected at pin_new() */
 
     /* Set and used by the owner. */
     uint64_t index;                 /* applied index of the snapshot */

@@ -29,7 +29,6 @@ int private_connection_new(const struct store_config *config, const struct conne
         return error_set(e, Q_NOMEM, "out of memory for a transaction");
     }
     list_init(&c->link);
-    c->sqlite = dispatch_current();
     c->kept.bytes_max = STATEMENTS_KEPT_BYTES;
     c->config = config;
     c->place = place;
@@ -46,7 +45,6 @@ void private_connection_free(struct private_connection *c)
     if (c == NULL) {
         return;
     }
-    WITH_SQLITE(c->sqlite);
     if (c->transaction.depth > 0) {
         (void)transaction_abandon(&c->transaction, NULL);
     }

@@ -20,7 +20,6 @@ enum { PRIVATE_HASH_BYTES = 16 };
 struct private_connection {
     /* Public. */
     struct list link;
-    enum which_sqlite sqlite; /* the caller must select it for each call but private_connection_free() */
     struct transaction transaction;
     struct budget budget;
     uint64_t index, base;    /* of the snapshot (state.h) */

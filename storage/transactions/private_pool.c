@@ -26,7 +26,6 @@ void private_pool_close(struct private_pool *pool)
 static struct private_connection *reset_connection(const struct private_pool *pool,
                                                    struct private_connection *connection, bool sound)
 {
-    WITH_SQLITE(connection->sqlite);
     struct error ignored;
 
     if (!sound || private_connection_has_spilled(connection) ||
@@ -167,7 +166,6 @@ static bool shrink_idle_leases(struct private_pool *pool, bool all)
         struct private_lease *lease = CONTAINER_OF(link, struct private_lease, link);
 
         if (!lease->running && (all || !lease->has_run)) {
-            WITH_SQLITE(lease->connection->sqlite);
             uint64_t before = private_connection_memory(lease->connection);
 
             private_connection_shrink(lease->connection);
@@ -239,13 +237,10 @@ void private_lease_enter(struct private_lease *lease)
     reading_init(&lease->reading, lease->pool->reads, READING_QUERY);
     reading_enter(&lease->reading);
     set_running(lease, true);
-    lease->selected_before =
-        dispatch_select(lease->connection != NULL ? lease->connection->sqlite : LINKED_SQLITE);
 }
 
 void private_lease_leave(struct private_lease *lease)
 {
-    dispatch_select(lease->selected_before);
     set_running(lease, false);
     reading_leave(&lease->reading);
 }
@@ -253,8 +248,6 @@ void private_lease_leave(struct private_lease *lease)
 /* The caller holds the gate exclusively, so the writer is not running. */
 static int take_pin(struct private_pool *pool, struct pin **ret_pin, struct error *e)
 {
-    WITH_SQLITE(atomic_load(&pool->shared->sqlite));
-
     if (!pool->has_database) {
         return error_set(e, Q_CORRUPT, "this node has no database");
     }
@@ -262,10 +255,6 @@ static int take_pin(struct private_pool *pool, struct pin **ret_pin, struct erro
     struct list *spare = list_pop(&pool->spare_pins);
     pthread_mutex_unlock(&pool->lock);
     struct pin *pin = spare != NULL ? CONTAINER_OF(spare, struct pin, link) : NULL;
-    if (pin != NULL && pin->sqlite != dispatch_current()) {
-        pin_free(pin);
-        pin = NULL;
-    }
     if (pin == NULL) {
         TRY(pin_new(pool->place, &pin, e));
     }
@@ -347,16 +336,12 @@ int private_lease_pin(struct private_lease *lease, struct pin **ret_pin, struct 
     return 0;
 }
 
-/* Returns a spare connection of the selected SQLite, or NULL. */
+/* Returns a spare connection, or NULL. */
 static struct private_connection *reuse_connection(struct private_pool *pool)
 {
     pthread_mutex_lock(&pool->lock);
     struct private_connection *connection = pool->spares > 0 ? take_spare(pool, pool->spare.prev) : NULL;
     pthread_mutex_unlock(&pool->lock);
-    if (connection != NULL && connection->sqlite != dispatch_current()) {
-        private_connection_free(connection);
-        return NULL;
-    }
     return connection;
 }
 
@@ -368,10 +353,6 @@ int private_lease_borrow(struct private_lease *lease, uint8_t command_version,
 
     assert(lease->running);
     TRY(private_lease_pin(lease, &pin, e));
-    if (lease->connection != NULL && lease->connection->sqlite != pin->sqlite) {
-        private_lease_give_up(lease, true);
-    }
-    dispatch_select(pin->sqlite);
     struct private_connection *connection = reuse_connection(pool);
     if (connection != NULL || private_connection_new(pool->config, pool->place, &connection, e) == 0) {
         connection->pin = pin;
@@ -419,8 +400,7 @@ void private_lease_keep(struct private_lease *lease, struct private_connection *
 static bool has_current_settings(const struct pin *pin, const struct store_shared *shared)
 {
     return pin->keys == atomic_load(&shared->keys) &&
-           pin->instructions_max == atomic_load(&shared->instructions_max) &&
-           pin->sqlite == atomic_load(&shared->sqlite);
+           pin->instructions_max == atomic_load(&shared->instructions_max);
 }
 
 bool private_lease_pass_on(struct private_lease *from, struct private_lease *to)
@@ -446,9 +426,6 @@ struct private_connection *private_lease_borrow_from(struct private_lease *lease
     struct private_connection *connection = detach_connection(from);
     from->may_hold = false;
     pthread_mutex_unlock(&lease->pool->lock);
-    if (connection != NULL) {
-        dispatch_select(connection->sqlite);
-    }
     return connection;
 }
 

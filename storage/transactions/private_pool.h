@@ -83,12 +83,10 @@ struct private_lease {
     bool running;
     bool has_run; /* since private_pool_reclaim() */
     struct reading reading;
-    enum which_sqlite selected_before; /* the SQLite to select again after the run */
 };
 
 void private_lease_init(struct private_lease *lease, struct private_pool *pool);
-/* Call these two around each run, on the same thread. For a checkpoint, a run counts as a read (reads.h).
- * During the run, the SQLite of the lease's connection is selected (dispatch.h). */
+/* Call these two around each run, on the same thread. For a checkpoint, a run counts as a read (reads.h). */
 void private_lease_enter(struct private_lease *lease);
 void private_lease_leave(struct private_lease *lease);
 

@@ -307,7 +307,7 @@ int store_adopt(const char *from, const char *to, const char *vfs, bool foreign_
 }
 
 int store_peek(const char *path, const char *vfs, bool wal, struct store_position *ret_position,
-               struct buf *ret_sqlite, struct error *e)
+               struct error *e)
 {
     struct store_position at;
     struct buf digest = {.max = SIZE_MAX};
@@ -321,7 +321,7 @@ int store_peek(const char *path, const char *vfs, bool wal, struct store_positio
         rv = statement_once(db, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA query_only = ON", e);
     }
     if (rv == 0) {
-        rv = state_read(db, &at, &digest, ret_sqlite, e);
+        rv = state_read(db, &at, &digest, NULL, e);
     }
     if (rv == 0) {
         digest_saved_value(digest.data, digest.len, at.digest);

@@ -38,10 +38,9 @@ struct adopt_notes {
                               uint64_t cache_max, struct adopt_notes *ret_notes, struct error *e);
 
 /* Reads the log index and the digest of the database at PATH, without changing any file. WAL is true if
- * PATH-wal exists and is not empty. The digest is zeros if none is saved. RET_SQLITE, if not NULL, gets the
- * build text of the SQLite that wrote the file (storage/sql/build.h). VFS: as above. Errors: Q_NOT_FOUND;
+ * PATH-wal exists and is not empty. The digest is zeros if none is saved. VFS: as above. Errors: Q_NOT_FOUND;
  * Q_MISMATCH for a newer format; Q_CORRUPT; SQLite's. */
 [[nodiscard]] int store_peek(const char *path, const char *vfs, bool wal, struct store_position *ret_position,
-                             struct buf *ret_sqlite, struct error *e);
+                             struct error *e);
 
 #endif

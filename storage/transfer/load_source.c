@@ -163,13 +163,13 @@ void load_source_close(struct load_source *s)
     }
 }
 
-int load_source_compare(struct load_source *s, enum which_sqlite writer, struct error *e)
+int load_source_compare(struct load_source *s, struct error *e)
 {
     WITH_SQLITE(s->sqlite);
     int rv = 0;
 
     for (size_t i = 0; rv == 0 && i < s->list.count; i++) {
-        rv = stored_columns_compare(s->db, &s->list.object[i], writer, e);
+        rv = stored_columns_compare(s->db, &s->list.object[i], e);
     }
     if (rv == Q_MISMATCH) {
         error_append(e, ": quorate restore --from FILE, quorate restore --table "

@@ -9,7 +9,6 @@
 #include <stdatomic.h>
 
 #include "base/buf.h"
-#include "storage/sqlite/dispatch.h"
 
 struct load_source;
 
@@ -19,8 +18,8 @@ struct load_source;
 [[nodiscard]] int load_source_open(const char *path, const char *vfs, atomic_bool *is_cancelled,
                                    struct load_source **ret_source, struct error *e);
 void load_source_close(struct load_source *s); /* S may be NULL. */
-/* Errors: Q_INVALID if a load with the SQLite WRITER would change a value (stored_columns.h); SQLite's. */
-[[nodiscard]] int load_source_compare(struct load_source *s, enum which_sqlite writer, struct error *e);
+/* Errors: Q_INVALID if a load would change a value (stored_columns.h); SQLite's. */
+[[nodiscard]] int load_source_compare(struct load_source *s, struct error *e);
 
 /* Tells whether the file is a dump, and finds its items (inventory.h). Errors: Q_INVALID if the dump is of a
  * newer release; SQLite's. */

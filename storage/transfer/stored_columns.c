@@ -8,6 +8,7 @@
 #include "storage/functions/determinism.h"
 #include "storage/sql/sql_bind.h"
 #include "storage/sqlite/connection.h"
+#include "storage/sqlite/dispatch.h"
 #include "storage/sqlite/statement.h"
 
 enum { COLUMN_PLAIN = 0, COLUMN_STORED = 3 }; /* "hidden" of PRAGMA table_xinfo */
@@ -205,10 +206,9 @@ int stored_columns_check(sqlite3 *db, const struct schema_object *table, struct 
     return compare_and_close(&c, db, e);
 }
 
-int stored_columns_compare(sqlite3 *db, const struct schema_object *table, enum which_sqlite writer,
-                           struct error *e)
+int stored_columns_compare(sqlite3 *db, const struct schema_object *table, struct error *e)
 {
-    struct comparison c = {.table = table, .columns = {.max = SIZE_MAX}, .writer = writer};
+    struct comparison c = {.table = table, .columns = {.max = SIZE_MAX}, .writer = LINKED_SQLITE};
 
     if (table->kind != SCHEMA_TABLE || !text_holds(cursor_of(table->sql, strlen(table->sql)), "stored")) {
         return 0;
@@ -226,7 +226,7 @@ int stored_columns_compare_file(const char *path, const char *tables, struct err
     int rv = schema_list_read(db, &list, e);
     for (size_t i = 0; rv == 0 && i < list.count; i++) {
         if (tables == NULL || schema_is_listed(tables, list.object[i].name)) {
-            rv = stored_columns_compare(db, &list.object[i], LINKED_SQLITE, e);
+            rv = stored_columns_compare(db, &list.object[i], e);
         }
     }
     schema_list_close(&list);

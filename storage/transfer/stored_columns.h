@@ -6,14 +6,12 @@
 #define QUORATE_STORAGE_TRANSFER_STORED_COLUMNS_H
 
 #include "storage/sql/schema_list.h"
-#include "storage/sqlite/dispatch.h"
 
-/* Compares the values in TABLE of DB with those that a store computes with the SQLite WRITER. Passes over a
- * table or a row that WRITER refuses: the copy itself reports these. Errors: Q_MISMATCH, with the table and
+/* Compares the values in TABLE of DB with those that the built-in SQLite computes. Passes over a
+ * table or a row that it refuses: the copy itself reports these. Errors: Q_MISMATCH, with the table and
  * the first column that differs; SQLite's. */
-[[nodiscard]] int stored_columns_compare(sqlite3 *db, const struct schema_object *table,
-                                         enum which_sqlite writer, struct error *e);
-/* The same with the linked SQLite, for the file PATH. TABLES has names with commas between them; NULL: all.
+[[nodiscard]] int stored_columns_compare(sqlite3 *db, const struct schema_object *table, struct error *e);
+/* The same for the file PATH. TABLES has names with commas between them; NULL: all.
  */
 [[nodiscard]] int stored_columns_compare_file(const char *path, const char *tables, struct error *e);
 /* Compares with the selected SQLite, and passes over nothing. Errors:

@@ -72,7 +72,6 @@ long_session(permissions "on a leader and a follower")
 long_session(power_cut "0.3.0: all nodes return")
 long_session(restore_table "tables of each kind")
 long_session(restore_test "fires the alert")
-long_session(sqlite_versions "one machine after another")
 
 # The short run of scripts/test.
 session_test(python_client python "the client has SQL")

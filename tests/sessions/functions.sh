@@ -65,12 +65,6 @@ release() {
     [ -x "$OLD/quorate" ] || { echo "needs release $1: ctest -R upgrade_build_"; return 77; }
 }
 
-# kept_cluster ARGUMENT...: as cluster, but the nodes keep the system's SQLite, because of a row that the pinned one rejects. $OLD must be 0.6.0.
-kept_cluster() {
-    QUORATE_MAX_RULES=3 PATH=$OLD:$PATH cluster "$@" && quorate sql "CREATE TABLE half (x CHECK (round(x, 2) = 2.68))" "INSERT INTO half VALUES (2.675)" >&2 &&
-        quorate local stop --dir c >&2 && quorate local start --dir c --timeout 5m >&2
-}
-
 # fails TEXT WORD...: quorate WORD... must end with status 1, and say TEXT in its error output. Prints its output.
 fails() { ends_with 1 "$@"; }
 

@@ -334,7 +334,6 @@ static void tune(struct group_node *node, struct replica_config *config)
         config->memory_bytes = (4 + (node->id + node->boots) % 3) << 28;
     }
     config->versions_held_back = holds_back(life, node) ? COMMAND_VERSION_MAX - COMMAND_VERSION_MIN : 0;
-    config->sqlite_later = life->swarm.other_sqlite && life->ledger.commit > 1 && node->boots > node->id % 3;
     node->backup_role = life->swarm.ruthless ? BACKUP_ROLE_NONE : BACKUP_ROLE_FOLLOWER;
     config->voters = life->swarm.member_request_us > 0 ? life->swarm.voters : life->swarm.nodes;
     if (life->swarm.leases) {

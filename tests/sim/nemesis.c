@@ -228,9 +228,9 @@ void nemesis_end(struct nemesis *n)
     group_say(g, "everything is made whole");
     make_whole(n);
     nemesis_heal(n, (1U << g->count) - 1);
-    /* A leader with a wrong clock runs no job, and cannot hand over to a node with an older SQLite. A leader
-     * that is to lose its vote does not hand over to a node with a wrong clock. */
-    if (n->swarm->other_sqlite || n->swarm->member_request_us != 0) {
+    /* A leader with a wrong clock runs no job. If it is to lose its vote, it does not hand over to a node
+     * with a wrong clock. */
+    if (n->swarm->member_request_us != 0) {
         nemesis_undo_jumps(n, (1U << g->count) - 1);
     }
 }

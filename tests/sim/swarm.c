@@ -77,8 +77,7 @@ static void draw_half_dead(struct swarm *s)
     if (s->ruthless) {
         return;
     }
-    /* While the versions of SQLite differ, not each majority may have a leader. */
-    s->faults |= s->other_sqlite ? 0 : bit_of(FAULT_CORE) | bit_of(FAULT_MEMBER_DEATH);
+    s->faults |= bit_of(FAULT_CORE) | bit_of(FAULT_MEMBER_DEATH);
     if (one_in(&rng, GROWS_IN)) {
         s->nodes = 1;
         s->member_request_us = GROWTH_US;
@@ -126,7 +125,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
         rng_between(&rng, 1, RESTLESS_IN) == 1 && !s->ruthless ? scaled(&rng, 2000000, 3) : 0;
     s->upgrade = rng_between(&rng, 1, UPGRADE_IN) == 1;
     s->stores = rng_between(&rng, 1, STORES_IN) == 1;
-    s->other_sqlite = rng_between(&rng, 1, UPGRADE_IN) == 1;
+    (void)rng_between(&rng, 1, UPGRADE_IN); /* keeps the later choices of the stored seeds */
     s->transactions = rng_between(&rng, 1, TRANSACTIONS_IN) == 1;
     s->lock_limit_ms = scaled(&rng, 200, 4);
     s->transaction_bytes = PICK(&rng, 0, 0, 1500);

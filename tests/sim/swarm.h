@@ -18,7 +18,6 @@ struct swarm {
     uint64_t fault_us;  /* between two acts of the nemesis, on average */
     uint64_t faults_us; /* how long there are faults */
     uint32_t faults;    /* which kinds: one bit each */
-    bool other_sqlite;  /* after some starts a node has a later SQLite */
     bool upgrade;       /* each founder holds the newest command version back for its first starts */
     bool goes_back;     /* with UPGRADE: and once more afterwards, unless the version has risen by then */
     bool stores;        /* there are workers (workers.h) */

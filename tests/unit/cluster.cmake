@@ -50,13 +50,14 @@ quorate_test(cluster_repair_test LABEL unit
 quorate_test(cluster_read_locks_test LABEL unit SOURCES cluster/read_locks_test.c LINKS quorate_cluster)
 quorate_test(cluster_predictor_test LABEL unit SOURCES cluster/predictor_test.c LINKS quorate_cluster)
 quorate_test(cluster_policy_test LABEL unit SOURCES cluster/policy_test.c LINKS quorate_cluster)
-foreach(test clock member_memory membership membership_storm moving history sqlite_versions)
+foreach(test clock member_memory membership membership_storm moving history rebuild)
     quorate_test(cluster_${test}_test LABEL unit
         SOURCES cluster/${test}_test.c cluster/newcomers.c cluster/cluster.c LINKS quorate_group storage_kit)
 endforeach()
 quorate_test(cluster_bandwidth_test LABEL unit SOURCES cluster/bandwidth_test.c cluster/cluster.c LINKS quorate_group)
 quorate_test(cluster_begin_test LABEL unit SOURCES cluster/begin_test.c cluster/cluster.c LINKS quorate_group)
 target_link_options(cluster_rules_test PRIVATE LINKER:--wrap=batch_put_header,--wrap=command_version_received
-    LINKER:--wrap=peers_open,--wrap=peer_version_is_known,--wrap=version_raise_tick)
+    LINKER:--wrap=peers_open,--wrap=peer_version_is_known,--wrap=version_raise_tick
+    LINKER:--wrap=rpc_refuse_clients,--wrap=sqlite_report_send)
 target_link_options(cluster_old_snapshot_test PRIVATE
     LINKER:--wrap=batch_put_header,--wrap=command_version_is_too_old,--wrap=batcher_write_header)

@@ -822,7 +822,7 @@ static void abandon_staging(const struct table_run *run, int failure)
  * only warns, because an error would keep the user from restoring any row of the table. */
 static int warn_of_stored_columns(const struct table_runs *all, const struct table_source *s, struct error *e)
 {
-    int rv = stored_columns_compare(s->db, s->table, LINKED_SQLITE, e);
+    int rv = stored_columns_compare(s->db, s->table, e);
 
     if (rv != Q_MISMATCH) {
         return rv;

@@ -2,16 +2,18 @@
 #include "cluster/context/command_version.h"
 
 #include "cluster/replica/replica_status.h"
+#include "cluster/replica/sqlite_report.h"
 #include "cluster/replica/version_raise.h"
 #include "cluster/transport/peer_version.h"
 #include "tests/unit/cluster/cluster.h"
 
 /* By id, for the next start. */
 static struct {
-    unsigned held_back; /* number of command versions that are not used yet */
-    bool is_previous;   /* as release 0.6.0, its hello states no version, and it awaits and raises none */
-    bool is_unheard;    /* its announcements of a version are lost */
-    bool has_later_sqlite;
+    unsigned held_back;    /* number of command versions that are not used yet */
+    bool is_previous;      /* as release 0.6.0, its hello states no version, and it awaits and raises none */
+    bool is_unheard;       /* its announcements of a version are lost */
+    bool has_other_sqlite; /* it reports one, and refuses no member */
+    const char *repair;
 } options[GROUP_MAX + 1];
 
 /* Which leaders write their entries as release 0.3.0 did. */
@@ -23,6 +25,8 @@ typeof(command_version_received) __real_command_version_received, __wrap_command
 typeof(peers_open) __real_peers_open, __wrap_peers_open;
 typeof(peer_version_is_known) __real_peer_version_is_known, __wrap_peer_version_is_known;
 typeof(version_raise_tick) __real_version_raise_tick, __wrap_version_raise_tick;
+typeof(rpc_refuse_clients) __real_rpc_refuse_clients, __wrap_rpc_refuse_clients;
+typeof(sqlite_report_send) __real_sqlite_report_send, __wrap_sqlite_report_send;
 
 void __wrap_batch_put_header(struct buf *out, const struct batch *batch)
 {
@@ -63,12 +67,25 @@ void __wrap_version_raise_tick(struct version_raise *v, struct context *c)
         __real_version_raise_tick(v, c);
     }
 }
+
+/* Release 0.6.0 serves on the system's SQLite, too. */
+void __wrap_rpc_refuse_clients(struct rpc *rpc, bool refuses)
+{
+    __real_rpc_refuse_clients(
+        rpc, refuses && (cluster_leader() == NULL || !options[cluster_leader()->id].is_previous));
+}
+
+void __wrap_sqlite_report_send(const struct context *c, struct build_id own, uint64_t id)
+{
+    own.number += options[c->id].has_other_sqlite;
+    __real_sqlite_report_send(c, own, id);
+}
 /* NOLINTEND(bugprone-reserved-identifier) */
 
 static void tune(struct group_node *node, struct replica_config *config)
 {
     config->versions_held_back = options[node->id].is_previous ? 1 : options[node->id].held_back;
-    config->sqlite_later = options[node->id].has_later_sqlite;
+    config->sqlite_repair = options[node->id].repair;
 }
 
 static int set_up(void **state)
@@ -115,8 +132,9 @@ static unsigned version_of_a_write(void)
     return command_version;
 }
 
-/* Three stopped nodes whose entries have version 3, and ran on the system's SQLite. */
-static void make_old_data(void)
+/* Three stopped nodes whose entries have version 3, and ran on the system's SQLite. SQL is their only write;
+ * NULL sets a key. */
+static void make_old_data_with(const char *sql)
 {
     struct error e;
 
@@ -125,13 +143,19 @@ static void make_old_data(void)
     }
     old_entries = ALL_LEADERS_ARE_OLD;
     group_init(&cluster, cluster.sim, 3);
-    expect_done(ask_put(&client.a, cluster_settled(), "key", "old"));
+    expect_done(sql != NULL ? ask_sql(&client.a, cluster_settled(), COMMAND_SQL_EXECUTE, sql)
+                            : ask_put(&client.a, cluster_settled(), "key", "old"));
     CLUSTER_UNTIL(all_have_version(COMMAND_VERSION_3));
     for (unsigned i = 0; i < 3; i++) {
         cluster_stop(&cluster.nodes[i]);
     }
     old_entries = NO_LEADER_IS_OLD;
     cluster_forget_said();
+}
+
+static void make_old_data(void)
+{
+    make_old_data_with(NULL);
 }
 
 static unsigned count_pinned(void)
@@ -327,14 +351,99 @@ CLUSTER_TEST(an_idle_cluster_changes_to_the_pinned_sqlite_and_no_node_counts_as_
     }
 }
 
-CLUSTER_TEST(a_member_with_another_pinned_sqlite_keeps_all_on_the_systems, set_up)
+CLUSTER_TEST(a_majority_changes_to_the_pinned_sqlite_without_the_third_member, set_up)
 {
     make_old_data();
-    options[3].has_later_sqlite = true;
 
+    group_boot(&cluster.nodes[0]);
+    group_boot(&cluster.nodes[1]);
+
+    CLUSTER_UNTIL(count_pinned() == 2);
+    expect_shown(ask_get(&client.a, cluster_settled(), "key"), "v1 old");
+}
+
+/* ---- rows that keep the system's SQLite ---- */
+
+#define STORED "CREATE TABLE t (x, j AS (json_array(x)) STORED); INSERT INTO t VALUES (0.1 + 0.2)"
+
+static bool keeps_sqlite(unsigned id)
+{
+    return status_of(&cluster.nodes[id - 1]).sqlite_kept;
+}
+
+static void make_kept_data(const char *sql)
+{
+    enum { FIRST_WITH_ALL_DIGITS = 3052 };
+
+    make_old_data_with(sql);
+    if (build_id_of(build_sqlite(LOADED_SQLITE)).number >= FIRST_WITH_ALL_DIGITS) {
+        skip();
+    }
+}
+
+CLUSTER_TEST(stored_values_change_only_when_all_members_have_this_release, set_up)
+{
+    make_kept_data(STORED);
+    group_boot(&cluster.nodes[0]);
+    group_boot(&cluster.nodes[1]);
+    CLUSTER_UNTIL(keeps_sqlite(1) && keeps_sqlite(2));
+    client.a.request.level = READ_NONE;
+    client.a.request.timeout_ms = GROUP_ELECTION_MS;
+    expect_failed(ask_get(&client.a, cluster_leader(), "key"), Q_BUSY, "start node 3");
+    assert_false(status_of(cluster_leader()).ready);
+
+    group_boot(&cluster.nodes[2]);
+
+    CLUSTER_UNTIL(count_pinned() == 3);
+    assert_int_equal(version_of_a_write(), COMMAND_VERSION_MAX);
+    cluster_run_ms(3000);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(cluster_said(&cluster.nodes[i], "digests_differ", NULL), 0);
+    }
+}
+
+CLUSTER_TEST(a_broken_unique_index_waits_for_the_operators_repair, set_up)
+{
+    const char *line;
+
+    make_kept_data("CREATE TABLE t (x, name); CREATE UNIQUE INDEX once ON t (ifnull(name, json_array(x)));"
+                   "INSERT INTO t VALUES (0.1 + 0.2, NULL), (0, '[0.30000000000000004]')");
+    cluster_boot();
+    CLUSTER_UNTIL(all_have_version(COMMAND_VERSION_MAX) && keeps_sqlite(1));
+    cluster_run_ms(1000);
+    assert_in_range(cluster_said(&cluster.nodes[0], "sqlite_kept", &line), 1, 3);
+    assert_says(line, "1 = 2");
+    assert_says(status_of(&cluster.nodes[0]).waits, "sqlite-repair");
+
+    cluster_kill();
+    options[1].repair = options[2].repair = options[3].repair = "DROP INDEX once";
     cluster_boot();
 
-    CLUSTER_UNTIL(all_have_version(COMMAND_VERSION_MAX));
+    struct group_node *leader = cluster_settled();
+    assert_int_equal(count_pinned(), 3);
+    expect_shown(ask_sql(&client.a, leader, COMMAND_SQL_QUERY, "SELECT count(*) AS n FROM t"), "rows 2");
+}
+
+/* ---- members with another SQLite ---- */
+
+CLUSTER_TEST(a_member_with_another_sqlite_is_refused_until_it_restarts_with_the_same, set_up)
+{
+    group_init(&cluster, cluster.sim, 3);
     version_of_a_write();
-    assert_int_equal(count_pinned(), 0);
+    group_kill(&cluster.nodes[2]);
+    uint64_t last = status_of(cluster_settled()).applied;
+    options[3].has_other_sqlite = true;
+    cluster_forget_said();
+
+    group_boot(&cluster.nodes[2]);
+    cluster_run_ms(2000);
+    expect_done(ask_put(&client.a, cluster_leader(), "key", "later"));
+    cluster_run_ms(2000);
+
+    assert_says(status_of(&cluster.nodes[0]).sqlite_differs, "node 3");
+    assert_int_equal(cluster_said(&cluster.nodes[0], "sqlite_differs", NULL), 1);
+    assert_true(status_of(&cluster.nodes[2]).applied <= last);
+    options[3].has_other_sqlite = false;
+    restart(3, false);
+    assert_string_equal(status_of(&cluster.nodes[0]).sqlite_differs, "");
 }

@@ -70,15 +70,15 @@ TEST_CASE(what_differs_is_named)
     assert_int_equal(build_compare("3.40 A B", "3.40 A BB", &e), Q_MISMATCH);
 }
 
-TEST_CASE(builds_that_fit_together_have_one_id_and_the_older_comes_first)
+TEST_CASE(builds_that_fit_together_have_one_id)
 {
     char with_architecture[100];
 
     snprintf(with_architecture, sizeof with_architecture, "3.40 B A %s", build_architecture);
-    assert_int_equal(build_id_compare(build_id_of("3.40 A B"), build_id_of(with_architecture)), 0);
-    assert_int_not_equal(build_id_compare(build_id_of("3.40 A B"), build_id_of("3.40 A")), 0);
-    assert_int_not_equal(build_id_compare(build_id_of("3.40 A"), build_id_of("3.40 A ARCHITECTURE=vax")), 0);
-    assert_true(build_id_compare(build_id_of("3.46 A"), build_id_of("3.100 A")) < 0);
+    assert_int_equal(build_id_of("3.40 A B").options, build_id_of(with_architecture).options);
+    assert_int_not_equal(build_id_of("3.40 A B").options, build_id_of("3.40 A").options);
+    assert_int_not_equal(build_id_of("3.40 A").options, build_id_of("3.40 A ARCHITECTURE=vax").options);
+    assert_int_equal(build_id_of("3.100 A").number, 3100);
 }
 
 TEST_CASE(members_have_processors_of_one_architecture)
@@ -93,20 +93,4 @@ TEST_CASE(members_have_processors_of_one_architecture)
     assert_int_equal(build_compare("3.40 A", "3.40 A ARCHITECTURE=aarch64", &e), 0);
     assert_int_equal(build_compare("3.40 A ARCHITECTURE=x86_64", "3.40 A", &e), 0);
     assert_int_equal(build_compare("3.40 B", "3.40 A ARCHITECTURE=aarch64", &e), Q_MISMATCH);
-}
-
-TEST_CASE(versions_that_can_lose_commits_are_known)
-{
-    static const int with[] = {3040001, 3044005, 3045000, 3046001, 3050006, 3051000, 3051002};
-    static const int without[] = {3044006, 3044007, 3050007, 3051003, 3053002, 4000000};
-    char line[BUILD_NOTICE_MAX];
-
-    for (size_t i = 0; i < sizeof with / sizeof with[0]; i++) {
-        assert_true(build_has_wal_reset_bug(with[i]));
-    }
-    for (size_t i = 0; i < sizeof without / sizeof without[0]; i++) {
-        assert_false(build_has_wal_reset_bug(without[i]));
-    }
-    assert_int_equal(build_notice(LINKED_SQLITE, line), build_has_wal_reset_bug(sqlite3_libversion_number()));
-    assert_says(line, sqlite3_libversion());
 }

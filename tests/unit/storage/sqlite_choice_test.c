@@ -1,10 +1,7 @@
 /* A store between the system's SQLite and the pinned one. The system's writes the real 0.1 + 0.2 into JSON
  * as 0.3, and the pinned one with all its digits. */
-#include <sys/resource.h>
-
 #include "storage/engine/checkpointer.h"
 #include "storage/engine/scanner.h"
-#include "storage/transactions/open_transaction.h"
 #include "storage/transfer/adopt.h"
 #include "storage/transfer/load_source.h"
 #include "tests/unit/storage/behind.h"
@@ -39,7 +36,14 @@ static void begin_old(struct kit *k)
     RUN(k, "CREATE TABLE t (x REAL, written)");
 }
 
+/* An entry of release 0.6.0, which switches only if no stored value changes. */
 static void upgrade(struct kit *k)
+{
+    k->command_version = COMMAND_VERSION_6;
+    RUN(k, "SELECT 1");
+}
+
+static void upgrade_fully(struct kit *k)
 {
     k->command_version = COMMAND_VERSION_MAX;
     RUN(k, "SELECT 1");
@@ -63,40 +67,21 @@ KIT_TEST(entries_of_an_older_release_run_on_the_systems_sqlite_also_after_a_rest
     RUN(k, "INSERT INTO t VALUES (2, " JSON ")");
 
     expect_read(k, "SELECT written AS w FROM t", "rows w... | " OLD_JSON " | " OLD_JSON);
-    expect_read(k, "SELECT " JSON " AS j", "rows j... | " OLD_JSON);
+    expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON); /* only the writer has the system's */
 }
 
 KIT_TEST(the_entry_that_names_the_pinned_sqlite_and_all_later_ones_run_on_it, kit_open_faulty)
 {
     begin_old(k);
-    expect_read(k, "SELECT " JSON " AS j", "rows j... | " OLD_JSON);
     k->command_version = COMMAND_VERSION_MAX;
     RUN(k, "INSERT INTO t VALUES (1, " JSON ")");
     assert_non_null(strstr(logged, "sqlite_changed"));
-    expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON);
 
     kit_reopen(k);
     k->command_version = COMMAND_VERSION_3; /* its leader has not heard of all members since it started */
     RUN(k, "INSERT INTO t VALUES (2, " JSON ")");
 
     expect_read(k, "SELECT written AS w FROM t", "rows w... | " NEW_JSON " | " NEW_JSON);
-}
-
-KIT_TEST(a_checkpoint_and_a_read_work_after_a_reader_could_not_open_the_pinned_sqlite, kit_open_faulty)
-{
-    struct rlimit files;
-
-    begin_old(k);
-    expect_read(k, "SELECT " JSON " AS j", "rows j... | " OLD_JSON);
-    upgrade(k);
-    assert_int_equal(getrlimit(RLIMIT_NOFILE, &files), 0);
-    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, files.rlim_max}), 0);
-    bool has_read = kit_can_read(k, QUERY("SELECT 1"));
-    assert_int_equal(setrlimit(RLIMIT_NOFILE, &files), 0);
-    assert_false(has_read);
-
-    assert_int_equal(kit_checkpoint(k), kit_position(k).index);
-    expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON);
 }
 
 KIT_TEST(entries_that_come_together_each_run_on_their_own_sqlite, kit_open_faulty)
@@ -151,19 +136,39 @@ KIT_TEST(a_unique_index_that_would_get_equal_entries_keeps_the_systems_sqlite_un
          kit_open_faulty)
 {
     begin_old(k);
-    RUN(k, "CREATE UNIQUE INDEX once ON t (coalesce(written, json_array(x)))",
-        "INSERT INTO t VALUES (0.1 + 0.2, NULL), (0, " NEW_JSON ")");
+    RUN(k, "CREATE UNIQUE INDEX once ON t (x > 9, coalesce(written, json_array(x)) DESC) WHERE x < 5 -- why",
+        "INSERT INTO t VALUES (0.1 + 0.2, NULL), (1, 1), (0, " NEW_JSON "), (7, " NEW_JSON ")");
 
-    upgrade(k);
+    upgrade_fully(k);
     assert_true(store_keeps_sqlite(k->s));
-    assert_non_null(strstr(logged, "sqlite_kept"));
-    assert_non_null(strstr(logged, "once"));
-    expect_read(k, "SELECT " JSON " AS j", "rows j... | " OLD_JSON);
+    assert_int_equal(store_sqlite(k->s), LOADED_SQLITE);
+    assert_says(logged, "sqlite_kept");
+    assert_says(logged, "once");
+    assert_says(logged, "table t, by rowid: 1 = 3\"");
 
     RUN(k, "DROP INDEX once");
+    upgrade_fully(k);
     assert_false(store_keeps_sqlite(k->s));
-    upgrade(k);
-    expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON);
+    assert_int_equal(store_sqlite(k->s), LINKED_SQLITE);
+    expect_read(k, "SELECT count(*) AS n FROM t", "rows n... | 4");
+}
+
+KIT_TEST(a_schema_that_only_the_systems_sqlite_accepts_opens_and_waits_for_its_repair, kit_open_faulty)
+{
+    begin_old(k);
+    RUN(k, "CREATE VIEW odd AS SELECT 0x1g", "INSERT INTO t VALUES (1, 1)");
+    assert_int_equal(kit_checkpoint(k), kit_position(k).index);
+    expect_read(k, "SELECT count(*) AS n FROM t", "rows n... | 1");
+    kit_reopen(k);
+
+    upgrade_fully(k);
+    assert_says(logged, "malformed database schema");
+    assert_int_equal(kit_checkpoint(k), kit_position(k).index);
+
+    RUN(k, "DROP VIEW odd");
+    upgrade_fully(k);
+    expect_sound(k);
+    assert_int_equal(store_sqlite(k->s), LINKED_SQLITE);
 }
 
 KIT_TEST(a_file_whose_index_the_systems_sqlite_has_computed_is_loaded_unless_another_index_is_damaged,
@@ -208,7 +213,7 @@ KIT_TEST(rows_that_would_get_another_default_keep_the_systems_sqlite_until_they_
 
     RUN(k, "UPDATE t SET flag = flag");
     upgrade(k);
-    expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON);
+    assert_int_equal(store_sqlite(k->s), LINKED_SQLITE);
     expect_sound(k);
 }
 
@@ -377,8 +382,7 @@ KIT_TEST(a_load_is_refused_if_its_sqlite_would_change_a_stored_column, kit_open_
     must(scanner_vacuum(store_scanner(k->s), kit_beside(k, "copy"), UINT64_MAX, &index, &e), &e);
     must(load_source_open(kit_beside(k, "copy"), NULL, &is_cancelled, &source, &e), &e);
 
-    must(load_source_compare(source, LOADED_SQLITE, &e), &e);
-    must_fail(load_source_compare(source, LINKED_SQLITE, &e), &e, Q_INVALID, "g.j");
+    must_fail(load_source_compare(source, &e), &e, Q_INVALID, "g.j");
     load_source_close(source);
 }
 
@@ -406,8 +410,50 @@ KIT_TEST(a_nul_in_a_trigram_index_keeps_the_systems_sqlite_until_it_is_removed, 
     assert_says(logged, "table words");
 
     upgrade(k);
-    expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON);
+    assert_int_equal(store_sqlite(k->s), LINKED_SQLITE);
     expect_sound(k);
+}
+
+KIT_TEST(from_version_7_on_the_switch_recomputes_stored_columns_defaults_and_trigrams, kit_open_faulty)
+{
+    begin_with_a_nul_in_trigrams(k);
+    RUN(k, "CREATE TABLE g (x, j AS (json_array(x)) STORED UNIQUE)", "INSERT INTO g VALUES (0.1 + 0.2)",
+        "ALTER TABLE g ADD flag TEXT DEFAULT TRUE", "ALTER TABLE t ADD flag TEXT DEFAULT TRUE",
+        "CREATE INDEX plain ON t (flag)");
+    upgrade(k);
+    assert_true(store_keeps_sqlite(k->s));
+
+    upgrade_fully(k);
+
+    assert_int_equal(store_sqlite(k->s), LINKED_SQLITE);
+    expect_read(k, "SELECT j FROM g", "rows j... | " NEW_JSON);
+    expect_read(k, "SELECT count(*) AS n FROM t WHERE flag = '1'", "rows n... | 2");
+    expect_read(k, "SELECT count(*) AS n FROM words ('sugar')", "rows n... | 1");
+    struct error e;
+    must(store_verify(k->s, &e), &e);
+    expect_sound(k);
+}
+
+KIT_TEST(no_switch_lets_a_row_break_a_constraint, kit_open_faulty)
+{
+    static const char *const tables[] = {
+        "CREATE TABLE g (x, j AS (json_array(x)) STORED CHECK (length(j) < 9))",
+        "CREATE TABLE g (x, j AS (nullif(json_array(x), " NEW_JSON ")) NOT NULL ON CONFLICT IGNORE)",
+        "CREATE TABLE g (x, j AS (json_array(x)) REFERENCES parent)",
+        "CREATE TABLE g (x, j AS (iif(x, json_array(x), " NEW_JSON ")) STORED UNIQUE ON CONFLICT REPLACE)",
+        "CREATE TABLE g (x, j AS (iif(x, json_array(x), " NEW_JSON ")) UNIQUE ON CONFLICT REPLACE)",
+    };
+
+    begin_old(k);
+    RUN(k, "CREATE TABLE parent (k PRIMARY KEY)", "INSERT INTO parent VALUES (" OLD_JSON "), ('[0]')");
+    for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) {
+        k->command_version = COMMAND_VERSION_3;
+        RUN(k, "DROP TABLE IF EXISTS g", tables[i], "INSERT INTO g VALUES (0.1 + 0.2), (0)");
+        upgrade_fully(k);
+        assert_int_equal(store_sqlite(k->s), LOADED_SQLITE);
+        expect_read(k, "SELECT count(*) AS n FROM g NOT INDEXED", "rows n... | 2");
+    }
+    assert_says(logged, "by rowid: 1 = 2");
 }
 
 KIT_TEST(an_old_file_with_a_nul_in_a_trigram_index_is_adopted_with_a_new_index, kit_open_faulty)
@@ -425,19 +471,6 @@ KIT_TEST(an_old_file_with_a_nul_in_a_trigram_index_is_adopted_with_a_new_index, 
     kit_start(k);
     expect_read(k, "SELECT count(*) AS n FROM words ('sugar'), outside ('sugar')", "rows n... | 1");
     expect_sound(k);
-}
-
-KIT_TEST(the_change_needs_room_only_for_computed_indexes, kit_open_faulty)
-{
-    begin_old(k);
-    RUN(k, "INSERT INTO t VALUES (1, zeroblob(100000))",
-        "CREATE INDEX partial ON t (x) WHERE written IS NULL AND x IN (1, 2)");
-    assert_int_equal(store_takeover_bytes(k->s), 0);
-
-    RUN(k, "CREATE INDEX computed ON t (round(x))", "INSERT INTO t VALUES (1, zeroblob(2000000))");
-    assert_in_range(store_takeover_bytes(k->s), 8400000, 9000000);
-    upgrade(k);
-    assert_int_equal(store_takeover_bytes(k->s), 0);
 }
 
 KIT_TEST(a_full_disk_delays_the_change_and_does_not_skip_it, kit_open_faulty)
@@ -474,53 +507,6 @@ KIT_TEST(a_held_file_stays_as_it_is_and_the_next_one_names_the_pinned_sqlite, ki
     assert_int_equal(build_id_of(new.sqlite).number, SQLITE_VERSION_NUMBER / 1000);
 }
 
-/* Runs SQL in T, and returns the first value of its result. */
-static int64_t ask(struct open_transaction *t, const char *sql)
-{
-    struct steps steps = {.bytes.max = SIZE_MAX};
-    struct stream stream = {.phase = STREAM_OPEN};
-    struct outcome outcome;
-    struct stream_run run;
-    struct result_sql item;
-
-    steps_add_script(&steps, 0, kit_cursor(sql));
-    stream_run_init(&run, &stream, cursor_of(steps.bytes.data, steps.bytes.len), NULL, KEYS_OFF, 65536);
-    assert_int_equal(open_transaction_run(t, &run, 0, UINT64_MAX), OPEN_CONTINUES);
-    struct cursor outcomes = cursor_of(run.outcomes.data, run.outcomes.len);
-    assert_true(outcome_next(&outcomes, &outcome) && result_next_item(&outcome.items, &item) &&
-                result_next_row(&outcome.items));
-    int64_t value = value_get(&outcome.items).integer;
-    stream_run_close(&run);
-    buf_close(&steps.bytes);
-    return value;
-}
-
-KIT_TEST(an_open_transaction_keeps_its_snapshot_and_its_sqlite_and_a_later_one_gets_the_pinned,
-         kit_open_faulty)
-{
-    static const char sql[] = "SELECT count(*) * 10 + (" JSON " = " NEW_JSON ") FROM t";
-    const struct open_transaction_config config = {
-        .command_version = COMMAND_VERSION_MIN, .bytes_max = 65536, .memory_max = 1 << 30};
-    struct open_transaction *t[3];
-    struct error e;
-
-    begin_old(k);
-    for (size_t i = 0; i < 3; i++) {
-        must(open_transaction_new(store_transactions(k->s), &config, &t[i], &e), &e);
-    }
-    assert_int_equal(ask(t[0], sql), 0);
-    assert_int_equal(ask(t[1], sql), 0);
-    open_transaction_free(t[1]); /* leaves a spare connection */
-
-    upgrade(k);
-    RUN(k, "INSERT INTO t VALUES (1, 1)");
-
-    assert_int_equal(ask(t[2], sql), 11);
-    assert_int_equal(ask(t[0], sql), 0);
-    open_transaction_free(t[0]);
-    open_transaction_free(t[2]);
-}
-
 KIT_TEST(a_database_of_an_sqlite_that_is_not_there_is_refused_with_a_way_or_adopted, kit_open_faulty)
 {
     begin_old(k);
@@ -532,6 +518,6 @@ KIT_TEST(a_database_of_an_sqlite_that_is_not_there_is_refused_with_a_way_or_adop
     k->config.adopt_sqlite = true;
     kit_start(k);
 
-    expect_read(k, "SELECT " JSON " AS j", "rows j... | " NEW_JSON);
+    assert_int_equal(store_sqlite(k->s), LINKED_SQLITE);
     expect_sound(k);
 }

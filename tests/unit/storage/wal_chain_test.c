@@ -51,7 +51,7 @@ KIT_TEST(a_recovery_finds_each_commit_whatever_was_rolled_back_before_it, kit_op
     snprintf(path, sizeof path, "%s", kit_beside(k, "spills"));
     snprintf(copy, sizeof copy, "%s", kit_beside(k, "copy"));
     must(page_vfs_new(NULL, &pages, &e), &e);
-    must(connection_open(&(struct connection_place){path, page_vfs_name(pages), PAGE_SUM_BYTES, 0},
+    must(connection_open(&(struct connection_place){path, page_vfs_name(pages), PAGE_SUM_BYTES, 0, false},
                          CONNECTION_WRITE, &db, &e),
          &e);
     plain_run(db, "PRAGMA cache_size = 5; PRAGMA synchronous = OFF;"
