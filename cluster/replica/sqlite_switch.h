@@ -1,7 +1,7 @@
 /* sqlite_switch: brings a database from the system's SQLite to the built-in one.
  *
  * A node serves no client before that (cluster/context/command_version.h). Each entry of a leader names the
- * built-in SQLite, and each database switches before the first such entry (storage/engine/sqlite_choice.h). A
+ * built-in SQLite, and each database switches before the first such entry (storage/older/sqlite_choice.h). A
  * leader whose database has not switched appends an empty one. If the content forbids the switch, it tries
  * again when the command version rises. After that it writes the operator's SQL (option sqlite-repair), once
  * in each term, and tries again.

@@ -13,7 +13,7 @@
  *                         limits N
  *     u8  flags           bit 0: the default of foreign keys becomes KEYS_BY_CLIENT, unless an earlier entry
  *                         had ABILITY_STREAMS. Bits 1 to 7: 0, or N if the database changes to the pinned
- *                         SQLite 3.N before this entry (storage/engine/sqlite_choice.h)
+ *                         SQLite 3.N before this entry (storage/older/sqlite_choice.h)
  *     u16 commands        1 to BATCH_COMMANDS_MAX
  *     u16 lease_ms        0, or the leader's option read-lease, at most BATCH_LEASE_MAX_MS
  *                         (cluster/context/lease_setting.h)

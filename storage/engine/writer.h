@@ -11,7 +11,7 @@
 #define QUORATE_STORAGE_ENGINE_WRITER_H
 
 #include "storage/engine/executor.h"
-#include "storage/engine/sqlite_choice.h"
+#include "storage/older/sqlite_choice.h"
 
 struct writer {
     struct executor executor;

@@ -1,4 +1,4 @@
-#include "storage/engine/sqlite_choice.h"
+#include "storage/older/sqlite_choice.h"
 
 #include "storage/command/batch.h"
 #include "storage/integrity/state.h"

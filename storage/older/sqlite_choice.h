@@ -14,8 +14,8 @@
  * clients' tables, so the owner of the store must serve no client then.
  *
  * Threads: that of the writer. */
-#ifndef QUORATE_STORAGE_ENGINE_SQLITE_CHOICE_H
-#define QUORATE_STORAGE_ENGINE_SQLITE_CHOICE_H
+#ifndef QUORATE_STORAGE_OLDER_SQLITE_CHOICE_H
+#define QUORATE_STORAGE_OLDER_SQLITE_CHOICE_H
 
 #include "storage/command/store_types.h"
 #include "storage/sqlite/connection.h"
