@@ -19,8 +19,8 @@ struct compaction {
 };
 
 struct compaction_plan {
-    uint64_t trailing;                      /* entries up to the index that stay */
-    struct meta_state state;                /* meta after the compaction */
+    uint64_t trailing;       /* entries up to the index that stay */
+    struct meta_state state; /* meta after the compaction */
 };
 
 void compaction_init(struct compaction *c, struct member_files *files);

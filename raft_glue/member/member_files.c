@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <raft.h>
 #include <stdarg.h>
-#include <stdio.h>
 
 #include "base/buf.h"
+#include "base/shorten.h"
 #include "raft_glue/member/consensus_seed.h"
 #include "raft_glue/repair/log_repair.h"
 #include "raft_glue/repair/log_swap.h"
@@ -25,7 +25,7 @@ void member_files_save(struct member_files *f, const struct meta_state *state, c
         va_list arguments;
 
         va_start(arguments, format);
-        vsnprintf(what, sizeof what, format, arguments);
+        shorten_vprintf(what, sizeof what, format, arguments);
         va_end(arguments);
         error_wrap(&e, "%s", what);
         member_files_fail(f, &e);

@@ -25,8 +25,8 @@ struct consensus {
 
 struct store {
     struct store_shared shared;
-    uint64_t applied, durable;      /* durable: by the last checkpoint */
-    uint64_t wal_max;               /* 0: none */
+    uint64_t applied, durable; /* durable: by the last checkpoint */
+    uint64_t wal_max;          /* 0: none */
     unsigned checkpoints;
     bool failing, full, read; /* read: a reader keeps the WAL as it is */
 };
