@@ -147,10 +147,9 @@ static int gap_open(sqlite3_vfs *v, const char *name, sqlite3_file *f, int flags
 }
 
 /* Between the two moments SQLite calls nothing but this, and only of files that can be mapped into memory. */
-static void open_files_to_gap(struct kit *k)
+static void open_files_to_gap(void)
 {
     static const char name[] = "quorate-";
-    WITH_SQLITE(store_sqlite(k->s));
 
     for (sqlite3_vfs *v = sqlite3_vfs_find(NULL); v != NULL; v = v->pNext) {
         if (strncmp(v->zName, name, sizeof name - 1) == 0) {
@@ -170,12 +169,11 @@ static void open_gap(struct kit *k)
     vfs.xOpen = gap_open;
     sqlite3_vfs_register(&vfs, 0);
     kit_open_file(k);
-    k->command_version =
-        COMMAND_VERSION_3; /* for the system's SQLite: the pinned one does not have the bug */
+    k->command_version = COMMAND_VERSION_3; /* the writer then has the system's SQLite, with the bug */
     RUN(k, "SELECT 1");
     k->config.vfs = GAP_VFS;
     kit_reopen(k);
-    open_files_to_gap(k);
+    open_files_to_gap();
     gap.k = k;
 }
 
@@ -235,7 +233,7 @@ KIT_TEST(a_program_that_has_the_file_open_during_a_restart_does_no_harm, open_ga
     assert_int_equal(sqlite3_exec(shell, "SELECT count(*) FROM sqlite_schema", NULL, NULL, NULL), SQLITE_OK);
     checkpoint(k);
     kit_reopen(k);
-    open_files_to_gap(k);
+    open_files_to_gap();
     gap.entries = 1;
     checkpoint(k);
     put_values(k, 400);
