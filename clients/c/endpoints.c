@@ -1,13 +1,11 @@
 #include "clients/c/endpoints.h"
 
-#include <curl/curl.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/shorten.h"
 #include "base/word.h"
 #include "clients/c/credentials.h"
-#include "clients/c/memory.h"
 #include "env/address.h"
 
 #define SCHEME "http://"
