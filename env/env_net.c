@@ -59,7 +59,7 @@ struct env_conn {
     /* The connection's TLS state; NULL if it does not use TLS, or if that is not known yet. */
     struct tls_step *tls;
     struct env_protection protection; /* complete with COVER_TLS */
-    struct buf sealed; /* the ciphertext of the write in progress */
+    struct buf sealed;                /* the ciphertext of the write in progress */
 
     bool failed;
     struct error why;

@@ -37,8 +37,8 @@ struct policy_member {
     bool close;       /* true if its log lacks at most the leader's last entries, and it needs no snapshot */
     bool caught_up;   /* true if consensus_catch_up() has finished */
     uint64_t match;
-    bool agrees;       /* true unless its content is known to be wrong */
-    unsigned unfit;    /* why it should not lead: enum unfit_reason (cluster/context/fitness.h) */
+    bool agrees;    /* true unless its content is known to be wrong */
+    unsigned unfit; /* why it should not lead: enum unfit_reason (cluster/context/fitness.h) */
 };
 
 struct policy_view {

@@ -24,7 +24,7 @@ enum { LAST_START_GAUGES = 3 };
 
 /* The owner allocates and zeroes this struct, and sets BEGAN_MS and FIGURES.after_crash. */
 struct last_start {
-    uint64_t began_ms;            /* when the node began to start up, on the monotonic clock */
+    uint64_t began_ms; /* when the node began to start up, on the monotonic clock */
     struct start_figures figures;
     /* The fields below are private to this module. */
     /* The last applied index and the last index of the Raft log when the node started. */
