@@ -81,7 +81,7 @@ static int copy_back(struct checkpointer *c, bool force, struct checkpoint_end *
     uint64_t began_ns = store_now_ns(c->config);
     bool is_exclusive = false;
 
-    assert(!c->held);
+    assert(!c->held && c->connection != NULL);
     readers_keep_snapshots(c->readers, false);
     int rv = copy_most(c, force, &is_exclusive, e);
     pthread_mutex_lock(c->position_lock);

@@ -1,5 +1,5 @@
-/* commit_news: what a commit of the writer means for the rest of the store. The writer only collects it. The
- * store publishes it when the database has that commit, which for an entry at the head is later. */
+/* commit_news: what a commit of the writer means for the rest of the store. The executor only collects it.
+ * The store publishes it when the database has that commit, which for a pending entry is later. */
 #ifndef QUORATE_STORAGE_ENGINE_COMMIT_NEWS_H
 #define QUORATE_STORAGE_ENGINE_COMMIT_NEWS_H
 

@@ -89,7 +89,7 @@ void executor_close(struct executor *x);
 /* Rolls back what is not committed. RV and E are the outcome of the attempt and its commit. If it returns 0
  * and ENTRY is not complete, the owner makes another attempt. */
 [[nodiscard]] int executor_end_attempt(struct executor *x, struct entry_run *entry, int rv, struct error *e);
-/* Call it after the last attempt. Collects the news of an entry that IS_KEPT, and drops other results. */
+/* Call it after the last attempt. If ENTRY IS_KEPT, collects its news; otherwise drops its results. */
 void executor_end_entry(struct executor *x, struct entry_run *entry, bool is_kept);
 
 /* True if the header of ENTRY changes nothing, so that it needs no transaction of its own. */

@@ -4,8 +4,6 @@
 #include <inttypes.h>
 #include <malloc.h>
 #include <pthread.h>
-#include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,7 +40,7 @@ struct store {
     struct vfs_layer *temps;                       /* a temp_vfs */
     struct page_vfs *pages;                        /* on TEMPS */
     struct vfs_layer *loaded_temps, *loaded_pages; /* bridges to these two; NULL until they are needed */
-    struct connection_place place;
+    struct connection_place place, plain;          /* the file on PAGES, and on TEMPS */
 
     /* At most one of these two is open: see use_writer() and use_speculative_state(). */
     struct writer *writer;
@@ -122,6 +120,7 @@ static void publish_position(struct store *s, const struct commit_news *news)
 /* Publishes the last commit of the writer. */
 static void publish_commit(struct store *s)
 {
+    assert(s->writer->executor.conn.transaction.depth == 0);
     commit_news_publish(&s->writer->executor.news, &s->shared);
     publish_position(s, &s->writer->executor.news);
 }
@@ -184,6 +183,7 @@ static int init_place(struct store *s, struct error *e)
     TRY(temp_vfs_new(s->vfs, s->path, &s->temps, e));
     TRY(page_vfs_new(s->temps->name, &s->pages, e));
     s->scanner = (struct scanner){.readers = &s->readers, .pages = s->pages};
+    s->plain = (struct connection_place){.name = s->path, .vfs = s->temps->name};
     s->place = (struct connection_place){s->path, page_vfs_name(s->pages), PAGE_SUM_BYTES,
                                          s->config.cache_bytes, false};
     return 0;
@@ -305,15 +305,21 @@ static void keep_wal(struct store *s)
     }
 }
 
-/* Opens the ordinary writer, unless it is open. Pending entries are dropped. */
+/* Closes the writer without a checkpoint. Pending entries are dropped. */
+static void drop_writers(struct store *s)
+{
+    keep_wal(s);
+    close_writers(s);
+}
+
+/* Opens the ordinary writer, unless it is open. */
 static int use_writer(struct store *s, struct error *e)
 {
     WITH_SQLITE(store_sqlite(s));
     if (s->writer != NULL) {
         return 0;
     }
-    keep_wal(s);
-    close_writers(s);
+    drop_writers(s);
     return writer_new(&s->config, &s->place, &s->shared, STATE_IGNORES, &s->writer, e);
 }
 
@@ -326,10 +332,10 @@ static bool use_speculative_state(struct store *s)
 
     if (s->speculative == NULL && store_sqlite(s) == LINKED_SQLITE &&
         speculative_state_new(&s->config, &s->place, &s->shared, &s->position, &speculative, &ignored) == 0) {
-        keep_wal(s);
-        close_writers(s);
+        drop_writers(s);
         s->speculative = speculative;
     }
+    assert(s->speculative == NULL || s->writer == NULL);
     return s->speculative != NULL;
 }
 
@@ -341,12 +347,6 @@ static void close_connections(struct store *s)
     checkpoint_free(s->checkpointer.connection);
     s->checkpointer.connection = NULL;
     close_writers(s);
-}
-
-/* The file without its page_vfs. */
-static struct connection_place plain_place(const struct store *s)
-{
-    return (struct connection_place){.name = s->path, .vfs = s->temps->name};
 }
 
 /* SQLite ignores statistics that it cannot read, and would then choose other query plans than the other
@@ -365,8 +365,7 @@ static int open_writer_and_readers(struct store *s, struct error *e)
     TRY(writer_take_over(&s->config, &s->place, &s->shared, s->takeover, &s->writer, e));
     s->takeover = TAKEOVER_NONE;
     publish_new_writer(s);
-    const struct connection_place plain = plain_place(s);
-    TRY(page_check_wal(&plain, s->writer->executor.news.position.index, e));
+    TRY(page_check_wal(&s->plain, s->writer->executor.news.position.index, e));
 
     WITH_SQLITE(LINKED_SQLITE); /* only the writer may use another */
     struct connection_place place = s->place;
@@ -398,13 +397,12 @@ static int open_once(struct store *s, struct error *e)
  * connections are open at the call, and closed after an error. */
 static int fill_blank_pages(struct store *s, struct error *e)
 {
-    const struct connection_place plain = plain_place(s);
     bool found = false;
 
     if (command_version_has(s->position.command_version, ABILITY_STATE_SUM)) {
         return 0;
     }
-    int rv = page_check_find_blank(&plain, &found, e);
+    int rv = page_check_find_blank(&s->plain, &found, e);
     if (rv == 0 && !found) {
         return 0;
     }
@@ -418,9 +416,9 @@ static int fill_blank_pages(struct store *s, struct error *e)
     if (rv != 0) {
         return rv;
     }
-    TRY(page_check_find_blank(&plain, &found, e));
+    TRY(page_check_find_blank(&s->plain, &found, e));
     if (found) {
-        TRY(page_check(&plain, &s->config, e));
+        TRY(page_check(&s->plain, &s->config, e));
     }
     return open_once(s, e);
 }
@@ -428,7 +426,7 @@ static int fill_blank_pages(struct store *s, struct error *e)
 /* Pages in the WAL have no checksum of the store, and its next checkpoint would give them one. So if another
  * program has left a commit there, the content decides. The connections are open at the call, and closed
  * after an error. */
-static int check_foreign_commits(struct store *s, const struct connection_place *plain, struct error *e)
+static int check_foreign_commits(struct store *s, struct error *e)
 {
     bool found = false;
     int rv = checkpoint_find_foreign_commit(s->checkpointer.connection, &found, e);
@@ -442,18 +440,18 @@ static int check_foreign_commits(struct store *s, const struct connection_place 
     if (rv != 0) {
         return rv;
     }
-    TRY(page_check(plain, &s->config, e));
+    TRY(page_check(&s->plain, &s->config, e));
     return open_once(s, e);
 }
 
 /* Checks the file if it is in doubt, converts it if needed, and opens it. */
-static int check_and_open(struct store *s, const struct connection_place *plain, struct error *e)
+static int check_and_open(struct store *s, struct error *e)
 {
     if (s->config.doubted) {
-        TRY(page_check(plain, &s->config, e));
+        TRY(page_check(&s->plain, &s->config, e));
         s->config.doubted = false;
     }
-    TRY(convert_if_needed(plain, s->config.say, s->config.say_ctx, e));
+    TRY(convert_if_needed(&s->plain, s->config.say, s->config.say_ctx, e));
     return open_once(s, e);
 }
 
@@ -461,12 +459,11 @@ static int check_and_open(struct store *s, const struct connection_place *plain,
  * page_check() examines the file, and it is opened again. */
 static int open_file(struct store *s, struct error *e)
 {
-    const struct connection_place plain = plain_place(s);
     uint64_t bad = store_bad_pages(s);
-    int rv = check_and_open(s, &plain, e);
+    int rv = check_and_open(s, e);
 
     if (rv == Q_CORRUPT && store_bad_pages(s) > bad) {
-        rv = page_check(&plain, &s->config, e);
+        rv = page_check(&s->plain, &s->config, e);
         if (rv == 0) {
             rv = open_once(s, e);
         }
@@ -475,17 +472,16 @@ static int open_file(struct store *s, struct error *e)
     if (rv != 0) {
         return rv;
     }
-    TRY(check_foreign_commits(s, &plain, e));
+    TRY(check_foreign_commits(s, e));
     return fill_blank_pages(s, e);
 }
 
 static int choose_sqlite_and_open(struct store *s, struct error *e)
 {
-    const struct connection_place plain = plain_place(s);
     struct sqlite_choice choice;
 
-    TRY(wal_rescue(&plain, &s->config, e));
-    TRY(sqlite_choice_for_file(&plain, &s->config, &choice, e));
+    TRY(wal_rescue(&s->plain, &s->config, e));
+    TRY(sqlite_choice_for_file(&s->plain, &s->config, &choice, e));
     TRY(need_bridges(s, choice.which, e));
     s->takeover = choice.takeover;
     WITH_SQLITE(choice.which);
@@ -705,8 +701,7 @@ static int apply_interruptibly(struct store *s, struct store_entry *entries, uns
     if (rv == 0 || !atomic_load(&s->shared.interrupts)) {
         return rv;
     }
-    keep_wal(s);
-    close_writers(s);
+    drop_writers(s);
     return error_set(e, Q_CLOSED, "entry %" PRIu64 " was interrupted", entries->index);
 }
 
@@ -755,8 +750,7 @@ static int apply_pages(struct store *s, struct store_entry *entries, unsigned co
         return 0;
     }
     *ret_applied = 0;
-    keep_wal(s);
-    close_writers(s);
+    drop_writers(s);
     return is_damage(rv) ? error_wrap(e, "entry %" PRIu64, entries->index) : 0;
 }
 
@@ -808,8 +802,7 @@ static int run_and_take_back(struct store *s, const struct store_entry *entry,
     TRY(use_writer(s, e));
     int rv = speculative_run_and_roll_back(&s->writer->executor, entry, limits, ret_outcome, e);
     if (s->writer->executor.is_spoiled) {
-        keep_wal(s);
-        close_writers(s);
+        drop_writers(s);
     }
     return rv;
 }
@@ -874,8 +867,7 @@ void store_defragment(struct store *s)
     begin_write(s, false);
     readers_drop_schemas(&s->readers);
     if (s->speculative != NULL && speculative_state_position(s->speculative)->index == s->position.index) {
-        keep_wal(s);
-        close_writers(s);
+        drop_writers(s);
         use_speculative_state(s);
     }
     end_write(s, false, NULL);
