@@ -6,9 +6,8 @@
 #ifndef QUORATE_SNAPSHOTS_NAMING_H
 #define QUORATE_SNAPSHOTS_NAMING_H
 
+#include "snapshots/chunks/chunk_batch.h"
 #include "snapshots/in_place.h"
-
-enum { NAMING_STEP_CHUNKS = 8 };
 
 /* The caller sets the first three fields, and zeroes the rest. */
 struct naming {
@@ -20,8 +19,8 @@ struct naming {
     uint64_t hashed_bytes;
 };
 
-/* Hashes up to NAMING_STEP_CHUNKS more chunks, with PLAIN as its buffer. Errors: those of
- * in_place_read_pages(); no step may follow. */
-[[nodiscard]] int naming_step(struct naming *n, uint8_t plain[CHUNK_BYTES], struct error *e);
+/* Hashes up to CHUNK_BATCH_MAX more chunks, with BATCH as its buffer. Errors: those of in_place_read_pages();
+ * no step may follow. */
+[[nodiscard]] int naming_step(struct naming *n, struct chunk_batch *batch, struct error *e);
 
 #endif

@@ -121,9 +121,9 @@ void stage_close(struct stage *s)
 
 /* ---- staging a chunk ---- */
 
-static int check_pages(const struct stage *s, uint32_t chunk, size_t n, struct error *e)
+static int check_pages(const struct stage *s, uint32_t chunk, const uint8_t *plain, size_t n, struct error *e)
 {
-    uint64_t bad = page_sum_find_bad(s->plain, n, offset_of(chunk) / PAGE_BYTES + 1);
+    uint64_t bad = page_sum_find_bad(plain, n, offset_of(chunk) / PAGE_BYTES + 1);
 
     return bad == 0 ? 0
                     : error_set(e, Q_MISMATCH, "page %llu of the snapshot of index %llu fails its checksum",
@@ -164,16 +164,17 @@ static int sync_file(struct stage *s, struct error *e)
     return rv;
 }
 
-/* Checks and writes the N bytes in S->plain, which hash to the name of CHUNK. */
-static int accept(struct stage *s, uint32_t chunk, size_t n, bool fetched, struct error *e)
+/* Checks and writes the N bytes at PLAIN, which hash to the name of CHUNK. */
+static int accept(struct stage *s, uint32_t chunk, const uint8_t *plain, size_t n, bool fetched,
+                  struct error *e)
 {
     if (n != manifest_chunk_bytes(&s->manifest, chunk)) {
         return error_set(e, Q_MISMATCH, "chunk %u of the snapshot of index %llu has %zu bytes", chunk,
                          (unsigned long long)s->manifest.index, n);
     }
-    TRY(check_pages(s, chunk, n, e));
-    s->checks[chunk] = page_hash(s->plain, n, 0);
-    TRY(env_write(s->env, s->file, offset_of(chunk), s->plain, n, e));
+    TRY(check_pages(s, chunk, plain, n, e));
+    s->checks[chunk] = page_hash(plain, n, 0);
+    TRY(env_write(s->env, s->file, offset_of(chunk), plain, n, e));
     mark(s, chunk, fetched);
     assert(s->unsynced_count < STAGE_SYNC_CHUNKS);
     s->unsynced[s->unsynced_count++] = chunk;
@@ -182,26 +183,33 @@ static int accept(struct stage *s, uint32_t chunk, size_t n, bool fetched, struc
 
 /* ---- reusing local chunks ---- */
 
-/* Reads the bytes that FILE has in the place of CHUNK into S->plain. False if some are missing or unreadable.
- */
-static bool read_whole(struct stage *s, struct env_file *file, uint32_t chunk)
+/* Reads the bytes that FILE has in the place of CHUNK. False if some are missing or unreadable. */
+static bool read_whole(struct stage *s, struct env_file *file, uint32_t chunk, uint8_t *ret_plain)
 {
     size_t n = manifest_chunk_bytes(&s->manifest, chunk), got;
     struct error unreadable;
 
-    return env_read(s->env, file, offset_of(chunk), s->plain, n, &got, &unreadable) == 0 && got == n;
+    return env_read(s->env, file, offset_of(chunk), ret_plain, n, &got, &unreadable) == 0 && got == n;
 }
 
-/* True if FILE has CHUNK at its offset, which is then in S->plain. FILE may be NULL. */
-static bool file_has(struct stage *s, struct env_file *file, uint32_t chunk)
+/* Stages the missing chunks from FIRST to before END that FILE has at their offsets. FILE may be NULL. */
+static int reuse_from(struct stage *s, struct env_file *file, uint32_t first, uint32_t end, struct error *e)
 {
-    struct chunk_name name;
+    struct chunk_batch *b = &s->batch;
 
-    if (file == NULL || !read_whole(s, file, chunk)) {
-        return false;
+    b->count = 0;
+    for (uint32_t chunk = first; file != NULL && chunk < end; chunk++) {
+        if (!stage_has(s, chunk) && read_whole(s, file, chunk, b->plain[b->count])) {
+            chunk_batch_add(b, chunk, manifest_chunk_bytes(&s->manifest, chunk));
+        }
     }
-    chunk_name_of(s->plain, manifest_chunk_bytes(&s->manifest, chunk), &name);
-    return chunk_name_equal(&name, &s->manifest.chunk[chunk]);
+    chunk_batch_name(b);
+    for (unsigned i = 0; i < b->count; i++) {
+        if (chunk_name_equal(&b->of[i].name, &s->manifest.chunk[b->of[i].number])) {
+            TRY(accept(s, b->of[i].number, b->plain[i], b->of[i].bytes, false, e));
+        }
+    }
+    return 0;
 }
 
 /* Reads CHUNK from the chunk store into S->plain. Returns Q_NOT_FOUND if the store has no usable copy. A
@@ -226,27 +234,32 @@ static int read_stored(struct stage *s, uint32_t chunk, size_t *ret_n, struct er
     return rv == 0 ? 0 : Q_NOT_FOUND;
 }
 
-/* Looks for CHUNK in the staged file, in this node's database and in the chunk store, in that order. */
-static int find_locally(struct stage *s, uint32_t chunk, struct error *e)
+/* Looks for the chunks in the staged file, in this node's database and in the chunk store, in that order. */
+static int find_locally(struct stage *s, uint32_t first, uint32_t end, struct error *e)
 {
-    size_t n = manifest_chunk_bytes(&s->manifest, chunk);
-    bool is_left_over = s->has_leftovers && file_has(s, s->file, chunk);
-    int rv = is_left_over || file_has(s, s->own, chunk) ? 0 : read_stored(s, chunk, &n, e);
+    TRY(reuse_from(s, s->has_leftovers ? s->file : NULL, first, end, e));
+    TRY(reuse_from(s, s->own, first, end, e));
+    for (uint32_t chunk = first; chunk < end; chunk++) {
+        size_t n = 0;
+        int rv = stage_has(s, chunk) ? Q_NOT_FOUND : read_stored(s, chunk, &n, e);
 
-    if (rv != 0) {
-        return rv == Q_NOT_FOUND ? 0 : rv;
+        if (rv != Q_NOT_FOUND) {
+            TRY(rv);
+            TRY(accept(s, chunk, s->plain, n, false, e));
+        }
     }
-    return accept(s, chunk, n, false, e);
+    return 0;
 }
 
 int stage_step(struct stage *s, unsigned chunks_max, bool *ret_scanned, struct error *e)
 {
     uint32_t last = s->scanned + MIN(chunks_max, s->manifest.chunks - s->scanned);
 
-    for (; s->scanned < last; s->scanned++) {
-        if (!stage_has(s, s->scanned)) {
-            TRY(find_locally(s, s->scanned, e));
-        }
+    while (s->scanned < last) {
+        uint32_t end = MIN(last, s->scanned + CHUNK_BATCH_MAX);
+
+        TRY(find_locally(s, s->scanned, end, e));
+        s->scanned = end;
     }
     *ret_scanned = s->scanned == s->manifest.chunks;
     return 0;
@@ -327,7 +340,7 @@ int stage_put(struct stage *s, uint32_t chunk, bool is_delta, const void *p, siz
     } else {
         TRY(chunk_decode(p, n, name, s->plain, &plain, e));
     }
-    TRY(accept(s, chunk, plain, true, e));
+    TRY(accept(s, chunk, s->plain, plain, true, e));
     s->progress.bytes_fetched += n;
     return 0;
 }
@@ -336,7 +349,7 @@ int stage_put(struct stage *s, uint32_t chunk, bool is_delta, const void *p, siz
 
 static int verify(struct stage *s, uint32_t chunk, struct error *e)
 {
-    if (read_whole(s, s->file, chunk) &&
+    if (read_whole(s, s->file, chunk, s->plain) &&
         page_hash(s->plain, manifest_chunk_bytes(&s->manifest, chunk), 0) == s->checks[chunk]) {
         return 0;
     }

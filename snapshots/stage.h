@@ -31,6 +31,7 @@
 #define QUORATE_SNAPSHOTS_STAGE_H
 
 #include "base/whole_file.h"
+#include "snapshots/chunks/chunk_batch.h"
 #include "snapshots/chunks/chunk_store.h"
 #include "snapshots/chunks/delta.h"
 #include "snapshots/chunks/manifest.h"
@@ -66,6 +67,7 @@ struct stage {
     uint32_t unsynced[STAGE_SYNC_CHUNKS]; /* written since the last sync */
     unsigned unsynced_count;
     uint8_t plain[CHUNK_BYTES], base[CHUNK_BYTES];
+    struct chunk_batch batch;
 };
 
 /* Creates DIR/stage if necessary. A snapshot that was ready is no longer ready. M is copied. A missing or

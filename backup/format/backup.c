@@ -124,6 +124,7 @@ void backup_close(struct backup *b)
     manifest_close(&b->manifest);
     manifest_close(&b->before);
     bases_close(&b->bases);
+    free(b->batch);
     buf_close(&b->encoded);
     catalog_close(b->catalog);
     if (b->totals.chunks_new > 0) {
@@ -223,6 +224,9 @@ int backup_begin(struct backup *b, const struct manifest *m, struct error *e)
 {
     bases_close(&b->bases);
     b->bases = (struct bases){.store = b->chunks, .before = &b->before, .manifest = &b->manifest};
+    if (b->batch == NULL && (b->batch = malloc(sizeof *b->batch)) == NULL) {
+        return error_set(e, Q_NOMEM, "out of memory for the chunks of a backup");
+    }
     TRY(check_history(b, m, e));
     if (is_lockless(b)) {
         TRY(chunk_store_sync(b->chunks, e)); /* the chunks of an earlier attempt */
@@ -287,38 +291,68 @@ static int store_plain(struct backup *b, uint32_t chunk, const uint8_t *bytes, c
     return 0;
 }
 
-/* Unpacks the N bytes at P into B->plain. */
-static int unpack(struct backup *b, uint32_t chunk, bool is_delta, const void *p, size_t n, size_t *ret_n,
-                  struct error *e)
+/* Adds the plain bytes of PIECE to the batch, under NUMBER. */
+static int unpack_piece(struct backup *b, const struct backup_piece *piece, unsigned number, struct error *e)
 {
-    if (!is_delta) {
-        return chunk_unpack(p, n, b->plain, ret_n, e);
+    uint8_t *plain = b->batch->plain[b->batch->count];
+    size_t n = 0;
+
+    if (piece->is_delta) {
+        const struct previous_chunk *previous = bases_get(&b->bases, piece->chunk);
+
+        if (previous == NULL) {
+            return error_set(e, Q_CONFLICT, "there is no chunk before it");
+        }
+        TRY(delta_unpack(piece->p, piece->n, previous->plain, previous->n, piece->chunk, plain, &n, e));
+    } else {
+        TRY(chunk_unpack(piece->p, piece->n, plain, &n, e));
     }
-    const struct previous_chunk *previous = bases_get(&b->bases, chunk);
-    if (previous == NULL) {
-        return error_set(e, Q_CONFLICT, "there is no chunk before it");
+    chunk_batch_add(b->batch, number, n);
+    return 0;
+}
+
+/* Checks and stores PIECE, which is at position I of the batch. */
+static int store_piece(struct backup *b, const struct backup_piece *piece, unsigned i, struct error *e)
+{
+    const struct chunk_name *name = &b->manifest.chunk[piece->chunk];
+    size_t n = manifest_chunk_bytes(&b->manifest, piece->chunk);
+
+    if (!chunk_name_equal(&b->batch->of[i].name, name)) {
+        return error_set(e, piece->is_delta ? Q_CONFLICT : Q_CORRUPT, "its content has another hash");
     }
-    return delta_unpack(p, n, previous->plain, previous->n, chunk, b->plain, ret_n, e);
+    if (b->batch->of[i].bytes != n) {
+        return error_set(e, Q_CORRUPT, "it has %zu bytes instead of %zu", b->batch->of[i].bytes, n);
+    }
+    if (chunk_store_has(b->chunks, name)) {
+        return 0;
+    }
+    return store_plain(b, piece->chunk, b->batch->plain[i], piece->is_delta ? NULL : piece->p, piece->n, e);
+}
+
+void backup_put_many(struct backup *b, struct backup_piece *pieces, unsigned count)
+{
+    assert(count <= CHUNK_BATCH_MAX);
+    b->batch->count = 0;
+    for (unsigned i = 0; i < count; i++) {
+        bool has = chunk_store_has(b->chunks, &b->manifest.chunk[pieces[i].chunk]);
+
+        pieces[i].failed.code =
+            has ? Q_OK : (enum error_code)unpack_piece(b, &pieces[i], i, &pieces[i].failed);
+    }
+    chunk_batch_name(b->batch);
+    for (unsigned i = 0; i < b->batch->count; i++) {
+        struct backup_piece *piece = &pieces[b->batch->of[i].number];
+
+        piece->failed.code = (enum error_code)store_piece(b, piece, i, &piece->failed);
+    }
 }
 
 int backup_put(struct backup *b, uint32_t chunk, bool is_delta, const void *p, size_t n, struct error *e)
 {
-    const struct chunk_name *name = &b->manifest.chunk[chunk];
-    size_t expected = manifest_chunk_bytes(&b->manifest, chunk), plain = 0;
-    struct chunk_name found;
+    struct backup_piece piece = {.chunk = chunk, .is_delta = is_delta, .p = p, .n = n};
 
-    if (chunk_store_has(b->chunks, name)) {
-        return 0;
-    }
-    TRY(unpack(b, chunk, is_delta, p, n, &plain, e));
-    chunk_name_of(b->plain, plain, &found);
-    if (!chunk_name_equal(&found, name)) {
-        return error_set(e, is_delta ? Q_CONFLICT : Q_CORRUPT, "its content has another hash");
-    }
-    if (plain != expected) {
-        return error_set(e, Q_CORRUPT, "it has %zu bytes instead of %zu", plain, expected);
-    }
-    return store_plain(b, chunk, b->plain, is_delta ? NULL : p, n, e);
+    backup_put_many(b, &piece, 1);
+    return piece.failed.code == Q_OK ? 0 : error_copy(e, &piece.failed);
 }
 
 /* Claims the COUNT files in NAMES, and checks that they are still there. */

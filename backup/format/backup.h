@@ -21,6 +21,7 @@
 #include "backup/format/claims.h"
 #include "base/whole_file.h"
 #include "snapshots/catalog.h"
+#include "snapshots/chunks/chunk_batch.h"
 #include "snapshots/chunks/chunk_store.h"
 #include "snapshots/chunks/delta.h"
 
@@ -47,6 +48,7 @@ struct backup {
     struct manifest manifest; /* of the backup that is being made */
     struct manifest before;   /* the newest intact manifest at backup_begin(); no chunks: there is none */
     struct bases bases;
+    struct chunk_batch *batch; /* NULL until backup_begin() */
     struct buf encoded;
     uint8_t plain[CHUNK_BYTES];
 };
@@ -78,6 +80,16 @@ bool backup_find_missing(const struct backup *b, uint32_t from, uint32_t *ret_ch
  * Q_NOMEM. */
 [[nodiscard]] int backup_put(struct backup *b, uint32_t chunk, bool is_delta, const void *p, size_t n,
                              struct error *e);
+
+struct backup_piece {
+    uint32_t chunk;
+    bool is_delta;
+    const void *p;
+    size_t n;
+    struct error failed; /* the result; code Q_OK if the chunk is stored */
+};
+/* Like backup_put() for each of at most CHUNK_BATCH_MAX pieces, but hashes them together, which is faster. */
+void backup_put_many(struct backup *b, struct backup_piece *pieces, unsigned count);
 /* Computes the sums of the base for a delta of CHUNK (delta.h). The base is the chunk at the same position in
  * the previous backup. Returns false if there is no base, or it is damaged: then fetch the whole chunk. */
 bool backup_base_sums(struct backup *b, uint32_t chunk, uint8_t ret_sums[DELTA_SUMS_BYTES]);

@@ -32,7 +32,7 @@ enum {
     STAY_MS = 20000,
     CONNECTIONS = 4,
     DEPTH = 2,
-    FETCHES = CONNECTIONS * DEPTH,
+    FETCHES = CONNECTIONS * DEPTH + CHUNK_BATCH_MAX,
     CHUNK_TRIES = 4, /* The maximum number of downloads of a snapshot chunk that keeps arriving damaged. */
     TURN_MS = 100,
     RETRY_MS = 100,
@@ -54,6 +54,7 @@ struct fetch {
     bool delta, whole;
     uint32_t chunk;
     unsigned tries;
+    struct buf answer; /* This buffer holds the node's response until the chunk is stored. */
 };
 
 struct copy {
@@ -83,6 +84,9 @@ struct copy {
     /* The next fields hold the state of the download of the snapshot's chunks. */
     struct wire *wire;
     struct fetch fetch[FETCHES];
+    /* The downloaded chunks that wait to be written to the backup in one batch. */
+    struct fetch *arrived[CHUNK_BATCH_MAX];
+    unsigned arrived_count;
     struct retry retry; /* one for all chunks, because they come from one node */
     uint64_t answered_ms, try_at_ms, checked_ms;
     struct pace pace;
@@ -549,30 +553,72 @@ static void try_again(struct copy *c, struct fetch *one, const struct error *why
     c->try_at_ms = now + c->retry.pause_ms;
 }
 
-/* Stores the chunk in REPLY, and finishes or retries its download ONE. */
-static void end_fetch(struct copy *c, struct fetch *one, const struct reply *reply)
+/* Finishes or retries the chunk download ONE, depending on E, the result of storing the chunk. */
+static void end_fetch(struct copy *c, struct fetch *one, struct error *e)
 {
     char hex[CHUNK_HEX];
-    struct error e;
 
-    c->fetched += reply->len;
-    pace_spend(&c->pace, reply->len);
-    int rv = backup_put(c->run.backup, one->chunk, one->delta, reply->body, reply->len, &e);
-    c->answered_ms = clock_ms(); /* the time for storing must not count toward the node's timeout */
-    if (rv == 0) {
+    if (e->code == Q_OK) {
         c->progress.units++;
         c->progress.bytes += manifest_chunk_bytes(&c->run.manifest, one->chunk);
         one->used = false;
         return;
     }
     chunk_name_text(&c->run.manifest.chunk[one->chunk], hex);
-    error_wrap(&e, "chunk %" PRIu32 " (%s) from node %" PRIu64, one->chunk, hex, c->id);
-    if ((rv == Q_CORRUPT || rv == Q_CONFLICT) && ++one->tries < CHUNK_TRIES) {
+    error_wrap(e, "chunk %" PRIu32 " (%s) from node %" PRIu64, one->chunk, hex, c->id);
+    if ((e->code == Q_CORRUPT || e->code == Q_CONFLICT) && ++one->tries < CHUNK_TRIES) {
         one->whole = true;
-        try_again(c, one, &e);
+        try_again(c, one, e);
     } else {
-        c->failed = e;
+        c->failed = *e;
     }
+}
+
+static void store_arrived(struct copy *c)
+{
+    struct backup_piece pieces[CHUNK_BATCH_MAX];
+
+    if (c->arrived_count == 0) {
+        return;
+    }
+    for (unsigned i = 0; i < c->arrived_count; i++) {
+        const struct fetch *one = c->arrived[i];
+
+        pieces[i] = (struct backup_piece){
+            .chunk = one->chunk, .is_delta = one->delta, .p = one->answer.data, .n = one->answer.len};
+    }
+    backup_put_many(c->run.backup, pieces, c->arrived_count);
+    c->answered_ms = clock_ms(); /* the time for storing must not count toward the node's timeout */
+    for (unsigned i = 0; i < c->arrived_count; i++) {
+        end_fetch(c, c->arrived[i], &pieces[i].failed);
+    }
+    c->arrived_count = 0;
+}
+
+static void take_chunk(struct copy *c, struct fetch *one, const struct reply *reply)
+{
+    c->answered_ms = clock_ms();
+    c->fetched += reply->len;
+    pace_spend(&c->pace, reply->len);
+    buf_clear(&one->answer);
+    buf_put_bytes(&one->answer, reply->body, reply->len);
+    if (buf_check(&one->answer, "a chunk", &c->failed) == 0) {
+        c->arrived[c->arrived_count++] = one;
+    }
+    if (c->arrived_count == CHUNK_BATCH_MAX) {
+        store_arrived(c);
+    }
+}
+
+/* True if another chunk is likely to arrive soon: a request is in flight, and the node answered recently. */
+static bool expects_more(const struct copy *c)
+{
+    unsigned sent = 0;
+
+    for (unsigned i = 0; i < FETCHES; i++) {
+        sent += c->fetch[i].used && !c->fetch[i].waiting;
+    }
+    return sent > c->arrived_count && clock_ms() - c->answered_ms < TURN_MS;
 }
 
 /* True if the node refuses connections, or has been silent for as long as a request may take. */
@@ -593,7 +639,7 @@ static void on_done(void *ctx, unsigned, void *tag, const struct reply *reply, c
     } else if (reply == NULL) {
         try_again(c, one, why);
     } else if (reply->status == 200) {
-        end_fetch(c, one, reply);
+        take_chunk(c, one, reply);
     } else {
         error_set(&e, reply->status == 404 ? Q_NOT_FOUND : Q_IO,
                   "node %" PRIu64 " does not give chunk %" PRIu32 ": status %d: %s", c->id, one->chunk,
@@ -623,7 +669,7 @@ static struct fetch *next_fetch(struct copy *c)
         return NULL;
     }
     c->run.next = chunk + 1;
-    *unused = (struct fetch){.used = true, .waiting = true, .chunk = chunk};
+    *unused = (struct fetch){.used = true, .waiting = true, .chunk = chunk, .answer = unused->answer};
     return unused;
 }
 
@@ -713,7 +759,9 @@ static int fetch_chunks(struct chunk_source *source, struct backup_run *, struct
                                        .ctx = c};
     int rv = endpoints_add(&one, c->url, e);
 
-    memset(c->fetch, 0, sizeof c->fetch);
+    for (unsigned i = 0; i < FETCHES; i++) {
+        c->fetch[i] = (struct fetch){.answer.max = SIZE_MAX};
+    }
     c->retry = (struct retry){.is_repeatable = true, .endpoints = 1, .pause_max_ms = RETRY_MS};
     c->try_at_ms = 0;
     c->answered_ms = clock_ms();
@@ -732,8 +780,15 @@ static int fetch_chunks(struct chunk_source *source, struct backup_run *, struct
         if (rv == 0) {
             rv = wire_poll(c->wire, TURN_MS, e);
         }
+        if (!expects_more(c)) {
+            store_arrived(c);
+        }
         check_alive(c);
         reporter_step(c->config->reporter, c->progress);
+    }
+    store_arrived(c);
+    for (unsigned i = 0; i < FETCHES; i++) {
+        buf_close(&c->fetch[i].answer);
     }
     reporter_end(c->config->reporter);
     wire_free(c->wire);

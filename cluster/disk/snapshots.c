@@ -175,12 +175,12 @@ static int name_on_thread(struct snapshots *s)
         if (s->forgets_names) {
             in_place_forget_names(s->in_place);
         }
-        if ((s->plain = malloc(CHUNK_BYTES)) == NULL) {
+        if ((s->batch = calloc(1, sizeof *s->batch)) == NULL) {
             return error_set(&s->error, Q_NOMEM, "out of memory for a snapshot");
         }
         TRY(in_place_add(s->in_place, s->held.path, s->held.bytes, s->spare, &s->naming.number, &s->error));
     }
-    TRY(naming_step(&s->naming, s->plain, &s->error));
+    TRY(naming_step(&s->naming, s->batch, &s->error));
     return s->naming.named < s->naming.chunks
                ? 0
                : in_place_publish(s->in_place, s->naming.number, &s->head, &s->error);
@@ -271,8 +271,8 @@ static bool refuse_loan(struct snapshots *s, const struct error *why)
 static void become_idle(struct snapshots *s)
 {
     snapshots_release(s);
-    free(s->plain);
-    s->plain = NULL;
+    free(s->batch);
+    s->batch = NULL;
     s->phase = SNAPSHOTS_IDLE;
 }
 
@@ -603,7 +603,7 @@ void snapshots_free(struct snapshots *s)
     if (s != NULL) {
         store_watch_pages(s->context->store, NULL, NULL);
         in_place_close(s->in_place);
-        free(s->plain);
+        free(s->batch);
         catalog_close(s->catalog);
         chunk_store_close(s->chunks);
         s->magic = 0;

@@ -117,7 +117,7 @@ struct snapshots {
     struct env_work work;
     bool insists; /* true if the hold that WORK takes may stop long reads */
     struct naming naming;
-    uint8_t *plain; /* one chunk, during NAMING */
+    struct chunk_batch *batch; /* during NAMING */
     struct manifest head;
     uint64_t spare; /* bytes that stay free */
     struct store_snapshot held;

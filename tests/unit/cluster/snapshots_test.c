@@ -235,7 +235,7 @@ TEST_CASE_WITH(the_file_is_held_only_for_the_first_step, set_up, tear_down)
     want_and_run_ms(2000);
     assert_int_equal(scene.done, 1);
     assert_int_equal(scene.store.releases, 1);
-    assert_int_equal(scene.held_bytes, NAMING_STEP_CHUNKS * CHUNK_BYTES);
+    assert_int_equal(scene.held_bytes, CHUNK_BATCH_MAX * CHUNK_BYTES);
     assert_false(scene.compactor.held);
     assert_int_equal(snapshots_find(scene.snapshots, 70)->index, 70);
     assert_int_equal(snapshots_find(scene.snapshots, 70)->chunks, 21);

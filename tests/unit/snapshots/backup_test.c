@@ -208,6 +208,31 @@ RIG_TEST(a_chunk_that_is_not_what_the_manifest_says_is_not_kept)
     buf_close(&encoded);
 }
 
+RIG_TEST(of_chunks_that_are_put_together_only_the_bad_ones_are_refused)
+{
+    struct backup_piece pieces[CHUNK_BATCH_MAX];
+    struct buf encoded[CHUNK_BATCH_MAX];
+
+    begin(r, &snapshot, 10, 0);
+    for (uint32_t i = 0; i < CHUNK_BATCH_MAX; i++) {
+        buf_init(&encoded[i], CHUNK_ENCODED_MAX);
+        must(chunk_encode(snapshot.p + (size_t)i * CHUNK_BYTES, CHUNK_BYTES, &encoded[i], &e), &e);
+        pieces[i] = (struct backup_piece){.chunk = i, .p = encoded[i].data, .n = encoded[i].len};
+    }
+    pieces[1].n--;
+    pieces[4].chunk = 15;
+
+    backup_put_many(b, pieces, CHUNK_BATCH_MAX);
+
+    for (uint32_t i = 0; i < CHUNK_BATCH_MAX; i++) {
+        assert_int_equal(pieces[i].failed.code, i == 1 || i == 4 ? Q_CORRUPT : Q_OK);
+        buf_close(&encoded[i]);
+    }
+    assert_int_equal(backups_copy(r, b, &m, UINT32_MAX), 20 - (CHUNK_BATCH_MAX - 2));
+    commit();
+    assert_true(backups_restore(r, 10, &snapshot));
+}
+
 /* M is not begun. */
 static void expect_refused(struct rig *r, enum error_code code, const char *text)
 {

@@ -229,3 +229,20 @@ SCENE_TEST(a_reader_may_outlive_the_node)
 
     assert_int_equal(read_first_chunk(s, 1), Q_CLOSED);
 }
+
+SCENE_TEST(each_message_of_a_vector_gets_the_hash_that_openssl_gives)
+{
+    static const size_t lengths[SHA256_VECTOR_MAX] = {64, 0, 128, 192, 8192, 64, 4096, CHUNK_BYTES};
+    uint8_t hashes[SHA256_VECTOR_MAX][CHUNK_NAME_BYTES];
+    struct chunk_name name;
+
+    for (unsigned count = 1; count <= SHA256_VECTOR_MAX; count++) {
+        size_t n = lengths[count - 1];
+
+        sha256_vector(s->now.p + 1, n, count, hashes);
+        for (size_t i = 0; i < count; i++) {
+            chunk_name_of(s->now.p + 1 + i * n, n, &name);
+            assert_memory_equal(hashes[i], name.sha256, CHUNK_NAME_BYTES);
+        }
+    }
+}

@@ -9,12 +9,12 @@
 static inline uint32_t publish_added(struct in_place *set, uint64_t number, uint64_t bytes,
                                      const struct manifest *head)
 {
-    static uint8_t plain[CHUNK_BYTES];
+    static struct chunk_batch batch;
     struct naming naming = {.set = set, .number = number, .chunks = (uint32_t)manifest_chunks_of(bytes)};
     struct error e;
 
     while (naming.named < naming.chunks) {
-        assert_int_equal(naming_step(&naming, plain, &e), 0);
+        assert_int_equal(naming_step(&naming, &batch, &e), 0);
     }
     assert_int_equal(in_place_publish(set, number, head, &e), 0);
     return naming.hashed;
