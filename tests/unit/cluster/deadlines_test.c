@@ -126,6 +126,7 @@ CLUSTER_TEST(what_nobody_waits_for_is_not_begun, set_up)
     expect_failed(&client.d, Q_TIMEOUT, "nothing was done");
     assert_in_range(sim_now_us(cluster.sim) - from, 0, SECOND);
     stop_disks_of_followers(false);
+    client.c.request.abandoned = client.d.request.abandoned = NULL;
 
     expect_shown(&client.a, "put 1");
     expect_shown(ask_get(&client.c, cluster_settled(), "c"), "none");

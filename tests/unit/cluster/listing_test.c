@@ -20,6 +20,7 @@ static struct {
 static void lower_limits(UNUSED struct group_node *node, struct replica_config *config)
 {
     config->transaction_turn_ms = LOCK_LIMIT_MS;
+    config->election_ms = 20 * LOCK_LIMIT_MS; /* the leader stays one while it is cut off */
     config->split_bytes = SPLIT_BYTES;
 }
 
