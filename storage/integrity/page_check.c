@@ -13,6 +13,9 @@
 #include "storage/sqlite/page_vfs.h"
 #include "storage/sqlite/statement.h"
 #include "storage/sqlite/vfs_layer.h"
+#include "storage/sqlite/wal_chain.h"
+#include "storage/sqlite/wal_index.h"
+#include "storage/sqlite/wal_sums.h"
 
 enum {
     PIECE_PAGES = 64,
@@ -31,11 +34,13 @@ struct check {
     const struct connection_place *place;
     const struct store_config *config; /* NULL if only the pages are checked */
     bool only_blank;                   /* no other page counts as bad */
+    struct buf in_wal;                 /* sorted u32: the pages that the WAL replaces, once they are known */
     /* What walk() finds. */
     uint64_t bytes;
     bool encrypted, uses_wal;
     bool has_wrong_sum; /* true if a page that fails has a checksum at all */
     struct page_check_pages bad;
+    uint64_t torn; /* of the bad pages that are not blank, those in IN_WAL */
 };
 
 /* ---- pages ---- */
@@ -59,6 +64,19 @@ static int open_file(const struct connection_place *place, bool writes, sqlite3 
     return 0;
 }
 
+static int compare_pages(const void *a, const void *b)
+{
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+static bool is_in_wal(const struct check *c, uint32_t number)
+{
+    return c->in_wal.len > 0 && bsearch(&number, c->in_wal.data, c->in_wal.len / sizeof number, sizeof number,
+                                        compare_pages) != NULL;
+}
+
 static void check_page(struct check *c, uint8_t *page, uint64_t number)
 {
     struct page_check_pages *bad = &c->bad;
@@ -71,6 +89,8 @@ static void check_page(struct check *c, uint8_t *page, uint64_t number)
     c->has_wrong_sum = c->has_wrong_sum || !page_sum_is_absent(page);
     if (page_sum_is_blank(page)) {
         bad->blank++;
+    } else if (is_in_wal(c, (uint32_t)number)) {
+        c->torn++;
     } else if (bad->count - bad->blank < BITS_TRIED_MAX && bad->flipped == 0 &&
                page_sum_one_bit(page, number)) {
         bad->flipped = number;
@@ -141,6 +161,49 @@ static int walk(struct check *c, bool renew, struct error *e)
     return rv;
 }
 
+/* Fills C->in_wal. If the WAL cannot be read, it replaces no page. */
+static void list_wal_pages(struct check *c)
+{
+    uint8_t header[WAL_FRAME_HEADER_BYTES];
+    sqlite3_file *file, *wal = NULL;
+    struct error ignored;
+    int64_t version;
+    sqlite3 *db;
+
+    if (open_file(c->place, true, &db, &file, &ignored) != 0) {
+        return;
+    }
+    if (statement_ask(db, "PRAGMA schema_version", NULL, &version, &ignored) == 0 &&
+        sqlite3_file_control(db, "main", SQLITE_FCNTL_JOURNAL_POINTER, (void *)&wal) == SQLITE_OK) {
+        for (uint64_t at = wal_index_last_commit(db).frames;
+             at > 0 && wal->pMethods->xRead(wal, header, sizeof header, wal_frame_offset(at)) == SQLITE_OK;
+             at--) {
+            buf_put_bytes(&c->in_wal, &(uint32_t){wal_frame_page(header)}, sizeof(uint32_t));
+        }
+    }
+    sqlite3_close(db);
+    if (c->in_wal.len > 0) {
+        qsort(c->in_wal.data, c->in_wal.len / sizeof(uint32_t), sizeof(uint32_t), compare_pages);
+    }
+}
+
+/* Counts the pages that fail. A power cut during a checkpoint tears pages, but the WAL still has those. */
+static int find_bad_pages(struct check *c, struct error *e)
+{
+    int rv = walk(c, false, e);
+
+    c->in_wal.max = SIZE_MAX;
+    if (rv == 0 && c->uses_wal && c->bad.count > c->bad.blank) {
+        list_wal_pages(c);
+    }
+    if (c->in_wal.len > 0) {
+        c->bad = (struct page_check_pages){};
+        rv = walk(c, false, e);
+    }
+    buf_close(&c->in_wal);
+    return rv;
+}
+
 /* Fails if the pages alone prove damage (step 1). */
 static int check_bytes(const struct check *c, struct error *e)
 {
@@ -148,7 +211,7 @@ static int check_bytes(const struct check *c, struct error *e)
         return error_set(e, Q_CORRUPT, "page %" PRIu64 " of %s fails its checksum: one bit has changed",
                          c->bad.flipped, c->place->name);
     }
-    if (c->encrypted && c->bad.count > c->bad.blank) {
+    if (c->encrypted && c->bad.count > c->bad.blank + c->torn) {
         return error_set(e, Q_CORRUPT,
                          "page %" PRIu64 " of %s fails its checksum: the encrypted file is damaged; " ADVICE,
                          c->bad.first, c->place->name);
@@ -249,7 +312,7 @@ static int check_rest(const struct check *c, sqlite3 *db, struct error *e)
     if (rv != 0) {
         return rv;
     }
-    return c->bad.count == 1 && c->bad.blank == 0 ? check_lone_page(c, db, has_sum, e) : 0;
+    return c->bad.count == 1 && c->bad.blank + c->torn == 0 ? check_lone_page(c, db, has_sum, e) : 0;
 }
 
 /* Reads through the WAL, if there is one, and leaves it as it is. */
@@ -290,7 +353,7 @@ int page_check(const struct connection_place *plain, const struct store_config *
     char line[LINE_MAX_BYTES];
     sqlite3 *db = NULL;
 
-    TRY(walk(&c, false, e));
+    TRY(find_bad_pages(&c, e));
     TRY(check_bytes(&c, e));
     if (config->say != NULL) {
         shorten_printf(line, sizeof line,

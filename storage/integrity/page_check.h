@@ -4,6 +4,8 @@
  *
  * Releases before COMMAND_VERSION_3 left blank pages without a checksum, including pages that are in use.
  *
+ * Steps 1 and 3 pass over a page that the WAL replaces: a power cut during a checkpoint may have torn it.
+ *
  *   1. A page that matches its checksum except for one bit is damaged; a page from the WAL has no checksum
  *      that could match. In an encrypted file, which no other program writes, every failing page that is not
  *      blank is damaged.

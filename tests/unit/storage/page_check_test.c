@@ -110,6 +110,21 @@ KIT_TEST(a_look_at_a_wal_of_empty_entries_does_no_harm_to_a_doubted_database, fi
     expect_as_it_was(k, &was);
 }
 
+KIT_TEST(a_page_that_a_power_cut_tore_in_a_checkpoint_is_no_damage, fill)
+{
+    kit_reopen(k);
+    RUN(k, "CREATE TABLE new (x)");
+    struct store_position was = kit_position(k);
+    kill_store(k);
+    FILE *file = fopen(k->path, "r+be");
+    assert_int_equal(fseek(file, 3584, SEEK_SET), 0); /* the last sector of page 1 */
+    assert_int_equal(fprintf(file, "%512s", "torn"), 512);
+    assert_int_equal(fclose(file), 0);
+
+    k->config.doubted = true; /* as for quorate recover */
+    expect_as_it_was(k, &was);
+}
+
 KIT_TEST(a_vacuum_of_a_stopped_nodes_file_does_no_harm, fill)
 {
     struct store_position was = kit_position(k);
