@@ -644,7 +644,7 @@ static void on_done(void *ctx, unsigned, void *tag, const struct reply *reply, c
         error_set(&e, reply->status == 404 ? Q_NOT_FOUND : Q_IO,
                   "node %" PRIu64 " does not give chunk %" PRIu32 ": status %d: %s", c->id, one->chunk,
                   reply->status, SHORTENED_N(reply->body, reply->len, 300));
-        if (retry_judge(reply->status, false) != Q_OK) {
+        if (retry_judge(reply->status, true, false) != Q_OK) {
             try_again(c, one, &e);
         } else {
             c->failed = e;

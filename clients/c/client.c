@@ -454,7 +454,7 @@ static int client_judge(const struct client_request *request, const struct clien
                         struct error *e)
 {
     bool unknown = client_says_unknown(&response->body);
-    enum error_code code = retry_judge(response->status, unknown);
+    enum error_code code = retry_judge(response->status, response->reason != 0, unknown);
     char words[ERROR_TEXT_MAX];
 
     if (unknown && only_reads(request)) {
@@ -462,6 +462,7 @@ static int client_judge(const struct client_request *request, const struct clien
     }
     if (code != Q_OK) {
         client_words(&response->body, words, sizeof words);
+        code = only_reads(request) ? Q_NO_LEADER : code;
         error_set(e, code, "%s: %s", response->endpoint, words[0] != 0 ? words : "not available");
         error_because(e, unknown ? 0 : response->reason, 0);
     }
@@ -768,6 +769,7 @@ static int attempt_checked(struct client *c, const struct client_request *asked,
     uint64_t begun_ms = clock_ms(), left_ms = time_left(round, begun_ms);
 
     response->status = 0;
+    c->resent = false;
     TRY(checks ? check_node(c, asked, endpoint, left_ms, ret_failed, e) : 0);
     left_ms = clock_ms() - begun_ms > RETRY_ATTEMPT_LEAST_MS ? time_left(round, clock_ms()) : left_ms;
     c->resent = false;
@@ -781,7 +783,8 @@ static int attempt_checked(struct client *c, const struct client_request *asked,
 static bool may_continue(struct client *c, const struct client_request *request, struct round *round,
                          const struct client_response *response, uint64_t asked_ms)
 {
-    if (is_patient_read(c, request) && response->status == 0 && response->attempts < c->endpoints.count) {
+    if (is_patient_read(c, request) && response->status == 0 &&
+        round->retry.attempts + 1 < c->endpoints.count) {
         /* Restart the timeout for the next node, because this one may have run the query for a long time
          * before it failed. */
         round->retry.deadline_ms = clock_ms() + c->timeout_ms;
@@ -841,12 +844,13 @@ static int call(struct client *c, const struct client_request *asked, struct cli
         if (asked->wait_ms > 0) {
             request.wait_ms = wait_until_ms > now ? wait_until_ms - now : 1;
         }
-        response->attempts++;
         int rv = attempt_checked(c, asked, &request, endpoint, &round, response, &failed, &why);
+
+        response->attempts += 1U + c->resent;
         if (rv == 0) {
             round.retry.may_have_run |= c->resent;
             TRY(check_body(response, e));
-            return retry_check_response(&round.retry, response->reason, e);
+            return retry_check_response(&round.retry, response->status, response->reason, e);
         }
         bool continues = rv != Q_MISMATCH && may_continue(c, &request, &round, response, now);
         if (rv == Q_MISMATCH || asked->policy == CLIENT_PROBE) {

@@ -120,7 +120,7 @@ struct client_response {
     uint64_t number;
     char etag[64]; /* the answer's ETag, or "" */
     char endpoint[ENDPOINT_MAX];
-    unsigned attempts;
+    unsigned attempts; /* including those that libcurl has made by itself */
     /* A temporary file that holds the response's body if that is too large for memory; otherwise NULL. */
     FILE *file;
     /* The remaining fields are private to this module. */

@@ -179,7 +179,8 @@ static bool has_no_leader(const struct transfer *t)
 /* Explains a response with an error status. Returns false if it is final. */
 static bool refused(struct transfer *t, const char *endpoint, struct retry_attempt *failed, struct error *e)
 {
-    enum error_code verdict = retry_judge(status_of(t), client_says_unknown(&t->answer));
+    enum error_code verdict =
+        retry_judge(status_of(t), client_reason(t->curl) != 0, client_says_unknown(&t->answer));
     char words[ERROR_TEXT_MAX];
 
     client_words(&t->answer, words, sizeof words);
@@ -290,7 +291,7 @@ static int ask_in_turn(struct transfer *t, struct error *e)
         }
         clock_pause(retry.pause_ms);
     }
-    TRY(retry_check_response(&retry, why.reason, e));
+    TRY(retry_check_response(&retry, status_of(t), why.reason, e));
     return why.code == Q_OK ? 0 : error_copy(e, &why);
 }
 

@@ -152,7 +152,8 @@ static int refusal(const struct calls *c, long status, int reason, struct error 
     const char *text = (const char *)c->answer.data, *error = strstr(text, "\"error\":\"");
     /* A program cannot retry a statement on another node itself, so a fault of one node is not final either.
      */
-    bool may_pass = retry_judge(status, false) != Q_OK || status == 408 || status == 500 || status == 501 ||
+    bool may_pass = retry_judge(status, reason != 0, false) != Q_OK || status == 408 || status == 500 ||
+                    status == 501 ||
                     error_is_retryable_if_idempotent(&(struct error){.code = (enum error_code)reason});
 
     if (status == 401 || reason == Q_DENIED) {
@@ -245,7 +246,7 @@ static int repeat(struct calls *c, const char *target, bool writes, long bytes, 
 
         if (rv != Q_UNKNOWN && rv != Q_NO_LEADER && rv != Q_INVALID) {
             was_denied = rv == Q_DENIED;
-            TRY(retry_check_response(&retry, rv, e));
+            TRY(retry_check_response(&retry, 0, rv, e));
             return rv == 0 ? 0 : error_copy(e, &why);
         }
         /* Once a node has responded, the settings are right, and libcurl may have sent the request on a kept

@@ -12,10 +12,10 @@ enum {
     VACANT_PROOF = 2,
 };
 
-enum error_code retry_judge(long status, bool says_unknown)
+enum error_code retry_judge(long status, bool is_from_node, bool says_unknown)
 {
-    /* 502 and 504 come from a proxy, which may have passed the request on. */
-    if (says_unknown || status == 502 || status == 504) {
+    /* A proxy may have passed the request on. */
+    if (says_unknown || status == 502 || status == 504 || (status == 503 && !is_from_node)) {
         return Q_UNKNOWN;
     }
     return status == 503 || status == 429 ? Q_NO_LEADER : Q_OK;
@@ -66,12 +66,18 @@ bool retry_after(struct retry *r, struct retry_attempt a, uint64_t now_ms, struc
     return !is_vacant(r, a.contact) && !is_last && !has_expired && !is_over && r->attempts != r->attempts_max;
 }
 
-int retry_check_response(const struct retry *r, int reason, struct error *e)
+int retry_check_response(const struct retry *r, long status, int reason, struct error *e)
 {
-    if (retry_is_unknown(r) && reason == Q_NO_SPACE) {
+    const char *found = reason == Q_NO_SPACE ? "found a full disk" : "been refused";
+    bool is_from_proxy = status >= 400 && reason == 0;
+
+    if (r->writes && is_from_proxy && status == 500) {
+        return error_set(e, Q_UNKNOWN, "the outcome is unknown: a proxy has failed with status 500");
+    }
+    if (retry_is_unknown(r) && (reason == Q_NO_SPACE || reason == Q_DENIED || is_from_proxy)) {
         return error_set(e, Q_UNKNOWN,
-                         "the outcome is unknown: an earlier attempt had no response, and the retry has "
-                         "found a full disk");
+                         "the outcome is unknown: an earlier attempt had no response, and the retry has %s",
+                         found);
     }
     return 0;
 }

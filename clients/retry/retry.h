@@ -60,19 +60,20 @@ struct retry {
     uint64_t backoff_ms, unknown_since_ms;
 };
 
-/* Judges a response with the HTTP STATUS. SAYS_UNKNOWN is true if the node says that it does not know the
- * outcome. Returns Q_NO_LEADER if the request was not executed and may succeed later, Q_UNKNOWN if it may
- * have been executed, and otherwise Q_OK: the response is final. */
-enum error_code retry_judge(long status, bool says_unknown);
+/* Judges a response with the HTTP STATUS. IS_FROM_NODE is true if it has a node's error reason, and
+ * SAYS_UNKNOWN if the node says that it does not know the outcome. Returns Q_NO_LEADER if the request was not
+ * executed and may succeed later, Q_UNKNOWN if it may have been executed, and otherwise Q_OK: the response is
+ * final. */
+enum error_code retry_judge(long status, bool is_from_node, bool says_unknown);
 
 /* Records the attempt A, which has failed at NOW_MS. Returns true if the caller should wait r->pause_ms, and
  * send the request to r->current. E must be the same in each call: it keeps the error to report. */
 [[nodiscard]] bool retry_after(struct retry *r, struct retry_attempt a, uint64_t now_ms, struct error *e);
 
-/* Checks a final response with the error REASON (0: none). Errors: Q_UNKNOWN if it does not settle the
- * outcome: a full disk cannot record that it has refused a write, so an earlier attempt may still arrive and
- * succeed. */
-[[nodiscard]] int retry_check_response(const struct retry *r, int reason, struct error *e);
+/* Checks a final response with the HTTP STATUS (0: unknown) and the node's error REASON (0: none). Errors:
+ * Q_UNKNOWN if it does not settle the outcome. A proxy and the check of a login know
+ * nothing of an earlier attempt, and a full disk cannot record that it has refused the write. */
+[[nodiscard]] int retry_check_response(const struct retry *r, long status, int reason, struct error *e);
 
 /* True if the request is a write that may have been executed. */
 static inline bool retry_is_unknown(const struct retry *r)

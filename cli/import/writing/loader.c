@@ -91,7 +91,7 @@ static bool loader_judge(const struct loader_job *job, const struct reply *reply
         return false;
     }
     json_t *root = json_loadb(reply->body, reply->len, 0, NULL);
-    enum error_code code = retry_judge(reply->status, json_object_get(root, "outcome") != NULL);
+    enum error_code code = retry_judge(reply->status, true, json_object_get(root, "outcome") != NULL);
 
     json_decref(root);
     /* The node's timeout is shorter than the loader's. */

@@ -153,12 +153,15 @@ TEST_CASE(a_full_disk_does_not_settle_an_unknown_outcome)
     static const struct {
         struct retry retry;
         const char *letters;
-        int reason, code;
+        int status, reason, code;
     } rows[] = {
-        {{KEYED, .endpoints = 1}, "c", Q_NO_SPACE, Q_UNKNOWN},
-        {{KEYED, .endpoints = 1}, "c", Q_CONFLICT, Q_OK},
-        {{KEYED, .endpoints = 1}, "rn", Q_NO_SPACE, Q_OK},
-        {{READ, .endpoints = 1}, "c", Q_NO_SPACE, Q_OK},
+        {{KEYED, .endpoints = 1}, "c", 507, Q_NO_SPACE, Q_UNKNOWN},
+        {{KEYED, .endpoints = 1}, "c", 401, Q_DENIED, Q_UNKNOWN},
+        {{KEYED, .endpoints = 1}, "c", 403, 0, Q_UNKNOWN},
+        {{KEYED, .endpoints = 1}, "c", 200, 0, Q_OK},
+        {{KEYED, .endpoints = 1}, "c", 409, Q_CONFLICT, Q_OK},
+        {{KEYED, .endpoints = 1}, "rn", 507, Q_NO_SPACE, Q_OK},
+        {{READ, .endpoints = 1}, "c", 507, Q_NO_SPACE, Q_OK},
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -167,7 +170,7 @@ TEST_CASE(a_full_disk_does_not_settle_an_unknown_outcome)
         struct error e;
 
         play(&r, rows[i].letters, trace, &e);
-        assert_int_equal(retry_check_response(&r, rows[i].reason, &e), rows[i].code);
+        assert_int_equal(retry_check_response(&r, rows[i].status, rows[i].reason, &e), rows[i].code);
     }
 }
 
@@ -183,6 +186,7 @@ TEST_CASE(a_status_is_final_unless_another_attempt_may_succeed)
                 {503, true, Q_UNKNOWN}};
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        assert_int_equal(retry_judge(rows[i].status, rows[i].says_unknown), rows[i].code);
+        assert_int_equal(retry_judge(rows[i].status, true, rows[i].says_unknown), rows[i].code);
     }
+    assert_int_equal(retry_judge(503, false, false), Q_UNKNOWN);
 }
