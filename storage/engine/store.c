@@ -609,8 +609,13 @@ static void say_sqlite(const struct store *s, uint64_t index, const struct error
     if (failure == NULL) {
         shorten_printf(line, sizeof line, "sqlite_changed version=%s index=%" PRIu64, version, index);
     } else {
+        struct error why = *failure; /* becomes one quoted value */
+
+        for (char *at = why.text; (at = strpbrk(at, "\"\r\n")) != NULL;) {
+            *at = *at == '"' ? '`' : ' ';
+        }
         shorten_printf(line, sizeof line, "sqlite_kept version=%s index=%" PRIu64 " error=\"%s\"", version,
-                       index, failure->text);
+                       index, why.text);
     }
     if (s->config.say != NULL) {
         s->config.say(s->config.say_ctx, line);

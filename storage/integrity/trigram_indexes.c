@@ -59,8 +59,7 @@ int trigram_indexes_find(sqlite3 *db, struct buf *names, struct error *e)
     return rv != 0 ? rv : buf_check(names, "the names of tables", e);
 }
 
-/* The 1 extends a check to external content. Returns SQLite's code. */
-static int run_command(sqlite3 *db, const char *table, const char *command)
+int full_text_command(sqlite3 *db, const char *table, const char *command)
 {
     char *sql =
         sqlite3_mprintf("INSERT INTO main.\"%w\" (\"%w\", rank) VALUES (%Q, 1)", table, table, command);
@@ -72,7 +71,7 @@ static int run_command(sqlite3 *db, const char *table, const char *command)
 
 static int check_table(sqlite3 *db, const char *table, bool rebuilds, struct error *e)
 {
-    int rc = run_command(db, table, "integrity-check");
+    int rc = full_text_command(db, table, "integrity-check");
 
     if (rc == SQLITE_CORRUPT_VTAB && !rebuilds) {
         return error_set(e, Q_SQL,
@@ -81,7 +80,7 @@ static int check_table(sqlite3 *db, const char *table, bool rebuilds, struct err
                          sqlite3_libversion(), SHORTENED(table, 100));
     }
     if (rc == SQLITE_CORRUPT_VTAB) {
-        rc = run_command(db, table, "rebuild");
+        rc = full_text_command(db, table, "rebuild");
     }
     return rc == SQLITE_OK ? 0 : sql_error(db, rc, table, e);
 }

@@ -17,4 +17,8 @@
 /* Rebuilds the indexes that fail this check, which changes the digest. Errors: SQLite's. */
 [[nodiscard]] int trigram_indexes_rebuild(sqlite3 *db, struct error *e);
 
+/* Gives the FTS5 table TABLE a COMMAND such as "rebuild". An "integrity-check" includes external content.
+ * Returns SQLite's code. */
+int full_text_command(sqlite3 *db, const char *table, const char *command);
+
 #endif

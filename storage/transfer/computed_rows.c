@@ -6,6 +6,7 @@
 #include "storage/integrity/computed_indexes.h"
 #include "storage/sqlite/statement.h"
 #include "storage/statement/token.h"
+#include "storage/transfer/external_indexes.h"
 #include "storage/transfer/stored_columns.h"
 
 enum { SHOWN_BYTES = 80 };
@@ -24,6 +25,12 @@ static const char keys_sql[] =
     " temp.pragma_table_xinfo(?1) WHERE name = k.\"from\" COLLATE NOCASE AND hidden IN (2, 2 + ?2)) OR EXISTS"
     " (SELECT 1 FROM temp.pragma_table_xinfo(k.\"table\") WHERE name = k.\"to\" COLLATE NOCASE AND"
     " hidden IN (2, 2 + ?2)) ORDER BY k.id, k.seq";
+
+struct renewal {
+    const struct schema_list *list;
+    struct buf *tables; /* the names of those with new values; NULL if no row may change */
+    struct buf indexes; /* see external_indexes.h */
+};
 
 static int no_memory(struct error *e)
 {
@@ -150,15 +157,18 @@ static int renew_columns(sqlite3 *db, const char *table, struct error *e)
     return rv;
 }
 
-/* RENEWED is NULL if no row may change. */
-static int check_columns(sqlite3 *db, const struct schema_object *table, struct buf *renewed, struct error *e)
+static int check_columns(sqlite3 *db, const struct schema_object *table, struct renewal *r, struct error *e)
 {
+    struct buf *renewed = r->tables;
     bool is_enforced = false;
 
     TRY(has_row(db, sqlite3_mprintf(enforced_sql, table->name, table->name), &is_enforced, e));
     int rv = is_enforced ? stored_columns_check(db, table, e) : 0;
     if (rv != Q_MISMATCH || renewed == NULL) {
         return rv;
+    }
+    if (renewed->len == 0) {
+        TRY(external_indexes_record(db, r->list, &r->indexes, e));
     }
     buf_printf(renewed, "%s%s", renewed->len > 0 ? ", " : "", table->name);
     TRY(buf_check(renewed, "the names of tables", e));
@@ -168,7 +178,6 @@ static int check_columns(sqlite3 *db, const struct schema_object *table, struct 
 
 /* ---- all tables ---- */
 
-/* The text becomes one quoted value of a line in the log. */
 static int blame_table(const char *table, struct error *e)
 {
     const struct error why = *e;
@@ -176,22 +185,21 @@ static int blame_table(const char *table, struct error *e)
     if (why.code != Q_SQL && why.code != Q_MISMATCH) {
         return (int)why.code;
     }
-    error_set(e, Q_SQL, "table %s, with SQLite %s: %s", SHORTENED(table, 60), sqlite3_libversion(),
-              SHORTENED(why.text, 200));
-    for (char *at = e->text; (at = strpbrk(at, "\"\r\n")) != NULL;) {
-        *at = *at == '"' ? '`' : ' ';
-    }
-    return Q_SQL;
+    return error_set(e, Q_SQL, "table %s, with SQLite %s: %s", SHORTENED(table, 60), sqlite3_libversion(),
+                     SHORTENED(why.text, 200));
 }
 
-static int check_tables(sqlite3 *db, const struct schema_list *list, struct buf *renewed, struct error *e)
+static int check_tables(sqlite3 *db, struct renewal *r, struct error *e)
 {
+    const struct schema_list *list = r->list;
+    const struct buf *renewed = r->tables;
+
     for (size_t i = 0; i < list->count; i++) {
         const struct schema_object *table = &list->object[i];
         size_t before = renewed != NULL ? renewed->len : 0;
 
         if (table->kind == SCHEMA_TABLE &&
-            (check_columns(db, table, renewed, e) ||
+            (check_columns(db, table, r, e) ||
              check_conditions(db, table, renewed != NULL && renewed->len > before, e))) {
             return blame_table(table->name, e);
         }
@@ -204,17 +212,19 @@ static int check_tables(sqlite3 *db, const struct schema_list *list, struct buf 
             return blame_table(table->name, e);
         }
     }
-    return 0;
+    return external_indexes_renew(db, &r->indexes, e);
 }
 
 int computed_rows_renew(sqlite3 *db, struct buf *tables, struct error *e)
 {
     struct schema_list list = {.object = NULL};
+    struct renewal r = {.list = &list, .tables = tables, .indexes = {.max = SIZE_MAX}};
     int rv = schema_list_read(db, &list, e);
 
     if (rv == 0) {
-        rv = check_tables(db, &list, tables, e);
+        rv = check_tables(db, &r, e);
     }
+    buf_close(&r.indexes);
     schema_list_close(&list);
     return rv;
 }

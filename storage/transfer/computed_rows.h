@@ -16,8 +16,8 @@
  * SQLite's. */
 [[nodiscard]] int computed_rows_check(sqlite3 *db, struct error *e);
 /* Stores the new values where they differ, without triggers and actions of foreign keys, and appends the
- * names of these tables to TABLES. After an error the caller discards the changes. Errors: Q_SQL if a row
- * then breaks a constraint; SQLite's. */
+ * names of these tables to TABLES, which is empty. After an error the caller discards the changes. Errors:
+ * Q_SQL if a value would become NULL, or a row then breaks a constraint; those of external_indexes.h. */
 [[nodiscard]] int computed_rows_renew(sqlite3 *db, struct buf *tables, struct error *e);
 
 #endif

@@ -21,6 +21,7 @@ struct comparison {
     int plain, stored;  /* numbers of columns */
     struct buf columns; /* their names, each after a comma: the plain ones, then the stored ones */
     sqlite3_stmt *rows; /* of the source */
+    struct error mismatch; /* A strict comparison goes on after it, to find values that would be lost. */
 
     enum which_sqlite writer; /* of all that follows */
     sqlite3 *scratch;
@@ -144,9 +145,14 @@ static int compare_column(struct comparison *c, int i, struct error *e)
         return 0;
     }
     const char *column = sqlite3_column_name(c->select, i);
-    if (column != NULL && c->is_strict) {
-        return error_set(e, Q_MISMATCH, "the stored generated column %s.%s would get other values",
+    if (column != NULL && c->is_strict && computed.type == VALUE_NULL) {
+        return error_set(e, Q_SQL, "a value of the stored generated column %s.%s would become NULL",
                          SHORTENED(c->table->name, 60), SHORTENED(column, 60));
+    }
+    if (column != NULL && c->is_strict) {
+        error_set(&c->mismatch, Q_MISMATCH, "the stored generated column %s.%s would get other values",
+                  SHORTENED(c->table->name, 60), SHORTENED(column, 60));
+        return 0;
     }
     return column == NULL
                ? no_memory(e)
@@ -182,7 +188,7 @@ static int compare_rows(struct comparison *c, sqlite3 *db, struct error *e)
     while (statement_next(c->rows, "reading rows", &rv, e)) {
         rv = compare_row(c, e);
     }
-    return rv;
+    return rv == 0 && c->mismatch.code != Q_OK ? error_copy(e, &c->mismatch) : rv;
 }
 
 static int compare_and_close(struct comparison *c, sqlite3 *db, struct error *e)
@@ -197,11 +203,8 @@ static int compare_and_close(struct comparison *c, sqlite3 *db, struct error *e)
 
 int stored_columns_check(sqlite3 *db, const struct schema_object *table, struct error *e)
 {
-    struct comparison c = {.table = table,
-                           .is_strict = true,
-
-                           .columns = {.max = SIZE_MAX},
-                           .writer = dispatch_current()};
+    struct comparison c = {
+        .table = table, .is_strict = true, .columns = {.max = SIZE_MAX}, .writer = dispatch_current()};
 
     return compare_and_close(&c, db, e);
 }

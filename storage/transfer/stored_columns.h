@@ -15,7 +15,7 @@
  */
 [[nodiscard]] int stored_columns_compare_file(const char *path, const char *tables, struct error *e);
 /* Compares with the selected SQLite, and passes over nothing. Errors:
- * also Q_SQL if a generated column fails, or breaks NOT NULL or STRICT. */
+ * also Q_SQL if a generated column fails, loses a value, or breaks NOT NULL or STRICT. */
 [[nodiscard]] int stored_columns_check(sqlite3 *db, const struct schema_object *table, struct error *e);
 
 #endif

@@ -265,6 +265,46 @@ KIT_TEST(whatever_is_stored_or_enforced_with_another_result_keeps_the_systems_sq
     }
 }
 
+KIT_TEST(a_stored_value_that_would_become_null_keeps_the_systems_sqlite, kit_open_faulty)
+{
+    begin_old(k);
+    RUN(k, "CREATE TABLE g (x, j AS (nullif(json_array(x), " NEW_JSON ")) STORED)",
+        "INSERT INTO g VALUES (0.1 + 0.7), (0.1 + 0.2)");
+
+    upgrade_fully(k);
+
+    assert_true(store_keeps_sqlite(k->s));
+    assert_says(logged, "g.j would become NULL");
+}
+
+KIT_TEST(a_full_text_index_of_a_stored_column_gets_the_new_words, kit_open_faulty)
+{
+    begin_old(k);
+    RUN(k, "CREATE TABLE g (x, note, j AS (json_array(x)) STORED)",
+        "INSERT INTO g VALUES (0.1 + 0.2, 'hidden'), (1, 'shown')",
+        "CREATE VIRTUAL TABLE five USING fts5 (j, content = g)", "INSERT INTO five (five) VALUES ('rebuild')",
+        "CREATE VIRTUAL TABLE part USING fts5 (note, content = g)",
+        "INSERT INTO part (rowid, note) VALUES (2, 'shown')");
+
+    upgrade_fully(k);
+
+    expect_read(k, "SELECT rowid AS r FROM five ('30000000000000004')", "rows r... | 1");
+    expect_read(k, "SELECT rowid AS r FROM part ('hidden OR shown')", "rows r... | 2");
+}
+
+KIT_TEST(a_full_text_index_of_some_rows_of_a_stored_column_keeps_the_systems_sqlite, kit_open_faulty)
+{
+    begin_old(k);
+    RUN(k, "CREATE TABLE g (x, j AS (json_array(x)) STORED)", "INSERT INTO g VALUES (0.1 + 0.2), (1)",
+        "CREATE VIRTUAL TABLE \"a\"\"part\" USING fts5 (j, content = g)",
+        "INSERT INTO \"a\"\"part\" (rowid, j) SELECT rowid, j FROM g WHERE x < 1");
+
+    upgrade_fully(k);
+
+    assert_true(store_keeps_sqlite(k->s));
+    assert_says(logged, "full-text table a`part");
+}
+
 KIT_TEST(expressions_with_equal_results_do_not_keep_the_systems_sqlite, kit_open_faulty)
 {
     begin_old(k);
