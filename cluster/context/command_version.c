@@ -80,6 +80,15 @@ bool command_version_is_too_old(const struct context *c)
     return command_version_is_below_minimum(c) || store_sqlite(c->store) != LINKED_SQLITE;
 }
 
+bool command_version_waits_for_operator(const struct context *c)
+{
+    uint64_t leader = c->raft->leader;
+
+    return !command_version_is_below_minimum(c) && store_sqlite(c->store) != LINKED_SQLITE && leader != 0 &&
+           (peers_is_previous_release(c->peers, leader) ||
+            (store_keeps_sqlite(c->store) && !command_version_can_rise(c)));
+}
+
 bool command_version_can_rise(const struct context *c)
 {
     return has_content_below(c, command_version_next(c));

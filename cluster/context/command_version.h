@@ -41,6 +41,8 @@ uint8_t command_version_next(const struct context *c);
 bool command_version_is_below_minimum(const struct context *c);
 /* True if this node's database is too old to be served. */
 bool command_version_is_too_old(const struct context *c);
+/* True if the database is on the system's SQLite, and only the operator can bring the switch about. */
+bool command_version_waits_for_operator(const struct context *c);
 /* True if the database has content, and a lower version than command_version_next(). */
 bool command_version_can_rise(const struct context *c);
 

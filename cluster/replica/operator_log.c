@@ -166,7 +166,7 @@ static void explain_old_sqlite(const struct context *c, struct error *ret_why)
     command_version_common(c, &lagging);
     if (leader == 0) {
         error_set(ret_why, Q_NO_LEADER, "leader not found: %s. Start all members with this release", waits);
-    } else if (!store_keeps_sqlite(c->store) && !peers_is_previous_release(c->peers, leader)) {
+    } else if (!command_version_waits_for_operator(c)) {
         error_set(ret_why, Q_BUSY, "%s: try again", waits);
     } else if (lagging != 0) {
         error_set(ret_why, Q_BUSY,

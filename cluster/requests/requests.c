@@ -929,6 +929,9 @@ static void route(struct replica_request *q)
 
     if (requests_check(q->owner->context, &why) != 0) {
         finish_error(q, &why);
+    } else if (command_version_waits_for_operator(q->owner->context)) {
+        finish_code(q, Q_NO_LEADER,
+                    "leader not found"); /* gets the reason, and the client tries another node */
     } else if (command_version_is_too_old(q->owner->context)) {
         wait_for_raised_version(q);
     } else if (q->reads && (q->level == READ_NONE || !q->owner->leader_reads(q->owner->context))) {

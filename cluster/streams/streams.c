@@ -281,7 +281,7 @@ static void route(struct routed_request *q)
         return;
     }
     if (command_version_is_too_old(c) && c->waits_to_begin(q->owner->context, &e)) {
-        wait_for_leader(q, &e);
+        (command_version_waits_for_operator(c) ? streams_fail : wait_for_leader)(q, &e);
         return;
     }
     /* A lone PRAGMA foreign_keys depends on earlier ones, which only the leader surely has. */
