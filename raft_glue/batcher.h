@@ -3,7 +3,7 @@
  * It is the only way of a command into the log, and it appends an entry only if exactly these commands have
  * run on exactly the state before them:
  *
- *     queue ──> one batch runs at the head ──> is appended ──> is applied ──> DONE
+ *     queue ──> one batch runs speculatively ──> is appended ──> is applied ──> DONE
  *       ^          |    `── a command passes a limit ──> its DONE
  *       `──────────'  the other commands; all, if another entry has taken the index
  *
@@ -46,14 +46,14 @@ struct batcher_answer {
     size_t len;
     uint64_t index;
     const struct write_cost
-        *over_limit; /* borrowed; NULL unless the command has passed a limit at the head */
+        *over_limit; /* borrowed; NULL unless the command has passed a limit in its speculative run */
 };
 
 struct batcher_command {
     const uint8_t *bytes; /* kept until DONE */
     size_t len;
     void (*done)(struct batcher_command *, const struct batcher_answer *); /* never inside batcher_push() */
-    uint64_t time_ms;     /* its limit at the head; 0: BATCHER_TIME_MS */
+    uint64_t time_ms;     /* the limit of its speculative run; 0: BATCHER_TIME_MS */
     uint64_t allowed_ms;  /* for batcher_allowed_ms() */
     bool saves;           /* true if it needs an entry of its own with BATCH_SAVES */
     bool is_long;         /* true if applying it may take long (BATCH_LONG) */
@@ -73,7 +73,7 @@ struct batcher_command {
     uint64_t since_us;
 };
 
-/* An entry that must run at the head. Its pointers are valid until batcher_ran(). */
+/* An entry that must run speculatively. Its pointers are valid until batcher_ran(). */
 struct batcher_run {
     struct store_entry entry;
     bool ignores_options; /* as its command */

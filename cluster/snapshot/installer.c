@@ -14,7 +14,7 @@
 enum { LEFT_OVER_MS = 30000 };
 
 /* Returns the lowest index of a snapshot that can rebuild a fenced node. The log must continue after the
- * snapshot. The snapshot must also contain the entry at which the content diverged: a different SQLite would
+ * snapshot. The snapshot must also contain the entry at which the content diverged: this node might
  * apply that entry with a different result again. */
 static uint64_t rebuild_index(const struct context *c)
 {

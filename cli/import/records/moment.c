@@ -27,11 +27,9 @@ bool moment_read(const json_t *value, struct moment *ret_moment)
         m.whole = json_integer_value(value);
     } else if (json_is_real(value)) {
         m = of_real(json_real_value(value));
-    } else if (p == NULL) {
-        return false;
-    } else if (numeral_read(p, n, 0, &x)) {
+    } else if (p != NULL && numeral_read(p, n, 0, &x)) {
         m = x.is_integer ? (struct moment){.kind = MOMENT_NUMBER, .whole = x.integer} : of_real(x.real);
-    } else if (strlen(p) == n && time_text_read(p, &t) && (t.has_clock || !t.has_zone)) {
+    } else if (p != NULL && strlen(p) == n && time_text_read(p, &t) && (t.has_clock || !t.has_zone)) {
         m = (struct moment){.kind = MOMENT_TIME, .whole = t.seconds, .fraction = t.fraction};
     } else {
         return false; /* also a zone after a date alone: the end of 2024-03-05-10 may be an hour */
