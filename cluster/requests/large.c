@@ -5,6 +5,7 @@
 
 #include "base/object.h"
 #include "storage/command/result.h"
+#include "storage/functions/determinism.h"
 
 enum { LARGE_MAGIC = 0x51c0de30, HEAD_BYTES = 64 };
 
@@ -250,4 +251,22 @@ int large_send(struct list *larges, const struct request_sender *by, struct repl
     list_push(larges, &l->link);
     large_continue(l);
     return 0;
+}
+
+bool large_exceeds_length_limit(const struct command *command)
+{
+    struct cursor next = command->statement, name;
+    bool found = command->op == COMMAND_KV_PUT && cursor_left(&command->kv.value) > DETERMINISM_LENGTH_MAX;
+
+    for (uint32_t i = 0; command_is_sql(command->op) && i < command->statements && !found; i++) {
+        struct command_sql one = command_statement(&next);
+
+        found = cursor_left(&one.sql) > DETERMINISM_LENGTH_MAX;
+        for (uint32_t k = 0; k < one.parameters && !found; k++) {
+            struct value v = command_parameter(&one.parameter, &name);
+            found = (v.type == VALUE_TEXT || v.type == VALUE_BLOB) &&
+                    cursor_left(&v.bytes) > DETERMINISM_LENGTH_MAX;
+        }
+    }
+    return found;
 }

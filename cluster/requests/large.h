@@ -25,5 +25,8 @@ enum {
 
 /* Frees all writes in LARGES without calling their DONE. */
 void large_forget(struct list *larges);
+/* True if a value or statement exceeds the database's limit. Without this check, every node would store the
+ * command in its log and only then refuse it. */
+bool large_exceeds_length_limit(const struct command *command);
 
 #endif

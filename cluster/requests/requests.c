@@ -780,26 +780,6 @@ int requests_send_in_parts(struct requests *rs, struct replica_request *whole,
     return large_send(&rs->large, &rs->sender, whole, part_bytes(rs), done, e);
 }
 
-/* True if a value or statement exceeds the database's limit. Without this check, every node would store the
- * command in its log and only then refuse it. */
-static bool has_too_large_value(const struct command *command)
-{
-    struct cursor next = command->statement, name;
-    bool found = command->op == COMMAND_KV_PUT && cursor_left(&command->kv.value) > DETERMINISM_LENGTH_MAX;
-
-    for (uint32_t i = 0; command_is_sql(command->op) && i < command->statements && !found; i++) {
-        struct command_sql one = command_statement(&next);
-
-        found = cursor_left(&one.sql) > DETERMINISM_LENGTH_MAX;
-        for (uint32_t k = 0; k < one.parameters && !found; k++) {
-            struct value v = command_parameter(&one.parameter, &name);
-            found = (v.type == VALUE_TEXT || v.type == VALUE_BLOB) &&
-                    cursor_left(&v.bytes) > DETERMINISM_LENGTH_MAX;
-        }
-    }
-    return found;
-}
-
 static void submit_part(void *ctx, struct replica_request *request)
 {
     requests_submit(((struct context *)ctx)->requests, request);
@@ -969,7 +949,7 @@ static void scan_statements(struct replica_request *q, bool is_checked)
     if (is_checked || command_check_statements(&q->decoded, &q->answer.error) == 0) {
         q->vacuums = vacuum_statement_works(&q->decoded);
         q->may_split = is_scanned_on_thread(q) && split_is_allowed(&q->decoded);
-        q->has_too_large_value = q->len > DETERMINISM_LENGTH_MAX && has_too_large_value(&q->decoded);
+        q->has_too_large_value = q->len > DETERMINISM_LENGTH_MAX && large_exceeds_length_limit(&q->decoded);
     }
 }
 

@@ -4,9 +4,9 @@
 
 #include "base/crc32c.h"
 #include "base/shorten.h"
+#include "storage/integrity/trigram_indexes.h"
 #include "storage/sqlite/statement.h"
 #include "storage/statement/definition.h"
-#include "storage/integrity/trigram_indexes.h"
 
 struct index_state {
     const struct schema_object *table;

@@ -17,10 +17,10 @@ enum { COLUMN_PLAIN = 0, COLUMN_STORED = 3 }; /* "hidden" of PRAGMA table_xinfo 
  * affinities and functions are those of a real copy. */
 struct comparison {
     const struct schema_object *table;
-    bool is_strict;     /* true for stored_columns_check() */
-    int plain, stored;  /* numbers of columns */
-    struct buf columns; /* their names, each after a comma: the plain ones, then the stored ones */
-    sqlite3_stmt *rows; /* of the source */
+    bool is_strict;        /* true for stored_columns_check() */
+    int plain, stored;     /* numbers of columns */
+    struct buf columns;    /* their names, each after a comma: the plain ones, then the stored ones */
+    sqlite3_stmt *rows;    /* of the source */
     struct error mismatch; /* A strict comparison goes on after it, to find values that would be lost. */
 
     enum which_sqlite writer; /* of all that follows */
@@ -188,7 +188,8 @@ static int compare_rows(struct comparison *c, sqlite3 *db, struct error *e)
     while (statement_next(c->rows, "reading rows", &rv, e)) {
         rv = compare_row(c, e);
     }
-    return rv == 0 && c->mismatch.code != Q_OK ? error_copy(e, &c->mismatch) : rv;
+    TRY(rv);
+    return c->mismatch.code != Q_OK ? error_copy(e, &c->mismatch) : 0;
 }
 
 static int compare_and_close(struct comparison *c, sqlite3 *db, struct error *e)
