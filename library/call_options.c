@@ -65,8 +65,7 @@ void call_options_read(const struct quorate_call_options *options, struct call_l
     }
 }
 
-/* Sets the calling thread's timeout, cancel flag and idempotency key from OPTIONS. Returns the old values. */
-static struct call_limits call_options_use(const struct quorate_call_options *options)
+struct call_limits call_options_use(const struct quorate_call_options *options)
 {
     struct call_limits before = *call_limits();
 
@@ -88,9 +87,7 @@ static struct call_limits use_without_key(const struct quorate_call_options *opt
     return before;
 }
 
-/* Undoes call_options_use(): restores the thread's timeout, cancel flag and idempotency key from BEFORE.
- * Returns RV unchanged. */
-static int call_options_restore(const struct call_limits *before, int rv)
+int call_options_restore(const struct call_limits *before, int rv)
 {
     *call_limits() = *before;
     return rv;

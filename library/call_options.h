@@ -8,5 +8,9 @@
 /* Copies the timeout, cancel flag and idempotency key from OPTIONS (may be NULL) to RET_LIMITS. If OPTIONS
  * are invalid, RET_LIMITS->invalid gives the reason. */
 void call_options_read(const struct quorate_call_options *options, struct call_limits *ret_limits);
+/* Sets the calling thread's limits from OPTIONS, and returns the old ones. */
+struct call_limits call_options_use(const struct quorate_call_options *options);
+/* Undoes call_options_use(), which has returned BEFORE. Returns RV unchanged. */
+int call_options_restore(const struct call_limits *before, int rv);
 
 #endif

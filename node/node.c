@@ -293,9 +293,6 @@ static int open_http(struct quorate *node, struct error *e)
     };
     char url[PEERS_ADDRESS_MAX + 1];
 
-    if (config.address[0] == '\0') {
-        return 0;
-    }
     if (options_text(o, OPTION_auth)[0] != '\0') {
         config.admit = admission_admit;
         config.deny = admission_deny;
@@ -847,7 +844,7 @@ static int open_api(struct quorate *node, struct error *e)
 
 static int start_replica(struct quorate *node, struct error *e)
 {
-    assert(node->http != NULL || options_text(&node->options, OPTION_http)[0] == '\0');
+    assert(node->http != NULL);
     last_start_begin(&node->last_start, &node->loop, node->replica, &node->metrics);
     TRY(replica_start(node->replica, e));
     replica_metrics(node->replica, &node->metrics);
@@ -1192,6 +1189,11 @@ int node_wait_end(struct quorate *node, uint64_t timeout_ms, struct error *ret_w
 bool node_reload(struct quorate *node)
 {
     return node_credentials_ask_reload(&node->credentials);
+}
+
+struct http_server *node_http_server(struct quorate *node)
+{
+    return node->http_closing ? NULL : node->http;
 }
 
 int node_http_port(const struct quorate *node)

@@ -43,6 +43,8 @@ void node_release(struct quorate *node);
 /* Any thread. Schedules a reload of accounts, certificates and similar files. False if the node has no such
  * files. */
 bool node_reload(struct quorate *node);
+/* Returns the HTTP server, which exists also without a listener; NULL while the node stops. Loop only. */
+struct http_server *node_http_server(struct quorate *node);
 int node_http_port(const struct quorate *node);
 /* The URL for clients; "" without HTTP. */
 void node_http_url(const struct quorate *node, char ret_url[PEERS_ADDRESS_MAX + 1]);

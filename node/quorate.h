@@ -247,7 +247,7 @@ void quorate_limit_calls(uint64_t timeout_ms, const volatile int *cancel);
  * key, so set it before each retry. A call with a key fails with QUORATE_CONFLICT if a different call has
  * used the key, or if the first result was too long to keep; the error text says which. */
 int quorate_idempotency_key(const char *key, struct quorate_error *error);
-/* Returns the port that the HTTP server listens on; 0 if HTTP is off. */
+/* Returns the TCP port that the HTTP server listens on; 0 if it has none. */
 int quorate_http_port(struct quorate *node);
 
 /* A node's view of itself and of the cluster. Later versions may add fields at the end of struct
@@ -610,6 +610,38 @@ int quorate_transaction_execute_with(struct quorate_transaction *transaction,
                                      struct quorate_result **ret_result, struct quorate_error *error);
 int quorate_commit_with(struct quorate_transaction *transaction, const struct quorate_call_options *options,
                         struct quorate_error *error);
+
+/* A response of the HTTP API. Later versions may add fields at the end. */
+struct quorate_response {
+    int status;                 /* such as 200 */
+    const char *const *headers; /* "Name: value" for each header, and then NULL */
+    const char *body;           /* LEN bytes, and a NUL after them */
+    size_t len;
+};
+
+/* Runs a route of the HTTP API (docs/reference/http.md) inside this process. It needs no listener, so the
+ * option http may be "".
+ *
+ *     quorate_request(node, NULL, "GET", "/metrics", NULL, NULL, 0, &response, &e);
+ *
+ * TARGET is the percent-encoded path with its query. HEADERS has "Name: value" for each header, and then
+ * NULL; it may be NULL. The request has all permissions, whatever its header Authorization says, so check a
+ * request of your own clients before you pass it on. The idempotency key of OPTIONS (NULL: the defaults)
+ * becomes the header Idempotency-Key. Without a timeout in OPTIONS only the route's own limits apply, such as
+ * the parameters timeout and wait.
+ *
+ * Returns 0 if there is a response, also one with an error status; free it with quorate_response_free(). The
+ * whole response is in memory. So an event stream gets the status 400, and a body that exceeds the option
+ * http-memory fails with QUORATE_TOO_BIG. QUORATE_TIMEOUT: the call timed out or was cancelled.
+ * QUORATE_CLOSED: the node stops. If a request that has begun may have changed something, each of these is
+ * QUORATE_UNKNOWN instead. */
+int quorate_request(struct quorate *node, const struct quorate_call_options *options, const char *method,
+                    const char *target, const char *const *headers, const void *body, size_t len,
+                    struct quorate_response **ret_response, struct quorate_error *error);
+/* Returns the value of the header NAME, in any case, or NULL. It is valid until quorate_response_free(). */
+const char *quorate_response_header(const struct quorate_response *response, const char *name);
+/* Frees RESPONSE, which may be NULL. A response stays valid after quorate_stop(). */
+void quorate_response_free(struct quorate_response *response);
 
 /* A queue runs calls without blocking. One thread can submit many calls; each ends later with a callback.
  *

@@ -274,6 +274,10 @@ static bool write_together(struct line *l, struct http_request *r, struct writte
     uv_buf_t parts[2 * TOGETHER_MAX];
     unsigned count = add_parts(r, parts);
 
+    if (l->direct != NULL) {
+        *ret_written = (struct written){.answers = 1, .bytes = r->answer_head.len + r->answer_body.len};
+        return http_direct_collect(l->direct, r);
+    }
     for (struct list *item = r->link.next;
          r->stream == NULL && item != &l->requests && count < 2 * TOGETHER_MAX; item = item->next) {
         const struct http_request *next = CONTAINER_OF(item, struct http_request, link);

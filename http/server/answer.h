@@ -4,6 +4,7 @@
 #define QUORATE_HTTP_SERVER_ANSWER_H
 
 #include "base/metrics.h"
+#include "http/server/direct.h"
 #include "http/server/request.h"
 #include "http/server/tls_stream.h"
 
@@ -25,6 +26,7 @@ struct line {
     unsigned whole;       /* number of requests in the connection's queue that have arrived completely */
     size_t waiting;       /* bytes of responses that are ready, but not yet passed to the socket */
     uv_stream_t *stream;
+    struct http_direct *direct; /* if set, it collects the response, and STREAM has no socket */
     struct tls_stream *tls; /* encrypts the answers; NULL for plain HTTP */
     struct metric *sent_bytes;
     /* Called when an asynchronous write of an answer has completed, or FAILED. Not called after answer_cut(),

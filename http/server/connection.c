@@ -1,6 +1,7 @@
 #include "http/server/connection.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,7 +45,7 @@ struct connection {
     bool last; /* true if no more requests are accepted; the connection closes after the pending answers */
 
     /* The deadlines for receiving a request, idling, writing, and lingering before the close, in uv_now()
-     * time. 0 means that a deadline is not set. */
+     * time. 0 means that a deadline is not set. A direct request never lingers: LINGER_MS is its timeout. */
     uint64_t arrive_ms, idle_ms, write_ms, linger_ms;
     uint64_t ours_ms; /* when the TLS handshake began to wait for this server, not the client; or 0 */
     /* Number of unsent response bytes when the write deadline was set, to detect progress. */
@@ -77,6 +78,10 @@ static void on_closed(uv_handle_t *handle)
     drop_rest(c);
     if (c->kept != NULL) {
         c->kept_release(c->kept);
+    }
+    if (c->line.direct != NULL) {
+        c->line.direct->connection = NULL;
+        c->line.direct->ended(c->line.direct);
     }
     list_remove(&c->link);
     metric_set(&c->all->metrics[CONNECTIONS_OPEN], --c->all->count);
@@ -330,7 +335,9 @@ static void put_address(const struct connection *c, char *p, size_t n)
     int len = sizeof address;
 
     p[0] = '\0';
-    if (uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&address, &len) == 0) {
+    if (c->line.direct != NULL) {
+        snprintf(p, n, "program");
+    } else if (uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&address, &len) == 0) {
         address_print((const struct sockaddr *)&address, p, n);
         char *port = strrchr(p, ':');
         *(port != NULL ? port : p) = '\0';
@@ -458,9 +465,14 @@ static bool on_head(void *ctx, const struct parser_head *head)
     int status = http_request_finish_head(c->incoming, head->method, head->major, head->minor, &why);
 
     c->attempt = status == 0 ? http_attempt_in(c->incoming, "Quorate-Attempt") : 0;
-    c->incoming->close = !head->keep_alive;
+    c->incoming->close = !head->keep_alive || c->line.direct != NULL;
     c->arrive_ms = connection_now(c) + config->body_ms;
-    if (status == 0 && config->admit != NULL) {
+    if (c->line.direct != NULL && c->incoming->wants_events) {
+        status = 400;
+        why = "an event stream never ends, so the program cannot get it as one response: remove the header "
+              "Accept and use the parameter wait, or call quorate_follow()";
+    }
+    if (status == 0 && config->admit != NULL && c->line.direct == NULL) {
         c->incoming->admission = config->admit(config->ctx, c->incoming);
         if (c->incoming->admission == HTTP_UNDECIDED) {
             c->arrive_ms = 0; /* suspend the receive timeout while the client's login is checked */
@@ -910,7 +922,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *room)
 /* Shuts down the sending side, once, and waits for the client to close. */
 static void linger(struct connection *c)
 {
-    if (c->eof) {
+    if (c->eof || c->line.direct != NULL) {
         close_now(c);
     } else if (!c->lingering) {
         c->lingering = true;
@@ -987,7 +999,7 @@ static void step(struct connection *c)
     if (c->closing) {
         return;
     }
-    if (!keep_rest(c)) {
+    if (c->line.direct == NULL && !keep_rest(c)) {
         close_now(c);
         return;
     }
@@ -997,7 +1009,7 @@ static void step(struct connection *c)
             return;
         }
     }
-    read = !c->eof && (c->last || wants_more(c) || awaits_tls(c)) &&
+    read = !c->eof && c->line.direct == NULL && (c->last || wants_more(c) || awaits_tls(c)) &&
            !(c->line.tls != NULL && tls_stream_busy(c->line.tls));
     if (read != c->reading) {
         c->reading = read;
@@ -1020,6 +1032,9 @@ static void on_time(uv_timer_t *timer)
     if (c->answered) {
         step(c); /* sends the finished answers, and restarts the timer */
         return;
+    }
+    if (c->line.direct != NULL && c->linger_ms != 0 && now >= c->linger_ms) {
+        c->line.direct->outcome = HTTP_DIRECT_TIMED_OUT;
     }
     if ((c->linger_ms != 0 && now >= c->linger_ms) || (c->idle_ms != 0 && now >= c->idle_ms) ||
         (c->write_ms != 0 && now >= c->write_ms && queued >= c->unsent_seen) ||
@@ -1117,14 +1132,14 @@ void http_connections_drop_waiting(struct connections *all, uint64_t ms)
     }
 }
 
-int http_connection_accept(struct connections *all, uv_stream_t *listener)
+/* Returns a connection that has no socket yet, or NULL if out of memory. */
+static struct connection *connection_new(struct connections *all)
 {
     struct connection *c = calloc(1, sizeof *c);
-    int fd;
 
     if (c == NULL || (c->parser = parser_new(&parser_events, c)) == NULL) {
         free(c);
-        return UV_ENOMEM;
+        return NULL;
     }
     c->magic = CONNECTION_MAGIC;
     c->all = all;
@@ -1139,6 +1154,42 @@ int http_connection_accept(struct connections *all, uv_stream_t *listener)
     uv_timer_init(all->config.loop, &c->timer);
     c->tcp.data = c->timer.data = c;
     c->handles = 2;
+    return c;
+}
+
+bool http_connection_begin_direct(struct connections *all, struct http_direct *d)
+{
+    struct connection *c = connection_new(all);
+
+    if (c == NULL) {
+        return false;
+    }
+    buf_init(&d->head, SIZE_MAX);
+    buf_init(&d->body, all->config.memory_max);
+    d->connection = c;
+    c->line.direct = d;
+    c->input = d->request;
+    if (d->timeout_ms != 0) {
+        uv_update_time(all->config.loop);
+        c->linger_ms = connection_now(c) + d->timeout_ms;
+    }
+    step(c);
+    return true;
+}
+
+void http_connection_abort(struct connection *c)
+{
+    close_now(CAST(struct connection, c, CONNECTION_MAGIC));
+}
+
+int http_connection_accept(struct connections *all, uv_stream_t *listener)
+{
+    struct connection *c = connection_new(all);
+    int fd;
+
+    if (c == NULL) {
+        return UV_ENOMEM;
+    }
     if (uv_accept(listener, (uv_stream_t *)&c->tcp) != 0) {
         close_now(c);
         return 0;

@@ -1,4 +1,4 @@
-/* connection: one client's TCP connection. It parses requests, sends their answers in the same order, and
+/* connection: one client's connection. It parses requests, sends their answers in the same order, and
  * enforces all deadlines.
  *
  *      read -> parser -> complete request ----------> gate -> handler
@@ -58,6 +58,9 @@ struct connections {
 
 /* Accepts the client that waits on LISTENER. Returns 0 or UV_ENOMEM. */
 int http_connection_accept(struct connections *all, uv_stream_t *listener);
+/* As http_server_begin_direct() and http_server_abort_direct(). */
+bool http_connection_begin_direct(struct connections *all, struct http_direct *d);
+void http_connection_abort(struct connection *c);
 /* Makes room for a new client: sends 408 on the connection that has been idle longest, and closes it. Returns
  * false if no connection has been idle for CONNECTION_IDLE_MS. */
 bool http_connections_make_place(struct connections *all);

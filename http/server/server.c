@@ -178,12 +178,14 @@ static int resolve(uv_loop_t *loop, const char *text, struct sockaddr_storage *r
     return 0;
 }
 
-static int listen_on(struct http_server *s, const struct sockaddr_storage *address, struct error *e)
+static int listen_on(struct http_server *s, struct error *e)
 {
     const struct http_server_config *config = &s->all.config;
-    int rc = uv_tcp_bind(&s->listener, (const struct sockaddr *)address, 0);
+    struct sockaddr_storage address;
     int fd;
 
+    TRY(resolve(config->loop, config->address, &address, e));
+    int rc = uv_tcp_bind(&s->listener, (const struct sockaddr *)&address, 0);
     if (uv_fileno((uv_handle_t *)&s->listener, &fd) == 0) {
         descriptor_close_on_fork(fd);
     }
@@ -203,11 +205,8 @@ static int listen_on(struct http_server *s, const struct sockaddr_storage *addre
 int http_server_open(const struct http_server_config *config, struct http_server **ret_server,
                      struct error *e)
 {
-    struct sockaddr_storage address;
-    struct http_server *s;
+    struct http_server *s = calloc(1, sizeof *s);
 
-    TRY(resolve(config->loop, config->address, &address, e));
-    s = calloc(1, sizeof *s);
     if (s == NULL || (s->all.memory = http_memory_new(config->memory_max)) == NULL) {
         free(s);
         return error_set(e, Q_NOMEM, "out of memory for the HTTP server");
@@ -222,7 +221,7 @@ int http_server_open(const struct http_server_config *config, struct http_server
     uv_timer_init(config->loop, &s->look);
     s->handles = 3;
     s->listener.data = s->grace.data = s->look.data = s;
-    int rv = listen_on(s, &address, e);
+    int rv = config->address[0] != '\0' ? listen_on(s, e) : 0;
     if (rv != 0) {
         http_server_close(s, 0, NULL);
         return rv;
@@ -232,6 +231,19 @@ int http_server_open(const struct http_server_config *config, struct http_server
     s->all.config.tls = NULL;
     *ret_server = s;
     return 0;
+}
+
+bool http_server_begin_direct(struct http_server *s, struct http_direct *d)
+{
+    assert(!s->closing);
+    return http_connection_begin_direct(&s->all, d);
+}
+
+void http_server_abort_direct(struct http_direct *d)
+{
+    if (d->connection != NULL) {
+        http_connection_abort(d->connection);
+    }
 }
 
 int http_server_port(const struct http_server *s)

@@ -15,6 +15,7 @@
 
 #include "base/error.h"
 #include "base/metrics.h"
+#include "http/server/direct.h"
 #include "http/server/server_config.h"
 
 struct http_server;
@@ -25,7 +26,12 @@ enum { SERVER_CROWDED_MS = 10000 };
                                    struct error *e);
 /* Uses CONTEXT for clients that connect from now on. The server must have been opened with TLS. */
 void http_server_set_tls(struct http_server *s, struct tls_context *context);
-/* Returns the port on which S listens. */
+/* Starts the direct request D. S must not be closing. Returns false if out of memory; then no callback
+ * follows. */
+bool http_server_begin_direct(struct http_server *s, struct http_direct *d);
+/* Ends D as if its client had disconnected. Does nothing if D has ended, or has never started. */
+void http_server_abort_direct(struct http_direct *d);
+/* Returns the TCP port on which S listens; 0 if there is none. */
 int http_server_port(const struct http_server *s);
 /* True if the request with the id ATTEMPT is arriving, or is with its handler. */
 bool http_server_has_attempt(const struct http_server *s, uint64_t attempt);

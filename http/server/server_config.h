@@ -9,7 +9,7 @@
 
 struct http_server_config {
     uv_loop_t *loop;
-    const char *address; /* "host:port"; port 0 picks a free one */
+    const char *address; /* "host:port"; port 0 picks a free one. "": only direct requests */
     /* The routes, which must outlive the server. The first that matches path and method is used. */
     const struct http_route *routes;
     unsigned route_count;
