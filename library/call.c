@@ -49,7 +49,13 @@ void call_prolong(struct call *call, uint64_t timeout_ms)
 
 bool call_is_left(const struct call *call)
 {
-    return __atomic_load_n(&call->left, __ATOMIC_ACQUIRE) != 0;
+    return __atomic_load_n(call->queued.cancel != NULL ? call->queued.cancel : &call->left,
+                           __ATOMIC_ACQUIRE) != 0;
+}
+
+bool call_cancel_early(struct call *call)
+{
+    return call_is_left(call) && submission_explain_cancel(&call->error) != 0;
 }
 
 int call_check(struct error *e)
@@ -101,6 +107,10 @@ void call_release(struct call *call)
 void call_end(struct call *call)
 {
     node_explain(call->node, &call->error);
+    if (call->queued.ended != NULL) {
+        call->queued.ended(call);
+        return;
+    }
     pthread_mutex_lock(&call->lock);
     call->done = true;
     pthread_cond_signal(&call->over);

@@ -1,5 +1,5 @@
-/* call: one blocking call from a thread into the loop. It submits a command, which it does not interpret, and
- * returns a copy of the result.
+/* call: one call from a thread into the loop. The thread waits for it, or passes it to a queue (queue.h).
+ * Most calls submit a command, which they do not interpret, and return a copy of the result.
  *
  * The caller may return before the call has ended, after a timeout or a cancellation. The loop then completes
  * the call alone, so the shared state lives until both have released it. */
@@ -13,7 +13,23 @@
 #include "cluster/replica/replica_status.h"
 #include "library/submission.h"
 
-/* The state of one blocking call, shared by the calling thread and the node's event loop. Each kind of call
+/* A callback of the program. Its real type depends on the kind of call. */
+typedef void call_callback(void);
+
+struct call;
+
+/* The part of a call that a queue uses (queue.h). It is zero in a blocking call. */
+struct call_queued {
+    struct quorate_queue *queue;
+    struct list link;
+    const volatile int *cancel; /* the program's flag, or NULL */
+    void (*enter)(struct loop_queue_item *);
+    void (*ended)(struct call *), (*finish)(struct call *);
+    call_callback *done;
+    void *ctx;
+};
+
+/* The state of one call, shared by the calling thread and the node's event loop. Each kind of call
  * embeds it as its first member. */
 struct call {
     struct loop_queue_item visit;
@@ -25,6 +41,7 @@ struct call {
     /* True if the caller's timeout is extended while the leader has a long-running write. */
     bool is_patient;
     struct error error; /* the call's error; the loop sets it before call_end() */
+    struct call_queued queued;
 
     /* The fields below are private to this module. */
     atomic_uint uses; /* references of the caller and the loop; the last release frees the call */
@@ -65,8 +82,12 @@ void call_end(struct call *call);
 void call_end_with(struct call *call, const struct error *failed);
 /* Restarts the caller's timeout with TIMEOUT_MS from now. Any thread. */
 void call_prolong(struct call *call, uint64_t timeout_ms);
-/* True if the caller has stopped waiting, so work that has not begun can be skipped. Any thread. */
+/* True if the caller has stopped waiting, or has cancelled a queued call, so work that has not begun can be
+ * skipped. Any thread. */
 bool call_is_left(const struct call *call);
+/* If call_is_left(), sets the error of CALL to a cancellation and returns true. Use it only while CALL has
+ * had no effect. */
+bool call_cancel_early(struct call *call);
 
 /* Runs COMMAND, takes ownership of its buffer, and waits for its result. Any thread but the loop. Errors:
  * those of replica_answer; Q_CLOSED. If the caller stops waiting: Q_TIMEOUT, or Q_UNKNOWN if the command may

@@ -5,6 +5,8 @@
  *
  * The loop only moves calls between lists: it neither parses answers nor runs the program's code. It gathers
  * all answers of one iteration, and hands them over with one lock and one wake-up. */
+#include "library/queue.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -15,7 +17,6 @@
 #include "env/descriptors.h"
 #include "env/env_thread.h"
 #include "library/call_options.h"
-#include "library/library.h"
 #include "library/operation.h"
 
 enum { CAPACITY_DEFAULT = 4096, CAPACITY_MAX = 65536 };
@@ -51,16 +52,6 @@ struct quorate_queue {
     bool closing;
 };
 
-struct queued_call {
-    struct loop_queue_item visit;
-    struct list link;
-    struct quorate_queue *queue;
-    operation_parser *parse;
-    quorate_callback *done;
-    void *ctx;
-    struct submission submission;
-};
-
 /* The queue whose completion callback is running on this thread, or NULL. */
 static thread_local const struct quorate_queue *calling;
 
@@ -69,6 +60,11 @@ static thread_local const struct quorate_queue *calling;
 static int check_process(const struct quorate_queue *q, struct error *e)
 {
     return getpid() == q->process ? 0 : node_explain_fork(e);
+}
+
+static struct call *call_of(struct list *link)
+{
+    return CONTAINER_OF(link, struct call, queued.link);
 }
 
 /* ---- functions that run on the node's event loop ---- */
@@ -80,9 +76,7 @@ static void begin_next(struct quorate_queue *q)
 
     q->runs = false;
     while (!q->runs && (link = list_pop(&q->waiting)) != NULL) {
-        struct queued_call *c = CONTAINER_OF(link, struct queued_call, link);
-
-        q->runs = node_run_on_loop(q->node, &c->visit, &c->submission.error);
+        q->runs = node_run_on_loop(q->node, &call_of(link)->visit, &call_of(link)->error);
         if (!q->runs) {
             list_push(&q->ended, link);
         }
@@ -121,7 +115,7 @@ static void end_cancelled_calls(struct quorate_queue *q)
 {
     pthread_mutex_lock(&q->lock);
     LIST_EACH_SAFE (&q->waiting, link) {
-        if (submission_cancel_early(&CONTAINER_OF(link, struct queued_call, link)->submission)) {
+        if (call_cancel_early(call_of(link))) {
             list_remove(link);
             wake_callbacks(q);
             list_push(&q->ended, link);
@@ -144,17 +138,16 @@ static void on_watch(struct replica_wait *watch, UNUSED const struct error *fail
     replica_wait(node_replica(q->node), watch);
 }
 
-static void on_call_ended(struct submission *s)
+static void on_call_ended(struct call *call)
 {
-    struct queued_call *c = CONTAINER_OF(s, struct queued_call, submission);
-    struct quorate_queue *q = c->queue;
+    struct quorate_queue *q = call->queued.queue;
     bool first = list_empty(&q->gathered);
     struct error closed;
 
     if ((q->flags & QUORATE_QUEUE_ORDERED) != 0) {
         replica_end_wait(&q->watch);
     }
-    list_push(&q->gathered, &c->link);
+    list_push(&q->gathered, &call->queued.link);
     if (first && !node_run_on_loop(q->node, &q->hand_over, &closed)) {
         /* The node is stopping, and its loop may not run again, so deliver the finished calls now. */
         on_hand_over(&q->hand_over);
@@ -163,41 +156,27 @@ static void on_call_ended(struct submission *s)
 
 static void on_call_entered(struct loop_queue_item *visit)
 {
-    struct queued_call *c = CONTAINER_OF(visit, struct queued_call, visit);
+    struct call *call = CONTAINER_OF(visit, struct call, visit);
+    struct quorate_queue *q = call->queued.queue;
 
-    if ((c->queue->flags & QUORATE_QUEUE_ORDERED) != 0) {
-        replica_wait(node_replica(c->queue->node), &c->queue->watch);
+    if ((q->flags & QUORATE_QUEUE_ORDERED) != 0) {
+        replica_wait(node_replica(q->node), &q->watch);
     }
-    submission_begin(&c->submission);
+    if (call_cancel_early(call)) {
+        call_end(call);
+    } else {
+        call->queued.enter(visit);
+    }
 }
 
 /* ---- callbacks ---- */
 
-static void queued_call_free(struct queued_call *c)
+void queue_call_back(struct call *call, int rv, struct quorate_result *result)
 {
-    submission_close(&c->submission);
-    free(c);
-}
-
-/* Parses the answer of the call C, runs its callback, and frees C. */
-static void call_back(struct queued_call *c)
-{
-    struct error *e = &c->submission.error;
-    struct quorate_result *r = NULL;
     struct quorate_error error;
-    int rv = (int)e->code;
 
-    if (rv == 0 && library_result_new(&r, e) != 0) {
-        rv = error_append(e, "; the command was done");
-    }
-    if (rv == 0) {
-        r->raw = c->submission.result;
-        c->submission.result.bytes = NULL;
-        rv = c->parse(r, e);
-    }
-    library_report(&error, library_result_give(r, rv, &r), e);
-    c->done(c->ctx, r, rv != 0 ? &error : NULL);
-    queued_call_free(c);
+    library_report(&error, library_result_give(result, rv, &result), &call->error);
+    ((quorate_callback *)call->queued.done)(call->queued.ctx, result, rv != 0 ? &error : NULL);
 }
 
 static bool is_drained(const struct quorate_queue *q)
@@ -242,7 +221,8 @@ static bool run_callbacks(struct quorate_queue *q, uint64_t deadline_ms)
     calling = q;
     call_limits()->in_callback = true;
     while ((link = list_pop(&calls)) != NULL) {
-        call_back(CONTAINER_OF(link, struct queued_call, link));
+        call_of(link)->queued.finish(call_of(link));
+        call_release(call_of(link));
         atomic_fetch_sub(&q->pending, 1);
     }
     call_limits()->in_callback = false;
@@ -390,9 +370,9 @@ int quorate_queue_free(struct quorate_queue *q)
 
 /* ---- submitting calls to a queue ---- */
 
-/* Adds the call C to the queue; the caller holds the lock. A submit from a callback may exceed the capacity
+/* Adds CALL to the queue; the caller holds the lock. A submit from a callback may exceed the capacity
  * by one, because the callback's own call still counts as pending. */
-static int admit_call(struct quorate_queue *q, struct queued_call *c, struct error *e)
+static int admit_call(struct quorate_queue *q, struct call *call, struct error *e)
 {
     if (q->closing) {
         return error_set(e, Q_CLOSED, "this queue is being freed");
@@ -404,8 +384,8 @@ static int admit_call(struct quorate_queue *q, struct queued_call *c, struct err
         return Q_BUSY;
     }
     if (q->runs) {
-        list_push(&q->waiting, &c->link);
-    } else if (!node_run_on_loop(q->node, &c->visit, e)) {
+        list_push(&q->waiting, &call->queued.link);
+    } else if (!node_run_on_loop(q->node, &call->visit, e)) {
         return Q_CLOSED;
     }
     q->runs = (q->flags & QUORATE_QUEUE_ORDERED) != 0;
@@ -413,57 +393,125 @@ static int admit_call(struct quorate_queue *q, struct queued_call *c, struct err
     return 0;
 }
 
-static int push_call(struct quorate_queue *q, const struct call_limits *limits, struct operation *op,
-                     quorate_callback *done, void *ctx)
+int queue_push(struct quorate_queue *q, struct call *call, void (*finish)(struct call *), call_callback *done,
+               void *ctx, struct error *e)
 {
-    struct queued_call *c = calloc(1, sizeof *c);
     int before;
 
-    if (c == NULL) {
-        return error_set(&op->error, Q_NOMEM, "out of memory for a call");
-    }
-    c->visit.enter = on_call_entered;
-    c->queue = q;
-    c->parse = op->parse;
-    c->done = done;
-    c->ctx = ctx;
-    submission_init(&c->submission, q->node, &op->command, op->level, limits->timeout_ms,
-                    limits->timeout_ms == 0 && node_is_patient(q->node));
-    c->submission.cancel = limits->cancel;
-    c->submission.ended = on_call_ended;
+    call->queued = (struct call_queued){.queue = q,
+                                        .cancel = call_limits()->cancel,
+                                        .enter = call->visit.enter,
+                                        .ended = on_call_ended,
+                                        .finish = finish,
+                                        .done = done,
+                                        .ctx = ctx};
+    call->visit.enter = on_call_entered;
+    call_release(call); /* No caller waits for it. The queue takes over the loop's reference. */
 
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     pthread_mutex_lock(&q->lock);
-    int rv = admit_call(q, c, &op->error);
+    int rv = admit_call(q, call, e);
     pthread_mutex_unlock(&q->lock);
     pthread_setcancelstate(before, NULL);
     if (rv != 0) {
-        queued_call_free(c);
+        call_release(call);
     }
     return rv;
 }
 
-/* Validates the operation OP, and adds it to the queue Q. On failure, op->error has the error. */
-static int check_and_push(struct quorate_queue *q, const struct quorate_call_options *options,
-                          struct operation *op, quorate_callback *done, void *ctx)
+struct quorate *queue_node(const struct quorate_queue *q)
 {
-    struct call_limits limits;
+    return q->node;
+}
 
-    if (done == NULL) {
-        return error_set(&op->error, Q_INVALID, "there is no callback");
+int queue_check(const struct quorate_queue *q, bool has_callback, struct error *e)
+{
+    if (!has_callback) {
+        return error_set(e, Q_INVALID, "there is no callback");
     }
+    TRY(check_process(q, e));
+    return call_limits()->invalid != NULL ? error_set(e, Q_INVALID, "%s", call_limits()->invalid) : 0;
+}
+
+struct call_limits queue_use_options(const struct quorate_call_options *options)
+{
+    struct call_limits before = *call_limits();
+
+    call_options_read(options, call_limits());
+    return before;
+}
+
+void queue_restore_limits(const struct call_limits *before)
+{
+    *call_limits() = *before;
+}
+
+/* ---- calls that are one command ---- */
+
+struct operation_call {
+    struct call call;
+    operation_parser *parse;
+    struct submission submission;
+};
+
+static void operation_call_close(struct call *call)
+{
+    submission_close(&CONTAINER_OF(call, struct operation_call, call)->submission);
+}
+
+static void on_answered(struct submission *s)
+{
+    call_end_with(&CONTAINER_OF(s, struct operation_call, submission)->call,
+                  s->error.code != Q_OK ? &s->error : NULL);
+}
+
+static void operation_call_enter(struct loop_queue_item *visit)
+{
+    submission_begin(&CONTAINER_OF(visit, struct operation_call, call.visit)->submission);
+}
+
+static void operation_call_finish(struct call *call)
+{
+    struct operation_call *c = CONTAINER_OF(call, struct operation_call, call);
+    struct quorate_result *r = NULL;
+    int rv = (int)call->error.code;
+
+    if (rv == 0 && library_result_new(&r, &call->error) != 0) {
+        rv = error_append(&call->error, "; the command was done");
+    }
+    if (rv == 0) {
+        r->raw = c->submission.result;
+        c->submission.result.bytes = NULL;
+        rv = c->parse(r, &call->error);
+    }
+    queue_call_back(call, rv, r);
+}
+
+/* Validates the operation OP, and adds it to the queue Q. On failure, op->error has the error. */
+static int push_operation(struct quorate_queue *q, struct operation *op, quorate_callback *done, void *ctx)
+{
+    TRY(queue_check(q, done != NULL, &op->error));
     TRY((int)op->error.code);
-    call_options_read(options, &limits);
-    TRY(check_process(q, &op->error));
-    TRY(submission_prepare(&op->command, &limits, &op->error));
-    return push_call(q, &limits, op, done, ctx);
+    TRY(submission_prepare(&op->command, call_limits(), &op->error));
+    struct operation_call *c = call_new(sizeof *c, q->node, operation_call_enter, 0, &op->error);
+    if (c == NULL) {
+        return Q_NOMEM;
+    }
+    c->call.close = operation_call_close;
+    c->parse = op->parse;
+    submission_init(&c->submission, q->node, &op->command, op->level, call_limits()->timeout_ms,
+                    call_is_patient(q->node));
+    c->submission.cancel = call_limits()->cancel;
+    c->submission.ended = on_answered;
+    return queue_push(q, &c->call, operation_call_finish, (call_callback *)done, ctx, &op->error);
 }
 
 static int submit_operation(struct quorate_queue *q, const struct quorate_call_options *options,
                             struct operation *op, quorate_callback *done, void *ctx,
                             struct quorate_error *error)
 {
-    int rv = check_and_push(q, options, op, done, ctx);
+    QUEUE_OPTIONS_UNTIL_RETURN(options);
+    int rv = push_operation(q, op, done, ctx);
 
     buf_close(&op->command);
     return library_report(error, rv, &op->error);

@@ -31,13 +31,19 @@ static bool is_cancelled(const struct replica_request *request)
     return s->cancel != NULL && __atomic_load_n(s->cancel, __ATOMIC_ACQUIRE) != 0;
 }
 
-bool submission_cancel_early(struct submission *s)
+int submission_explain_cancel(struct error *e)
+{
+    error_set(e, Q_TIMEOUT, "the call was cancelled: nothing was done");
+    error_because(e, QUORATE_CANCELLED, 0);
+    return Q_TIMEOUT;
+}
+
+static bool submission_cancel_early(struct submission *s)
 {
     if (!is_cancelled(&s->request)) {
         return false;
     }
-    error_set(&s->error, Q_TIMEOUT, "the call was cancelled: nothing was done");
-    error_because(&s->error, QUORATE_CANCELLED, 0);
+    submission_explain_cancel(&s->error);
     return true;
 }
 

@@ -36,9 +36,8 @@ void submission_init(struct submission *s, struct quorate *node, struct buf *com
 /* Submits the command to the replica. If the program has already cancelled it, calls the completion callback
  * s->ended before returning. Loop only. */
 void submission_begin(struct submission *s);
-/* If the program has set the cancel flag of the submission S, stores a cancellation error in s->error and
- * returns true. Use it only while the command has had no effect. Any thread. */
-bool submission_cancel_early(struct submission *s);
+/* Sets E to say that a call was cancelled without effect, and returns Q_TIMEOUT. */
+int submission_explain_cancel(struct error *e);
 void submission_close(struct submission *s);
 
 /* Copies a result to TO. Returns false if out of memory. */
