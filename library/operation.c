@@ -123,6 +123,17 @@ void operation_execute(struct operation *op, const char *sql, const struct quora
     put_sql(op, true, sql, parameters, count);
 }
 
+void operation_begin_script(struct operation *op, uint32_t statements)
+{
+    operation_init(op, QUORATE_STRONG, parse_sql);
+    command_put_sql(&op->command, COMMAND_SQL_EXECUTE, COMMAND_TRANSACTION, statements);
+}
+
+void operation_end_script(struct operation *op)
+{
+    op->error.code = (enum error_code)settle_transaction(&op->command, &op->error);
+}
+
 void operation_query(struct operation *op, enum quorate_level level, const char *sql,
                      const struct quorate_value *parameters, size_t count)
 {

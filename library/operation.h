@@ -21,6 +21,9 @@ struct operation {
 
 void operation_execute(struct operation *op, const char *sql, const struct quorate_value *parameters,
                        size_t count);
+/* Like operation_execute(), for STATEMENTS that the caller appends to the command between the two calls. */
+void operation_begin_script(struct operation *op, uint32_t statements);
+void operation_end_script(struct operation *op);
 void operation_query(struct operation *op, enum quorate_level level, const char *sql,
                      const struct quorate_value *parameters, size_t count);
 void operation_call(struct operation *op, const char *procedure, const char *parameters);

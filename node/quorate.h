@@ -119,7 +119,9 @@ enum quorate_library_reason {
     /* SQL: the statement exceeds a limit of time, memory or disk space; the text says which. */
     QUORATE_LIMIT_EXCEEDED = 67,
     QUORATE_NODE_FAILED = 68, /* CLOSED: the node has stopped after a fatal error */
-    QUORATE_FORKED = 69       /* CLOSED: the node belongs to the parent of this process */
+    QUORATE_FORKED = 69,      /* CLOSED: the node belongs to the parent of this process */
+    QUORATE_STEP_EDITED = 70, /* CONFLICT: a step of quorate_migrate() has changed; number: the step */
+    QUORATE_NEWER_SCHEMA = 71 /* MISMATCH: more steps have run than the program has; number: how many */
 };
 
 /* Returns why a call failed, like SQLite's extended codes: an enum quorate_reason or quorate_library_reason,
@@ -642,6 +644,22 @@ int quorate_request(struct quorate *node, const struct quorate_call_options *opt
 const char *quorate_response_header(const struct quorate_response *response, const char *name);
 /* Frees RESPONSE, which may be NULL. A response stays valid after quorate_stop(). */
 void quorate_response_free(struct quorate_response *response);
+/* Brings the schema up to date: runs those of the COUNT STEPS that have not run in this cluster, in order.
+ * Call it at each start of each instance. A step is SQL without parameters, and runs as one transaction,
+ * exactly once, however many instances call together. The table schema_steps records its number (from 1) and
+ * its text, so only ever append steps.
+ *
+ * The call waits for a leader, and retries unknown outcomes. It has no timeout, unless quorate_limit_calls()
+ * or OPTIONS set one, which then applies to each step. After any error it is safe to call it again.
+ *
+ * QUORATE_SQL, or another error of quorate_execute(): a step failed and changed nothing; the text names it,
+ * and earlier steps stay. QUORATE_CONFLICT (QUORATE_STEP_EDITED): a step differs from the one that has run.
+ * QUORATE_MISMATCH (QUORATE_NEWER_SCHEMA): all STEPS have run, and a newer program has run more. Continue
+ * after that error only if your later steps keep older programs working. */
+int quorate_migrate(struct quorate *node, const char *const *steps, size_t count,
+                    struct quorate_error *error);
+int quorate_migrate_with(struct quorate *node, const struct quorate_call_options *options,
+                         const char *const *steps, size_t count, struct quorate_error *error);
 
 /* A queue runs calls without blocking. One thread can submit many calls; each ends later with a callback.
  *
