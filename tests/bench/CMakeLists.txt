@@ -14,6 +14,12 @@ target_include_directories(embedded_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(embedded_bench PRIVATE _GNU_SOURCE)
 target_link_libraries(embedded_bench PRIVATE quorate_cli quorate_library quorate_warnings)
 
+# It loads the library that it measures.
+add_executable(statements_bench statements_bench.c embedded_stepping.c embedded_dqlite.c dqlite_wire.c)
+target_include_directories(statements_bench PRIVATE ${CMAKE_SOURCE_DIR})
+target_compile_definitions(statements_bench PRIVATE _GNU_SOURCE)
+target_link_libraries(statements_bench PRIVATE quorate_base Threads::Threads quorate_warnings ${CMAKE_DL_LIBS})
+
 add_executable(writes_bench writes_bench.c)
 target_include_directories(writes_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(writes_bench PRIVATE _GNU_SOURCE)
@@ -23,7 +29,7 @@ target_link_libraries(writes_bench PRIVATE quorate_cli quorate_library quorate_w
 pkg_check_modules(LIBPQ QUIET IMPORTED_TARGET libpq)
 if(LIBPQ_FOUND)
     add_executable(transactions_bench EXCLUDE_FROM_ALL transactions_bench.c sql_client_quorate.c sql_client_postgresql.c
-        sql_client_dqlite.c)
+        sql_client_dqlite.c dqlite_wire.c)
     target_include_directories(transactions_bench PRIVATE ${CMAKE_SOURCE_DIR})
     target_compile_definitions(transactions_bench PRIVATE _GNU_SOURCE)
     target_link_libraries(transactions_bench PRIVATE quorate_base PkgConfig::LIBPQ quorate_sqlite Threads::Threads quorate_warnings)
