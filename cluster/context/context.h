@@ -84,6 +84,7 @@ struct context {
     struct handover *handover;
     struct repair *repair;
     struct membership *membership;
+    struct departure *departure;
 
     /* The features in cluster/ set these for their own modules. The replica does not use them. */
     struct transactions *transactions;

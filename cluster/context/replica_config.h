@@ -10,7 +10,7 @@
 struct disk_wait;
 struct join_answer;
 
-enum { REPLICA_DIR_MAX = 4096 };
+enum { REPLICA_DIR_MAX = 4096, REPLICA_ZONE_MAX = 63 };
 
 struct replica_config {
     struct env *env;
@@ -25,6 +25,9 @@ struct replica_config {
     unsigned elsewhere_count;
     unsigned voters;           /* the wanted number of voters; 0: 3 */
     uint64_t preferred_leader; /* see preference.h; 0: none */
+    uint64_t promote_after_ms; /* see cluster/membership/policy.h; 0: votes move only on request */
+    const char *zone;          /* kept; at most REPLICA_ZONE_MAX bytes; NULL or "": none */
+    bool rejoins;              /* true if the node replaces its own member after a lost disk (rejoin.h) */
     /* The cluster id derives from it, the member list, FOREIGN_KEYS and INSTRUCTIONS_MAX. NULL selects the
      * name that an existing directory has stored. */
     const char *cluster_name;
@@ -97,6 +100,7 @@ struct replica_config {
     bool (*would_bootstrap)(void *ctx);
     bool is_copy; /* true if the directory was copied, and so may lack votes and entries (copy_check.h) */
     void (*copy_checked)(void *ctx); /* called once, when a copy is known to lack nothing; may be NULL */
+    void (*rejoined)(void *ctx); /* called when replica_id() has changed (rejoin.h); may be NULL */
     void *ctx;
 };
 

@@ -131,6 +131,7 @@ static bool read_flag(const char *value, int64_t *ret_number)
 static const char *const *const choices[OPTION_COUNT] = {
     [OPTION_storage] = WORD_LIST("sqlite", "memory"),
     [OPTION_transactions] = WORD_LIST("exclusive", "concurrent", "deferred"),
+    [OPTION_lost_disk] = WORD_LIST("wait", "rejoin"),
     [OPTION_peer_security] = WORD_LIST("auto", "tls", "certificate"),
 };
 

@@ -52,6 +52,16 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(voters, "voters", OPTION_NUMBER, "3", 1, 63,                                                           \
       "number of members that vote; further members are standbys",                                           \
       "With 5, the cluster survives the loss of two machines.")                                              \
+    X(promote_after, "promote-after", OPTION_TIME, "30s", 0, INT64_C(31) * 86400000,                         \
+      "a standby takes the vote of a voter that has been silent for this long; 0: votes move only on "       \
+      "request",                                                                                             \
+      "Set it on every node. See [votes](../run/machines.md#votes-move-by-themselves).")                     \
+    X(zone, "zone", OPTION_TEXT, "", 0, 63,                                                                  \
+      "rack or data centre of this node; voters are spread over zones",                                      \
+      "See [zones](../run/data-centres.md#several-data-centres).")                                           \
+    X(lost_disk, "lost-disk", OPTION_TEXT, "wait", 1, 16,                                                    \
+      "what a member with an empty directory does: wait for the operator, or rejoin under a new id",         \
+      "Set it on every node. See [a lost disk](../run/machines.md#rejoin-after-a-lost-disk).")               \
     X(preferred_leader, "preferred-leader", OPTION_NUMBER, "0", 0, INT64_MAX,                                \
       "id of the node that should lead while it is healthy, the same on each node; 0: none",                 \
       "Set it to [keep the leader beside the "                                                               \

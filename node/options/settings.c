@@ -413,6 +413,8 @@ static int make(const struct options *o, struct settings *s, struct error *e)
         is_given(o, OPTION_listen) && address_dialable(options_text(o, OPTION_listen), NULL) == 0;
     s->replica.voters = (unsigned)options_number(o, OPTION_voters);
     s->replica.preferred_leader = (uint64_t)options_number(o, OPTION_preferred_leader);
+    s->replica.promote_after_ms = (uint64_t)options_number(o, OPTION_promote_after);
+    s->replica.zone = options_text(o, OPTION_zone);
     s->replaces = (uint64_t)options_number(o, OPTION_replace);
     s->replica.adopt_sqlite = options_number(o, OPTION_adopt_sqlite) != 0;
     int64_t max_version = options_number(o, OPTION_max_rules);
