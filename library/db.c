@@ -25,6 +25,7 @@ struct quorate_db {
 
     pthread_mutex_t lock; /* This lock guards the fields below, and is held during a request. */
     struct stream stream;
+    struct stream_loan loan;
     enum read_level level;
     struct call_limits limits;
     uint64_t index; /* the highest Raft log index that this connection has seen in an answer */
@@ -264,7 +265,8 @@ static int run(struct quorate_db *db, const struct steps *steps, enum step_kind 
                                             .changes = may_write(db, kind),
                                             .follows_unknown =
                                                 db->unknown && hash_of(steps) == db->unknown_hash,
-                                            .spills = step_is_statement(kind)};
+                                            .spills = step_is_statement(kind),
+                                            .loan = &db->loan};
     struct error e;
 
     if (check_request(db, steps, &e) != 0) {
@@ -534,6 +536,7 @@ void db_release(struct quorate_db *db)
         if (db->node != NULL) {
             node_release(db->node);
         }
+        stream_loan_close(&db->loan);
         descriptions_clear(&db->descriptions);
         pthread_mutex_destroy(&db->lock);
         free(db);

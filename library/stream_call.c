@@ -1,13 +1,18 @@
 #include "library/stream_call.h"
 
 #include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
 #include <xxhash.h>
 
+#include "base/stack.h"
 #include "cluster/streams/streams.h"
+#include "env/thread_state.h"
 #include "storage/command/check_statement.h"
 #include "storage/command/result_spill.h"
 #include "storage/command/steps.h"
 #include "storage/command/unknown_outcome.h"
+#include "storage/sql/expansion.h"
 
 enum { ROLLBACK_MS = 1000 };
 
@@ -19,7 +24,76 @@ struct stream_call {
     struct stream stream; /* the state of the SQL session after the request, as the answer reports it */
     struct stream_reply reply;
     bool has_spilled;
+    bool borrows;      /* true if the caller wants a loan of the transaction that is open afterwards */
+    struct loan *loan; /* a reference to that loan, or NULL */
 };
+
+/* ---- statements on the calling thread ---- */
+
+void stream_loan_close(struct stream_loan *loan)
+{
+    if (loan->loan != NULL && loan->process == getpid()) {
+        loan_release(loan->loan);
+    }
+    loan->loan = NULL;
+}
+
+static bool may_borrow(const struct stream_call_order *order)
+{
+    return order->loan != NULL && stack_left() >= EXPANSION_STACK_BYTES;
+}
+
+/* A transaction may write a temporary file. At this limit, SIGXFSZ would end the process, unless the thread
+ * blocks it, as those of the node do. */
+static bool files_have_size_limit(void)
+{
+    struct rlimit limit;
+
+    return getrlimit(RLIMIT_FSIZE, &limit) != 0 || limit.rlim_cur != RLIM_INFINITY;
+}
+
+static int report_interruption(struct error *e)
+{
+    bool is_cancelled = call_is_cancelled();
+
+    error_set(e, Q_TIMEOUT, "the call %s", is_cancelled ? "was cancelled" : "had no answer in time");
+    error_because(e, is_cancelled ? QUORATE_CANCELLED : 0, 0);
+    return Q_TIMEOUT;
+}
+
+/* Runs the request with the session's loan, if it can. A call that must fail is left to call_wait(). */
+static enum loan_end run_borrowed(struct quorate *node, struct stream *stream,
+                                  const struct stream_call_order *order, struct stream_reply *ret_reply)
+{
+    const struct buf *steps = &order->steps->bytes;
+    struct thread_state state;
+    struct error ignored;
+    struct buf outcomes;
+    uint64_t index;
+    int before;
+
+    if (!may_borrow(order) || order->loan->loan == NULL || order->loan->process != getpid() ||
+        steps->failed != Q_OK || call_check(&ignored) != 0 || call_is_cancelled()) {
+        return LOAN_DECLINED;
+    }
+    const struct loan_request request = {.stream = stream,
+                                         .steps = cursor_of(steps->data, steps->len),
+                                         .timeout_ms = call_timeout_ms(node),
+                                         .is_patient = call_is_patient(node),
+                                         .cancel = call_limits()->cancel};
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    thread_state_enter(&state);
+    enum loan_end end = loan_run(order->loan->loan, &request, &outcomes, &index);
+    thread_state_leave(&state);
+    pthread_setcancelstate(before, NULL);
+    if (end == LOAN_ANSWERED) {
+        *ret_reply = (struct stream_reply){.outcomes.index = index};
+        ret_reply->outcomes.bytes = buf_detach(&outcomes, &ret_reply->outcomes.len);
+    }
+    return end;
+}
+
+/* ---- requests through the loop ---- */
 
 void stream_reply_close(struct stream_reply *reply)
 {
@@ -34,6 +108,7 @@ static void stream_call_close(struct call *call)
 
     buf_close(&c->steps.bytes);
     stream_reply_close(&c->reply);
+    loan_release(c->loan);
 }
 
 /* Appends rows to the temporary file for a result that is too large for memory. Runs on a reader thread. */
@@ -105,6 +180,9 @@ static void stream_call_done(struct stream_request *request, const struct stream
                                             cursor_left(&answer->outcomes), answer->index)) {
         error_set(&c->call.error, c->call.changes ? Q_UNKNOWN : Q_NOMEM, "out of memory for the result");
     }
+    if (answered && c->borrows && c->stream.phase == STREAM_OPEN && !files_have_size_limit()) {
+        c->loan = replica_lend_transaction(node_replica(c->call.node), &c->stream);
+    }
     if (!c->has_spilled || call_is_left(&c->call)) {
         caller_file_release_later(c->reply.file);
         c->reply.file = NULL;
@@ -142,14 +220,15 @@ static bool has_check(const struct steps *steps)
     return found;
 }
 
-int stream_call_run(struct quorate *node, struct stream *stream, const struct stream_call_order *order,
-                    struct stream_reply *ret_reply, struct error *e)
+static int run_on_loop(struct quorate *node, struct stream *stream, const struct stream_call_order *order,
+                       struct stream_reply *ret_reply, struct error *e)
 {
     struct stream_call *c = stream_call_new(node, order->steps, e);
 
     if (c == NULL) {
         return (int)e->code;
     }
+    c->borrows = may_borrow(order) && options_number(node_options(node), OPTION_caller_reads) != 0;
     c->call.changes = order->changes;
     c->call.is_patient = call_is_patient(node);
     if (c->call.is_patient && has_check(&c->steps)) {
@@ -171,8 +250,26 @@ int stream_call_run(struct quorate *node, struct stream *stream, const struct st
         *ret_reply = c->reply;
         c->reply = (struct stream_reply){.file = NULL};
     }
+    if (rv == 0 && c->loan != NULL) {
+        *order->loan = (struct stream_loan){.loan = c->loan, .process = getpid()};
+        c->loan = NULL;
+    }
     call_release(&c->call);
     return rv;
+}
+
+int stream_call_run(struct quorate *node, struct stream *stream, const struct stream_call_order *order,
+                    struct stream_reply *ret_reply, struct error *e)
+{
+    enum loan_end end = run_borrowed(node, stream, order, ret_reply);
+
+    if (end == LOAN_ANSWERED) {
+        return 0;
+    }
+    if (order->loan != NULL) {
+        stream_loan_close(order->loan);
+    }
+    return end == LOAN_INTERRUPTED ? report_interruption(e) : run_on_loop(node, stream, order, ret_reply, e);
 }
 
 void stream_call_roll_back(struct quorate *node, struct stream *stream)

@@ -1,12 +1,23 @@
 /* stream_call: sends one request of a stream (an SQL session, storage/command/stream.h) as a blocking call.
+ * On the leader, the statements of an open transaction run on the calling thread instead, for as long as the
+ * transaction is lent to the session (cluster/transactions/loan.h).
  *
  * Threads: any but the loop. */
 #ifndef QUORATE_LIBRARY_STREAM_CALL_H
 #define QUORATE_LIBRARY_STREAM_CALL_H
 
+#include "cluster/transactions/loan.h"
 #include "library/call.h"
 #include "node/host/caller_files.h"
 #include "storage/command/stream.h"
+
+/* The loan of a session. Its owner zeroes it, and calls stream_loan_close() at the end. */
+struct stream_loan {
+    struct loan *loan; /* NULL if it has none */
+    pid_t process;     /* a child of fork() must not use the loan */
+};
+
+void stream_loan_close(struct stream_loan *loan);
 
 struct stream_call_order {
     const struct steps *steps; /* the encoded statements to run; the call copies them */
@@ -16,6 +27,7 @@ struct stream_call_order {
     /* True if the rows of a large read go to a temporary file instead of memory. Writing a batch of rows may
      * restart the call's timeout. */
     bool spills;
+    struct stream_loan *loan; /* that of the session; NULL if no statement should run on this thread */
 };
 
 struct stream_reply {

@@ -17,6 +17,7 @@ enum { CODE_BUSY = 5 /* SQLite's result code SQLITE_BUSY */ };
 struct quorate_transaction {
     struct quorate *node; /* The transaction holds a reference to the node (node_hold()). */
     struct stream stream;
+    struct stream_loan loan;
     enum quorate_transaction_state state;
     int sqlite_code; /* SQLite's result code of the last call */
 };
@@ -30,7 +31,8 @@ static struct steps no_steps(void)
 static int send_steps(struct quorate_transaction *t, struct steps *steps, bool commits,
                       struct call_result *ret_raw, struct error *e)
 {
-    const struct stream_call_order order = {.steps = steps, .level = READ_LINEARIZABLE, .changes = commits};
+    const struct stream_call_order order = {
+        .steps = steps, .level = READ_LINEARIZABLE, .changes = commits, .loan = &t->loan};
     struct stream_reply reply = {.file = NULL};
     int rv = stream_call_run(t->node, &t->stream, &order, &reply, e);
 
@@ -347,6 +349,7 @@ void quorate_transaction_free(struct quorate_transaction *t)
         stream_skip_request(&t->stream);
     }
     close_stream(t);
+    stream_loan_close(&t->loan);
     node_release(t->node);
     free(t);
 }

@@ -459,6 +459,12 @@ struct quorate_value quorate_result_key_value(const struct quorate_result *resul
  *     quorate_commit(t, &e);
  *     quorate_transaction_free(t);
  *
+ * On the leader, the queries, INSERTs, UPDATEs, DELETEs and savepoints of an exclusive or read-only
+ * transaction run on the calling thread, if that has 4 MiB of stack left and the option caller-reads is true.
+ * So do those of a deferred one after its first write, and those after BEGIN on a struct quorate_db. The
+ * timeout and the cancel flag then interrupt a statement between two instructions of SQLite, but not while it
+ * waits for the disk.
+ *
  * A transaction may move to another thread between two calls. After quorate_stop() its calls fail with
  * QUORATE_CLOSED, and you must still free it. */
 struct quorate_transaction;

@@ -22,6 +22,12 @@
  * nodes. */
 enum { STREAM_REQUEST_BYTES_MAX = 22 * 1024 * 1024 };
 
+/* The limit of the outcomes of such a request, if the node's limit for results is RESULT_MAX. */
+static inline size_t stream_answer_max(uint64_t result_max)
+{
+    return result_max < STREAM_REQUEST_BYTES_MAX ? (size_t)result_max : STREAM_REQUEST_BYTES_MAX;
+}
+
 /* Cursors are borrowed. */
 struct stream_request_body {
     struct stream stream;

@@ -172,6 +172,7 @@ void replica_on_changed(void *ctx)
     replica_update_writes(r);
     applier_pace(r->context.applier, r->context.raft->role == CONSENSUS_FOLLOWER ? FOLLOWER_PACE_US : 0);
     applier_poll(r->context.applier);
+    EACH_PART(r, changed);
     write_lock_poll(&r->write_lock);
     trials_poll(r->context.trials);
     batcher_poll(r->context.batcher);

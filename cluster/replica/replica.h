@@ -70,6 +70,7 @@ struct replica_part;
 struct replica_part_type {
     void (*tick)(struct replica_part *);    /* every 50 ms */
     void (*applied)(struct replica_part *); /* entries were applied */
+    void (*changed)(struct replica_part *); /* the state of Raft may have changed, such as the leader */
 
     uint8_t frame_type; /* the enum frame_type for RECEIVED; 0: it has none */
     int (*received)(struct replica_part *, uint64_t from, const uint8_t *body, size_t n, struct error *e);

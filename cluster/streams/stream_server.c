@@ -207,7 +207,6 @@ static int decode_request(struct served_run *run, struct cursor bytes, struct st
 static int stream_server_start(struct stream_server *s, struct cursor bytes, uint64_t hash,
                                struct stream_waiter *waiter, struct error *e)
 {
-    uint64_t max = s->context->config->result_max;
     struct served *served = calloc(1, sizeof *served);
     struct served_run *run = calloc(1, sizeof *run + cursor_left(&bytes));
     struct steps_summary summary;
@@ -240,7 +239,7 @@ static int stream_server_start(struct stream_server *s, struct cursor bytes, uin
     run->runner.done = on_run;
     run->runner.abandoned = is_abandoned;
     attempt_init(&run->runner.part.attempt, s->context, &run->body, &summary,
-                 max < STREAM_REQUEST_BYTES_MAX ? (size_t)max : STREAM_REQUEST_BYTES_MAX);
+                 stream_answer_max(s->context->config->result_max));
     runner_start(&run->runner);
     return 0;
 }

@@ -329,6 +329,11 @@ void replica_submit_stream(struct replica *r, struct stream_request *request)
     q->submitting = false;
 }
 
+struct loan *replica_lend_transaction(struct replica *r, const struct stream *stream)
+{
+    return transactions_lend(&streams_of(replica_part(r, &part_type))->transactions, stream);
+}
+
 /* ---- deadlines ---- */
 
 static void stop_waiting(struct routed_request *q)
@@ -454,6 +459,11 @@ static void on_applied(struct replica_part *part)
     transactions_wake(streams_of(part)->context);
 }
 
+static void review_loans(struct replica_part *part)
+{
+    transactions_review_loans(&streams_of(part)->transactions);
+}
+
 static void register_metrics(struct replica_part *part, struct metrics *metrics)
 {
     struct transactions *transactions = &streams_of(part)->transactions;
@@ -486,8 +496,10 @@ static void on_free(struct replica_part *part)
 static const struct replica_part_type part_type = {
     .tick = on_tick,
     .applied = on_applied,
+    .changed = review_loans,
     .register_metrics = register_metrics,
     .check_state = check_state,
+    .stop = review_loans,
     .abort = on_abort,
     .is_idle = is_idle,
     .free = on_free,

@@ -5,6 +5,7 @@
 #include "cluster/transactions/deferred.h"
 #include "cluster/transactions/txn_begin.h"
 #include "cluster/transactions/txn_end.h"
+#include "cluster/transactions/txn_loan.h"
 #include "cluster/transactions/txn_run.h"
 #include "cluster/transactions/txn_timeouts.h"
 
@@ -120,11 +121,54 @@ bool transactions_has(const struct transactions *ts, const uint8_t id[STREAM_ID_
     return transactions_find(ts, id, account) != NULL;
 }
 
+/* As transactions_find(), for a request of the stream, which ends a loan. */
+static struct txn *take_back_and_find(struct transactions *ts, const struct stream_request_body *body)
+{
+    LIST_EACH (&ts->by_id[body->stream.id[0]], link) {
+        struct txn *t = CONTAINER_OF(link, struct txn, same_id);
+
+        if (t->state == TXN_LENT && t->account == body->account &&
+            memcmp(t->id, body->stream.id, sizeof t->id) == 0) {
+            txn_take_back(t);
+            break;
+        }
+    }
+    return transactions_find(ts, body->stream.id, body->account);
+}
+
+/* True if the next request of STREAM would run in T. */
+static bool is_next(const struct txn *t, const struct stream *stream)
+{
+    return t != NULL && stream->phase == STREAM_OPEN && t->state == TXN_IDLE &&
+           t->request == stream->request && t->term == stream->term && t->number == stream->transaction;
+}
+
+struct loan *transactions_lend(struct transactions *ts, const struct stream *stream)
+{
+    struct txn *t = transactions_find(ts, stream->id, 0);
+
+    return is_next(t, stream) ? txn_loan_grant(t) : NULL;
+}
+
+void transactions_review_loans(struct transactions *ts)
+{
+    if (txn_node_leads(ts->context)) {
+        return;
+    }
+    LIST_EACH (&ts->all, link) {
+        const struct txn *t = CONTAINER_OF(link, struct txn, link);
+
+        if (t->state == TXN_LENT) {
+            loan_close(t->loan);
+        }
+    }
+}
+
 void transactions_run(struct transactions *ts, struct transaction_part *part)
 {
     struct attempt *a = &part->attempt;
     const struct stream *stream = &a->run.stream;
-    struct txn *t = transactions_find(ts, stream->id, a->body->account);
+    struct txn *t = take_back_and_find(ts, a->body);
     bool open = stream->phase == STREAM_OPEN;
     struct error e;
 
@@ -141,8 +185,7 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
     } else if (t != NULL && (t->state == TXN_COMMITTING || (t->waits_for_ids && t->end == OPEN_COMMITS))) {
         error_set(&e, Q_BUSY, "an earlier request of this stream commits its transaction: try again");
         part->done(part, &e);
-    } else if (t != NULL && open && t->state == TXN_IDLE && t->request == stream->request &&
-               t->term == stream->term && t->number == stream->transaction) {
+    } else if (is_next(t, stream)) {
         txn_run_request(t, part);
     } else {
         if (t != NULL) {
@@ -196,7 +239,7 @@ void transactions_resume(struct transaction_part *part)
 
 void transactions_fail_stream(struct transactions *ts, const struct stream_request_body *body)
 {
-    struct txn *t = transactions_find(ts, body->stream.id, body->account);
+    struct txn *t = take_back_and_find(ts, body);
 
     if (t != NULL && t->state != TXN_WAITING && t->request <= body->stream.request + 1) {
         txn_abort(t, STREAM_LOST);
@@ -256,21 +299,30 @@ static void review_read_locks(struct txn *t, bool is_lock_delayed)
 
     t->locks.is_delayed = txn_runs_long(t) || (needs_write_lock && is_lock_delayed);
     if (t->began_as == TXN_DEFERRED) {
-        read_locks_keep(&t->locks, t->state != TXN_IDLE ? txn_now_ms(t) : t->run_ms);
+        bool is_idle = t->state == TXN_IDLE || (t->state == TXN_LENT && !t->is_on_borrower);
+
+        read_locks_keep(&t->locks, is_idle ? t->run_ms : txn_now_ms(t));
     }
 }
 
 /* A concurrent COMMIT counts as holding the write lock from its validation on. */
 static void update_listing(struct txn *t)
 {
-    listing_poll(&t->listing,
-                 (struct listing_state){.open = t->open,
-                                        .since_ms = t->since_ms,
-                                        .has_lock = txn_holds_or_passed_lock(t) ||
-                                                    t->validation.state == COMMIT_VALIDATING ||
-                                                    t->validation.state == COMMIT_PENDING,
-                                        .commits = t->state == TXN_COMMITTING,
-                                        .steps = t->is_on_thread ? &t->part->attempt.body->steps : NULL});
+    const struct cursor *steps = t->is_on_thread ? &t->part->attempt.body->steps : NULL;
+
+    if (t->state == TXN_LENT) {
+        steps = loan_lock(t->loan);
+    }
+    listing_poll(&t->listing, (struct listing_state){.open = t->open,
+                                                     .since_ms = t->since_ms,
+                                                     .has_lock = txn_holds_or_passed_lock(t) ||
+                                                                 t->validation.state == COMMIT_VALIDATING ||
+                                                                 t->validation.state == COMMIT_PENDING,
+                                                     .commits = t->state == TXN_COMMITTING,
+                                                     .steps = steps});
+    if (t->state == TXN_LENT) {
+        loan_unlock(t->loan);
+    }
 }
 
 void transactions_poll(struct transactions *ts)

@@ -11,6 +11,7 @@
  *     pending COMMIT     a COMMIT that is on its way through the log, and is not applied yet
  *     trial run          executing a slow COMMIT on a private connection before it enters the log, to see
  *                        whether it keeps its limits (cluster/requests/trials.h)
+ *     loan               lets a thread of the program run the statements of its transaction (txn_loan.h)
  *     migration          an exclusive transaction that changes the schema or passes over a large table
  *
  * All transactions go through txn_begin.h, txn_run.h and txn_end.h, and those that have written also through
@@ -28,6 +29,7 @@
 #ifndef QUORATE_CLUSTER_TRANSACTIONS_TRANSACTIONS_H
 #define QUORATE_CLUSTER_TRANSACTIONS_TRANSACTIONS_H
 
+#include "cluster/transactions/loan.h"
 #include "cluster/transactions/transaction_part.h"
 #include "cluster/transactions/txn_table.h"
 
@@ -50,6 +52,11 @@ void transactions_abandon(struct transaction_part *part);
 void transactions_resume(struct transaction_part *part);
 /* Fails the transaction of BODY's stream, because its client no longer knows the transaction's state. */
 void transactions_fail_stream(struct transactions *ts, const struct stream_request_body *body);
+/* Lends the transaction of STREAM, which has no account, and has just got a response (txn_loan.h). Returns
+ * the borrower's reference, or NULL. */
+struct loan *transactions_lend(struct transactions *ts, const struct stream *stream);
+/* Call when the node may have stopped leading. No borrower then begins another statement. */
+void transactions_review_loans(struct transactions *ts);
 
 /* Resumes the blocked transactions that can continue. Call it after entries were applied, and when a
  * checkpoint admits new snapshots again (cluster/disk/drain.h). */

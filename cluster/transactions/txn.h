@@ -1,7 +1,7 @@
 /* txn: the leader's record of one transaction: its kind, its state, and what it holds. Only this folder uses
  * it. transactions.h defines the terms.
  *
- *                           IDLE <────────────.
+ *                 LENT <──> IDLE <────────────.
  *                           ^  |              |
  *                           |  v              |
  *     BEGIN ──> WAITING ──> RUNNING ────> WITHHOLDING
@@ -25,6 +25,7 @@
 #include "cluster/transactions/id_order.h"
 #include "cluster/transactions/leader_check.h"
 #include "cluster/transactions/listing.h"
+#include "cluster/transactions/loan.h"
 #include "cluster/transactions/transaction_part.h"
 #include "cluster/transactions/txn_table.h"
 
@@ -38,6 +39,8 @@ enum txn_state {
     /* It has no request. If it has run a statement, a concurrent one delays checkpoints, and for one that
      * began as another kind a majority has confirmed the leader. */
     TXN_IDLE,
+    /* As IDLE, but a thread of the program may use OPEN at any time (txn_loan.h). It may be aborted. */
+    TXN_LENT,
     /* Its request waits in the list of blocked transactions: for entries to be applied, for a checkpoint, for
      * a read lock, or for transactions with lower row ids. Or it waits in the queue of the write lock; a
      * concurrent one then holds no read lock, and does not delay checkpoints. */
@@ -69,7 +72,7 @@ struct txn {
     struct list link, same_id, blocked; /* in the lists ALL, BY_ID and BLOCKED of its owner */
     struct transactions *owner;
     enum txn_state state;          /* only txn_set_state() changes it */
-    struct transaction_part *part; /* the current request; NULL while IDLE or DISCARDING */
+    struct transaction_part *part; /* the current request; NULL while IDLE, LENT or DISCARDING */
 
     uint8_t id[STREAM_ID_BYTES];
     uint64_t account, request; /* of its stream; REQUEST is the number of the current or the next request */
@@ -87,6 +90,7 @@ struct txn {
     bool has_released_lock;       /* COMMITTING: for a trial run of its COMMIT, or because it is cancelled */
     bool is_cancelled;           /* COMMITTING: an operator has cancelled it before trials.h had its COMMIT */
     bool is_on_thread;           /* RUNNING: true unless the request needs no thread */
+    bool is_on_borrower;         /* LENT: true if a statement was running at the last poll */
     bool waits_for_ids;          /* BLOCKED: true if transactions with lower row ids should commit first */
     enum stream_failure failure; /* valid if IS_ABORTED or IS_CANCELLED */
     struct leader_moment began;  /* when it was created */
@@ -107,6 +111,7 @@ struct txn {
     struct listing listing;            /* its LARGE is owned here */
     struct stream_run_mark first_step; /* of its current request */
     struct early_lock *early;          /* owned; NULL unless it began as deferred */
+    struct loan *loan;                 /* a reference, from when it is LENT until its next request */
     struct env_work work;
     uint64_t time_ms, disk_bytes; /* the inputs of WORK; END is its output */
     enum open_transaction_end end;
@@ -172,6 +177,8 @@ bool txn_is_in_term(const struct txn *t);
 /* True if T may not begin yet: the leader is handing over (cluster/context/handover.h), or it is new and lets
  * other clients begin first (reruns.h). */
 bool txn_is_held_back(struct txn *t);
+/* True if a majority has confirmed this node as the leader since T was created. */
+bool txn_is_confirmed(struct txn *t);
 /* True if T's statement has run so long that a transaction that may only read should not wait for it. */
 bool txn_runs_long(const struct txn *t);
 /* True if the client of T's request has disconnected, and has not retried the request in time. */
@@ -179,6 +186,8 @@ bool txn_is_abandoned(const struct txn *t);
 /* The time for which the statements of a migration have run. It counts toward neither the default limit of
  * the write lock nor the default timeout of the transaction. */
 uint64_t txn_exempt_ms(const struct txn *t);
+/* The EXEMPT_MS of T after it has run as a migration for a further RUNNING_MS. */
+uint64_t txn_exempt_after(const struct txn *t, uint64_t running_ms);
 /* Sets RET_WHY to Q_BUSY for a request that has waited MS for the write lock in vain. */
 void txn_explain_lock_wait(const struct context *c, uint64_t ms, struct error *ret_why);
 

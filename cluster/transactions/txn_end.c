@@ -5,9 +5,14 @@
 #include <stdlib.h>
 
 #include "cluster/context/handover.h"
+#include "cluster/transactions/txn_loan.h"
 
 void txn_free(struct txn *t)
 {
+    if (t->state == TXN_LENT) { /* the node has failed */
+        loan_close_and_wait(t->loan);
+    }
+    loan_release(t->loan);
     t->owner->count--;
     list_remove(&t->link);
     list_remove(&t->same_id);
@@ -157,15 +162,29 @@ struct transaction_part *txn_cancel_begin(struct txn *t)
     return part;
 }
 
+bool txn_take_back(struct txn *t)
+{
+    bool ends = txn_loan_recall(t) && t->is_aborted;
+
+    if (ends) {
+        txn_end_failed(t, t->failure);
+    }
+    return ends;
+}
+
 /* A running transaction can release the write lock before its statement has stopped, because it can no longer
  * commit. */
 void txn_abort(struct txn *t, enum stream_failure failure)
 {
+    if (t->state == TXN_LENT && txn_take_back(t)) {
+        return;
+    }
     if (t->state == TXN_IDLE) {
         txn_end_failed(t, failure);
     } else if (t->state == TXN_BLOCKED) {
         txn_fail_request(t, failure);
-    } else if ((t->state == TXN_RUNNING || t->state == TXN_WITHHOLDING) && !t->is_aborted) {
+    } else if ((t->state == TXN_RUNNING || t->state == TXN_WITHHOLDING || t->state == TXN_LENT) &&
+               !t->is_aborted) {
         t->is_aborted = true;
         t->failure = failure;
         open_transaction_stop(t->open, failure);

@@ -28,5 +28,7 @@ void txn_abort(struct txn *t, enum stream_failure failure);
 struct transaction_part *txn_cancel_begin(struct txn *t);
 /* Frees T without releasing its locks, and without a response. */
 void txn_free(struct txn *t);
+/* Recalls the loan of T, which is LENT. Returns true if T has ended, because it was aborted while it ran. */
+bool txn_take_back(struct txn *t);
 
 #endif

@@ -99,6 +99,12 @@ static const char *check_statements(const struct txn *t)
                    ? "transactions: a concurrent transaction delays checkpoints while it runs"
                    : NULL;
     }
+    if (t->loan != NULL && t->state != TXN_DISCARDING) { /* OPEN may have a run that was handed over */
+        return (t->kind != TXN_EXCLUSIVE && t->kind != TXN_READ_ONLY) || t->chain.predecessor != NULL ||
+                       (t->began_as != TXN_CONCURRENT && !t->is_confirmed)
+                   ? "transactions: a transaction is lent only if its statements wait for nothing"
+                   : NULL;
+    }
     if (t->state == TXN_DISCARDING || t->validation.state == COMMIT_VALIDATING || t->end == OPEN_ENDED) {
         return NULL;
     }
@@ -120,12 +126,13 @@ static const char *check_statements(const struct txn *t)
 
 static const char *check_transaction(const struct txn *t)
 {
-    bool has_request = t->state != TXN_IDLE && t->state != TXN_DISCARDING;
+    bool has_request = t->state != TXN_IDLE && t->state != TXN_LENT && t->state != TXN_DISCARDING;
 
     if ((t->part != NULL) != has_request || (has_request && t->part->transaction != t)) {
-        return "transactions: a transaction and its request know each other; IDLE and DISCARDING have none";
+        return "transactions: a transaction and its request know each other; IDLE, LENT and DISCARDING have "
+               "none";
     }
-    if (t->is_aborted && t->state != TXN_RUNNING && t->state != TXN_WITHHOLDING &&
+    if (t->is_aborted && t->state != TXN_RUNNING && t->state != TXN_WITHHOLDING && t->state != TXN_LENT &&
         t->state != TXN_DISCARDING) {
         return "transactions: an aborted transaction ends with its request";
     }

@@ -9,14 +9,9 @@
 #include "cluster/transactions/exclusive.h"
 #include "cluster/transactions/txn_commit.h"
 #include "cluster/transactions/txn_end.h"
+#include "cluster/transactions/txn_loan.h"
 
 /* ---- confirming the leader ---- */
-
-bool txn_is_confirmed(struct txn *t)
-{
-    t->is_confirmed = t->is_confirmed || leader_check_confirms(t->owner->context, &t->began);
-    return t->is_confirmed;
-}
 
 /* True if a majority must confirm the leader before the client gets its response. Otherwise:
  * 1. This node is deposed without noticing, and the new leader acknowledges a write.
@@ -235,7 +230,8 @@ void txn_run_request(struct txn *t, struct transaction_part *part)
     if (t->began_as == TXN_DEFERRED) {
         predictor_add_request(&t->owner->predictor, &t->early->trace, part->attempt.run.left);
     }
-    if (open_transaction_run_at_once(t->open, &part->attempt.run, &t->end)) {
+    if ((t->loan != NULL && txn_loan_take_over(t)) ||
+        open_transaction_run_at_once(t->open, &part->attempt.run, &t->end)) {
         run_done(&t->work);
     } else {
         txn_run_resume(t);

@@ -27,7 +27,5 @@ void txn_run_resume(struct txn *t);
 void txn_run_wake(struct txn *t);
 /* Acts on the end of T's last run. T is RUNNING or WITHHOLDING, and no thread uses it. */
 void txn_run_finish(struct txn *t);
-/* True if a majority has confirmed this node as the leader since T was created. */
-bool txn_is_confirmed(struct txn *t);
 
 #endif

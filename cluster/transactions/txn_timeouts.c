@@ -5,6 +5,7 @@
 #include "cluster/transactions/exclusive.h"
 #include "cluster/transactions/txn_begin.h"
 #include "cluster/transactions/txn_end.h"
+#include "cluster/transactions/txn_loan.h"
 #include "cluster/transactions/txn_run.h"
 
 /* Fails the BEGIN of T, which has waited MS, with the reason for the wait. */
@@ -98,6 +99,13 @@ bool txn_timeouts_enforce(struct txn *t)
     bool wait_is_over =
         t->part != NULL && txn_now_ms(t) - t->wait_began_ms >= t->part->attempt.body->timeout_ms;
 
+    if (t->state == TXN_LENT && t->is_aborted) {
+        return txn_take_back(t);
+    }
+    if (t->state == TXN_LENT && !txn_loan_poll(t)) {
+        txn_abort(t, STREAM_LOST);
+        return true;
+    }
     if (t->state == TXN_WITHHOLDING) {
         return end_if_unconfirmed(t, wait_is_over);
     }

@@ -1,5 +1,6 @@
 #include "storage/execute/stream_run.h"
 
+#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -123,6 +124,23 @@ void stream_run_rewind(struct stream_run *run, const struct stream_run_mark *mar
         run->outcomes.len = mark->bytes;
         run->next_commits = false;
     }
+}
+
+void stream_run_take_over(struct stream_run *run, struct stream_run *from)
+{
+    struct step step;
+
+    assert(run->number == 0);
+    while (run->number < from->number && steps_next(&run->left, &step)) {
+        run->number++;
+    }
+    stream_run_close(run);
+    run->stream = from->stream;
+    run->next_commits = from->next_commits;
+    run->ends = from->ends;
+    run->outcomes = from->outcomes;
+    buf_init(&from->ends, 0);
+    buf_init(&from->outcomes, 0);
 }
 
 void stream_run_note_commit(struct stream_run *run)

@@ -63,6 +63,9 @@ struct stream_run_mark {
 struct stream_run_mark stream_run_mark(const struct stream_run *run);
 /* Discards the outcomes of the steps after MARK. */
 void stream_run_rewind(struct stream_run *run, const struct stream_run_mark *mark);
+/* Lets RUN, which has completed no step, continue where FROM, a run of a copy of its steps, has stopped. The
+ * outcomes move to RUN. */
+void stream_run_take_over(struct stream_run *run, struct stream_run *from);
 
 /* The most that the outcomes after a mark tell the client about the database. */
 enum stream_run_shown { STREAM_SHOWS_COUNTS, STREAM_SHOWS_ROWS, STREAM_SHOWS_ERROR };

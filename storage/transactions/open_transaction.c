@@ -161,6 +161,12 @@ void open_transaction_stop(struct open_transaction *t, enum stream_failure failu
     private_run_stop(&t->limits, failure);
 }
 
+void open_transaction_watch(struct open_transaction *t, bool (*is_unwanted)(void *ctx), void *ctx)
+{
+    t->limits.is_unwanted = is_unwanted;
+    t->limits.unwanted_ctx = ctx;
+}
+
 bool open_transaction_migrates(const struct open_transaction *t)
 {
     return atomic_load(&t->limits.migrates);

@@ -68,6 +68,9 @@ struct open_transaction_config {
 void open_transaction_free(struct open_transaction *t);
 /* Interrupts the running statement, and fails the transaction with FAILURE. Any thread. */
 void open_transaction_stop(struct open_transaction *t, enum stream_failure failure);
+/* From now on, a statement calls IS_UNWANTED every few microseconds, and the transaction fails with
+ * STREAM_LOST if that returns true. NULL ends this. Call it between two runs. */
+void open_transaction_watch(struct open_transaction *t, bool (*is_unwanted)(void *ctx), void *ctx);
 /* True once the transaction is a migration. Any thread. */
 bool open_transaction_migrates(const struct open_transaction *t);
 /* Returns the running statement, as a pointer into the steps of the run, or NULL. Any thread. */

@@ -59,6 +59,9 @@ static bool must_stop(void *ctx)
         memory_watch_is_exceeded(&r->memory)) {
         private_run_stop(r, STREAM_TOO_MUCH_MEMORY);
     }
+    if (r->is_unwanted != NULL && r->is_unwanted(r->unwanted_ctx)) {
+        private_run_stop(r, STREAM_LOST);
+    }
     return private_run_is_over(r);
 }
 

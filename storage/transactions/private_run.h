@@ -35,6 +35,8 @@ struct private_run {
     /* True if the transaction is a migration: the pages in its temporary file then do not count as memory.
      * This module sets it, too, when a write scans a large table under the write lock. */
     atomic_bool migrates;
+    bool (*is_unwanted)(void *ctx); /* see open_transaction_watch() */
+    void *unwanted_ctx;
 
     bool needs_write_lock; /* true if such a write has spilled without the lock; that makes it late, once */
     bool is_late;          /* true if the run is late, usually because of UNTIL_NS; the caller clears it */

@@ -86,6 +86,7 @@
     X(ROLLED_BACK, "transaction rolled back by its client")                                                  \
     X(ROLLED_BACK_BY_SQL, "transaction rolled back by a failing statement")                                  \
     X(LOCK_TIMEOUT, "BEGIN or single statement refused")                                                     \
+    X(BORROWED, "request of a transaction run on its client's thread")                                       \
     X(ENDED_BY_ELECTION, "transaction ended by a change of leader")                                          \
     X(LOCK_OVERDUE, "transaction aborted for holding the write lock too long")                               \
     X(ENDED_BY_TIME, "transaction ended, as its time was over")                                              \

@@ -54,6 +54,8 @@ struct client {
     unsigned from, to; /* the statements of its request; equal: there is none */
     unsigned attempts; /* of that request */
     struct attempt *awaited;
+    struct loan
+        *loan; /* of its transaction, or NULL. Every second client is like a program with the node inside. */
 };
 
 struct stream_clients {
@@ -340,6 +342,9 @@ static void answered(struct stream_request *request, const struct stream_answer 
         act_within(c, 0, AGAIN_US);
     } else if (awaited) {
         take_answer(c, answer);
+        if (c->number % 2 == 0 && c->stream.phase == STREAM_OPEN) {
+            c->loan = replica_lend_transaction(a->node->replica, &c->stream);
+        }
     }
     free_attempt(a);
 }
@@ -351,6 +356,28 @@ static bool abandoned(const struct stream_request *request)
     const struct attempt *a = CONTAINER_OF(request, struct attempt, request);
 
     return a->hangs_up && a->client->awaited != a;
+}
+
+/* Returns false if the loan of C has not answered the request of A, and is gone. */
+static bool run_borrowed(struct client *c, const struct attempt *a)
+{
+    struct stream_answer answer = {.stream = c->stream};
+    const struct loan_request request = {
+        .stream = &answer.stream, .steps = a->request.body.steps, .timeout_ms = UINT64_MAX};
+    struct buf outcomes;
+
+    if (c->loan == NULL || loan_run(c->loan, &request, &outcomes, &answer.index) != LOAN_ANSWERED) {
+        loan_release(c->loan);
+        c->loan = NULL;
+        return false;
+    }
+    group_say(c->all->group, "stream client %u: runs request %" PRIu64 " itself", c->number,
+              c->stream.request);
+    coverage_path(c->all->coverage, PATH_BORROWED);
+    answer.outcomes = cursor_of(outcomes.data, outcomes.len);
+    take_answer(c, &answer);
+    buf_close(&outcomes);
+    return true;
 }
 
 static void send(struct client *c, struct group_node *node)
@@ -380,6 +407,10 @@ static void send(struct client *c, struct group_node *node)
                                                   .timeout_ms = REQUEST_MS},
                                          .done = answered,
                                          .abandoned = abandoned};
+    if (run_borrowed(c, a)) {
+        free_attempt(a);
+        return;
+    }
     group_say(c->all->group, "stream client %u: request %" PRIu64 " to node %" PRIu64 ": statements %u to %u",
               c->number, c->stream.request, node->id, c->from, c->to);
     c->awaited = a;
@@ -560,6 +591,9 @@ void stream_clients_free(struct stream_clients *all)
     if (all != NULL) {
         LIST_EACH_SAFE (&all->attempts, link) {
             free_attempt(CONTAINER_OF(link, struct attempt, link));
+        }
+        for (unsigned i = 0; i < CLIENTS; i++) {
+            loan_release(all->client[i].loan);
         }
         transaction_list_close(&all->transactions);
         free(all);

@@ -32,7 +32,7 @@ void answered(struct stream_request *request, const struct stream_answer *answer
     }
 }
 
-struct streamer *ask_stream(struct streamer *s, struct group_node *node, const char *sql)
+void prepare_request(struct streamer *s, const char *sql)
 {
     struct steps steps = {.bytes.max = sizeof s->steps};
 
@@ -46,6 +46,11 @@ struct streamer *ask_stream(struct streamer *s, struct group_node *node, const c
                                                   .timeout_ms = s->request.body.timeout_ms},
                                          .done = answered};
     buf_close(&steps.bytes);
+}
+
+struct streamer *ask_stream(struct streamer *s, struct group_node *node, const char *sql)
+{
+    prepare_request(s, sql);
     s->waits = true;
     replica_submit_stream(node->replica, &s->request);
     return s;

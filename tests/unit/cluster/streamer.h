@@ -20,7 +20,9 @@ struct streamer {
 
 /* The callback of its requests. */
 void answered(struct stream_request *request, const struct stream_answer *answer);
-/* Returns S at once. A | in SQL divides scripts: the step behind it has no condition. */
+/* Fills the REQUEST of S. A | in SQL divides scripts: the step behind it has no condition. */
+void prepare_request(struct streamer *s, const char *sql);
+/* Submits such a request, and returns S at once. */
 struct streamer *ask_stream(struct streamer *s, struct group_node *node, const char *sql);
 /* Waits for the answer; returns the code of SQLite. */
 uint32_t code_of(struct streamer *s);

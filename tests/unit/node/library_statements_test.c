@@ -557,7 +557,7 @@ CONNECTED_TEST(the_rest_of_a_failed_transaction_does_not_run_without_its_beginni
     static struct stall stall;
     exec_ok(c->db, "BEGIN; " INSERT);
 
-    assert_int_equal(exec_unanswered(c, &stall, "UPDATE t SET x = 1"), QUORATE_DB_BUSY);
+    assert_int_equal(exec_unanswered(c, &stall, "CREATE INDEX i ON t (x)"), QUORATE_DB_BUSY);
 
     assert_int_equal(exec(c->db, INSERT), QUORATE_DB_ABORT);
     assert_false(quorate_get_autocommit(c->db));
