@@ -146,7 +146,8 @@ static void print_url(const struct quorate *node)
     char url[PEERS_ADDRESS_MAX + 1];
 
     node_http_url(node, url);
-    dprintf(STDOUT_FILENO, "%s\n", url);
+    /* A Unix socket has no URL, but its address is an endpoint, too. */
+    dprintf(STDOUT_FILENO, "%s\n", url[0] != '\0' ? url : options_text(node_options(node), OPTION_http));
 }
 
 /* Says when the node is ready, or has had READY_MS for it; PRINTS: also on standard output. True if one of

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "env/address.h"
+#include "env/unix_socket.h"
 
 enum { LISTENER_MAGIC = 0x115e0001 };
 
@@ -118,6 +119,17 @@ static int open_socket(const char *text, int *ret_fd, struct error *e)
     return rv;
 }
 
+static int check_unix_socket(const char *path, struct error *e)
+{
+    struct unix_socket_file file;
+    int fd;
+
+    TRY(unix_socket_listen(path, 0600, &file, &fd, e));
+    unix_socket_remove(&file);
+    close(fd);
+    return 0;
+}
+
 int env_listener_check(const char *const *addresses, unsigned count, struct error *e)
 {
     int fds[LISTENER_CHECK_MAX], rv = 0;
@@ -125,7 +137,9 @@ int env_listener_check(const char *const *addresses, unsigned count, struct erro
 
     assert(count <= LISTENER_CHECK_MAX);
     for (unsigned i = 0; i < count && rv == 0; i++) {
-        if (addresses[i][0] != '\0') {
+        if (unix_socket_path(addresses[i]) != NULL) {
+            rv = check_unix_socket(unix_socket_path(addresses[i]), e);
+        } else if (addresses[i][0] != '\0') {
             rv = open_socket(addresses[i], &fds[n], e);
             n += rv == 0;
         }

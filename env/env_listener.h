@@ -33,7 +33,7 @@ struct env_listener {
                                    void (*accepted)(void *owner, struct env_conn *), void *owner,
                                    struct env_listener **ret_listener, struct error *e);
 /* Checks that it is possible to listen on all COUNT addresses at once, and closes the sockets again. Skips
- * empty addresses. Errors: as env_listener_new(). */
+ * empty addresses, and also accepts "unix:PATH". Errors: as env_listener_new() and unix_socket_listen(). */
 [[nodiscard]] int env_listener_check(const char *const *addresses, unsigned count, struct error *e);
 /* Closes the socket at once, so that nothing is accepted any more. May be called twice. */
 void env_listener_stop(struct env_listener *l);

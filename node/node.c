@@ -270,6 +270,7 @@ static int open_http(struct quorate *node, struct error *e)
     struct http_server_config config = {
         .loop = &node->loop,
         .address = options_text(o, OPTION_http),
+        .socket_mode = (mode_t)strtoul(options_text(o, OPTION_http_socket_mode), NULL, 8),
         .ctx = node->api,
         .gate = service_gate,
         .prepare = service_prepare,
@@ -322,7 +323,10 @@ static int join_cluster(struct quorate *node, struct error *e)
         .ctx = node,
     };
     struct replica_config *replica = &node->settings.replica;
-    const char *const ports[] = {options_text(&node->options, OPTION_http), replica->listen};
+    /* A socket in the data directory cannot be checked, because only the join creates that directory. */
+    const char *http =
+        paths_has_socket_in_dir(&node->options) ? "" : options_text(&node->options, OPTION_http);
+    const char *const ports[] = {http, replica->listen};
 
     if (node->settings.joins == 0) {
         TRY(joining_check(&config, e));

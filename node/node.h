@@ -46,7 +46,7 @@ bool node_reload(struct quorate *node);
 /* Returns the HTTP server, which exists also without a listener; NULL while the node stops. Loop only. */
 struct http_server *node_http_server(struct quorate *node);
 int node_http_port(const struct quorate *node);
-/* The URL for clients; "" without HTTP. */
+/* The URL for clients; "" without a TCP port or http-advertise. */
 void node_http_url(const struct quorate *node, char ret_url[PEERS_ADDRESS_MAX + 1]);
 uint64_t node_request_timeout_ms(const struct quorate *node);
 /* True if the operator has not set request-timeout. The default timeout then does not count the time in which

@@ -155,7 +155,8 @@ void quorate_free(void *memory);
  *   join, listen instead of id and members, for the first start of a node that joins a cluster: addresses of
  *                members, "db1:7001,db2:7001", and the node's own address, "db4:7001". Before a cluster
  *                grows, restart the first node of members with join, too
- *   http         "127.0.0.1:4001" by default. Set it to "" if only this program is to reach the database
+ *   http         "127.0.0.1:4001" by default. "unix:PATH" serves `quorate` without a TCP port. With "", only
+ *                this program reaches the database; see quorate_request()
  *   small        "true" on small hosts: 1 MB of disk instead of 112 MB, and less memory. It is set per node.
  *                While a small node leads, the statements that write in an open transaction may total 8 MiB
  *                (option transaction-bytes)

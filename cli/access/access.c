@@ -163,7 +163,7 @@ int credentials_take(const struct args *a, struct error *e)
         return error_set(e, Q_INVALID, "--password-file needs --user NAME");
     }
     for (unsigned i = 0; i < a->endpoint_count; i++) {
-        if (strchr(a->endpoints[i], '@') != NULL) {
+        if (endpoints_have_login(a->endpoints[i])) {
             /* This URL contains NAME:PASSWORD@, which endpoints_add() will use as the credentials. */
             return 0;
         }
@@ -175,7 +175,7 @@ int credentials_take(const struct args *a, struct error *e)
         return take_user(a, variable_get("QUORATE_USER"), e);
     }
     const char *urls = variable_get("QUORATE_ENDPOINT");
-    const char *inherited = urls == NULL || strchr(urls, '@') == NULL ? login_receive() : NULL;
+    const char *inherited = urls == NULL || !endpoints_have_login(urls) ? login_receive() : NULL;
     if (inherited != NULL) {
         free(credentials_replace(memory_or_end(strdup(inherited))));
     }
@@ -216,7 +216,7 @@ static bool has_other_login(const struct args *a)
     if (user != NULL) {
         return strcmp(user, "admin") != 0;
     }
-    return (urls != NULL && strchr(urls, '@') != NULL) || args_given(a, "cert") ||
+    return (urls != NULL && endpoints_have_login(urls)) || args_given(a, "cert") ||
            variable_get("QUORATE_CERT") != NULL;
 }
 

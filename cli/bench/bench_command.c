@@ -494,10 +494,10 @@ static int lead(struct endpoints *endpoints, struct error *e)
     struct endpoints sorted = {0};
     int rv = cluster_view_of(endpoints, &view, e);
 
-    if (rv == 0 && cluster_view_leader_url(&view)[0] == 0) {
+    if (rv == 0 && cluster_view_leader(&view) == NULL) {
         rv = error_set(e, Q_NO_LEADER, "the cluster has no leader (quorate status shows which nodes answer)");
     }
-    if (rv == 0) {
+    if (rv == 0 && cluster_view_leader_url(&view)[0] != 0) {
         rv = endpoints_add(&sorted, cluster_view_leader_url(&view), e);
     }
     cluster_view_close(&view);

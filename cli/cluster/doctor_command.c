@@ -80,7 +80,7 @@ static void ask_voters(struct doctor *d, const struct doctor_node *leader)
     json_decref(roster);
 }
 
-static void doctor_ask(struct doctor *d, const struct node_view *view)
+static void doctor_ask(struct doctor *d, const struct node_view *view, int64_t asked_ms)
 {
     struct doctor_node *node = &d->cluster.nodes[d->cluster.count++];
     struct error e;
@@ -89,6 +89,12 @@ static void doctor_ask(struct doctor *d, const struct node_view *view)
     node->votes = strcmp(view->role, "voter") == 0;
     snprintf(node->url, sizeof node->url, "%s", view->url);
     snprintf(node->peers, sizeof node->peers, "%s", view->address);
+    if (view->status != NULL && !view->answered) { /* another member has passed it on, since ASKED_MS */
+        node->status = json_incref(view->status);
+        node->asked_ms = asked_ms;
+        node->answered_ms = (int64_t)clock_wall_ms();
+        return;
+    }
     node->asked_ms = (int64_t)clock_wall_ms();
     int rv = view->url[0] != '\0' ? ask_status(d, view->url, &node->status, &e)
                                   : error_set(&e, Q_NOT_FOUND, "no URL of it is known");
@@ -114,6 +120,7 @@ static void doctor_ask(struct doctor *d, const struct node_view *view)
 static int ask_all(struct doctor *d, struct error *e)
 {
     struct cluster_view view;
+    int64_t asked_ms = (int64_t)clock_wall_ms();
     int rv = cluster_view_fetch(d->client, CLUSTER_VIEW_PROBE_MS, &view, e);
 
     if (rv != 0) {
@@ -127,7 +134,7 @@ static int ask_all(struct doctor *d, struct error *e)
     }
     for (unsigned i = 0; i < view.count && d->cluster.count < DOCTOR_NODES_MAX; i++) {
         if (!view.nodes[i].removed) {
-            doctor_ask(d, &view.nodes[i]);
+            doctor_ask(d, &view.nodes[i], asked_ms);
         }
     }
     cluster_view_close(&view);
@@ -204,13 +211,21 @@ static void count_lead(struct survey *s, const char *host, int change)
     json_object_set_new(s->leads, host, json_integer(led_by(s, host) + change));
 }
 
+static void find_host(const struct doctor_node *node, char ret_host[ENDPOINT_MAX])
+{
+    bool has_host = node->url[0] != '\0' && unix_socket_path(node->url) == NULL;
+    char port[8];
+
+    endpoint_split(has_host ? node->url : node->peers, ret_host, port);
+}
+
 static void note_leader(struct survey *s, const char *name, const struct doctor_cluster *d)
 {
-    char leader[ENDPOINT_MAX] = "", host[ENDPOINT_MAX], port[8];
+    char leader[ENDPOINT_MAX] = "", host[ENDPOINT_MAX];
 
     for (const struct doctor_node *node = d->nodes; node < d->nodes + d->count; node++) {
         if (doctor_cluster_has_state(node, "leader")) {
-            endpoint_split(node->url, leader, port);
+            find_host(node, leader);
         }
     }
     if (leader[0] == '\0') {
@@ -219,7 +234,7 @@ static void note_leader(struct survey *s, const char *name, const struct doctor_
     count_lead(s, leader, 1);
     for (const struct doctor_node *node = d->nodes; node < d->nodes + d->count; node++) {
         if (doctor_cluster_has_state(node, "follower") && node->votes) {
-            endpoint_split(node->url, host, port);
+            find_host(node, host);
             json_array_append_new(s->voters, json_pack("{s:s,s:I,s:s,s:s}", "database", name, "id",
                                                        (json_int_t)node->id, "host", host, "from", leader));
         }

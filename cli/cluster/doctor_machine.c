@@ -58,8 +58,8 @@ void doctor_machine_url(const json_t *machine, char ret_url[ENDPOINT_MAX])
     const char *http = answer_text(machine, "http");
     struct address address;
 
-    ret_url[0] = '\0';
-    if (http[0] == '\0' || address_parse(http, &address, NULL) != 0) {
+    snprintf(ret_url, ENDPOINT_MAX, "%s", unix_socket_path(http) != NULL ? http : "");
+    if (http[0] == '\0' || unix_socket_path(http) != NULL || address_parse(http, &address, NULL) != 0) {
         return;
     }
     if (address_is_wildcard(&address)) {

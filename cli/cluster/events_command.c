@@ -26,16 +26,22 @@ struct history {
 };
 
 /* Fetches the new events of NODE. A node that does not answer adds none. */
-static int events_ask(struct history *h, const struct node_view *node, struct error *e)
+static int events_ask(struct history *h, const struct cluster_view *view, const struct node_view *node,
+                      struct error *e)
 {
     char target[TARGET_MAX], name[24];
     json_t *root = NULL, *event;
     size_t i;
+    int rv = 0;
 
     snprintf(name, sizeof name, "%" PRIu64, node->id);
     uint64_t last = answer_number(h->last, name);
     snprintf(target, sizeof target, "/v1/events?after=%" PRIu64, last);
-    int rv = answer_probe(h->client, node->url, "GET", target, CLUSTER_VIEW_PROBE_MS, &root, e);
+    if (node->answered) {
+        rv = answer_probe(h->client, node->url, "GET", target, CLUSTER_VIEW_PROBE_MS, &root, e);
+    } else if ((root = cluster_view_report(h->client, view, node->id, last)) == NULL) {
+        rv = error_set(e, Q_IO, "it has no HTTP port, and does not answer the other members");
+    }
     json_array_foreach(json_object_get(root, "events"), i, event)
     {
         last = answer_number(event, "id") > last ? answer_number(event, "id") : last;
@@ -135,9 +141,9 @@ static int events_look(struct history *h, bool first, struct error *e)
     for (unsigned i = 0; rv == 0 && i < view.count; i++) {
         const struct node_view *node = &view.nodes[i];
 
-        if ((!node->answered || events_ask(h, node, &why) != 0) && first) {
+        if ((node->own == NULL || events_ask(h, &view, node, &why) != 0) && first) {
             progress_note("node %" PRIu64 " gives no events: %s", node->id,
-                          node->answered ? why.text : node->error);
+                          node->own != NULL ? why.text : node->error);
         }
     }
     cluster_view_close(&view);

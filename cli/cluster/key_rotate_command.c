@@ -73,8 +73,9 @@ static int rotate_node(struct rotation *r, const struct node_view *node, struct 
     json_t *status = NULL;
 
     if (!node->answered) {
+        error_set(e, Q_NO_LEADER, "it %s", cluster_view_silence(node));
         r->failed++;
-        add_result(r, node, NULL, "failed", "it does not answer");
+        add_result(r, node, NULL, "failed", e->text);
         return 0;
     }
     if (json_array_size(json_object_get(encryption_of(node->own), "master_keys")) == 0) {

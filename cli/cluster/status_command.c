@@ -304,24 +304,24 @@ static void add_row(struct table *t, const struct node_view *n)
     uint64_t lost = answer_number(json_object_get(n->own, "recovery"), "lost");
 
     table_addf(t, n->id != 0 ? "%" PRIu64 : "?", n->id);
-    if (n->answered && lost > 0) {
+    if (n->own != NULL && lost > 0) {
         table_addf(t, "%s (%" PRIu64 " lost)", answer_text(n->own, "state"), lost);
-    } else if (n->answered) {
+    } else if (n->own != NULL) {
         table_addf(t, "%s%s%s%s", answer_text(n->own, "state"),
                    strcmp(n->role, "standby") == 0 ? " (standby)" : "", quarantine_suffix(n), disk_suffix(n));
     }
-    for (unsigned i = 0; i < 3 && n->answered; i++) {
+    for (unsigned i = 0; i < 3 && n->own != NULL; i++) {
         table_addf(t, "%" PRIu64, answer_number(n->own, numbers[i]));
     }
-    if (n->answered) {
+    if (n->own != NULL) {
         table_addf(t, "%.*s", DIGEST_SHOWN, answer_text(n->own, "digest"));
         table_add(t, answer_flag(n->own, "ready") ? "yes" : "no");
     }
-    for (unsigned i = 0; i < 6 && !n->answered; i++) {
+    for (unsigned i = 0; i < 6 && n->own == NULL; i++) {
         table_add(t, "-");
     }
-    table_add(t, n->answered ? "yes" : "no");
-    table_add(t, n->url);
+    table_add(t, n->own != NULL ? "yes" : "no");
+    table_add(t, n->own != NULL && !n->answered ? "-" : n->url);
     table_add(t, n->address);
     add_or_dash(t, answer_text(n->own, "version"));
     add_or_dash(t, answer_text(n->own, "sqlite"));
@@ -346,7 +346,7 @@ static void print_notes(const struct node_view *n)
                n->id, (double)answer_number(start, "ready_ms") / 1000,
                answer_number(start, "replayed_entries"));
     }
-    if (!n->answered && n->error[0] != '\0') {
+    if (n->own == NULL && n->error[0] != '\0') {
         printf("no status from %s\n", n->error);
     }
     if (n->refusal[0] != '\0') {
@@ -403,8 +403,8 @@ static json_t *json_of(const struct cluster_view *view, const json_t *listing)
                 "{s:I,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:b,s:b,s:I,s:I,s:I,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:"
                 "s,"
                 "s:O*,s:O*,s:O*,s:O*}",
-                "id", (json_int_t)n->id, "role", n->answered ? answer_text(own, "state") : "unreachable",
-                "membership", n->role, "removed", n->removed, "reachable", n->answered, "ready",
+                "id", (json_int_t)n->id, "role", n->own != NULL ? answer_text(own, "state") : "unreachable",
+                "membership", n->role, "removed", n->removed, "reachable", own != NULL, "ready",
                 answer_flag(own, "ready"), "fenced", answer_flag(own, "fenced"), "disputed",
                 answer_flag(own, "disputed"), "disk_full", answer_flag(json_object_get(own, "disk"), "full"),
                 "disk_hangs", answer_flag(json_object_get(own, "disk"), "hangs"), "disk_slow",
@@ -436,7 +436,7 @@ static int check_leader(const struct cluster_view *view, struct error *e)
     for (unsigned i = 0; i < view->count; i++) {
         bool voter = strcmp(view->nodes[i].role, "voter") == 0;
         voters += voter;
-        answering += voter && view->nodes[i].answered;
+        answering += voter && view->nodes[i].own != NULL;
         if (leader != NULL && strcmp(answer_text(view->nodes[i].own, "state"), "leader") == 0 &&
             cluster_conditions_are_apart(view->nodes[i].own, leader->own)) {
             return error_set(e, Q_MISMATCH, "nodes %" PRIu64 " and %" PRIu64 " lead separate databases",

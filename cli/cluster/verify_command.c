@@ -171,6 +171,10 @@ static void verify_ask(struct client *client, uint64_t hang_ms, struct verdict *
                                            .gives_up = verify_gives_up,
                                            .ctx = &watch};
 
+    if (!v->node->answered && v->node->own != NULL) {
+        error_set(&v->failed, Q_NO_LEADER, "it %s", cluster_view_silence(v->node));
+        return;
+    }
     if (!v->node->answered) {
         error_set(&v->failed, Q_NO_LEADER, "%s",
                   v->node->error[0] != '\0' ? v->node->error : "it cannot be reached");

@@ -34,7 +34,7 @@ static int check_members(struct cluster_view *view, struct error *e)
             continue;
         }
         if (!node->answered) {
-            buf_printf(&text, "node %" PRIu64 " does not answer; ", node->id);
+            buf_printf(&text, "node %" PRIu64 " %s; ", node->id, cluster_view_silence(node));
         } else if (rv == 0) {
             rv = client_check_release(node->url, answer_text(node->own, "version"), e);
         }
@@ -291,8 +291,9 @@ static bool is_purged_path(const struct args *a, const char *path)
 /* True if PATH is surely the same place here and on NODE: it is an object store, or NODE is local. */
 static bool shares_directory(const struct node_view *node, const char *path)
 {
-    return backup_place_is_object_store(path) || strstr(node->url, "://127.") != NULL ||
-           strstr(node->url, "://localhost:") != NULL || strstr(node->url, "://[::1]") != NULL;
+    return backup_place_is_object_store(path) || unix_socket_path(node->url) != NULL ||
+           strstr(node->url, "://127.") != NULL || strstr(node->url, "://localhost:") != NULL ||
+           strstr(node->url, "://[::1]") != NULL;
 }
 
 /* True if a node's BACKUP status, which is refreshed once per backup interval, shows nothing older than log

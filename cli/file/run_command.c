@@ -47,9 +47,17 @@ int run_pass_settings(const struct args *a, const struct endpoints *endpoints, s
             set_variable(numbers[i][1], "%" PRId64, args_number(a, numbers[i][0]));
         }
     }
-    set_variable("QUORATE_ENDPOINT", "%s", endpoints->url[0]);
-    for (unsigned i = 1; i < endpoints->count; i++) {
-        set_variable("QUORATE_ENDPOINT", "%s,%s", getenv("QUORATE_ENDPOINT"), endpoints->url[i]);
+    for (unsigned i = 0; i < endpoints->count; i++) {
+        const char *before = i > 0 ? getenv("QUORATE_ENDPOINT") : "", *comma = i > 0 ? "," : "";
+        const char *socket = unix_socket_path(endpoints->url[i]);
+
+        if (socket == NULL || socket[0] == '/') {
+            set_variable("QUORATE_ENDPOINT", "%s%s%s", before, comma, endpoints->url[i]);
+        } else if (getcwd(here, sizeof here) != NULL) {
+            set_variable("QUORATE_ENDPOINT", "%s%s" UNIX_SOCKET_PREFIX "%s/%s", before, comma, here, socket);
+        } else {
+            return error_errno(e, errno, "%s", socket);
+        }
     }
     credentials_clear_environment();
     return credentials_header() != NULL ? login_send(credentials_header(), e) : 0;

@@ -180,7 +180,8 @@ struct needs {
 
 static bool meets(const struct node_view *n, struct needs needs)
 {
-    return n != NULL && serves(n) && applied(n) >= needs.index && !(needs.room && work_disk_is_full(n->own));
+    return n != NULL && n->answered && serves(n) && applied(n) >= needs.index &&
+           !(needs.room && work_disk_is_full(n->own));
 }
 
 /* Returns the best node that meets NEEDS, or NULL. FROM "follower" means the most advanced follower that is
@@ -242,7 +243,8 @@ static void note_node(struct copy *c, const struct cluster_view *view, const str
     c->told_behind = false;
     c->has_spare = false;
     for (const struct node_view *other = view->nodes; other < view->nodes + view->count; other++) {
-        c->has_spare |= other != n && serves(other) && !(followers_only && other->id == view->leader);
+        c->has_spare |=
+            other != n && other->answered && serves(other) && !(followers_only && other->id == view->leader);
     }
 }
 

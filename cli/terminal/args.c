@@ -12,8 +12,9 @@
 
 static const struct args_option common[] = {
     {"endpoint", ARGS_TEXTS, "URL",
-     .help = "HTTP address of a node; repeatable (default: QUORATE_ENDPOINT, comma separated, or "
-             "http://127.0.0.1:4001)"},
+     .help =
+         "HTTP address of a node, or unix:PATH; repeatable (default: QUORATE_ENDPOINT, comma separated, or "
+         "http://127.0.0.1:4001)"},
     {"database", ARGS_TEXT, "NAME",
      .help = "use this database of the directory in QUORATE_DIRECTORY, with its endpoints and its login"},
     {"ca-cert", ARGS_TEXT, "FILE",

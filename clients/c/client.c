@@ -31,7 +31,6 @@ enum {
     /* The minimum number of /status requests before the client concludes that no majority of voters is
      * reachable. Even a single endpoint gets this many requests, because it may be a load balancer. */
     SECOND_OPINIONS = 3,
-    QUESTION_MAX = 64,
     /* The client looks for "outcome":"unknown" only in responses of at most this many bytes, because error
      * responses are short. */
     OUTCOME_BODY_MAX = 4096,
@@ -209,9 +208,17 @@ static struct curl_slist *make_headers(struct client *c, const struct client_req
     return list;
 }
 
+/* True if follow() handles the redirects of ENDPOINT. libcurl would send the credentials to any host, and a
+ * request for any host to the same Unix socket. */
+static bool follows_itself(const char *endpoint)
+{
+    return credentials_header() != NULL || unix_socket_path(endpoint) != NULL;
+}
+
 /* Configures CURL for REQUEST. Empties RESPONSE, which will receive the body. */
-static void client_prepare(CURL *curl, const struct client_request *request, const char *url,
-                           struct curl_slist *headers, uint64_t timeout_ms, struct client_response *response)
+static void client_prepare(CURL *curl, const struct client_request *request, const char *endpoint,
+                           const char *target, struct curl_slist *headers, uint64_t timeout_ms,
+                           struct client_response *response)
 {
     client_response_close(response);
     response->large = request->large;
@@ -222,10 +229,8 @@ static void client_prepare(CURL *curl, const struct client_request *request, con
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request->body);
     }
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-    trust_set(curl, url);
-    /* If the request has credentials, follow() handles redirects instead of libcurl, so that the credentials
-     * go only to cluster members. */
-    curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, credentials_header() == NULL ? 1L : 0L);
+    trust_set(curl, endpoint, target);
+    curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, follows_itself(endpoint) ? 0L : 1L);
     curl_easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
     /* Send the request's body again after a redirect. */
     curl_easy_setopt(curl, CURLOPT_POSTREDIR, (long)CURL_REDIR_POST_ALL);
@@ -254,12 +259,10 @@ static json_t *inquire(struct client *c, const char *endpoint, const char *targe
 {
     const struct client_request request = {.method = "GET", .policy = CLIENT_PROBE};
     struct curl_slist *headers = make_headers(c, &request, true);
-    char url[ENDPOINT_MAX + QUESTION_MAX];
     json_t *root = NULL;
     struct client_response response = {.body = {.max = CLIENT_BODY_MAX}};
 
-    snprintf(url, sizeof url, "%s%s", endpoint, target);
-    client_prepare(c->curl, &request, url, headers, timeout_ms, &response);
+    client_prepare(c->curl, &request, endpoint, target, headers, timeout_ms, &response);
     if (curl_easy_perform(c->curl) == CURLE_OK) {
         c->answered = true;
         root = json_loadb((const char *)response.body.data, response.body.len, JSON_DECODE_ANY, NULL);
@@ -399,15 +402,14 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
     return code;
 }
 
-/* Returns the URL for REQUEST at ENDPOINT, with the node's time limits as parameters. The caller frees it. */
-static char *make_url(const struct client *c, const struct client_request *request, const char *endpoint,
-                      uint64_t timeout_ms)
+/* Returns the target of REQUEST, with the node's time limits as parameters. The caller frees it. */
+static char *make_target(const struct client *c, const struct client_request *request, uint64_t timeout_ms)
 {
     enum { PARAMETERS_MAX = 128, SHARE = 20 };
-    size_t max = strlen(endpoint) + strlen(request->target) + PARAMETERS_MAX;
+    size_t max = strlen(request->target) + PARAMETERS_MAX;
     uint64_t node_ms = timeout_ms - timeout_ms / SHARE;
     char *url = memory_or_end(malloc(max));
-    int n = snprintf(url, max, "%s%s", endpoint, request->target);
+    int n = snprintf(url, max, "%s", request->target);
 
     if (request->wait_ms > 0) {
         n += snprintf(url + n, max - (size_t)n, "&wait=%" PRIu64 "ms", request->wait_ms);
@@ -527,7 +529,7 @@ static CURLcode follow(struct client *c, const struct client_request *request, c
 {
     CURLcode code = CURLE_OK;
 
-    for (unsigned i = 0; i < REDIRECTS_MAX && code == CURLE_OK && credentials_header() != NULL; i++) {
+    for (unsigned i = 0; i < REDIRECTS_MAX && code == CURLE_OK && follows_itself(endpoint); i++) {
         char *to = NULL;
 
         curl_easy_getinfo(c->curl, CURLINFO_REDIRECT_URL, &to);
@@ -535,13 +537,13 @@ static CURLcode follow(struct client *c, const struct client_request *request, c
             break;
         }
         to = memory_or_end(strdup(to));
-        if (endpoint_is_https(endpoint) && !endpoint_is_https(to)) {
+        if ((endpoint_is_https(endpoint) && !endpoint_is_https(to)) || unix_socket_path(to) != NULL) {
             free(to);
             /* libcurl's own code for a refused redirect from https to http. */
             return CURLE_UNSUPPORTED_PROTOCOL;
         }
         struct curl_slist *headers = make_headers(c, request, is_member(c, endpoint, to));
-        client_prepare(c->curl, request, to, headers, timeout_ms, response);
+        client_prepare(c->curl, request, to, "", headers, timeout_ms, response);
         code = perform(c, request, timeout_ms);
         curl_slist_free_all(headers);
         free(to);
@@ -555,12 +557,12 @@ static int attempt(struct client *c, const struct client_request *request, const
                    struct error *e)
 {
     struct curl_slist *headers = make_headers(c, request, true);
-    char *url = make_url(c, request, endpoint, timeout_ms);
+    char *target = make_target(c, request, timeout_ms);
     int rv = 0;
 
     response->status = 0;
     snprintf(response->endpoint, sizeof response->endpoint, "%s", endpoint);
-    client_prepare(c->curl, request, url, headers, timeout_ms, response);
+    client_prepare(c->curl, request, endpoint, target, headers, timeout_ms, response);
     CURLcode code = perform(c, request, timeout_ms);
     if (code == CURLE_OK) {
         code = follow(c, request, endpoint, timeout_ms, response);
@@ -584,7 +586,7 @@ static int attempt(struct client *c, const struct client_request *request, const
         drop_connections(c);
     }
     curl_slist_free_all(headers);
-    free(url);
+    free(target);
     return rv;
 }
 

@@ -55,6 +55,7 @@ static void take_members(struct cluster_view *view, const json_t *members)
             answer_copy(m, "role", node->role, sizeof node->role);
         }
         take_protection(node, m);
+        node->connected |= answer_flag(m, "reachable");
         if (answer_text(m, "refusal")[0] != '\0' && node->refusal[0] == '\0') {
             shorten_printf(node->refusal, sizeof node->refusal, "%s: %s",
                            answer_flag(m, "reachable") ? "its certificate is not accepted"
@@ -67,7 +68,7 @@ static void take_members(struct cluster_view *view, const json_t *members)
         }
         if (!node->answered) {
             answer_copy(m, "address", node->address, sizeof node->address);
-            if (node->url[0] == 0) {
+            if (node->url[0] == 0 && unix_socket_path(answer_text(m, "api_address")) == NULL) {
                 answer_copy(m, "api_address", node->url, sizeof node->url);
             }
         }
@@ -114,7 +115,7 @@ static void choose_leader(struct cluster_view *view, bool old_too)
 
 /* Merges ROOT, a node's answer to /status, into VIEW. If that node was removed from the cluster, the leader
  * and members that it reports are stale, and are used only if OLD_TOO is true. */
-static int take_answer(struct cluster_view *view, const char *url, const json_t *root, bool old_too,
+static int take_answer(struct cluster_view *view, const char *url, json_t *root, bool old_too,
                        struct error *e)
 {
     const json_t *q = json_object_get(root, "quorate");
@@ -124,6 +125,7 @@ static int take_answer(struct cluster_view *view, const char *url, const json_t 
         return error_set(e, Q_CORRUPT, "the answer is not that of a quorated node: check --endpoint");
     }
     node->answered = true;
+    node->status = root;
     node->own = q;
     node->removed = answer_flag(q, "removed");
     snprintf(node->url, sizeof node->url, "%s", url);
@@ -180,6 +182,75 @@ static void add_silent(struct cluster_view *view, const char *url, const struct 
     }
 }
 
+/* Returns the response to /v1/cluster/overview from a member of VIEW that has answered, or NULL. It has the
+ * events after AFTER; INT64_MAX asks for none. */
+static json_t *fetch_overview(struct client *c, const struct cluster_view *view, uint64_t probe_ms,
+                              uint64_t after)
+{
+    struct error ignored;
+    json_t *root = NULL;
+    char target[128];
+
+    snprintf(target, sizeof target, "/v1/cluster/overview?timeout=%" PRIu64 "ms&after=%" PRIu64, probe_ms,
+             after);
+    for (const struct node_view *n = view->nodes; root == NULL && n < view->nodes + view->count; n++) {
+        if (n->answered && !n->removed) {
+            (void)answer_probe(c, n->url, "GET", target, 2 * probe_ms, &root, &ignored);
+        }
+    }
+    return root;
+}
+
+static json_t *report_in(const json_t *overview, uint64_t id)
+{
+    json_t *node;
+    size_t i;
+
+    json_array_foreach(json_object_get(overview, "nodes"), i, node)
+    {
+        if (answer_number(node, "id") == id && json_is_object(json_object_get(node, "report"))) {
+            return json_object_get(node, "report");
+        }
+    }
+    return NULL;
+}
+
+json_t *cluster_view_report(struct client *c, const struct cluster_view *view, uint64_t id, uint64_t after)
+{
+    json_t *overview = fetch_overview(c, view, CLUSTER_VIEW_PROBE_MS, after);
+    json_t *report = json_incref(report_in(overview, id));
+
+    json_decref(overview);
+    return report;
+}
+
+const char *cluster_view_silence(const struct node_view *node)
+{
+    return node->own != NULL ? "has no HTTP port: add its socket with --endpoint unix:PATH"
+                             : "does not answer";
+}
+
+/* Gets the status of the members that run but have no URL, through the connections between the members. */
+static void ask_through_members(struct client *c, uint64_t probe_ms, struct cluster_view *view)
+{
+    json_t *overview = NULL;
+
+    for (struct node_view *node = view->nodes; node < view->nodes + view->count; node++) {
+        if (node->url[0] != '\0' || !node->connected || node->own != NULL) {
+            continue;
+        }
+        if (overview == NULL) {
+            overview = fetch_overview(c, view, probe_ms, INT64_MAX);
+            if (json_array_append_new(view->answers, overview) != 0) {
+                return;
+            }
+        }
+        node->status = json_object_get(report_in(overview, node->id), "status");
+        node->own = json_object_get(node->status, "quorate");
+        take_members(view, json_object_get(node->own, "members"));
+    }
+}
+
 void cluster_view_ask_others(struct client *c, uint64_t probe_ms, struct cluster_view *view)
 {
     struct error why;
@@ -194,6 +265,7 @@ void cluster_view_ask_others(struct client *c, uint64_t probe_ms, struct cluster
             }
         }
     }
+    ask_through_members(c, probe_ms, view);
 }
 
 int cluster_view_fetch(struct client *c, uint64_t probe_ms, struct cluster_view *ret_view, struct error *e)
@@ -339,7 +411,9 @@ int roster_fetch(struct client *c, bool removed_too, uint64_t timeout_ms, json_t
     /* Spend half of the timeout asking the leader for the member list, and half asking other nodes. */
     uint64_t part = timeout_ms > 1 ? timeout_ms / 2 : 1;
 
-    if (fetch_newest(c, removed_too ? "/v1/cluster/members?redirect&all" : "/v1/cluster/members?redirect",
+    /* Behind a Unix socket, the leader usually has no URL to redirect to. */
+    if (unix_socket_path(c->endpoints.url[c->current]) == NULL &&
+        fetch_newest(c, removed_too ? "/v1/cluster/members?redirect&all" : "/v1/cluster/members?redirect",
                      part, ret_roster, e) == 0) {
         if (!answer_flag(*ret_roster, "removed")) {
             return 0;

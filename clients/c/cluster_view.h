@@ -16,8 +16,12 @@ struct node_view {
     char told[ENDPOINT_MAX]; /* the node's URL as the members advertise it to clients, or "" */
     char address[128];       /* the host:port at which other nodes connect to this node */
     char role[16];           /* this node's role as other nodes report it, such as "voter", or "" */
-    bool answered, removed;
-    /* The object "quorate" of the node's /status, borrowed from the view; NULL without an answer. */
+    bool answered;           /* true if the node has answered at URL */
+    bool removed;
+    bool connected; /* true if a node that has answered has a connection to this one */
+    /* The node's /status and the object "quorate" in it, borrowed from the view, or NULL. A node without a
+     * URL has them if another member has passed them on. */
+    json_t *status;
     const json_t *own;
     /* The weakest encryption among the connections of other nodes to this node: "certificate", "tls" or
      * "none"; "" if no node reports it. */
@@ -51,8 +55,13 @@ struct cluster_view {
  * a probe, Q_CORRUPT. */
 [[nodiscard]] int cluster_view_ask(struct client *c, const char *url, uint64_t probe_ms,
                                    struct cluster_view *ret_view, struct error *e);
-/* Asks each node that VIEW names, and that was not asked yet. */
+/* Asks each node that VIEW names, and that was not asked yet; one without a URL through another member. */
 void cluster_view_ask_others(struct client *c, uint64_t probe_ms, struct cluster_view *view);
+/* Returns the report of member ID in /v1/cluster/overview, with its events after the id AFTER, or NULL. The
+ * caller releases it. */
+json_t *cluster_view_report(struct client *c, const struct cluster_view *view, uint64_t id, uint64_t after);
+/* Says why NODE has not answered, as a predicate: "does not answer", or that it has no URL. */
+const char *cluster_view_silence(const struct node_view *node);
 void cluster_view_close(struct cluster_view *view);
 /* Copies the message of error E into RET_WHY without its closing advice (CURL_ADVICE), which applies only if
  * no node answers. */

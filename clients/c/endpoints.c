@@ -35,7 +35,12 @@ bool endpoint_is_https(const char *url)
 
 const char *endpoint_address(const char *url)
 {
-    return strstr(url, "://") + 3;
+    const char *scheme = strstr(url, "://");
+
+    if (unix_socket_path(url) != NULL) {
+        return "localhost";
+    }
+    return scheme != NULL ? scheme + 3 : url;
 }
 
 bool endpoints_has(const struct endpoints *list, const char *url)
@@ -48,11 +53,35 @@ bool endpoints_has(const struct endpoints *list, const char *url)
     return false;
 }
 
+static int append(struct endpoints *list, const char one[ENDPOINT_MAX], struct error *e)
+{
+    if (endpoints_has(list, one)) {
+        return 0;
+    }
+    if (list->count == ENDPOINTS_MAX) {
+        return error_set(e, Q_TOO_BIG, "more than %d endpoints", ENDPOINTS_MAX);
+    }
+    memcpy(list->url[list->count++], one, ENDPOINT_MAX);
+    return 0;
+}
+
+/* Copies the N bytes at URL to RET_COPY, and returns unix_socket_path() of that. */
+static const char *socket_in(const char *url, size_t n, char ret_copy[ENDPOINT_MAX])
+{
+    snprintf(ret_copy, ENDPOINT_MAX, "%.*s", (int)n, url);
+    return unix_socket_path(ret_copy);
+}
+
 static int add_one(struct endpoints *list, const char *url, size_t n, struct error *e)
 {
     const char *at = memrchr(url, '@', n), *scheme = memmem(url, n, "://", 3);
     char one[ENDPOINT_MAX];
+    const char *path = socket_in(url, n, one);
+    struct sockaddr_un socket;
 
+    if (path != NULL) {
+        return unix_socket_address(path, &socket, e) == 0 ? append(list, one, e) : error_wrap(e, "endpoint");
+    }
     if (at != NULL) { /* If the URL has NAME:PASSWORD@ before its host, split off these credentials. */
         const char *user = scheme != NULL ? scheme + 3 : url;
         int len =
@@ -81,14 +110,7 @@ static int add_one(struct endpoints *list, const char *url, size_t n, struct err
         return error_set(e, Q_INVALID, "endpoint \"%s\" is not http://HOST:PORT with a port from 1 to 65535",
                          one);
     }
-    if (endpoints_has(list, one)) {
-        return 0;
-    }
-    if (list->count == ENDPOINTS_MAX) {
-        return error_set(e, Q_TOO_BIG, "more than %d endpoints", ENDPOINTS_MAX);
-    }
-    memcpy(list->url[list->count++], one, sizeof one);
-    return 0;
+    return append(list, one, e);
 }
 
 int endpoints_add(struct endpoints *list, const char *urls, struct error *e)
@@ -104,6 +126,19 @@ int endpoints_add(struct endpoints *list, const char *urls, struct error *e)
     return rv;
 }
 
+bool endpoints_have_login(const char *urls)
+{
+    char copy[ENDPOINT_MAX];
+
+    for (size_t n; *(urls += strspn(urls, between)) != '\0'; urls += n) {
+        n = strcspn(urls, between);
+        if (memchr(urls, '@', n) != NULL && socket_in(urls, n, copy) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int endpoints_check_schemes(const char *urls, struct error *e)
 {
     for (size_t n; *(urls += strspn(urls, between)) != '\0'; urls += n) {
@@ -111,6 +146,9 @@ int endpoints_check_schemes(const char *urls, struct error *e)
         struct address address;
 
         n = strcspn(urls, between);
+        if (socket_in(urls, n, host) != NULL) {
+            continue;
+        }
         const char *at = memrchr(urls, '@', n), *first = at != NULL ? at + 1 : urls;
         snprintf(host, sizeof host, "%.*s", (int)(urls + n - first), first);
         host[strcspn(host, "/")] = '\0';

@@ -69,20 +69,10 @@ void silence_end_report(struct silence *s)
     s->has_reported = false;
 }
 
-/* Returns the length of the scheme, host and port at the start of URL. */
-static int endpoint_length(const char *url)
+static void remember(const char *endpoint)
 {
-    const char *address = endpoint_address(url);
-
-    return (int)(address + strcspn(address, "/?") - url);
-}
-
-static void remember(const char *url)
-{
-    char endpoint[ENDPOINT_MAX];
     struct error ignored;
 
-    snprintf(endpoint, sizeof endpoint, "%.*s", endpoint_length(url), url);
     (void)endpoints_add(&were_silent, endpoint, &ignored);
 }
 
@@ -103,14 +93,13 @@ static size_t on_finding(char *p, size_t size, size_t n, void *ret_finding)
 static CURLcode silence_ask(struct silence *s, const char *url, uint64_t timeout_ms,
                             enum finding *ret_finding)
 {
-    char health[ENDPOINT_MAX + sizeof "/healthz"], find[sizeof s->header + sizeof "Find-"];
+    char find[sizeof s->header + sizeof "Find-"];
     struct curl_slist header = {.data = find};
 
     *ret_finding = FOUND_NOTHING;
     s->question = s->question != NULL ? s->question : memory_or_end(curl_easy_init());
-    snprintf(health, sizeof health, "%.*s/healthz", endpoint_length(url), url);
     snprintf(find, sizeof find, "Quorate-Find-%s", s->header + strlen("Quorate-"));
-    trust_set(s->question, health);
+    trust_set(s->question, url, "/healthz");
     curl_easy_setopt(s->question, CURLOPT_HTTPHEADER, s->header[0] != '\0' ? &header : NULL);
     /* Each probe resolves the host and connects anew, because a cached connection may be dead, and the host
      * may have a new address. */
@@ -158,7 +147,7 @@ bool silence_lasts(struct silence *s, uint64_t sent, uint64_t received)
 {
     uint64_t now = clock_ms(), until_ms = s->ask_ms + s->patience_ms,
              question_ms = s->patience_ms < SILENCE_BRIEF_MS ? s->patience_ms + 1 : SILENCE_BRIEF_MS;
-    char *url = NULL;
+    char url[ENDPOINT_MAX];
     enum finding finding;
 
     if (sent + received != s->bytes) {
@@ -166,8 +155,7 @@ bool silence_lasts(struct silence *s, uint64_t sent, uint64_t received)
         return false;
     }
     /* Ask libcurl for the request's URL each time, because a redirect changes it. */
-    curl_easy_getinfo(s->request, CURLINFO_EFFECTIVE_URL, &url);
-    if (now < s->ask_ms || url == NULL || strstr(url, "://") == NULL) {
+    if (now < s->ask_ms || !curl_endpoint(s->request, url)) {
         return false;
     }
     bool stalled = received > 0 && now - s->moved_ms >= s->stall_ms;

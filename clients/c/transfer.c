@@ -15,7 +15,7 @@
 #include "env/clock.h"
 #include "env/temporary_file.h"
 
-enum { STATUS_OK = 200, LOSSES_MAX = 3, PAUSE_MAX_MS = 500, ANSWER_MAX = 65536, TARGET_MAX = 8192 };
+enum { STATUS_OK = 200, LOSSES_MAX = 3, PAUSE_MAX_MS = 500, ANSWER_MAX = 65536 };
 
 struct transfer {
     const struct transfer_config *config;
@@ -239,8 +239,6 @@ static bool start_over(struct transfer *t)
 static bool attempt_fails(struct transfer *t, const char *endpoint, struct retry_attempt *ret_failed,
                           struct error *e)
 {
-    char url[ENDPOINT_MAX + TARGET_MAX];
-
     *ret_failed = (struct retry_attempt){.why = e};
     if (t->from != NULL && !t->config->repeats && t->config->endpoints->count > 1 &&
         silence_node_hangs(&t->silence, endpoint)) {
@@ -251,8 +249,7 @@ static bool attempt_fails(struct transfer *t, const char *endpoint, struct retry
         error_errno(e, errno, "%s", t->config->file);
         return false;
     }
-    snprintf(url, sizeof url, "%s%s", endpoint, t->config->target);
-    trust_set(t->curl, url);
+    trust_set(t->curl, endpoint, t->config->target);
     CURLcode rc = curl_easy_perform(t->curl);
     if (status_of(t) != 0 && status_of(t) != STATUS_OK) {
         ret_failed->contact = RETRY_RESPONDED;

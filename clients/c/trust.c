@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clients/c/endpoints.h"
+#include "clients/c/memory.h"
 #include "env/system_cas.h"
 #include "env/text_file.h"
 #include "env/tls.h"
@@ -107,12 +107,18 @@ const char *trust_file(unsigned i)
     return (const char *[]){ca_file, cert_file, key_file}[i];
 }
 
-void trust_set(void *curl, const char *url)
+void trust_set(void *curl, const char *endpoint, const char *target)
 {
+    const char *socket = unix_socket_path(endpoint);
     struct system_cas cas = {.file = ca_file};
+    char *url;
 
     failure[0] = '\0';
+    done_or_end(asprintf(&url, "%s%s", socket != NULL ? "http://localhost" : endpoint, target) >= 0);
     curl_easy_setopt(curl, CURLOPT_URL, url);
+    free(url);
+    curl_easy_setopt(curl, CURLOPT_UNIX_SOCKET_PATH, socket);
+    curl_easy_setopt(curl, CURLOPT_PRIVATE, socket != NULL ? endpoint : NULL);
     /* libcurl must not normalize the URL's path, because a key or a blob may be called "..". */
     curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, failure);
@@ -120,7 +126,7 @@ void trust_set(void *curl, const char *url)
     curl_easy_setopt(curl, CURLOPT_PROXY, "");
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(curl, CURLOPT_REDIR_PROTOCOLS_STR, endpoint_is_https(url) ? "https" : "http,https");
+    curl_easy_setopt(curl, CURLOPT_REDIR_PROTOCOLS_STR, endpoint_is_https(endpoint) ? "https" : "http,https");
     if (ca_file != NULL || system_cas_find(&cas)) {
         curl_easy_setopt(curl, CURLOPT_CAINFO, cas.file);
         curl_easy_setopt(curl, CURLOPT_CAPATH, cas.directory);
@@ -129,6 +135,24 @@ void trust_set(void *curl, const char *url)
         curl_easy_setopt(curl, CURLOPT_SSLCERT, cert_file);
         curl_easy_setopt(curl, CURLOPT_SSLKEY, key_file);
     }
+}
+
+bool curl_endpoint(void *curl, char ret_endpoint[ENDPOINT_MAX])
+{
+    char *socket = NULL, *url = NULL;
+
+    curl_easy_getinfo(curl, CURLINFO_PRIVATE, &socket);
+    curl_easy_getinfo(curl, CURLINFO_EFFECTIVE_URL, &url);
+    if (socket != NULL) {
+        snprintf(ret_endpoint, ENDPOINT_MAX, "%s", socket);
+        return true;
+    }
+    if (url == NULL || strstr(url, "://") == NULL) {
+        return false;
+    }
+    const char *address = endpoint_address(url);
+    snprintf(ret_endpoint, ENDPOINT_MAX, "%.*s", (int)(address + strcspn(address, "/?") - url), url);
+    return true;
 }
 
 const char *curl_answer_header(void *curl, const char *name)

@@ -3,6 +3,7 @@
 #ifndef QUORATE_CLIENTS_C_TRUST_H
 #define QUORATE_CLIENTS_C_TRUST_H
 
+#include "clients/c/endpoints.h"
 #include "clients/retry/retry.h"
 
 struct tls_context;
@@ -16,8 +17,11 @@ bool trust_shows_certificate(void);
 [[nodiscard]] int trust_use(const char *ca, struct error *e);
 /* Returns a borrowed path, or NULL. I is 0 for the CA file, 1 for the client certificate, 2 for its key. */
 const char *trust_file(unsigned i);
-/* Sets the URL of a libcurl handle, and the TLS, proxy and redirect settings for it. */
-void trust_set(void *curl, const char *url);
+/* Points a libcurl handle at TARGET, a path with its query, at ENDPOINT, and sets the TLS, proxy and redirect
+ * settings for that. ENDPOINT is borrowed until the request has ended. */
+void trust_set(void *curl, const char *endpoint, const char *target);
+/* Finds the endpoint to which the handle's request goes now, after any redirect. False if there is none. */
+bool curl_endpoint(void *curl, char ret_endpoint[ENDPOINT_MAX]);
 /* Returns the process's TLS context, for connections without libcurl. It is borrowed until the next
  * trust_use(). Errors: Q_NOMEM. */
 [[nodiscard]] int trust_context(struct tls_context **ret_context, struct error *e);

@@ -146,8 +146,14 @@ static void resolve(struct wire *w, unsigned endpoint)
 {
     struct place *place = &w->places[endpoint];
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
+    const char *path = unix_socket_path(w->endpoints.url[endpoint]);
     char host[ENDPOINT_MAX], port[8];
 
+    if (path != NULL) {
+        place->count = unix_socket_address(path, (struct sockaddr_un *)&place->address[0], NULL) == 0;
+        place->len[0] = sizeof(struct sockaddr_un);
+        return;
+    }
     endpoint_split(w->endpoints.url[endpoint], host, port);
     place->failure = getaddrinfo(host, port, &hints, &found);
     place->resolved_us = clock_us();

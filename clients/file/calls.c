@@ -14,6 +14,7 @@
 #include "base/object.h"
 #include "clients/file/process.h"
 #include "clients/retry/retry.h"
+#include "env/unix_socket.h"
 
 /* An HTTP request to one node times out after ATTEMPT_MS plus 2 s for each MB sent. That timeout doubles when
  * the request has timed out on all nodes. */
@@ -127,10 +128,16 @@ static int make_handle(struct calls *c, const struct process_settings *s, struct
     return 0;
 }
 
-static CURLcode transfer(struct calls *c, const char *url, uint64_t timeout_ms)
+/* Sends the request for TARGET, followed by MORE, to the current node. */
+static CURLcode transfer(struct calls *c, const char *target, const char *more, uint64_t timeout_ms)
 {
+    const char *node = process_settings()->node[c->node], *socket = unix_socket_path(node);
+    char url[1024];
+
     c->row = "";
     buf_clear(&c->answer);
+    snprintf(url, sizeof url, "%s%s%s", socket != NULL ? "http://localhost" : node, target, more);
+    curl->easy_setopt(c->easy, CURLOPT_UNIX_SOCKET_PATH, socket);
     curl->easy_setopt(c->easy, CURLOPT_URL, url);
     curl->easy_setopt(c->easy, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
     CURLcode code = c->perform != nullptr ? c->perform(c, curl) : curl->easy_perform(c->easy);
@@ -186,12 +193,11 @@ static bool is_wrong_setting(CURLcode code)
 static int attempt(struct calls *c, const char *target, uint64_t timeout_ms, struct error *e)
 {
     const struct process_settings *s = process_settings();
-    bool seeks = process_now_ms() >= c->seek_ms;
+    bool seeks = process_now_ms() >= c->seek_ms && unix_socket_path(s->node[c->node]) == NULL;
     char url[1024];
     long status = 0, sent = 0;
 
-    snprintf(url, sizeof url, "%s%s%s", s->node[c->node], target, seeks ? "&redirect" : "");
-    CURLcode code = transfer(c, url, timeout_ms);
+    CURLcode code = transfer(c, target, seeks ? "&redirect" : "", timeout_ms);
     if (code != CURLE_OK) {
         curl->easy_getinfo(c->easy, CURLINFO_REQUEST_SIZE, &sent);
         enum error_code cause = sent == 0 && code != CURLE_OPERATION_TIMEDOUT ? Q_NO_LEADER : Q_UNKNOWN;
@@ -309,7 +315,6 @@ long calls_post(struct calls *c, const char *target, const char *body, uint64_t 
     struct curl_slist login = {s->login, nullptr};
     struct curl_slist headers = {"Content-Type: application/json", s->login != nullptr ? &login : nullptr};
     struct error ignored;
-    char url[1024];
     long status = 0;
 
     if (!has_handle(c) && make_handle(c, s, &ignored) != 0) {
@@ -318,8 +323,7 @@ long calls_post(struct calls *c, const char *target, const char *body, uint64_t 
     curl->easy_setopt(c->easy, CURLOPT_HTTPHEADER, &headers);
     curl->easy_setopt(c->easy, CURLOPT_POSTFIELDSIZE, (long)strlen(body));
     curl->easy_setopt(c->easy, CURLOPT_POSTFIELDS, body);
-    snprintf(url, sizeof url, "%s%s", s->node[c->node], target);
-    if (transfer(c, url, timeout_ms) == CURLE_OK) {
+    if (transfer(c, target, "", timeout_ms) == CURLE_OK) {
         const char *rows = strstr((const char *)c->answer.data, "\"rows\":[");
 
         c->row = rows != nullptr ? rows + 1 : "";

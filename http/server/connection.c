@@ -37,7 +37,7 @@ struct connection {
     void *kept; /* data that http_keep() has stored for all requests of this connection */
     void (*kept_release)(void *kept);
 
-    bool local;    /* true if the client has connected over a loopback address */
+    bool local;    /* true if the client has connected over a loopback address or a Unix socket */
     bool stepping; /* true while step() runs, so that a recursive call of it returns at once */
     bool answered; /* true if a finished answer waits for the timer to send it */
     bool reading, lingering, closing;
@@ -337,7 +337,11 @@ static void put_address(const struct connection *c, char *p, size_t n)
     p[0] = '\0';
     if (c->line.direct != NULL) {
         snprintf(p, n, "program");
-    } else if (uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&address, &len) == 0) {
+    } else if (uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&address, &len) != 0) {
+        return;
+    } else if (address.ss_family == AF_UNIX) {
+        snprintf(p, n, "unix");
+    } else {
         address_print((const struct sockaddr *)&address, p, n);
         char *port = strrchr(p, ':');
         *(port != NULL ? port : p) = '\0';
@@ -757,6 +761,9 @@ static bool is_loopback(const uv_tcp_t *tcp)
 
     if (uv_tcp_getpeername(tcp, (struct sockaddr *)&address, &n) != 0) {
         return false;
+    }
+    if (address.ss_family == AF_UNIX) {
+        return true;
     }
     return address.ss_family == AF_INET6
                ? IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr) ||

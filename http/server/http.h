@@ -72,7 +72,7 @@ void http_client_address(const struct http_request *r, char *p, size_t n);
 /* Returns the TLS session of R's connection (borrowed), which has the client's certificate. Returns NULL for
  * plain HTTP, or if the client has left. */
 const struct tls_session *http_tls(const struct http_request *r);
-/* Whether the client is on this machine: it came over a loopback address. */
+/* Whether the client is on this machine: it came over a loopback address or a Unix socket. */
 bool http_is_local(const struct http_request *r);
 /* Marks R as having changed nothing, whatever its method; GET and HEAD always count as such. If there is no
  * memory for the answer, the server then sends 503, and the client may retry. */

@@ -4,9 +4,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "env/address.h"
 #include "env/descriptors.h"
+#include "env/unix_socket.h"
 #include "http/server/connection.h"
 #include "http/server/tls_stream.h"
 
@@ -20,7 +22,8 @@ enum {
 struct http_server {
     OBJECT_MAGIC;
     struct connections all;
-    uv_tcp_t listener;
+    uv_tcp_t listener; /* like the connections, it holds any kind of stream socket */
+    struct unix_socket_file file;
     /* The timer `grace` limits the shutdown. The timer `look` retries accepting a waiting client. */
     uv_timer_t grace, look;
     uint64_t crowded_ms; /* when the server last reported reaching its connection limit; 0: never */
@@ -178,14 +181,33 @@ static int resolve(uv_loop_t *loop, const char *text, struct sockaddr_storage *r
     return 0;
 }
 
-static int listen_on(struct http_server *s, struct error *e)
+/* Gives the listener its socket. RET_RC gets libuv's code. */
+static int bind_to(struct http_server *s, int *ret_rc, struct error *e)
 {
     const struct http_server_config *config = &s->all.config;
+    const char *path = unix_socket_path(config->address);
     struct sockaddr_storage address;
     int fd;
 
-    TRY(resolve(config->loop, config->address, &address, e));
-    int rc = uv_tcp_bind(&s->listener, (const struct sockaddr *)&address, 0);
+    if (path == NULL) {
+        TRY(resolve(config->loop, config->address, &address, e));
+        *ret_rc = uv_tcp_bind(&s->listener, (const struct sockaddr *)&address, 0);
+        return 0;
+    }
+    TRY(unix_socket_listen(path, config->socket_mode, &s->file, &fd, e));
+    *ret_rc = uv_tcp_open(&s->listener, fd);
+    if (*ret_rc != 0) {
+        close(fd);
+    }
+    return 0;
+}
+
+static int listen_on(struct http_server *s, struct error *e)
+{
+    const struct http_server_config *config = &s->all.config;
+    int fd, rc;
+
+    TRY(bind_to(s, &rc, e));
     if (uv_fileno((uv_handle_t *)&s->listener, &fd) == 0) {
         descriptor_close_on_fork(fd);
     }
@@ -252,6 +274,9 @@ int http_server_port(const struct http_server *s)
     int n = sizeof address;
 
     uv_tcp_getsockname(&s->listener, (struct sockaddr *)&address, &n);
+    if (address.ss_family == AF_UNIX) {
+        return 0;
+    }
     return ntohs(address.ss_family == AF_INET6 ? ((const struct sockaddr_in6 *)&address)->sin6_port
                                                : ((const struct sockaddr_in *)&address)->sin_port);
 }
@@ -279,6 +304,7 @@ void http_server_close(struct http_server *s, uint64_t grace_ms, void (*closed)(
     assert(!CAST(struct http_server, s, SERVER_MAGIC)->closing);
     s->closing = true;
     s->closed = closed;
+    unix_socket_remove(&s->file);
     if (uv_fileno((uv_handle_t *)&s->listener, &fd) == 0) {
         /* A child process may have a copy of the socket, which would keep the port open. */
         (void)shutdown(fd, SHUT_RDWR);

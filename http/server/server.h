@@ -1,5 +1,5 @@
-/* server: HTTP/1.1 over TCP on the loop: keep-alive, pipelining (answers in order), chunked bodies, Expect:
- * 100-continue, limits and timeouts.
+/* server: HTTP/1.1 over TCP or a Unix socket: keep-alive, pipelining (answers in order), chunked bodies,
+ * Expect: 100-continue, limits and timeouts.
  *
  * Bad requests get a status (400, 405, 408, 413, 414, 417, 431, 501, 505) and the connection is closed where
  * the next request's beginning cannot be known. A request with both Content-Length and Transfer-Encoding is

@@ -9,7 +9,9 @@
 
 struct http_server_config {
     uv_loop_t *loop;
-    const char *address; /* "host:port"; port 0 picks a free one. "": only direct requests */
+    /* "host:port", where port 0 picks a free one; "unix:PATH"; or "" for direct requests only. */
+    const char *address;
+    mode_t socket_mode; /* the mode of the file of "unix:PATH" */
     /* The routes, which must outlive the server. The first that matches path and method is used. */
     const struct http_route *routes;
     unsigned route_count;

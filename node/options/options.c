@@ -132,6 +132,7 @@ static const char *const *const choices[OPTION_COUNT] = {
     [OPTION_storage] = WORD_LIST("sqlite", "memory"),
     [OPTION_transactions] = WORD_LIST("exclusive", "concurrent", "deferred"),
     [OPTION_lost_disk] = WORD_LIST("wait", "rejoin"),
+    [OPTION_http_socket_mode] = WORD_LIST("0600", "0660", "0666"),
     [OPTION_peer_security] = WORD_LIST("auto", "tls", "certificate"),
 };
 

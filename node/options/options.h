@@ -82,8 +82,11 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(node_key, "node-key", OPTION_TEXT, "", 0, 4000, "PEM file with the key of --node-cert", "")            \
     X(node_ca_cert, "node-ca-cert", OPTION_TEXT, "", 0, 4000,                                                \
       "PEM file with the CA that signs the certificates of all nodes", "")                                   \
-    X(http, "http", OPTION_TEXT, "127.0.0.1:4001", 0, 255, "host:port for clients; empty: no HTTP",          \
-      "The default accepts only local clients.")                                                             \
+    X(http, "http", OPTION_TEXT, "127.0.0.1:4001", 0, 255,                                                   \
+      "host:port or unix:PATH for clients; empty: no listener",                                              \
+      "The default accepts only local clients. See [Unix sockets](../run/network.md#a-unix-socket).")        \
+    X(http_socket_mode, "http-socket-mode", OPTION_TEXT, "0600", 4, 4,                                       \
+      "who may connect to unix:PATH: 0600 (the owner), 0660 (also the group) or 0666 (all)", "")             \
     X(http_advertise, "http-advertise", OPTION_TEXT, "", 0, 255,                                             \
       "URL or host:port where clients reach this node (default: --http, or the host of --advertise)",        \
       "Needed behind a proxy or NAT.")                                                                       \

@@ -9,6 +9,7 @@
 #include "backup/place/backup_place.h"
 #include "backup/s3/credentials.h"
 #include "env/path_advice.h"
+#include "env/unix_socket.h"
 
 static const enum option paths[] = {OPTION_dir,           OPTION_backup_dir,   OPTION_http_cert,
                                     OPTION_http_key,      OPTION_http_ca_cert, OPTION_secret_file,
@@ -16,9 +17,10 @@ static const enum option paths[] = {OPTION_dir,           OPTION_backup_dir,   O
                                     OPTION_node_ca_cert,  OPTION_auth,         OPTION_backup_credentials,
                                     OPTION_key_file,      OPTION_key_file_2,   OPTION_backup_key_file};
 
-static int make_absolute(struct options *o, enum option option, struct error *e)
+/* PATH is the value of OPTION, or the end of that value. */
+static int make_absolute(struct options *o, enum option option, const char *path, struct error *e)
 {
-    const char *path = options_text(o, option);
+    const char *value = options_text(o, option);
     char here[PATH_MAX], whole[2 * PATH_MAX];
 
     if (path[0] == '\0' || path[0] == '/' ||
@@ -36,16 +38,27 @@ static int make_absolute(struct options *o, enum option option, struct error *e)
                            "option %s: %s is relative to the working directory, which cannot be had",
                            options_name(option), path);
     }
-    snprintf(whole, sizeof whole, "%s/%s", strcmp(here, "/") == 0 ? "" : here, path);
+    snprintf(whole, sizeof whole, "%.*s%s/%s", (int)(path - value), value, strcmp(here, "/") == 0 ? "" : here,
+             path);
     return options_set(o, options_name(option), whole, FROM_FLAG, e);
 }
 
 int paths_make_absolute(struct options *o, struct error *e)
 {
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
-        TRY(make_absolute(o, paths[i], e));
+        TRY(make_absolute(o, paths[i], options_text(o, paths[i]), e));
     }
-    return 0;
+    const char *socket = unix_socket_path(options_text(o, OPTION_http));
+    return socket != NULL ? make_absolute(o, OPTION_http, socket, e) : 0;
+}
+
+bool paths_has_socket_in_dir(const struct options *o)
+{
+    const char *socket = unix_socket_path(options_text(o, OPTION_http)), *dir = options_text(o, OPTION_dir);
+    size_t n = strlen(dir);
+
+    n -= n > 0 && dir[n - 1] == '/';
+    return socket != NULL && strncmp(socket, dir, n) == 0 && strrchr(socket, '/') == socket + n;
 }
 
 /* Files are matched before directories, because a file can be inside one of the directories. */

@@ -13,6 +13,7 @@
 #include "cluster/directory/restoring.h"
 #include "env/address.h"
 #include "env/machine_memory.h"
+#include "env/unix_socket.h"
 
 enum {
     HEARTBEATS_PER_ELECTION_MIN = 2,
@@ -138,6 +139,25 @@ static bool is_given(const struct options *o, enum option option)
     return options_text(o, option)[0] != 0;
 }
 
+/* Returns the PATH of http = unix:PATH, or NULL. */
+static const char *http_socket(const struct options *o)
+{
+    return unix_socket_path(options_text(o, OPTION_http));
+}
+
+static int check_http(const struct options *o, struct error *e)
+{
+    struct sockaddr_un address;
+
+    if (http_socket(o) == NULL) {
+        return check_address(o, OPTION_http, e);
+    }
+    if (is_given(o, OPTION_http_cert)) {
+        return error_set(e, Q_INVALID, "option http-cert needs a TCP port: remove it for http = unix:PATH");
+    }
+    return unix_socket_address(http_socket(o), &address, e) == 0 ? 0 : error_wrap(e, "option http");
+}
+
 /* True if DIR/NAME exists. Also true if access() fails for another reason than ENOENT, so that the error is
  * reported later, when the file is opened. */
 static bool settings_has(const char *dir, const char *name)
@@ -224,6 +244,9 @@ static int check_http_advertise(const struct options *o, struct error *e)
     if (text[0] == 0) {
         return 0;
     }
+    if (unix_socket_path(text) != NULL) {
+        return error_set(e, Q_INVALID, "option http-advertise: other machines cannot connect to %s", text);
+    }
     if (scheme == NULL) {
         return address_dialable(text, e) == 0 ? 0 : error_wrap(e, "option http-advertise");
     }
@@ -275,14 +298,14 @@ static int check_node_certificates(const struct options *o, struct error *e)
 }
 
 /* Returns the names of the missing options that protect remote clients. Returns NULL if none is missing, or
- * if HTTP is off or on loopback. */
+ * if HTTP is off, on loopback or on a Unix socket. */
 static const char *unprotected(const struct options *o)
 {
     struct address address;
     bool cert = is_given(o, OPTION_http_cert);
     bool auth = is_given(o, OPTION_auth) || options_number(o, OPTION_http_verify_client) != 0;
 
-    if (!is_given(o, OPTION_http) || (cert && auth) ||
+    if (!is_given(o, OPTION_http) || http_socket(o) != NULL || (cert && auth) ||
         (address_parse(options_text(o, OPTION_http), &address, NULL) == 0 && address_is_loopback(&address))) {
         return NULL;
     }
@@ -353,7 +376,7 @@ static int settings_check(const struct options *o, struct settings *s, struct er
     TRY(check_https(o, e));
     TRY(check_node_certificates(o, e));
     TRY(check_address(o, OPTION_listen, e));
-    TRY(check_address(o, OPTION_http, e));
+    TRY(check_http(o, e));
     s->unprotected = unprotected(o);
     if (options_number(o, OPTION_secure) != 0 && s->unprotected != NULL) {
         return error_set(
@@ -489,7 +512,8 @@ int settings_make(const struct options *o, struct settings *ret_settings, struct
 
 void settings_http_url(const struct options *o, int port, char ret_url[PEERS_ADDRESS_MAX + 1])
 {
-    const char *advertise = options_text(o, OPTION_http_advertise), *http = options_text(o, OPTION_http);
+    const char *advertise = options_text(o, OPTION_http_advertise);
+    const char *http = http_socket(o) == NULL ? options_text(o, OPTION_http) : "";
     const char *url = advertise[0] != 0 ? advertise : http, *colon = strrchr(url, ':');
     const char *scheme = options_text(o, OPTION_http_cert)[0] != 0 ? "https" : "http";
 
