@@ -16,8 +16,8 @@
 #include "env/env_thread.h"
 #include "env/thread_state.h"
 #include "node/credentials/encryption.h"
+#include "node/host/caller_reads.h"
 #include "storage/command/check_statement.h"
-#include "storage/sql/expansion.h"
 
 /* A caller waits this long beyond its timeout, because the loop ends the call at the deadline with a more
  * precise error. */
@@ -29,18 +29,6 @@ enum { WATCH_MS = 1000 };
 
 /* Bytes of stack that every caller is assumed to have left: half of what quorate.h requires. */
 enum { CALLER_STACK = 32 * 1024 };
-
-/* Limits for reads that run on the calling thread. */
-enum {
-    /* A read that takes longer than this on the calling thread moves to a reader thread, so that the caller
-     * can stop waiting for it. */
-    APART_MS = 5,
-    /* A key-value read may need this many bytes of stack; an SQL read needs EXPANSION_STACK_BYTES. */
-    APART_STACK = 256 * 1024,
-    /* After a read was too slow for the calling thread, at most this many further reads go straight to a
-     * reader thread. */
-    APART_SKIPPED_MAX = 63,
-};
 
 void call_prolong(struct call *call, uint64_t timeout_ms)
 {
@@ -280,58 +268,6 @@ int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct
     return 0;
 }
 
-/* Exponential backoff: after a read was too slow to run on the calling thread, the next 1, 3, 7, ... reads go
- * straight to a reader thread. SKIPPED is that number, and SKIPS counts down from it. */
-static thread_local unsigned skipped, skips;
-
-static bool may_read_on_caller_thread(const struct quorate *node, const struct buf *command)
-{
-    struct command decoded;
-
-    if (!node_reads_on_callers(node)) {
-        return false;
-    }
-    if (skips > 0) {
-        skips--;
-        return false;
-    }
-    return !call_is_cancelled() && command_decode(command->data, command->len, &decoded, NULL) == 0 &&
-           stack_left() >= (size_t)(command_is_sql(decoded.op) ? EXPANSION_STACK_BYTES : APART_STACK);
-}
-
-/* Runs the read COMMAND directly on the calling thread. Returns false if the read must be submitted to the
- * node's event loop instead. */
-static bool read_on_caller_thread(struct quorate *node, const struct buf *command, uint64_t min_index,
-                                  struct call_result *ret_result)
-{
-    struct thread_state state;
-    struct buf result;
-    uint64_t index = 0;
-    int before;
-
-    buf_init(&result, SIZE_MAX);
-    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
-    thread_state_enter(&state);
-    int rv = node_read_on_caller_thread(node, cursor_of(command->data, command->len), min_index, APART_MS,
-                                        &result, &index);
-    thread_state_leave(&state);
-    /* Add a spare byte, so that a text at the end of the result can be NUL-terminated in place. */
-    buf_put_u8(&result, 0);
-    if (rv == 0 && result.failed == Q_OK) {
-        skipped = 0;
-        ret_result->bytes = buf_detach(&result, &ret_result->len);
-        ret_result->len--;
-        ret_result->index = index;
-    } else {
-        skipped = skipped < APART_SKIPPED_MAX ? 2 * skipped + 1 : skipped;
-        skips = skipped;
-        rv = Q_BUSY;
-    }
-    buf_close(&result);
-    pthread_setcancelstate(before, NULL);
-    return rv == 0;
-}
-
 static bool only_checks(const struct buf *command)
 {
     struct command decoded;
@@ -384,34 +320,95 @@ static int run(struct quorate *node, struct buf *command, enum read_level level,
     return rv;
 }
 
-static int read_or_run(struct quorate *node, struct buf *command, enum read_level level,
-                       struct call_result *ret_result, struct error *e)
+bool call_may_read(struct quorate *node, enum command_op op, enum read_level level)
 {
-    struct call_result at = {.bytes = NULL};
-    int rv = level == READ_LINEARIZABLE ? run(node, command, level, WANTS_INDEX_OR_RESULT, &at, e) : 0;
+    return level != READ_STRONG && call_limits()->invalid == NULL &&
+           caller_reads_may_run(node_caller_reads(node), op);
+}
 
-    /* If the read went through the Raft log or to the leader, the replica has returned its result instead of
-     * a read index, so this thread need not run the read. */
-    if (rv != 0 || at.len > 0) {
-        *ret_result = at;
-        return rv;
+/* Takes the time since *SINCE_MS from this thread's timeout, which the caller restores. */
+static void spend_time(const struct quorate *node, uint64_t *since_ms)
+{
+    struct call_limits *limits = call_limits();
+    uint64_t spent_ms = clock_ms() - *since_ms, timeout_ms = call_timeout_ms(node);
+
+    *since_ms += spent_ms;
+    limits->is_rest_of_default = limits->is_rest_of_default || limits->timeout_ms == 0;
+    limits->timeout_ms = timeout_ms > spent_ms ? timeout_ms - spent_ms : 1;
+}
+
+int call_read(struct quorate *node, struct buf *command, enum read_level level,
+              struct call_result *ret_result, struct open_read **ret_rest, struct error *e)
+{
+    struct caller_read read = {.command = command,
+                               .level = level,
+                               .timeout_ms = call_timeout_ms(node),
+                               .may_stay_open = ret_rest != NULL};
+    uint64_t since_ms = clock_ms();
+    enum caller_read_end end = caller_reads_run(node_caller_reads(node), &read);
+
+    if (end == CALLER_READ_UNCONFIRMED) {
+        struct call_result at = {.bytes = NULL};
+
+        TRY(run(node, command, level, WANTS_INDEX_OR_RESULT, &at, e));
+        if (at.len > 0) { /* the read went through the log, or to the leader */
+            *ret_result = at;
+            return 0;
+        }
+        free(at.bytes);
+        spend_time(node, &since_ms);
+        read.timeout_ms = call_timeout_ms(node);
+        read.is_confirmed = true;
+        read.index = at.index;
+        end = caller_reads_run(node_caller_reads(node), &read);
     }
-    free(at.bytes);
-    return read_on_caller_thread(node, command, at.index, ret_result)
-               ? 0
-               : run(node, command, level, WANTS_RESULT, ret_result, e);
+    if (end != CALLER_READ_DONE) {
+        spend_time(node, &since_ms);
+        return CALL_DECLINED;
+    }
+    /* Add a spare byte, so that a text at the end of the result can be NUL-terminated in place. */
+    read.result.max = SIZE_MAX;
+    buf_put_u8(&read.result, 0);
+    if (buf_check(&read.result, "the result", e) != 0) {
+        buf_close(&read.result);
+        open_read_free(read.rest);
+        return (int)e->code;
+    }
+    *ret_result = (struct call_result){.len = read.result.len - 1, .index = read.index};
+    ret_result->bytes = buf_detach(&read.result, &(size_t){0});
+    if (ret_rest != NULL) {
+        *ret_rest = read.rest;
+    }
+    return 0;
+}
+
+/* A check of the whole database needs the longer time that the loop gives it. */
+static bool is_read_for_caller(struct quorate *node, const struct buf *command, enum read_level level)
+{
+    struct command decoded;
+
+    return level != READ_STRONG && command_decode_head(command->data, command->len, &decoded, NULL) == 0 &&
+           call_may_read(node, decoded.op, level) && !only_checks(command);
 }
 
 int call_run(struct quorate *node, struct buf *command, enum read_level level, struct call_result *ret_result,
              struct error *e)
 {
+    struct call_limits *limits = call_limits();
+    const uint64_t timeout_ms = limits->timeout_ms;
+    const bool is_rest_of_default = limits->is_rest_of_default;
+
     TRY(call_check(e));
     TRY(call_check_node(node, e));
-    TRY(submission_prepare(command, call_limits(), e));
-    if ((level != READ_NONE && level != READ_LINEARIZABLE) || !may_read_on_caller_thread(node, command)) {
-        return run(node, command, level, WANTS_RESULT, ret_result, e);
+    TRY(submission_prepare(command, limits, e));
+    int rv = is_read_for_caller(node, command, level) ? call_read(node, command, level, ret_result, NULL, e)
+                                                      : CALL_DECLINED;
+    if (rv == CALL_DECLINED) {
+        rv = run(node, command, level, WANTS_RESULT, ret_result, e);
     }
-    return read_or_run(node, command, level, ret_result, e);
+    limits->timeout_ms = timeout_ms;
+    limits->is_rest_of_default = is_rest_of_default;
+    return rv;
 }
 
 int call_catch_up(struct quorate *node, struct buf *command, struct error *e)

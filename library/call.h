@@ -94,6 +94,16 @@ bool call_cancel_early(struct call *call);
  * change data. */
 [[nodiscard]] int call_run(struct quorate *node, struct buf *command, enum read_level level,
                            struct call_result *ret_result, struct error *e);
+/* True if a command of the kind OP may be passed to call_read(). */
+bool call_may_read(struct quorate *node, enum command_op op, enum read_level level);
+enum { CALL_DECLINED = -1 };
+struct open_read;
+/* Runs the read COMMAND on the calling thread. Only a confirmation that it needs goes through the loop. With
+ * RET_REST, COMMAND has one statement of SQLite, and *RET_REST may get the rows after the result. The caller
+ * closes COMMAND, and restores this thread's timeout, from which the call takes the time that it has used.
+ * Returns CALL_DECLINED if COMMAND must be submitted instead. Errors: as call_run(). */
+[[nodiscard]] int call_read(struct quorate *node, struct buf *command, enum read_level level,
+                            struct call_result *ret_result, struct open_read **ret_rest, struct error *e);
 /* Waits until this node has applied enough of the Raft log to answer the read COMMAND linearizably. A read
  * with call_run() does not ensure that, because the leader answers for a node that is behind. The caller
  * frees COMMAND's buffer. */

@@ -11,6 +11,7 @@
 #include "library/descriptions.h"
 #include "library/library.h"
 #include "library/repeat.h"
+#include "library/stream_read.h"
 #include "node/host/public_error.h"
 #include "storage/command/unknown_outcome.h"
 #include "storage/execute/stream_run.h"
@@ -37,7 +38,7 @@ struct quorate_db {
     /* True if the open transaction may have changed the schema. Only the leader sees those uncommitted
      * changes. */
     bool own_schema;
-    int code; /* the connection's last result, as an extended result code of SQLite */
+    atomic_int code; /* the connection's last result, as an extended result code of SQLite */
     struct quorate_error error;
     /* This cache has the columns and parameters of the statements prepared in the open transaction. */
     struct descriptions descriptions;
@@ -95,11 +96,23 @@ int db_succeed(struct quorate_db *db)
 
 void db_note_step(struct quorate_db *db, enum quorate_db_code code)
 {
-    pthread_mutex_lock(&db->lock);
-    if (db->code == QUORATE_DB_OK || db->code == QUORATE_DB_ROW || db->code == QUORATE_DB_DONE) {
-        db->code = (int)code;
+    int last = db->code;
+
+    /* This runs for each row, so it takes no lock. If the exchange fails, a later call has set the code. */
+    if (last != (int)code && (last == QUORATE_DB_OK || last == QUORATE_DB_ROW || last == QUORATE_DB_DONE)) {
+        atomic_compare_exchange_strong(&db->code, &last, (int)code);
     }
-    pthread_mutex_unlock(&db->lock);
+}
+
+int db_fail_sql(struct quorate_db *db, int code, const char *text)
+{
+    struct error e;
+
+    outcome_error(&(struct outcome){.end = OUTCOME_FAILED,
+                                    .code = (uint32_t)code,
+                                    .text = cursor_of(text, strlen(text))},
+                  &e);
+    return set_error_locked(db, code, &e);
 }
 
 int db_fail(struct quorate_db *db, const struct error *e)
@@ -163,7 +176,10 @@ static int send_order(struct quorate_db *db, struct stream *stream, const struct
     repeat_begin(&repeat, db->node, &db->limits);
     do {
         attempt.follows_unknown = order->follows_unknown || unknown;
-        rv = stream_call_run(db->node, stream, &attempt, ret_reply, e);
+        rv = stream_read_run(db->node, stream, &attempt, ret_reply, e);
+        if (rv == CALL_DECLINED) {
+            rv = stream_call_run(db->node, stream, &attempt, ret_reply, e);
+        }
         unknown = unknown || (rv == Q_UNKNOWN && order->changes);
     } while (repeat_again(&repeat, rv, e));
     if (rv == 0) {
@@ -193,7 +209,7 @@ static int check_outcomes(struct quorate_db *db, struct stream_reply *reply)
     }
     if (reply->file_failed.code != Q_OK) {
         e = reply->file_failed;
-        error_wrap(&e, "the rows are too large for memory, and this node cannot keep them in spool/");
+        error_wrap(&e, CALLER_FILE_FAILED);
         code = code_of(&e);
     } else {
         outcome_error(&outcome, &e);

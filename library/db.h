@@ -25,6 +25,8 @@ int db_succeed(struct quorate_db *db);
 void db_note_step(struct quorate_db *db, enum quorate_db_code code);
 /* Makes E the last error, with the matching enum quorate_db_code. */
 int db_fail(struct quorate_db *db, const struct error *e);
+/* The same for a statement that has failed with SQLite's extended CODE. */
+int db_fail_sql(struct quorate_db *db, int code, const char *text);
 int db_refuse(struct quorate_db *db, enum quorate_db_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Returns a copy of the last error's text. The caller frees it with free(). */

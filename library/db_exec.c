@@ -50,8 +50,11 @@ static int exec_one(struct quorate_db *db, struct sql_text text, row_callback ro
     if (rv == QUORATE_DB_ROW && row != NULL) {
         rv = give_rows(s, row, ctx);
     }
+    while (rv == QUORATE_DB_ROW) { /* a later row may fail */
+        rv = quorate_step(s);
+    }
     quorate_finalize(s);
-    return rv == QUORATE_DB_ROW || rv == QUORATE_DB_DONE ? 0 : rv;
+    return rv == QUORATE_DB_DONE ? 0 : rv;
 }
 
 static int exec_all(struct quorate_db *db, const char *sql, row_callback row, void *ctx)

@@ -56,7 +56,7 @@ static void dump_call_enter(struct loop_queue_item *visit)
     struct replica *replica = node_replica(c->call.node);
     struct error e;
 
-    c->file = caller_file_new(node_caller_files(c->call.node), replica, &e);
+    c->file = caller_file_new(node_caller_files(c->call.node), replica_disk_needed(replica), &e);
     if (c->file != NULL) {
         caller_file_name(c->file, c->path);
     }

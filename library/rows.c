@@ -104,12 +104,30 @@ int rows_open(struct rows *r, struct cursor items, struct caller_file *file, str
     }
     TRY(result_check(&items, e));
     TRY(rows_set_columns(r, &last, e));
+    r->hash = XXH3_64bits(r->header.data, r->header.len);
     if (cursor_left(&rows) == 0) {
         return 0;
     }
     buf_put_bytes(&r->items, rows.p, cursor_left(&rows));
     r->left = cursor_of(r->items.data, r->items.len);
     r->file = file != NULL ? caller_file_hold(file) : NULL;
+    return buf_check(&r->items, "the result", e);
+}
+
+int rows_append(struct rows *r, struct buf *bytes, struct caller_file *file, struct error *e)
+{
+    assert(r->file == NULL && !r->has_row);
+    r->file = file;
+    if (r->items.len == 0) {
+        r->items = *bytes;
+        r->items.max = SIZE_MAX;
+        buf_init(bytes, 0);
+    } else {
+        r->items.len--; /* the end of the earlier rows */
+        buf_put_bytes(&r->items, bytes->data, bytes->len);
+        buf_close(bytes);
+    }
+    r->left = cursor_of(r->items.data, r->items.len);
     return buf_check(&r->items, "the result", e);
 }
 
@@ -125,6 +143,7 @@ static size_t room_for(const struct value *v)
 /* Reads one row. Copies its texts and blobs, because they have no terminating NUL in a result. */
 static int read_row(struct rows *r, struct cursor *c, struct error *e)
 {
+    const uint8_t *first = c->p;
     size_t bytes = 1;
 
     for (uint32_t i = 0; i < r->columns; i++) {
@@ -132,6 +151,7 @@ static int read_row(struct rows *r, struct cursor *c, struct error *e)
         bytes += room_for(&r->column[i].value);
     }
     TRY(result_check(c, e));
+    r->hash = XXH3_64bits_withSeed(first, (size_t)(c->p - first), r->hash);
     buf_clear(&r->row);
     uint8_t *to = buf_reserve(&r->row, bytes);
     for (uint32_t i = 0; to != NULL && i < r->columns; i++) {
@@ -173,8 +193,24 @@ int rows_next(struct rows *r, struct error *e)
     return rv;
 }
 
-uint64_t rows_hash(const struct rows *r, uint64_t seed)
+bool rows_hash(struct rows *r, bool reads_file, uint64_t *ret_hash)
 {
-    return XXH3_64bits_withSeed(r->items.data, r->items.len,
-                                XXH3_64bits_withSeed(r->header.data, r->header.len, seed));
+    struct cursor left = r->left, *c = &left;
+    uint64_t hash = r->hash;
+
+    if (r->file != NULL && !reads_file) {
+        return false;
+    }
+    while (cursor_left(&left) > 0 && result_next_row(c = result_spill_next(&r->spill, &left))) {
+        const uint8_t *first = c->p;
+
+        for (uint32_t i = 0; i < r->columns; i++) {
+            value_get(c);
+        }
+        hash = XXH3_64bits_withSeed(first, (size_t)(c->p - first), hash);
+    }
+    bool is_whole = !c->bad;
+    result_spill_rewind(&r->spill);
+    *ret_hash = hash;
+    return is_whole;
 }

@@ -25,6 +25,7 @@ struct rows {
     /* The names and declared types of the columns, still encoded as in the node's answer. */
     struct buf header;
     struct buf items, piece, row;
+    uint64_t hash; /* of the columns, and of the rows that were read */
     /* This cursor covers the encoded rows that are not read yet. It is empty after the last row. */
     struct cursor left;
     /* A reference to the temporary file with the rows that are not held in memory, or NULL. */
@@ -44,13 +45,17 @@ void rows_close(struct rows *r);
 /* Copies the columns and rows of the last result set (RESULT_ROWS) in the encoded answer ITEMS. FILE has the
  * rows that were spilled to disk, and may be NULL. Errors: Q_NOMEM, Q_CORRUPT. */
 [[nodiscard]] int rows_open(struct rows *r, struct cursor items, struct caller_file *file, struct error *e);
+/* Takes the BYTES of further rows with their end, and the reference to their FILE, which may be NULL. Call it
+ * after the last row, or before the first if those have no file. Errors: Q_NOMEM. */
+[[nodiscard]] int rows_append(struct rows *r, struct buf *bytes, struct caller_file *file, struct error *e);
 /* Goes to the next row; HAS_ROW is false after the last row and after an error. Errors: those of
  * caller_file_read(); Q_NOMEM, Q_CORRUPT. */
 [[nodiscard]] int rows_next(struct rows *r, struct error *e);
 /* Frees the buffered rows of R, but keeps the names and types of its columns. */
 void rows_drop(struct rows *r);
-/* Returns a hash of the columns, and of the rows that were not spilled to a file. Call it before the first
- * rows_next(). */
-uint64_t rows_hash(const struct rows *r, uint64_t seed);
+/* Returns a hash of the columns and all rows since rows_open(), whether they were read or not. Returns false
+ * if unread rows are in a file that cannot be read, or if READS_FILE is false. It may be true only before the
+ * first rows_next(). */
+bool rows_hash(struct rows *r, bool reads_file, uint64_t *ret_hash);
 
 #endif

@@ -20,6 +20,7 @@ struct quorate_stmt {
     bool reads; /* true if the statement is a PRAGMA that SQLite reports as read-only */
     struct bindings bindings;
     struct rows rows;
+    struct open_read *rest; /* the rows that follow ROWS, or NULL */
     struct stmt_seen seen;
     char sql[];
 };
@@ -180,7 +181,7 @@ static void add_step(const struct quorate_stmt *s, struct steps *steps, struct c
 
 /* Reads the result of the statement S from the cursor OUTCOMES, which points into REPLY, and makes its rows
  * available to quorate_step(). */
-static int take_outcome(struct quorate_stmt *s, const struct stream_reply *reply, struct cursor *outcomes)
+static int take_outcome(struct quorate_stmt *s, struct stream_reply *reply, struct cursor *outcomes)
 {
     struct outcome outcome = {.end = OUTCOME_SKIPPED};
     struct error e;
@@ -191,12 +192,14 @@ static int take_outcome(struct quorate_stmt *s, const struct stream_reply *reply
         return db_fail(s->db, &e);
     }
     s->state = RAN;
-    s->seen = (struct stmt_seen){
-        .ran = true, .index = reply->outcomes.index, .hash = rows_hash(&s->rows, reply->file_hash)};
+    s->seen = (struct stmt_seen){.ran = true, .index = reply->outcomes.index};
+    s->rest = reply->rest;
+    reply->rest = NULL;
     return 0;
 }
 
-int stmt_run(struct quorate_stmt *s)
+/* Resets S, and runs it until it has its first rows. */
+static int begin_run(struct quorate_stmt *s)
 {
     struct steps steps = no_steps();
     struct stream_reply reply;
@@ -214,17 +217,70 @@ int stmt_run(struct quorate_stmt *s)
     return rv;
 }
 
-int quorate_step(struct quorate_stmt *s)
+static void drop_rest(struct quorate_stmt *s)
+{
+    open_read_free(s->rest);
+    s->rest = NULL;
+}
+
+/* Appends the next batch of the open query to the rows, or ALL that remain. */
+static int fetch_rows(struct quorate_stmt *s, bool all)
+{
+    struct open_rows rows;
+    struct error e;
+    int rv = open_read_next(s->rest, all, db_limits(s->db).cancel, &rows, &e);
+
+    if (rv == 0 && rows.bytes.len > 0) {
+        rv = rows_append(&s->rows, &rows.bytes, rows.file, &e);
+    } else {
+        drop_rest(s);
+    }
+    if (rv == 0) {
+        return 0;
+    }
+    drop_rest(s);
+    rows_drop(&s->rows);
+    return rv == Q_SQL ? db_fail_sql(s->db, rows.code, e.text) : db_fail(s->db, &e);
+}
+
+int stmt_run(struct quorate_stmt *s)
+{
+    int rv = begin_run(s);
+
+    while (rv == 0 && s->rest != NULL) {
+        rv = fetch_rows(s, true);
+    }
+    if (rv == 0) {
+        s->seen.has_hash = rows_hash(&s->rows, true, &s->seen.hash);
+    } else {
+        s->state = READY;
+    }
+    return rv;
+}
+
+static int next_row(struct quorate_stmt *s)
 {
     struct error e;
 
+    while (rows_next(&s->rows, &e) == 0) {
+        if (s->rows.has_row || s->rest == NULL) {
+            return 0;
+        }
+        TRY(fetch_rows(s, false));
+    }
+    drop_rest(s);
+    return db_fail(s->db, &e);
+}
+
+int quorate_step(struct quorate_stmt *s)
+{
     if (s == NULL) {
         return QUORATE_DB_MISUSE;
     }
-    int rv = s->state == READY || s->state == ENDED || db_is_closed(s->db) ? stmt_run(s) : 0;
+    int rv = s->state == READY || s->state == ENDED || db_is_closed(s->db) ? begin_run(s) : 0;
 
-    if (rv == 0 && rows_next(&s->rows, &e) != 0) {
-        rv = db_fail(s->db, &e);
+    if (rv == 0) {
+        rv = next_row(s);
     }
     s->state = s->rows.has_row ? STEPPED : ENDED;
     s->failed = rv;
@@ -246,6 +302,10 @@ int quorate_reset(struct quorate_stmt *s)
     if (s->state != READY) {
         db_note_step(s->db, QUORATE_DB_OK);
     }
+    if (s->state != READY && rv == 0 && s->rest == NULL && !s->seen.has_hash) {
+        s->seen.has_hash = rows_hash(&s->rows, false, &s->seen.hash);
+    }
+    drop_rest(s);
     rows_drop(&s->rows);
     s->state = READY;
     s->failed = 0;

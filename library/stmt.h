@@ -1,4 +1,6 @@
-/* stmt: a prepared statement of quorate.h. The node keeps no state for it: each run sends its SQL and values.
+/* stmt: a prepared statement of quorate.h. Each run passes its SQL and values, and the node finds the
+ * compiled statement by that text. A query on the calling thread stays open while it has further rows
+ * (open_reads.h).
  *
  *     READY -- a run --> RAN -- step --> STEPPED -- no more rows, or an error --> ENDED
  *       ^                                                                           |
@@ -24,7 +26,7 @@ bool stmt_is_reset(const struct quorate_stmt *s);
 /* As quorate_stmt_readonly(), but false for statements such as BEGIN and COMMIT. */
 bool stmt_is_query(struct quorate_stmt *s);
 
-/* Resets S and runs it. Its next step gives the first row. */
+/* Resets S and runs it to its end. Its next step gives the first row. */
 int stmt_run(struct quorate_stmt *s);
 
 /* Identifies the result of a statement's last successful run, so that quorate_wait_change() can detect a
@@ -32,8 +34,10 @@ int stmt_run(struct quorate_stmt *s);
 struct stmt_seen {
     bool ran;
     uint64_t index; /* The statement saw the database at this Raft log index. */
+    bool has_hash;  /* false if the run was reset or has failed before all its rows were known */
     uint64_t hash;  /* a hash of the columns and rows that the statement returned */
 };
+/* Call it after stmt_run() or a reset. */
 struct stmt_seen stmt_seen(const struct quorate_stmt *s);
 
 #endif

@@ -18,6 +18,12 @@ static int run_query(struct quorate_stmt *s)
     return stmt_run(s);
 }
 
+static bool may_differ(struct stmt_seen before, struct stmt_seen now)
+{
+    return !before.ran ||
+           (before.has_hash && now.has_hash ? now.hash != before.hash : now.index != before.index);
+}
+
 int quorate_wait_change(struct quorate_stmt *s, uint64_t timeout_ms)
 {
     if (s == NULL) {
@@ -25,18 +31,19 @@ int quorate_wait_change(struct quorate_stmt *s, uint64_t timeout_ms)
     }
     struct quorate_db *db = quorate_db_handle(s);
     const struct call_limits limits = db_limits(db);
-    const struct stmt_seen before = stmt_seen(s);
     struct table_wait wait = {.sql = quorate_sql(s), .until_ms = repeat_deadline_ms(timeout_ms)};
     struct error e;
 
     quorate_reset(s);
+    struct stmt_seen before = stmt_seen(s);
     for (bool again = true; again;) {
         uint64_t began_ms = clock_ms();
         int rv = run_query(s);
 
-        if (rv != 0 || !before.ran || stmt_seen(s).hash != before.hash) {
+        if (rv != 0 || may_differ(before, stmt_seen(s))) {
             return rv;
         }
+        before = stmt_seen(s);
         quorate_reset(s);
         wait.index = stmt_seen(s).index;
         wait.read_ms = clock_ms() - began_ms;

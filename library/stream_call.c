@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
-#include <xxhash.h>
 
 #include "base/stack.h"
 #include "cluster/streams/streams.h"
@@ -99,6 +98,7 @@ void stream_reply_close(struct stream_reply *reply)
 {
     free(reply->outcomes.bytes);
     caller_file_release(reply->file);
+    open_read_free(reply->rest);
     *reply = (struct stream_reply){.file = NULL};
 }
 
@@ -121,7 +121,6 @@ static bool put_rows(struct result_spill *spill, const void *p, size_t n, uint64
         return false;
     }
     c->has_spilled = true;
-    c->reply.file_hash = XXH3_64bits_withSeed(p, n, c->reply.file_hash);
     if (spill->renews) {
         call_prolong(&c->call, c->request.body.timeout_ms);
     }
@@ -144,7 +143,8 @@ static void stream_call_enter(struct loop_queue_item *visit)
     struct stream_call *c = CONTAINER_OF(visit, struct stream_call, call.visit);
 
     if (c->spill.put != NULL) {
-        c->reply.file = caller_file_new(node_caller_files(c->call.node), node_replica(c->call.node), NULL);
+        c->reply.file = caller_file_new(node_caller_files(c->call.node),
+                                        replica_disk_needed(node_replica(c->call.node)), NULL);
         c->request.spill = c->reply.file != NULL ? &c->spill : NULL;
     }
     submit(c);

@@ -8,7 +8,7 @@
 
 #include "cluster/transactions/loan.h"
 #include "library/call.h"
-#include "node/host/caller_files.h"
+#include "node/host/open_reads.h"
 #include "storage/command/stream.h"
 
 /* The loan of a session. Its owner zeroes it, and calls stream_loan_close() at the end. */
@@ -34,8 +34,7 @@ struct stream_reply {
     /* The result or error of each statement of the request, encoded as in storage/command/outcome.h. */
     struct call_result outcomes;
     struct caller_file *file; /* the file with the rows of a large result (result_spill.h), or NULL */
-    /* A hash of the rows of a large result that were written to a temporary file. */
-    uint64_t file_hash;
+    struct open_read *rest;   /* the further rows of a query on the calling thread, or NULL */
     /* The error that stopped the writing of a large result to its temporary file. Its code is Q_OK if all
      * rows were written. */
     struct error file_failed;

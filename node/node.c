@@ -489,17 +489,9 @@ const struct start_figures *node_start_figures(struct quorate *node)
 
 /* ---- reads on the threads of the host program ---- */
 
-bool node_reads_on_callers(const struct quorate *node)
+struct caller_reads *node_caller_reads(struct quorate *node)
 {
-    return options_number(&node->options, OPTION_caller_reads) != 0;
-}
-
-int node_read_on_caller_thread(struct quorate *node, struct cursor command, uint64_t min_index,
-                               unsigned brief_ms, struct buf *result, uint64_t *ret_index)
-{
-    return is_own_process(node)
-               ? caller_reads_run(&node->caller_reads, command, min_index, brief_ms, result, ret_index)
-               : Q_BUSY;
+    return &node->caller_reads;
 }
 
 /* ---- shutdown, on the loop: first HTTP and the library's calls, then the replica, then the env ---- */
@@ -878,10 +870,10 @@ static int open_parts(struct quorate *node, struct error *e)
     if (node->ended) {
         return error_copy(e, &node->why);
     }
-    if (node_reads_on_callers(node)) {
+    caller_files_begin(&node->caller_files, encryption_env(node->encryption), node->settings.replica.dir);
+    if (options_number(&node->options, OPTION_caller_reads) != 0) {
         caller_reads_begin(&node->caller_reads, &node->loop, node->replica);
     }
-    caller_files_begin(&node->caller_files, encryption_env(node->encryption), node->settings.replica.dir);
     log_started(node);
     env_timer_start(env_uv_env(node->env), node->tick, 0);
     return 0;
@@ -1004,8 +996,8 @@ static struct quorate *node_new(void)
 {
     struct quorate *node = calloc(1, sizeof *node);
 
-    if (node != NULL &&
-        (gate_init(&node->caller_reads.gate) != 0 || !caller_files_init(&node->caller_files))) {
+    if (node != NULL && (!caller_reads_init(&node->caller_reads, &node->caller_files) ||
+                         !caller_files_init(&node->caller_files))) {
         free(node);
         node = NULL;
     }
@@ -1042,7 +1034,7 @@ static void node_free(struct quorate *node)
     options_close(&node->options);
     pthread_cond_destroy(&node->changed);
     pthread_mutex_destroy(&node->lock);
-    gate_close(&node->caller_reads.gate);
+    caller_reads_close(&node->caller_reads);
     caller_files_close(&node->caller_files);
     node->magic = 0;
     free(node);

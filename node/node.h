@@ -56,11 +56,8 @@ bool node_is_patient(const struct quorate *node);
 /* Queues the task VISIT to run on the loop. Returns false, with Q_CLOSED and the reason in E, if the node is
  * stopping, has ended, or belongs to the process that this one was forked from. Any thread. */
 bool node_run_on_loop(struct quorate *node, struct loop_queue_item *visit, struct error *e);
-/* True if node_read_on_caller_thread() may succeed (option caller-reads). Any thread. */
-bool node_reads_on_callers(const struct quorate *node);
-/* Runs a read on the calling thread, as replica_read_on_caller_thread() does. Any thread. */
-int node_read_on_caller_thread(struct quorate *node, struct cursor command, uint64_t min_index,
-                               unsigned brief_ms, struct buf *result, uint64_t *ret_index);
+/* Returns what runs reads on the calling thread. Any thread. */
+struct caller_reads *node_caller_reads(struct quorate *node);
 /* These return the node's set of temporary files and its options, which the node owns. Any thread that has a
  * reference to the node may call them. */
 struct caller_files *node_caller_files(struct quorate *node);

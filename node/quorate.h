@@ -389,9 +389,15 @@ struct quorate_value {
 };
 
 /* Read levels: how new the data of a read is. QUORATE_LINEARIZABLE behaves like SQLite. With QUORATE_NONE, a
- * follower may not have your own last write yet. That level is by far the fastest if the option caller-reads
- * is set, which runs short reads on the calling thread. The other levels fail with QUORATE_NO_LEADER while
- * there is no leader. */
+ * follower may not have your own last write yet. The other levels fail with QUORATE_NO_LEADER while there is
+ * no leader.
+ *
+ * Except at QUORATE_STRONG, a blocking read runs on the calling thread, if that has 4 MiB of stack left (256
+ * KiB for keys). A sole voter, a leader with a read lease, and QUORATE_NONE need no other thread for it, nor
+ * does QUORATE_WEAK on the leader. The timeout and the cancel flag interrupt such a read between two
+ * instructions of SQLite, but not while it waits for a disk that hangs; quorate_stop() then waits, too. With
+ * less stack, or the option caller-reads = false, a thread of the node runs the read, and the call always
+ * returns at its timeout. */
 enum quorate_level {
     QUORATE_NONE = 0,         /* reads this node's data, however old; needs no leader */
     QUORATE_WEAK = 1,         /* reads the leader's data, which is stale if a deposed leader answers */
@@ -856,8 +862,7 @@ struct quorate *quorate_db_node(struct quorate_db *db);
  * QUORATE_DB_MISUSE, and DB stays open. */
 int quorate_db_close(struct quorate_db *db);
 
-/* Sets the read level of reads outside of transactions; the default is QUORATE_LINEARIZABLE. These reads run
- * on the node's threads, even with the option caller-reads. */
+/* Sets the read level of reads outside of transactions; the default is QUORATE_LINEARIZABLE. */
 int quorate_db_level(struct quorate_db *db, enum quorate_level level);
 /* Sets a timeout and a cancel flag for each statement of this connection, like quorate_limit_calls(). By
  * default TIMEOUT_MS is 0 (the option request-timeout applies), and CANCEL is NULL. */
@@ -906,21 +911,27 @@ char *quorate_mprintf(const char *format, ...);
 /* Compiles the first statement in the LEN bytes of SQL (up to the NUL if LEN is negative), and copies its
  * text. Syntax errors and missing tables are reported here. *RET_TAIL points after that statement; RET_TAIL
  * may be NULL. Free *RET_STMT with quorate_finalize(). It is NULL after an error, or if SQL has only blanks
- * and comments. A statement stays valid when tables change, and holds nothing in the node between its
- * runs. */
+ * and comments. A statement stays valid when tables change. */
 int quorate_prepare(struct quorate_db *db, const char *sql, int len, struct quorate_stmt **ret_stmt,
                     const char **ret_tail);
-/* The first step runs the whole statement. Each step returns QUORATE_DB_ROW for the next row, or
+/* The first step starts the statement. Each step returns QUORATE_DB_ROW for the next row, or
  * QUORATE_DB_DONE after the last. After QUORATE_DB_DONE or an error, the next step runs the statement again.
  *
- * So all rows come from one state of the database, and hold no lock. You may write and commit between two
- * steps; the remaining rows do not show those writes. An endless query returns no row. Rows beyond 4 MiB are
- * buffered in a file in the node's directory, so a read of any size needs about 16 MiB of memory and a few
- * copies of its largest row. The timeout restarts after each 4 MiB of rows, until they reach 8 times the size
- * of the database. The file is used only while 256 MiB of the disk stay free, besides the space that writes
- * need. Otherwise up to 64 MiB of rows are buffered in memory, and more is QUORATE_DB_FULL. The rows of a
- * statement are limited to 20 MiB in a transaction, and those of a write to 64 MiB (QUORATE_DB_TOOBIG). After
- * quorate_stop() the rows that are in memory can still be read. */
+ * All rows come from one state of the database, and hold no lock. You may write and commit between two steps;
+ * the remaining rows do not show those writes. A query on the calling thread (enum quorate_level) reads 16
+ * KiB of rows at a time, each within the timeout, so a later step can fail. It may stay open for any time. If
+ * it is in the way of a checkpoint, a snapshot or a vacuum, the node buffers its remaining rows. It buffers
+ * all rows in the first step for any other statement, and if four queries of the node are already open.
+ *
+ * Rows beyond 4 MiB are buffered in a file in the node's directory, so a read of any size needs about 16 MiB
+ * of memory and a few copies of its largest row. The timeout restarts after each 4 MiB of buffered rows,
+ * until they reach 8 times the size of the database; so an endless query then fails. The file is used only
+ * while 256 MiB of the disk stay free, besides the space that writes need. Otherwise up to 64 MiB of rows are
+ * buffered in memory, and more is QUORATE_DB_FULL. The rows of a statement are limited to 20 MiB in a
+ * transaction, and those of a write to 64 MiB (QUORATE_DB_TOOBIG). A follower that replaces its database with
+ * the leader's waits 2 s for the buffering; after that, a step fails with QUORATE_DB_BUSY. quorate_stop()
+ * spends up to a second to buffer 4 MiB of each open query, and the rows that are in memory can still be read
+ * after it. */
 int quorate_step(struct quorate_stmt *stmt);
 /* Reset and finalize both discard the remaining rows, and return the error of the last step, or 0. A reset
  * keeps the bound values. STMT may be NULL. */
@@ -943,7 +954,8 @@ int quorate_read_together(struct quorate_stmt *const *stmts, int count);
  * there is no leader; call it again. QUORATE_DB_MISUSE: a transaction is open, or STMT is not a query. The
  * query runs again only when a write, through any node, has changed one of its tables; it may miss a state
  * between two runs. Each run has the timeout of a statement, in addition to TIMEOUT_MS. Between the runs,
- * other threads can use the connection. */
+ * other threads can use the connection. If the last run had more than 16 KiB of rows, and was not stepped to
+ * its end, any write since then counts as a change. */
 int quorate_wait_change(struct quorate_stmt *stmt, uint64_t timeout_ms);
 
 /* Parameters (?, ?7, :name, @name, $name) count from 1, and are NULL until they are bound. QUORATE_DB_MISUSE:

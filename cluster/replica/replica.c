@@ -910,39 +910,53 @@ void replica_change_member(struct replica *r, struct replica_change *change)
 void replica_permit_reads(struct replica *r)
 {
     struct error ignored;
+    bool readable = requests_check(&r->context, &ignored) == 0 && fence_may_answer(r, &ignored) &&
+                    !fitness_disk_hangs(&r->fitness) && !command_version_is_too_old(&r->context) &&
+                    !fence_leader_reads(r);
 
-    atomic_store(&r->readable, requests_check(&r->context, &ignored) == 0 && fence_may_answer(r, &ignored) &&
-                                   !fitness_disk_hangs(&r->fitness) &&
-                                   !command_version_is_too_old(&r->context));
+    if (replica_may_read(r) != readable) {
+        atomic_store(&r->readable, readable);
+    }
 }
 
-static bool is_read_only(enum command_op op)
+bool replica_may_read(struct replica *r)
 {
-    return op == COMMAND_KV_GET || op == COMMAND_KV_LIST || op == COMMAND_SQL_QUERY;
+    return atomic_load(&r->readable);
 }
 
-int replica_read_on_caller_thread(struct replica *r, struct cursor command, uint64_t min_index,
-                                  unsigned brief_ms, struct buf *result, uint64_t *ret_index)
+bool replica_is_current(struct replica *r, enum read_level level, uint64_t *ret_index)
 {
-    struct command decoded;
-    struct error e;
+    uint64_t index = 0;
 
-    if (!atomic_load(&r->readable) || command_decode(command.p, cursor_left(&command), &decoded, &e) != 0 ||
-        !is_read_only(decoded.op)) {
-        return Q_BUSY;
+    assert(level != READ_STRONG);
+    if (level != READ_NONE &&
+        (!leader_reads_is_current(r->context.reads, level == READ_LINEARIZABLE, &index) ||
+         store_shared(r->context.store)->shown < index)) {
+        return false;
     }
-    int rv = readers_run(store_readers(r->context.store), &decoded,
-                         (struct read_limits){.brief_ms = brief_ms, .on_caller_thread = true}, result,
-                         ret_index, &e);
-    if (rv == 0 && (*ret_index < min_index || !atomic_load(&r->readable))) {
-        rv = Q_BUSY; /* the database was replaced meanwhile, or was found to be wrong */
+    requests_count_read(&r->requests, level);
+    *ret_index = index;
+    return true;
+}
+
+bool replica_read_on_caller_thread(struct replica *r, struct caller_query *query, uint64_t min_index)
+{
+    struct error ignored;
+
+    assert(command_reads(query->command->op));
+    if (!replica_may_read(r) ||
+        readers_run_for_caller(store_readers(r->context.store), query, &ignored) != 0) {
+        return false;
     }
-    if (rv == 0) {
-        requests_count_read(&r->requests);
-    } else {
-        buf_clear(result);
+    if (query->index >= min_index && replica_may_read(r)) {
+        return true;
     }
-    return rv;
+    /* The database was replaced meanwhile, or was found to be wrong. */
+    if (query->open != NULL) {
+        readers_close_query(query->open);
+    }
+    buf_close(&query->result);
+    return false;
 }
 
 enum log_wipe replica_wipe_log(struct replica *r, uint64_t index)

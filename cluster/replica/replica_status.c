@@ -98,6 +98,11 @@ void replica_role(struct replica *r, struct replica_role *ret_role)
     };
 }
 
+uint64_t replica_disk_needed(const struct replica *r)
+{
+    return space_needed_bytes(&r->space);
+}
+
 void replica_status(struct replica *r, struct replica_status *ret_status)
 {
     const struct store_position *at = applier_position(r->context.applier);
@@ -160,7 +165,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->fenced = r->fence.raised;
     s->disk_full = r->space.full;
     s->disk_free = r->space.free;
-    s->disk_needed = space_needed_bytes(&r->space);
+    s->disk_needed = replica_disk_needed(r);
     s->disk_ballast = r->space.ballast;
     s->fence_index = r->context.raft->meta->fence_index;
     s->fence_reason = fence_reason(&r->fence);

@@ -106,6 +106,8 @@ struct replica_status {
 
 /* Takes some microseconds, so a request uses replica_role() or replica_member(). */
 void replica_status(struct replica *r, struct replica_status *ret_status);
+/* The disk_needed of the status, which is much slower. */
+uint64_t replica_disk_needed(const struct replica *r);
 /* The status of member ID alone. Returns false if there is no such member. */
 bool replica_member(struct replica *r, uint64_t id, struct replica_member *ret_member);
 /* The I-th of the removed members, in the order of their ids. Returns false after the last one. */

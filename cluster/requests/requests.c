@@ -1237,9 +1237,11 @@ bool requests_idle(const struct requests *rs)
     return rs->count == 0;
 }
 
-void requests_count_read(struct requests *rs)
+void requests_count_read(struct requests *rs, enum read_level level)
 {
-    metric_add(&rs->counters[C_READS_NONE], 1);
+    enum request_counter counter = level == READ_WEAK ? C_READS_WEAK : C_READS_LINEARIZABLE;
+
+    metric_add(&rs->counters[level == READ_NONE ? C_READS_NONE : counter], 1);
 }
 
 static const struct list *list_of(const struct requests *rs, enum request_phase phase)

@@ -94,8 +94,8 @@ void requests_deliver_answers(struct requests *rs);
 const char *requests_why_behind(const struct requests *rs);
 /* True if no request is in progress. */
 bool requests_idle(const struct requests *rs);
-/* Counts a READ_NONE read that bypassed this module. Any thread. */
-void requests_count_read(struct requests *rs);
+/* Counts a read that bypassed this module. Any thread. */
+void requests_count_read(struct requests *rs, enum read_level level);
 /* Call between two events. Returns the broken invariant as a static text, or NULL if all hold. */
 const char *requests_check_state(const struct requests *rs);
 

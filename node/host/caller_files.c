@@ -3,10 +3,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cluster/replica/replica_status.h"
-
-enum { STATUS_AGE_MS = 1000 };
-
 struct caller_file {
     struct caller_files *all;
     struct list link;
@@ -75,23 +71,7 @@ static int leave(struct caller_files *all, int cancel_state, int rv)
     return rv;
 }
 
-/* Returns how much disk space must stay free for the node's writes. The value is cached, because
- * replica_status() is too slow to call for each query. */
-static uint64_t disk_needed(struct caller_files *all, struct replica *replica)
-{
-    uint64_t now_ms = env_now_ms(all->dir.env);
-
-    if (now_ms >= all->disk_needed_until_ms) {
-        struct replica_status status;
-
-        replica_status(replica, &status);
-        all->disk_needed = status.disk_needed;
-        all->disk_needed_until_ms = now_ms + STATUS_AGE_MS;
-    }
-    return all->disk_needed;
-}
-
-struct caller_file *caller_file_new(struct caller_files *all, struct replica *replica, struct error *e)
+struct caller_file *caller_file_new(struct caller_files *all, uint64_t disk_needed, struct error *e)
 {
     if (all->dir.env == NULL) {
         error_set(e, Q_CLOSED, "this node is stopping");
@@ -103,7 +83,7 @@ struct caller_file *caller_file_new(struct caller_files *all, struct replica *re
         return NULL;
     }
     *f = (struct caller_file){.all = all, .holders = 1, .dir = all->dir};
-    f->dir.disk_needed = disk_needed(all, replica);
+    f->dir.disk_needed = disk_needed;
     pthread_mutex_lock(&all->lock);
     list_push(&all->files, &f->link);
     pthread_mutex_unlock(&all->lock);

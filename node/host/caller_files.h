@@ -22,9 +22,6 @@ struct caller_files {
     /* The directory of the temporary files, DIR/spool; dir.env is NULL while the node does not run. */
     struct spill_dir dir;
     _Atomic uint64_t numbers;
-    /* A cached copy of how many bytes of disk must stay free for the node's writes, and the time at which
-     * that copy expires. Loop only. */
-    uint64_t disk_needed, disk_needed_until_ms;
     pthread_mutex_t lock; /* This lock guards the list of files. */
     struct list files;
 };
@@ -38,12 +35,15 @@ void caller_files_begin(struct caller_files *all, struct env *env, const char *d
 /* Waits for running file operations, and removes the temporary files in ALL from DIR/spool. Loop only. */
 void caller_files_end(struct caller_files *all);
 
+#define CALLER_FILE_FAILED "the rows are too large for memory, and this node cannot keep them in spool/"
+
 /* One file in DIR/spool, made by its first write. It is written by one thread, and then only read. */
 struct caller_file;
 
-/* Creates the handle of a new spool file. Returns NULL on error (Q_NOMEM, Q_CLOSED). E may be NULL. Loop
- * only. */
-struct caller_file *caller_file_new(struct caller_files *all, struct replica *replica, struct error *e);
+/* Creates the handle of a new spool file. DISK_NEEDED is replica_disk_needed(). Returns NULL on error
+ * (Q_NOMEM, Q_CLOSED). E may be NULL. Loop only, or in a read that the loop waits for before
+ * caller_files_end(). */
+struct caller_file *caller_file_new(struct caller_files *all, uint64_t disk_needed, struct error *e);
 struct caller_file *caller_file_hold(struct caller_file *f);
 /* Drops a reference; the last release removes the file. Call it before caller_files_close(). F may be
  * NULL. */

@@ -102,6 +102,7 @@ static void derive_status(const struct consensus *c, struct consensus_status *s)
 static void update_status(struct consensus *c)
 {
     derive_status(c, &c->status);
+    leader_reads_publish(&c->reads);
 }
 
 /* Stops the log, and notifies the owner, once, that the process must stop. */

@@ -87,6 +87,62 @@ bool leader_reads_use_lease(struct leader_reads *r)
     return holds;
 }
 
+/* Other threads */
+
+/* Busy readers share this memory, and each store would take it out of their caches. */
+static void store_if_other(_Atomic uint64_t *to, uint64_t value)
+{
+    if (atomic_load(to) != value) {
+        atomic_store(to, value);
+    }
+}
+
+/* The commit index is published before any other node learns it. Otherwise:
+ * 1. A follower learns that entry 42 is committed, applies it, and shows it to a client.
+ * 2. The client reads on a thread of the leader, which has not applied 42, and still takes 41 for current.
+ * Likewise, a sole voter ceases to be current before it sends the entry that adds a voter. */
+void leader_reads_publish(struct leader_reads *r)
+{
+    struct read_index_view v = {.leads = false};
+    uint64_t until_us = 0;
+
+    if (leads(r)) {
+        get_view(r, &v);
+        store_if_other(&r->commit, v.commit);
+    }
+    if (v.leads && v.count == 1 && v.voters[0] == v.self) {
+        until_us = UINT64_MAX;
+    } else if (v.leads && may_use_lease(r)) {
+        until_us = r->lease.until_us;
+    }
+    store_if_other(&r->current_until_us, until_us);
+    if (atomic_load(&r->leads) != v.may_lead) {
+        atomic_store(&r->leads, v.may_lead);
+    }
+}
+
+/* This thread reads the clock itself, because the loop may have stood still since it published the lease. The
+ * commit index is loaded last, so that it is at least that of the lease's term. */
+bool leader_reads_is_current(struct leader_reads *r, bool is_linearizable, uint64_t *ret_commit)
+{
+    uint64_t until_us = atomic_load(&r->current_until_us);
+
+    if (is_linearizable && until_us != UINT64_MAX) {
+        if (until_us == 0 || lease_now_us(r) >= until_us) {
+            return false;
+        }
+        if (!atomic_load(&r->is_lease_wanted)) {
+            atomic_store(&r->is_lease_wanted, true);
+        }
+        metric_add(&r->counters[C_LEASE_READS], 1);
+    }
+    if (!atomic_load(&r->leads)) {
+        return false;
+    }
+    *ret_commit = atomic_load(&r->commit);
+    return true;
+}
+
 /* Rounds */
 
 /* A first round begins now, unless it would be confirmed inside this call. Each further one begins with the
@@ -123,11 +179,16 @@ bool leader_reads_poll(struct leader_reads *r)
 {
     const struct consensus_config *config = r->config;
     uint64_t now_ms = env_now_ms(config->env), before = r->rounds.confirmed;
+
+    if (may_use_lease(r) && atomic_exchange(&r->is_lease_wanted, false)) {
+        read_lease_want(&r->lease, lease_now_us(r));
+    }
     uint64_t wait_us =
         may_use_lease(r) ? read_lease_poll(&r->lease, &r->rounds, lease_now_us(r)) : UINT64_MAX;
     uint64_t renewal_ms = wait_us != UINT64_MAX ? now_ms + wait_us / 1000 + 1 : UINT64_MAX;
     struct read_index_view v;
 
+    leader_reads_publish(r);
     get_view(r, &v);
     uint64_t repeat_ms =
         read_index_poll(&r->rounds, &v, now_ms, config->heartbeat_ms, config->send, config->ctx);

@@ -5,9 +5,11 @@
  *     leader_reads_use_lease()       the read lease holds (read_lease.h)
  *     leader_reads_add()             a round: one round trip to a majority (read_index.h)
  *
- * Threads: loop only. */
+ * Threads: loop only, except for leader_reads_is_current(). */
 #ifndef QUORATE_RAFT_GLUE_MEMBER_LEADER_READS_H
 #define QUORATE_RAFT_GLUE_MEMBER_LEADER_READS_H
+
+#include <stdatomic.h>
 
 #include "raft_glue/member/read_lease.h"
 
@@ -30,6 +32,12 @@ struct leader_reads {
     struct read_index rounds; /* users may read it */
     struct read_lease lease;
     uint64_t deadline_ms; /* when the owner must poll, if no event occurs before; UINT64_MAX: never */
+
+    /* Private: what leader_reads_publish() tells other threads. */
+    _Atomic uint64_t commit;
+    _Atomic uint64_t current_until_us; /* the end of the lease; UINT64_MAX for a sole voter; otherwise 0 */
+    atomic_bool leads;
+    atomic_bool is_lease_wanted; /* set by those threads */
 };
 
 /* On the leader: true if the commit index serves a read of member ID without a round. TERM is the term of
@@ -43,6 +51,9 @@ void leader_reads_allow_lease(struct leader_reads *r, uint64_t length_ms);
 bool leader_reads_holds_lease(const struct leader_reads *r);
 /* The same for a read that wants the lease: it also starts or continues the renewals. */
 bool leader_reads_use_lease(struct leader_reads *r);
+/* True if this node knows, without a message, that *RET_COMMIT serves a read that has arrived: it is the sole
+ * voter, or holds a lease. Unless IS_LINEARIZABLE, it only needs to lead. Any thread. */
+bool leader_reads_is_current(struct leader_reads *r, bool is_linearizable, uint64_t *ret_commit);
 
 /* On the leader: adds READ to the next round. READ is kept until DONE or leader_reads_cancel(). On other
  * nodes DONE gets Q_NOT_LEADER. */
@@ -58,6 +69,8 @@ void leader_reads_want_round(struct leader_reads *r, uint64_t round);
 /* For the owner. */
 
 void leader_reads_init(struct leader_reads *r);
+/* Call it after each change of the status or the members, before a message or a callback can reveal it. */
+void leader_reads_publish(struct leader_reads *r);
 /* Begins, repeats and ends rounds, and calls the callbacks. Call it after each event. Returns true if it must
  * be called again at once. */
 bool leader_reads_poll(struct leader_reads *r);

@@ -15,6 +15,7 @@
 enum { READS_PER_WAKEUP = 16 };
 
 enum { SCHEMA_KEPT_BYTES = 256 * 1024 }; /* an idle reader keeps a parsed schema up to this size */
+enum { STATEMENTS_KEPT_BYTES = 1024 * 1024 };
 
 enum reader_use { READER_SHRUNK, READER_UNUSED, READER_USED }; /* since the last reader_pool_reclaim() */
 
@@ -30,6 +31,8 @@ struct reader {
     struct procedures procedures; /* used by SQL */
     struct kv kv;
     struct cluster_zone zone; /* used by SQL */
+    struct kept_statements kept; /* used by SQL, in a pool for threads of the program */
+    pthread_t last_user;         /* its processor has this connection's memory in its cache */
     struct reader *next_free;
     enum reader_use use;
     bool is_alone; /* true if no other reader was lent when this one was */
@@ -44,8 +47,9 @@ struct reader_pool {
     const struct connection_place *place;
     struct store_shared *shared;
     unsigned wait_ms; /* limit of the wait for a free reader, or TIMED_WAIT_NO_LIMIT */
-    unsigned count;
+    unsigned count_max;
     pthread_mutex_t lock; /* guards what follows */
+    unsigned count;
     bool keeps_none;
     unsigned lent;       /* readers that are not in FREE_LIST */
     unsigned reads_done; /* reads so far */
@@ -64,6 +68,11 @@ static void end_snapshot(struct reader *reader)
 static bool is_older(const struct reader_pool *pool)
 {
     return atomic_load(&pool->shared->sqlite) != LINKED_SQLITE;
+}
+
+static bool is_for_callers(const struct reader_pool *pool)
+{
+    return pool->wait_ms != TIMED_WAIT_NO_LIMIT;
 }
 
 static int open_reader(const struct reader_pool *pool, struct reader *r, struct error *e)
@@ -88,8 +97,10 @@ static int open_reader(const struct reader_pool *pool, struct reader *r, struct 
         .procedures = &r->procedures,
         .zone = &r->zone,
         .config = config,
-        .ends = &pool->shared->ends,
+        .ends = is_for_callers(pool) ? NULL : &pool->shared->ends, /* callers stop their own reads */
+        .kept = is_for_callers(pool) ? &r->kept : NULL,
     };
+    r->kept.bytes_max = STATEMENTS_KEPT_BYTES;
     stream_settings_init(&r->sql.settings, r->db, NULL, atomic_load(&pool->shared->keys));
     procedures_init(&r->procedures, r->db);
     sql_allow_timeouts(&r->sql);
@@ -98,6 +109,7 @@ static int open_reader(const struct reader_pool *pool, struct reader *r, struct 
 
 static void close_reader(struct reader *r)
 {
+    kept_statements_clear(&r->kept);
     kv_close(&r->kv);
     cluster_zone_close(&r->zone);
     procedures_close(&r->procedures);
@@ -113,6 +125,7 @@ static void shrink_reader(struct reader *r, bool keeps_schema)
     struct error ignored;
 
     end_snapshot(r);
+    kept_statements_clear(&r->kept);
     sqlite3_db_release_memory(r->db);
     if (!keeps_schema && connection_schema_bytes(r->db) > SCHEMA_KEPT_BYTES) {
         authorizer_trust(&r->authorizer, true);
@@ -135,6 +148,21 @@ void reader_pool_free(struct reader_pool *pool)
     free(pool);
 }
 
+/* Opens one more connection, which is free. */
+static int add_reader(struct reader_pool *pool, struct error *e)
+{
+    struct reader *reader = &pool->reader[pool->count];
+
+    if (open_reader(pool, reader, e)) {
+        close_reader(reader);
+        return (int)e->code;
+    }
+    pool->count++;
+    reader->next_free = pool->free_list;
+    pool->free_list = reader;
+    return 0;
+}
+
 int reader_pool_new(const struct store_config *config, const struct connection_place *place,
                     struct store_shared *shared, unsigned count, unsigned wait_ms,
                     struct reader_pool **ret_pool, struct error *e)
@@ -148,19 +176,15 @@ int reader_pool_new(const struct store_config *config, const struct connection_p
     pool->place = place;
     pool->shared = shared;
     pool->wait_ms = wait_ms;
+    pool->count_max = count;
     pthread_mutex_init(&pool->lock, NULL);
     timed_wait_cond_init(&pool->freed);
-    for (; pool->count < count; pool->count++) {
-        struct reader *reader = &pool->reader[pool->count];
-
-        if (open_reader(pool, reader, e)) {
-            close_reader(reader);
+    while (!is_for_callers(pool) && pool->count < count) {
+        if (add_reader(pool, e) != 0) {
             reader_pool_free(pool);
             return (int)e->code;
         }
-        shrink_reader(reader, pool->count + 1 == count);
-        reader->next_free = pool->free_list;
-        pool->free_list = reader;
+        shrink_reader(pool->free_list, pool->count == count);
     }
     *ret_pool = pool;
     return 0;
@@ -176,15 +200,34 @@ static bool wait_for_free(struct reader_pool *pool)
     return pool->free_list != NULL;
 }
 
+/* The caller holds the lock, and a reader is free. Returns the link to it. */
+static struct reader **choose_free(struct reader_pool *pool)
+{
+    for (struct reader **link = &pool->free_list; is_for_callers(pool) && *link != NULL;
+         link = &(*link)->next_free) {
+        if (pthread_equal((*link)->last_user, pthread_self())) {
+            return link;
+        }
+    }
+    return &pool->free_list;
+}
+
 /* Returns NULL if no reader became free within the wait limit. */
 static struct reader *take_reader(struct reader_pool *pool)
 {
     struct reader *reader = NULL;
+    struct error ignored;
 
     pthread_mutex_lock(&pool->lock);
+    if (pool->free_list == NULL && pool->count < pool->count_max) {
+        (void)add_reader(pool, &ignored);
+    }
     if (pool->free_list != NULL || wait_for_free(pool)) {
-        reader = pool->free_list;
-        pool->free_list = reader->next_free;
+        struct reader **link = choose_free(pool);
+
+        reader = *link;
+        *link = reader->next_free;
+        reader->last_user = pthread_self();
         reader->is_alone = pool->lent++ == 0;
     }
     pthread_mutex_unlock(&pool->lock);
@@ -201,7 +244,7 @@ static void return_reader(struct reader_pool *pool, struct reader *reader)
     reader->use = READER_USED;
     reader->next_free = pool->free_list;
     pool->free_list = reader;
-    bool wakes = pool->wait_ms == TIMED_WAIT_NO_LIMIT || ++pool->reads_done % READS_PER_WAKEUP == 0;
+    bool wakes = !is_for_callers(pool) || ++pool->reads_done % READS_PER_WAKEUP == 0;
     pthread_mutex_unlock(&pool->lock);
     if (wakes) {
         pthread_cond_signal(&pool->freed);
@@ -292,6 +335,8 @@ static int begin_snapshot(struct store_shared *shared, struct reader *reader, st
     reader->held_changes = changes;
     TRY(state_index(reader->index, &reader->held_index, e));
     note_shown(shared, reader->held_index);
+    /* SQLite compiles that statement again exactly if it finds another schema. */
+    reader->sql.schema_version = (uint32_t)sqlite3_stmt_status(reader->index, SQLITE_STMTSTATUS_REPREPARE, 0);
     reader->has_snapshot = true;
     return 0;
 }
@@ -333,6 +378,7 @@ static int run_on_snapshot(struct store_shared *shared, struct reader *reader, s
 
     TRY(begin_query(shared, reader, q, e));
     if (command_is_sql(command->op)) {
+        reader->authorizer.planner = false; /* a reader only compiles such statements */
         reader->sql.instructions_max = atomic_load(&shared->instructions_max);
         TRY(cluster_zone_use(&reader->zone, reader->db, reader->sql.config, zone, e));
         WITH_LOCAL_TIME(&reader->zone.local);
@@ -353,13 +399,17 @@ int reader_pool_run(struct reader_pool *pool, struct reader_query *q, struct err
         return (int)e->code;
     }
     struct sql *sql = &reader->sql;
-    assert(sql->reading == NULL);
+    assert(sql->reading == NULL && sql->open == NULL);
     bool brief = q->limits.brief_ms > 0 && pool->config->elapsed_ns != NULL;
     sql->brief_until_ns = brief ? store_now_ns(pool->config) + q->limits.brief_ms * UINT64_C(1000000) : 0;
     sql->may_overrun = q->limits.may_overrun;
     sql->reading = &q->reading;
+    sql->batch_bytes = q->batch_bytes;
     int rv = run_on_snapshot(pool->shared, reader, q, e);
     q->index = reader->held_index;
+    if (rv != 0 || q->answer.failed != Q_OK || sql->is_long) {
+        sql_end_open(sql);
+    }
     if (rv == 0) {
         rv = result_finish(&q->answer, e);
     } else {
@@ -371,7 +421,24 @@ int reader_pool_run(struct reader_pool *pool, struct reader_query *q, struct err
     sql->brief_until_ns = 0;
     sql->is_long = false;
     sql->reading = NULL;
-    return_reader(pool, reader);
+    q->open = sql->open != NULL ? sql : NULL;
+    if (q->open == NULL) {
+        return_reader(pool, reader);
+    }
+    return rv;
+}
+
+int reader_pool_more_rows(struct sql *sql, struct reading *reading, struct sql_rows *rows, struct error *e)
+{
+    WITH_LOCAL_TIME(&sql->zone->local);
+    sql->reading = reading;
+    int rv = sql_more_rows(sql, rows, e);
+    if (sql->is_long) {
+        rows->code = 0;
+        rv = error_set(e, Q_BUSY, "the read was stopped");
+    }
+    sql->is_long = false;
+    sql->reading = NULL;
     return rv;
 }
 
@@ -401,6 +468,7 @@ void reader_pool_give_back(struct reader_pool *pool, struct sql *sql)
 {
     struct reader *reader = CONTAINER_OF(sql, struct reader, sql);
 
+    sql_end_open(sql);
     if (reader->is_own) {
         reader->is_own = false;
         statement_end(reader->index);

@@ -17,7 +17,10 @@
 struct reader_pool;
 
 /* Opens COUNT connections to a database that has the store's tables. CONFIG, PLACE and SHARED are kept. A
- * read fails with Q_BUSY if no connection becomes free within WAIT_MS, which may be TIMED_WAIT_NO_LIMIT. */
+ * read fails with Q_BUSY if no connection becomes free within WAIT_MS, which may be TIMED_WAIT_NO_LIMIT.
+ *
+ * A pool with a limit is for threads of the program. It opens each connection when it is first needed, and
+ * keeps compiled statements. */
 [[nodiscard]] int reader_pool_new(const struct store_config *config, const struct connection_place *place,
                                   struct store_shared *shared, unsigned count, unsigned wait_ms,
                                   struct reader_pool **ret_pool, struct error *e);
@@ -39,17 +42,23 @@ struct reader_query {
     struct reading reading;
     struct memory_claim claim; /* the caller begins and ends it */
     struct buf answer;
-    uint64_t index; /* of ANSWER */
+    uint64_t index;     /* of ANSWER */
+    size_t batch_bytes; /* as in struct sql */
+    struct sql *open;   /* the connection, which stays lent, if the statement was left open; otherwise NULL */
 };
 
 /* Runs Q once. Errors: also Q_BUSY if it takes longer than its BRIEF_MS. */
 [[nodiscard]] int reader_pool_run(struct reader_pool *pool, struct reader_query *q, struct error *e);
+/* As sql_more_rows(), on the connection of an open statement. Errors: also Q_BUSY if READING was stopped. */
+[[nodiscard]] int reader_pool_more_rows(struct sql *sql, struct reading *reading, struct sql_rows *rows,
+                                        struct error *e);
 
 /* Lends a connection without a snapshot. Returns NULL after an error. */
 struct sql *reader_pool_take(struct reader_pool *pool, struct error *e);
 /* Lets the lent SQL run the store's own statements, on a new snapshot whose index is *RET_INDEX. */
 [[nodiscard]] int reader_pool_begin_own(struct reader_pool *pool, struct sql *sql, uint64_t *ret_index,
                                         struct error *e);
+/* Also ends an open statement. */
 void reader_pool_give_back(struct reader_pool *pool, struct sql *sql);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "storage/engine/reader_pool.h"
 #include "storage/execute/member_table.h"
@@ -10,7 +11,8 @@
 #include "storage/transactions/private_pool.h"
 
 enum {
-    CALLER_READERS = 4,
+    CALLER_READERS = 8,
+    OPEN_QUERIES_MAX = CALLER_READERS / 2,
     CALLER_WAIT_MS = 5,
     RUNS_MAX = 4,                            /* runs of one long query that is stopped again and again */
     CONNECTION_BYTES = 256 * 1024,           /* of a private connection, without its schema */
@@ -20,63 +22,43 @@ enum {
 void readers_init(struct readers *r)
 {
     reads_init(&r->reads, r->config, r->shared);
-    pthread_mutex_init(&r->caller_lock, NULL);
 }
 
 void readers_close(struct readers *r)
 {
     assert(r->pool == NULL);
     reads_close(&r->reads);
-    pthread_mutex_destroy(&r->caller_lock);
 }
 
 int readers_connect(struct readers *r, struct error *e)
 {
     assert(r->pool == NULL);
+    TRY(reader_pool_new(r->config, r->place, r->shared, CALLER_READERS, CALLER_WAIT_MS, &r->caller_pool, e));
     return reader_pool_new(r->config, r->place, r->shared, r->config->readers, TIMED_WAIT_NO_LIMIT, &r->pool,
                            e);
 }
 
 void readers_disconnect(struct readers *r)
 {
+    assert(r->open_queries == 0);
     reader_pool_free(r->pool);
-    reader_pool_free(atomic_exchange(&r->caller_pool, NULL));
-    r->pool = NULL;
+    reader_pool_free(r->caller_pool);
+    r->pool = r->caller_pool = NULL;
 }
 
 void readers_keep_snapshots(struct readers *r, bool keeps)
 {
     reader_pool_keep_snapshots(r->pool, keeps);
-    reader_pool_keep_snapshots(atomic_load(&r->caller_pool), keeps);
+    reader_pool_keep_snapshots(r->caller_pool, keeps);
 }
 
 /* ---- clients' queries ---- */
-
-/* Opens that pool on first use. Called between reading_enter() and reading_leave(). Returns NULL after an
- * error. */
-static struct reader_pool *caller_pool(struct readers *r, struct error *e)
-{
-    struct reader_pool *pool = atomic_load(&r->caller_pool);
-
-    if (pool == NULL) {
-        pthread_mutex_lock(&r->caller_lock);
-        pool = atomic_load(&r->caller_pool);
-        if (pool == NULL &&
-            reader_pool_new(r->config, r->place, r->shared, CALLER_READERS, CALLER_WAIT_MS, &pool, e) == 0) {
-            atomic_store(&r->caller_pool, pool);
-        }
-        pthread_mutex_unlock(&r->caller_lock);
-    }
-    return pool;
-}
 
 /* Between reading_enter() and reading_leave(). */
 static int run_query(struct readers *r, struct reader_query *q, struct error *e)
 {
     TRY(store_check_present(r->config, r->shared, e));
-    struct reader_pool *pool = q->limits.on_caller_thread ? caller_pool(r, e) : r->pool;
-
-    return pool != NULL ? reader_pool_run(pool, q, e) : (int)e->code;
+    return reader_pool_run(q->limits.on_caller_thread ? r->caller_pool : r->pool, q, e);
 }
 
 /* Fails if Q, which was stopped, may not run again. WAL_BEFORE is the WAL's size in bytes when its run
@@ -141,9 +123,15 @@ static bool reclaim(struct readers *r, bool all, bool keeps_spares)
     reading_enter(&reading);
     bool has_freed = !keeps_spares && private_pool_reclaim(r->transactions, all);
     has_freed = reader_pool_reclaim(r->pool, all) || has_freed;
-    has_freed = reader_pool_reclaim(atomic_load(&r->caller_pool), all) || has_freed;
+    has_freed = reader_pool_reclaim(r->caller_pool, all) || has_freed;
     reading_leave(&reading);
     return has_freed;
+}
+
+static void record_if_slow(const struct readers *r, const struct reader_query *q)
+{
+    slow_record_read(r->shared->slow, store_now_ns(r->config) - q->reading.began_ns, q->index, q->command,
+                     cursor_of(q->answer.data, q->answer.len));
 }
 
 int readers_run(struct readers *r, const struct command *command, struct read_limits limits,
@@ -168,11 +156,118 @@ int readers_run(struct readers *r, const struct command *command, struct read_li
     }
     if (rv == 0) {
         *ret_index = q.index;
-        slow_record_read(r->shared->slow, store_now_ns(r->config) - q.reading.began_ns, q.index, q.command,
-                         cursor_of(q.answer.data, q.answer.len));
+        record_if_slow(r, &q);
     }
     buf_close(&q.answer);
     return rv;
+}
+
+/* ---- queries on threads of the program ---- */
+
+struct open_query {
+    struct readers *readers;
+    struct sql *sql;
+    struct reading reading;
+    bool (*has_left)(void *ctx); /* of the thread that reads rows now */
+    void *ctx;
+    struct reading_caller caller;
+};
+
+static bool has_reader_left(void *ctx)
+{
+    const struct open_query *q = ctx;
+
+    return q->has_left(q->ctx);
+}
+
+static void on_drain_wanted(void *ctx)
+{
+    const struct open_query *q = ctx;
+
+    q->caller.wants_drain(q->caller.ctx);
+}
+
+/* Takes over the connection of the open statement of FIRST, whose reading has not left yet. Returns NULL, and
+ * gives the connection back, if the query cannot stay open. */
+static struct open_query *keep_open(struct readers *r, const struct reader_query *first)
+{
+    struct open_query *q =
+        atomic_fetch_add(&r->open_queries, 1) < OPEN_QUERIES_MAX ? malloc(sizeof *q) : NULL;
+
+    if (q != NULL) {
+        *q = (struct open_query){.readers = r, .sql = first->open, .caller = first->reading.caller};
+        reading_init(&q->reading, &r->reads, READING_OPEN);
+        q->reading.caller = (struct reading_caller){has_reader_left, on_drain_wanted, q};
+        if (reading_try_enter(&q->reading)) {
+            return q;
+        }
+    }
+    free(q);
+    reader_pool_give_back(r->caller_pool, first->open);
+    atomic_fetch_sub(&r->open_queries, 1);
+    return NULL;
+}
+
+int readers_run_for_caller(struct readers *r, struct caller_query *query, struct error *e)
+{
+    struct reader_query q = {.command = query->command,
+                             .limits = {.timeout_ms = query->timeout_ms, .on_caller_thread = true},
+                             .answer = {.max = r->config->result_max},
+                             .batch_bytes = query->batch_bytes};
+
+    reading_init(&q.reading, &r->reads, READING_QUERY);
+    q.reading.caller = query->caller;
+    if (!reading_try_enter(&q.reading)) {
+        return error_set(e, Q_BUSY, "reads are paused");
+    }
+    memory_claim_begin(&q.claim, MEMORY_LARGE);
+    int rv = run_query(r, &q, e);
+    memory_claim_end(&q.claim);
+    query->open = q.open != NULL ? keep_open(r, &q) : NULL;
+    if (q.open != NULL && query->open == NULL) {
+        rv = error_set(e, Q_BUSY, "no further query can stay open");
+    }
+    reading_leave(&q.reading);
+    if (rv != 0) {
+        buf_close(&q.answer);
+        return rv;
+    }
+    record_if_slow(r, &q);
+    query->result = q.answer;
+    query->index = q.index;
+    return 0;
+}
+
+int readers_more_rows(struct open_query *q, struct sql_rows *rows, bool (*has_left)(void *ctx), void *ctx,
+                      bool *ret_more, struct error *e)
+{
+    struct memory_claim claim;
+
+    q->has_left = has_left;
+    q->ctx = ctx;
+    rows->bytes.max = q->readers->config->result_max;
+    reading_continue(&q->reading);
+    memory_claim_begin(&claim, MEMORY_LARGE);
+    int rv = reader_pool_more_rows(q->sql, &q->reading, rows, e);
+    if (rv == 0) {
+        rv = buf_check(&rows->bytes, "the result", e);
+    }
+    memory_claim_end(&claim);
+    *ret_more = rv == 0 && q->sql->open != NULL;
+    return rv == Q_NOMEM && claim.was_refused ? memory_budget_refuse(e) : rv;
+}
+
+bool readers_must_drain(const struct open_query *q)
+{
+    return atomic_load(&q->reading.must_drain);
+}
+
+void readers_close_query(struct open_query *q)
+{
+    reader_pool_give_back(q->readers->caller_pool, q->sql);
+    atomic_fetch_sub(&q->readers->open_queries, 1);
+    reading_leave(&q->reading);
+    free(q);
 }
 
 /* ---- lookups ---- */

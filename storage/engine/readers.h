@@ -7,6 +7,8 @@
 
 #include "storage/execute/reads.h"
 
+struct sql_rows;
+
 /* The store provides the memory, and sets the first group of fields. */
 struct readers {
     const struct store_config *config;
@@ -20,8 +22,8 @@ struct readers {
 
     /* Private. */
     _Atomic uint64_t sized_schema;             /* the schema version of SCHEMA_BYTES */
-    _Atomic(struct reader_pool *) caller_pool; /* opened by the first read ON_CALLER_THREAD */
-    pthread_mutex_t caller_lock;               /* held while it is opened */
+    struct reader_pool *caller_pool;           /* for reads ON_CALLER_THREAD; NULL together with POOL */
+    atomic_uint open_queries;
 };
 
 /* Runs a read-only command, and appends its result (not wrapped in a blob). A command that would write gets
@@ -31,6 +33,36 @@ struct readers {
  * instead if it made the WAL reach its limit, or was restarted too often. Errors: also Q_BUSY, by LIMITS. */
 [[nodiscard]] int readers_run(struct readers *r, const struct command *command, struct read_limits limits,
                               struct buf *result, uint64_t *ret_index, struct error *e);
+
+/* A query that has returned its first rows, and keeps its snapshot and its connection for the others. */
+struct open_query;
+
+/* A read on a thread of the program. */
+struct caller_query {
+    const struct command *command; /* its bytes are kept until OPEN is closed */
+    uint64_t timeout_ms;
+    struct reading_caller caller;
+    /* Not 0 only for a command with one statement of SQLite: it stays open after this many bytes of rows. */
+    size_t batch_bytes;
+
+    /* The outcome. */
+    struct buf result; /* the caller closes it after a success */
+    uint64_t index;
+    struct open_query *open; /* NULL if RESULT has all rows */
+};
+
+/* As readers_run(), but it waits for no checkpoint or swap, and does not run a stopped read again. Errors:
+ * also Q_BUSY in these cases, and if no further query can stay open. */
+[[nodiscard]] int readers_run_for_caller(struct readers *r, struct caller_query *query, struct error *e);
+/* Reads further ROWS (sql.h), and stops if HAS_LEFT returns true for CTX. *RET_MORE is false after the last
+ * row and after an error; only readers_close_query() may follow then. Errors: as sql_more_rows(); Q_TOO_BIG,
+ * Q_NOMEM; Q_BUSY it was stopped. */
+[[nodiscard]] int readers_more_rows(struct open_query *q, struct sql_rows *rows, bool (*has_left)(void *ctx),
+                                    void *ctx, bool *ret_more, struct error *e);
+/* True if Q is in the way of a checkpoint or a swap (reads.h). Also while another thread uses Q. */
+bool readers_must_drain(const struct open_query *q);
+void readers_close_query(struct open_query *q);
+
 /* True if every statement of an SQL command only reads, according to SQLite's compiler. A statement that does
  * not compile counts as a write: this node may not yet have applied the entry that created its table, and
  * running it through the log gives the right result. */

@@ -12,6 +12,8 @@ enum {
     SLICE_MAX_NS = 2 * NS_PER_MS,
     SLICE_SHARE = 8, /* on a busy machine a read runs for an eighth of the time that others took from it */
     SCAN_WAIT_MS = 500,
+    DRAIN_MS = 2000, /* a pause without a time limit waits this long for open queries */
+    RETRY_MS = 5000, /* the next attempt at a blocked checkpoint or swap is expected within this time */
 };
 
 void reads_init(struct reads *rs, const struct store_config *config, const struct store_shared *shared)
@@ -47,11 +49,14 @@ void reading_init(struct reading *r, struct reads *rs, enum reading_kind kind)
 bool reading_is_long(const struct reading *r, uint64_t now_ns)
 {
     return r->kind == READING_SCAN ||
-           (r->kind == READING_QUERY && now_ns >= r->began_ns + (uint64_t)READS_LONG_MS * NS_PER_MS);
+           (r->kind != READING_LOOKUP && now_ns >= r->began_ns + (uint64_t)READS_LONG_MS * NS_PER_MS);
 }
 
 static bool may_run(const struct reading *r)
 {
+    if (r->kind == READING_OPEN) {
+        return r->owner->state == READS_OPEN && r->began_ns >= r->owner->opens_from_ns;
+    }
     if (r->stopped) {
         return r->owner->state < READS_CLEARING;
     }
@@ -69,22 +74,45 @@ static void delay_scan(struct reads *rs)
     rs->was_blocked_by_scan = false;
 }
 
+/* The caller holds the lock. */
+static void add_running(struct reading *r)
+{
+    assert(list_empty(&r->link));
+    r->stopped = false;
+    atomic_store_explicit(&r->must_stop, false, memory_order_relaxed);
+    list_push(&r->owner->running, &r->link);
+}
+
 void reading_enter(struct reading *r)
 {
     struct reads *rs = r->owner;
 
     pthread_mutex_lock(&rs->lock);
-    assert(list_empty(&r->link));
     if (r->kind == READING_SCAN) {
         delay_scan(rs);
     }
     while (!may_run(r)) {
         pthread_cond_wait(&rs->resumed, &rs->lock);
     }
-    r->stopped = false;
-    atomic_store_explicit(&r->must_stop, false, memory_order_relaxed);
-    list_push(&rs->running, &r->link);
+    add_running(r);
     pthread_mutex_unlock(&rs->lock);
+}
+
+bool reading_try_enter(struct reading *r)
+{
+    pthread_mutex_lock(&r->owner->lock);
+    bool enters = may_run(r);
+    if (enters) {
+        add_running(r);
+    }
+    pthread_mutex_unlock(&r->owner->lock);
+    return enters;
+}
+
+void reading_continue(struct reading *r)
+{
+    assert(r->kind == READING_OPEN);
+    r->yield_ns = store_now_ns(r->owner->config) + YIELD_AFTER_NS;
 }
 
 void reading_leave(struct reading *r)
@@ -116,7 +144,8 @@ static void yield_if_due(struct reading *r)
 
 bool reading_must_stop(struct reading *r)
 {
-    r->stopped = r->stopped || atomic_load(&r->must_stop);
+    r->stopped = r->stopped || atomic_load(&r->must_stop) ||
+                 (r->caller.has_left != NULL && r->caller.has_left(r->caller.ctx));
     if (!r->stopped && atomic_load(&r->owner->shared->changes) != r->changes) {
         yield_if_due(r);
     }
@@ -132,7 +161,7 @@ static struct reading *reading_of(struct list *link)
 
 static bool is_blocking(const struct reading *r)
 {
-    return r->owner->state == READS_CLEARING ? atomic_load(&r->must_stop)
+    return r->owner->state == READS_CLEARING ? atomic_load(&r->must_stop) || atomic_load(&r->must_drain)
                                              : r->owner->state == READS_CLOSED || r->kind != READING_LOOKUP;
 }
 
@@ -155,6 +184,19 @@ static bool wait_until_clear(struct reads *rs, unsigned timeout_ms)
     return !is_any_blocking(rs);
 }
 
+static void drain_open_queries(struct reads *rs)
+{
+    LIST_EACH (&rs->running, link) {
+        struct reading *r = reading_of(link);
+
+        if (r->kind == READING_OPEN) {
+            rs->opens_from_ns = store_now_ns(rs->config) + (uint64_t)RETRY_MS * NS_PER_MS;
+            atomic_store(&r->must_drain, true);
+            r->caller.wants_drain(r->caller.ctx);
+        }
+    }
+}
+
 bool reads_any_long(struct reads *rs)
 {
     uint64_t now_ns = store_now_ns(rs->config);
@@ -163,6 +205,9 @@ bool reads_any_long(struct reads *rs)
     pthread_mutex_lock(&rs->lock);
     LIST_EACH (&rs->running, link) {
         found = found || reading_is_long(reading_of(link), now_ns);
+    }
+    if (found) {
+        drain_open_queries(rs);
     }
     pthread_mutex_unlock(&rs->lock);
     return found;
@@ -181,8 +226,10 @@ bool reads_stop_long(struct reads *rs, unsigned timeout_ms)
     rs->was_blocked_by_scan = scans;
     /* While a scan runs, or a query that has ignored the last call, stopping the other queries is useless. */
     bool is_useful = !scans && !is_any_blocking(rs);
+    drain_open_queries(rs);
     LIST_EACH (&rs->running, link) {
-        if (is_useful && reading_is_long(reading_of(link), now_ns)) {
+        if (is_useful && reading_of(link)->kind == READING_QUERY &&
+            reading_is_long(reading_of(link), now_ns)) {
             atomic_store(&reading_of(link)->must_stop, true);
         }
     }
@@ -191,13 +238,11 @@ bool reads_stop_long(struct reads *rs, unsigned timeout_ms)
     return clear;
 }
 
-static void set_must_stop(struct reads *rs, bool scans, bool must_stop)
+static void set_must_stop(struct reads *rs, enum reading_kind kind, bool must_stop)
 {
     LIST_EACH (&rs->running, link) {
-        struct reading *r = reading_of(link);
-
-        if (r->kind == READING_QUERY || (r->kind == READING_SCAN && scans)) {
-            atomic_store(&r->must_stop, must_stop);
+        if (reading_of(link)->kind == kind) {
+            atomic_store(&reading_of(link)->must_stop, must_stop);
         }
     }
 }
@@ -207,9 +252,16 @@ bool reads_pause(struct reads *rs, enum reads_state state, unsigned timeout_ms)
     assert(state == READS_PAUSED || state == READS_CLOSED);
     pthread_mutex_lock(&rs->lock);
     rs->state = state;
-    set_must_stop(rs, timeout_ms == TIMED_WAIT_NO_LIMIT, true);
+    drain_open_queries(rs);
+    set_must_stop(rs, READING_QUERY, true);
+    if (timeout_ms == TIMED_WAIT_NO_LIMIT) {
+        set_must_stop(rs, READING_SCAN, true);
+        wait_until_clear(rs, DRAIN_MS);
+        set_must_stop(rs, READING_OPEN, true);
+    }
     bool clear = wait_until_clear(rs, timeout_ms);
-    set_must_stop(rs, false, false); /* a query that has not noticed yet may continue */
+    set_must_stop(rs, READING_QUERY, false); /* a query that has not noticed yet may continue */
+    rs->opens_from_ns = clear ? 0 : rs->opens_from_ns;
     pthread_mutex_unlock(&rs->lock);
     return clear;
 }

@@ -219,27 +219,28 @@ static bool put_row(struct buf *b, sqlite3_stmt *statement)
     return true;
 }
 
-/* Steps STATEMENT to its end. If ROWS, writes its rows as an item, and stops early when the result is
- * full. */
-static int step(struct run *run, sqlite3_stmt *statement, bool rows, struct error *e)
+/* Continues STATEMENT, whose last step has returned RC. If ROWS, writes its rows and their end, and stops
+ * early when the result is full, or is a batch. */
+static int step_on(struct run *run, sqlite3_stmt *statement, int rc, bool rows, struct error *e)
 {
+    struct sql *s = run->s;
     struct buf *b = run->result;
     struct result_spill *spill = rows ? run->spill : NULL;
-    int rc = sql_step(run->s, statement);
-    size_t at = 0;
 
-    if (rows && (rc == SQLITE_ROW || rc == SQLITE_DONE)) {
-        at = put_columns(b, statement, run->qualified);
-    }
     result_spill_begin(spill, b);
     while (rc == SQLITE_ROW && b->failed == Q_OK) {
         if (rows && !put_row(b, statement)) {
             return error_set(e, Q_NOMEM, "out of memory for a row");
         }
-        if (result_spill_row(spill, b) && run->timeout_ns > 0) {
-            run->s->deadline_ns = store_now_ns(run->s->config) + run->timeout_ns;
+        /* A statement that was told to stop must go on to its failure: this row may be wrong. */
+        if (s->batch_bytes > 0 && b->len >= s->batch_bytes && !sql_must_stop(s)) {
+            s->open = statement;
+            break;
         }
-        rc = sql_step(run->s, statement);
+        if (result_spill_row(spill, b) && run->timeout_ns > 0) {
+            s->deadline_ns = store_now_ns(s->config) + run->timeout_ns;
+        }
+        rc = sql_step(s, statement);
     }
     result_spill_end(spill, b);
     if (rc != SQLITE_ROW && rc != SQLITE_DONE) {
@@ -247,9 +248,29 @@ static int step(struct run *run, sqlite3_stmt *statement, bool rows, struct erro
     }
     if (rows) {
         buf_put_u8(b, 0);
-        result_set_elapsed(b, at, run_elapsed_ns(run));
     }
     return 0;
+}
+
+/* Steps STATEMENT as step_on() does. If ROWS, its rows become an item. */
+static int step(struct run *run, sqlite3_stmt *statement, bool rows, struct error *e)
+{
+    int rc = sql_step(run->s, statement);
+    size_t at = 0;
+
+    if (rows && (rc == SQLITE_ROW || rc == SQLITE_DONE)) {
+        at = put_columns(run->result, statement, run->qualified);
+    }
+    TRY(step_on(run, statement, rc, rows, e));
+    if (rows) {
+        result_set_elapsed(run->result, at, run_elapsed_ns(run));
+    }
+    return 0;
+}
+
+int run_statement_continue(struct run *run, sqlite3_stmt *statement, struct error *e)
+{
+    return step_on(run, statement, sql_step(run->s, statement), true, e);
 }
 
 static struct sql_text frozen_text(sqlite3_stmt *statement)

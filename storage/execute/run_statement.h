@@ -31,6 +31,8 @@ bool run_statement_always_reads(sqlite3_stmt *statement);
  * PRAGMA on the writer; otherwise it is NULL. FOLLOWED: as for run_pragma(). */
 [[nodiscard]] int run_statement(struct run *run, sqlite3_stmt *statement, struct sql_bind *given,
                                 const struct authorizer_pragma *pragma, bool followed, struct error *e);
+/* Appends further rows of STATEMENT, which was left open, and their end. */
+[[nodiscard]] int run_statement_continue(struct run *run, sqlite3_stmt *statement, struct error *e);
 /* Brings the digest up to date after a statement that wrote. */
 [[nodiscard]] int run_statement_update_digest(struct run *run, struct error *e);
 

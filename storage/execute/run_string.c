@@ -1,5 +1,6 @@
 #include "storage/execute/run_string.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -93,8 +94,9 @@ static bool find_key(const struct run *run, struct cursor sql, struct kept_key *
         return false;
     }
     const struct kept_conditions conditions = {
-        .schema_version = (uint64_t)digest_status(s->digest)->schema_version,
-        .schema_sum = digest_schema_sum(s->digest),
+        .schema_version =
+            s->digest != NULL ? (uint64_t)digest_status(s->digest)->schema_version : s->schema_version,
+        .schema_sum = s->digest != NULL ? digest_schema_sum(s->digest) : 0,
         .settings = (uint64_t)a->held << 32 | (uint64_t)s->command_version << 24 |
                     (uint64_t)stream_settings_key(&s->settings, s->db) << 8 |
                     (uint64_t)a->checks_rights << 2 | (uint64_t)a->gives_ids << 1 | a->writer,
@@ -184,7 +186,10 @@ static int run_next(struct run *run, struct cursor *sql, struct sql_bind *given,
         wrote = !run_statement_reads(statement);
         budget_ended(s->budget, statement);
     }
-    if (kept != NULL) {
+    if (s->open != NULL) {
+        assert(s->open == statement);
+        s->keeps_open = kept != NULL;
+    } else if (kept != NULL) {
         kept_statements_reset(kept);
     } else if (has_key && rv == 0 && statement != NULL && cursor_left(sql) == 0 && !s->authorizer->planner) {
         kept_statements_offer(s->kept, &key, statement);

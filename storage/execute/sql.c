@@ -9,6 +9,7 @@
 #include "storage/execute/run_children.h"
 #include "storage/execute/run_pragma.h"
 #include "storage/execute/run_rights.h"
+#include "storage/execute/run_statement.h"
 #include "storage/execute/run_string.h"
 #include "storage/execute/statistics.h"
 #include "storage/execute/stream_run.h"
@@ -501,4 +502,44 @@ int sql_run_script(struct sql *s, const struct command *command, const struct sq
                    struct buf *result, struct error *e)
 {
     return run_guarded(s, command, script, 0, result, e);
+}
+
+/* ---- a statement that is left open ---- */
+
+int sql_more_rows(struct sql *s, struct sql_rows *rows, struct error *e)
+{
+    sqlite3_stmt *statement = s->open;
+    struct run run = {.s = s,
+                      .op = COMMAND_SQL_QUERY,
+                      .result = &rows->bytes,
+                      .spill = rows->spill,
+                      .timeout_ns = rows->timeout_ms * 1000000,
+                      .code = SQLITE_ERROR};
+
+    assert(statement != NULL && s->transaction == NULL);
+    s->open = NULL;
+    s->batch_bytes = rows->batch_bytes;
+    sql_begin_statements(s, rows->timeout_ms > 0 ? store_now_ns(s->config) + run.timeout_ns : 0);
+    int rv = run_statement_continue(&run, statement, e);
+    sql_end_statements(s);
+    if (s->open == NULL) {
+        s->open = statement;
+        sql_end_open(s);
+    }
+    if (rv == RUN_FAILED) {
+        rows->code = run.code;
+        rv = error_set(e, Q_SQL, "%s", run.why);
+    }
+    free(run.why);
+    return rv;
+}
+
+void sql_end_open(struct sql *s)
+{
+    if (s->open != NULL && s->keeps_open) {
+        kept_statements_reset(s->open);
+    } else {
+        sqlite3_finalize(s->open);
+    }
+    s->open = NULL;
 }

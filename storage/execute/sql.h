@@ -74,6 +74,23 @@
 [[nodiscard]] int sql_run_script(struct sql *s, const struct command *command,
                                  const struct sql_script *script, struct buf *result, struct error *e);
 
+/* The rows that follow those of a result whose statement was left open (struct sql). */
+struct sql_rows {
+    /* Set by the caller. */
+    struct buf bytes;           /* gets the rows and their end, as in an item; empty, with its limit */
+    struct result_spill *spill; /* of BYTES; may be NULL */
+    size_t batch_bytes;         /* as in struct sql; 0: all rows */
+    uint64_t timeout_ms;
+
+    int code; /* SQLite's, if the statement has failed; otherwise 0 */
+};
+
+/* Reads further ROWS of the open statement, and ends it unless they are a full batch. Errors: Q_SQL the
+ * statement has failed; failures of this node. The caller checks the buffer. */
+[[nodiscard]] int sql_more_rows(struct sql *s, struct sql_rows *rows, struct error *e);
+/* Ends the open statement, if there is one. */
+void sql_end_open(struct sql *s);
+
 /* Returns the contribution of the last statement to the effect of a COMMAND_CHECKED. That statement is kept,
  * and has ended with STATUS. FLAGS are the flags of its record. Errors: as digest_effect(). */
 [[nodiscard]] int sql_effect(struct sql *s, unsigned flags, const struct result_status *status,

@@ -31,7 +31,7 @@ struct sql {
     struct determinism *determinism;
     struct digest *digest;
     struct budget *budget;
-    struct kept_statements *kept;      /* statement cache, which needs DIGEST; or NULL */
+    struct kept_statements *kept;      /* statement cache, or NULL */
     struct given_ids *ids;             /* NULL on a reader, and without ABILITY_GIVEN_IDS */
     struct rw_tracker *tracker;        /* NULL unless a read and write set is recorded */
     struct shadow_guard *shadows;      /* NULL unless the command is not in the log yet */
@@ -69,6 +69,13 @@ struct sql {
      * unless MAY_OVERRUN is true. */
     uint64_t brief_until_ns;
     bool may_overrun, is_long;
+
+    /* On a reader. */
+    uint64_t schema_version; /* for KEPT: changes with the schema of the snapshot */
+    /* If this is not 0, the only statement of a command stays OPEN once the result has that many bytes. */
+    size_t batch_bytes;
+    sqlite3_stmt *open; /* for sql_more_rows(); NULL: none. Read-only */
+    bool keeps_open;    /* True if OPEN belongs to KEPT. Private */
 };
 
 /* The text of a script, in pieces of whole statements. */

@@ -33,8 +33,7 @@ static struct quorate *start(const char *dir)
                                       {"listen", "127.0.0.1:0"},
                                       {"http", "127.0.0.1:0"},
                                       {"secret", "sixteen bytes or more"},
-                                      {"ballast-bytes", "0"},
-                                      {"caller-reads", "true"}};
+                                      {"ballast-bytes", "0"}};
     struct quorate_options *o = quorate_options_new();
     struct quorate_error e = {.text = "out of memory"};
     struct quorate *node;

@@ -7,6 +7,11 @@ target_compile_options(plain_sqlite PRIVATE -O0 -g0 -w -U_FORTIFY_SOURCE -fno-lt
 target_link_options(plain_sqlite PRIVATE -fno-sanitize=all LINKER:-soname,libsqlite3.so.0)
 target_link_libraries(plain_sqlite PRIVATE Threads::Threads ${CMAKE_DL_LIBS} m)
 
+add_executable(embedded_node embedded_node.c ${PROJECT_SOURCE_DIR}/daemon/main.c)
+target_compile_definitions(embedded_node PRIVATE _GNU_SOURCE)
+target_link_libraries(embedded_node PRIVATE quorate_library quorate_warnings)
+target_link_options(embedded_node PRIVATE LINKER:--wrap=node_start)
+
 # scripts/test --full and scripts/nightly draw histories for the optimized build.
 file(GLOB kept CONFIGURE_DEPENDS kept/*.history)
 add_test(NAME histories_kept COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run $<TARGET_FILE_DIR:quorate> ${kept} --shrink 0)

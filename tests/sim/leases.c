@@ -49,11 +49,39 @@ static bool has_later_candidate(const struct group *g, uint64_t term)
     return false;
 }
 
+/* Looks at what threads of the program would see, and leaves the lease's renewals alone. */
+static void check_published(struct group *g, const struct group_node *node, uint64_t last_led_term)
+{
+    const struct leader_reads *reads = consensus_parts(consensus_of(node))->reads;
+    uint64_t term = reads->status->term;
+
+    if (reads->current_until_us == 0 || env_uptime_us(reads->config->env) >= reads->current_until_us) {
+        return;
+    }
+    if (term < last_led_term) {
+        group_fail(g,
+                   "threads of node %" PRIu64 " read without a confirmation after a later term had a leader",
+                   node->id);
+    }
+    for (unsigned i = 0; i < g->count; i++) {
+        const struct consensus *c = consensus_of(&g->nodes[i]);
+
+        if (c != NULL && consensus_status(c)->term == term && consensus_status(c)->commit > reads->commit) {
+            group_fail(
+                g, "threads of node %" PRIu64 " take an index for current that node %" PRIu64 " has passed",
+                node->id, g->nodes[i].id);
+        }
+    }
+}
+
 void leases_check(struct group *g, uint64_t last_led_term, struct coverage *coverage)
 {
     for (unsigned i = 0; i < g->count; i++) {
         const struct consensus *c = consensus_of(&g->nodes[i]);
 
+        if (c != NULL) {
+            check_published(g, &g->nodes[i], last_led_term);
+        }
         if (c == NULL || !leader_reads_holds_lease(consensus_parts(c)->reads)) {
             continue;
         }

@@ -12,7 +12,8 @@ unsigned leases_clock_rate(struct rng *rng);
 void leases_tune(uint64_t seed, struct group_node *node, struct replica_config *config);
 /* Makes NODE hand leadership over without any preparation. Returns false if it cannot. */
 bool leases_begin_transfer(struct group_node *node);
-/* Call it after each event. Fails if a node holds a lease, although a later term has had a leader. */
+/* Call it after each event. Fails if a node holds a lease, although a later term has had a leader,
+ * or if a thread of its program could make a stale read. */
 void leases_check(struct group *g, uint64_t last_led_term, struct coverage *coverage);
 
 #endif

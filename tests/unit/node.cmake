@@ -60,10 +60,10 @@ quorate_test(node_certificates_test LABEL unit
 
 # The library, with threads of its own and of its callers.
 quorate_test(node_loop_queue_test LABEL unit SOURCES node/loop_queue_test.c LINKS quorate_node)
-foreach(test library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_statements library_stop library_threads library_transactions library_transfer)
+foreach(test library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_reads library_statements library_stop library_threads library_transactions library_transfer)
     quorate_test(node_${test}_test LABEL unit SOURCES node/${test}_test.c node/embedded.c LINKS quorate_library storage_kit m)
 endforeach()
-foreach(test loop_queue library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_statements library_stop library_threads library_transactions library_transfer)
+foreach(test loop_queue library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_reads library_statements library_stop library_threads library_transactions library_transfer)
     quorate_threaded(node_${test}_test)
 endforeach()
 quorate_test(node_library_request_test LABEL unit SOURCES node/library_request_test.c node/embedded.c LINKS quorate_library storage_kit m)
@@ -78,10 +78,10 @@ target_link_options(node_table_wait_test PRIVATE -Wl,--wrap=replica_status)
 quorate_nightly_test(node_library_200_starts ${CMAKE_COMMAND} -E env LIBRARY_STARTS=200 $<TARGET_FILE:node_library_queue_test> starts_and_stops*)
 quorate_move_to_nightly(node_library_200_starts) # for LeakSanitizer
 quorate_nightly_test(node_library_patient_call ${CMAKE_COMMAND} -E env LONG_WRITE_AGE_MS=12000 $<TARGET_FILE:node_library_long_writes_test>)
-# The same with reads on the callers' threads.
+# The same with reads on the node's threads.
 foreach(test library library_end library_inherit library_life library_threads)
-    add_test(NAME node_${test}_caller_reads COMMAND node_${test}_test)
-    set_tests_properties(node_${test}_caller_reads PROPERTIES LABELS "unit;threads" ENVIRONMENT EMBEDDED_CALLER_READS=1)
+    add_test(NAME node_${test}_node_reads COMMAND node_${test}_test)
+    set_tests_properties(node_${test}_node_reads PROPERTIES LABELS "unit;threads" ENVIRONMENT EMBEDDED_NODE_READS=1)
 endforeach()
 quorate_test(node_host_sqlite_test LABEL unit SOURCES node/host_sqlite_test.c node/embedded.c LINKS libquorate)
 # The public headers need nothing but themselves, and compile as C99 and C++11.

@@ -36,6 +36,7 @@ class History(Sql):
         self.steps: list[Step] = []
         self.moments = 0
         self.limits = draw_limits(seed, self.features)
+        self.embeds = seed % 2 == 0
 
     def add(self, head: str, lines: list[str] | None = None) -> None:
         self.steps.append(Step(" ".join(head.split()), tuple(lines or ())))
@@ -396,7 +397,7 @@ class History(Sql):
 
     def draw(self, has_release: bool = True) -> list[Step]:
         options = [feature for feature in ("encrypted", "foreign_keys", "one_clock", "bad_disks", "links") if feature in self.features]
-        options += [self.one("", "compacting"), *self.limits]
+        options += [self.one("", "compacting"), *self.limits, "embedded" * self.embeds]
         upgrades = self.chance(0.4) and has_release and not self.features & {"backups", "content"}
         if upgrades:
             self.draw_names(self.features & OF_RELEASE)

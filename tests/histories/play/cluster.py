@@ -14,6 +14,7 @@ from kit.connection import Body
 from kit.process import WAIT_SECONDS, clean_environment, within
 from script import Step
 
+from .embedded import embed, is_embedded, try_reads
 from .judge import require
 from .majority import Majority
 from .plain import Result
@@ -104,6 +105,7 @@ class Cluster:
     def equip(self, node: Node) -> None:
         """Gives a node what it needs for itself, before its first start."""
         self.clocks[node] = 0
+        self.use_own_program(node)
         node.environment |= {"QUORATE_SEGMENT_BYTES": "128K"} | limits_of(self.first, (node.number - 1) % 3)
         if self.encrypted:
             new_key(self.key_file(node))
@@ -113,6 +115,12 @@ class Cluster:
             self.nodes.preload(node, "bad_disk", BAD_DISK=str(self.disk_file(node)))
         if self.has_links:
             self.nodes.add_link(node)
+
+    def use_own_program(self, node: Node) -> None:
+        """In place of that of a release."""
+        node.program = self.nodes.programs / "quorated"
+        if "embedded" in self.first.words:
+            embed(node)
 
     def disk_file(self, node: Node) -> Path:
         return self.directory / f"node{node.number}.bad_disk"
@@ -165,7 +173,17 @@ class Cluster:
         return self.insist(request, self.at(step))
 
     def read(self, node: Node, reads: list[str], level: str = "linearizable") -> list[Result]:
-        return db_results(self.insist(Request("POST", f"/db/query?level={level}", reads), node))
+        if not is_embedded(node):
+            return db_results(self.insist(Request("POST", f"/db/query?level={level}", reads), node))
+        results: list[Result] = []
+
+        def answered() -> bool:
+            self.nodes.check_alive()
+            results[:] = try_reads(node, reads, level) or []
+            return bool(results)
+
+        require(within(WAIT_SECONDS, answered), LIVE, f"{node}: {reads}")
+        return results
 
     def try_command(self, *arguments: object, at: Node | None = None, without: str = "") -> subprocess.CompletedProcess[str]:
         """Runs quorate. WITHOUT: a variable that it does not get."""

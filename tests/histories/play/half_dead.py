@@ -9,6 +9,7 @@ from kit import Node
 from script import Step
 
 from .cluster import db_results
+from .embedded import is_embedded, try_reads
 from .judge import compare, require
 from .majority import Silence
 from .plain import Result
@@ -74,6 +75,10 @@ class Refused(Exception):
 
 
 def read_or_refuse(node: Node, reads: list[str]) -> list[Result]:
+    if is_embedded(node):
+        if not (results := try_reads(node, reads, seconds=PATIENCE_SECONDS)):
+            raise Refused
+        return results
     with contextlib.closing(node.connect(PATIENCE_SECONDS)) as connection:
         answer = connection.ask("POST", "/db/query?level=linearizable", reads)
     if not answer or answer.status != 200 or "results" not in answer.json:

@@ -15,6 +15,7 @@ from kit import Node
 from kit.connection import Connection
 from script import Step
 
+from .embedded import is_embedded, try_reads
 from .judge import require
 from .majority import brief_status
 from .streams import executes
@@ -44,12 +45,15 @@ def count_in_copy(connection: Connection, sql: str, path: Path) -> int | None:
         return int(copy.execute(sql).fetchone()[0])
 
 
-def count(connection: Connection, kind: str, sql: str) -> int | None:
+def count(node: Node, connection: Connection, kind: str, sql: str) -> int | None:
     """None if the read fails, as it may during an election."""
     if kind == "transaction":
         answer = connection.ask("POST", "/v3/pipeline", {"requests": [*executes(("BEGIN READONLY", sql, "COMMIT")), {"type": "close"}]})
         done = answer.json["results"][1].get("response") if answer and answer.status == 200 else None
         return int(done["result"]["rows"][0][0]["value"]) if done else None
+    if is_embedded(node):
+        found = try_reads(node, [sql], kind)
+        return int(found[0].rows[0][0]) if found and found[0].rows else None
     answer = connection.ask("POST", f"/db/query?level={kind}", [sql])
     results = answer.json.get("results") if answer and answer.status == 200 else None
     return int(results[0]["values"][0][0]) if results and "values" in results[0] else None
@@ -61,7 +65,7 @@ def read_until(over: threading.Event, node: Node, sql: str, copy: Path | None) -
     with contextlib.closing(node.connect()) as connection:
         while left:
             kind, began = "copy" if copy and number == COPY_AT else KINDS[number % len(KINDS)], time.monotonic()
-            rows = count_in_copy(connection, sql, copy) if copy and kind == "copy" else count(connection, kind, sql)
+            rows = count_in_copy(connection, sql, copy) if copy and kind == "copy" else count(node, connection, kind, sql)
             if rows is not None:
                 reads.append(Read(node.number, kind, began, time.monotonic(), rows))
             number, left = number + 1, left - over.wait(PAUSE_SECONDS)

@@ -45,7 +45,7 @@ def upgrade(world: World, step: Step) -> None:
         return
     world.nodes.start()
     node.stop()
-    node.program = world.nodes.programs / "quorated"
+    world.cluster.use_own_program(node)
     world.nodes.start()
     world.cluster.old.remove(node)
 

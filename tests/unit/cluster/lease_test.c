@@ -191,3 +191,56 @@ CLUSTER_TEST(a_leader_stops_renewing_when_no_reads_arrive, set_up)
     cluster_run_ms(1000);
     assert_false(holds_lease(leader));
 }
+
+/* ---- reads on threads of the program ---- */
+
+static bool is_current(const struct group_node *node, enum read_level level)
+{
+    uint64_t index;
+
+    return replica_is_current(node->replica, level, &index);
+}
+
+CLUSTER_TEST(a_thread_checks_the_lease_by_its_own_clock_while_the_loop_stands_still, set_up)
+{
+    assert_true(is_current(leader, READ_LINEARIZABLE));
+    assert_false(is_current(follower, READ_WEAK));
+    assert_true(is_current(follower, READ_NONE));
+
+    sim_node_suspend(leader->machine);
+    cluster_run_ms(LEASE_MS);
+
+    assert_false(is_current(leader, READ_LINEARIZABLE));
+}
+
+CLUSTER_TEST(reads_on_threads_keep_the_lease_renewed, set_up)
+{
+    for (int second = 0; second < 12; second++) {
+        assert_true(is_current(leader, READ_LINEARIZABLE));
+        cluster_run_ms(1000);
+    }
+}
+
+CLUSTER_TEST(without_a_lease_a_thread_needs_a_confirmation_unless_its_read_is_weak, NULL)
+{
+    start(0);
+
+    assert_false(is_current(leader, READ_LINEARIZABLE));
+    assert_true(is_current(leader, READ_WEAK));
+    assert_int_equal(cluster_transfer(leader, follower->id).code, Q_OK);
+    CLUSTER_UNTIL(!leads(leader));
+    assert_false(is_current(leader, READ_WEAK));
+}
+
+CLUSTER_TEST(a_thread_needs_a_confirmation_while_a_committed_write_is_not_applied, set_up)
+{
+    uint64_t before = context_of(leader)->raft->commit;
+
+    ask_put(&client.a, leader, "key", "new");
+    CLUSTER_UNTIL(context_of(leader)->raft->commit > before);
+
+    assert_int_equal(store_shared(context_of(leader)->store)->shown, before);
+    assert_false(is_current(leader, READ_LINEARIZABLE));
+    expect_done(&client.a);
+    assert_true(is_current(leader, READ_LINEARIZABLE));
+}

@@ -633,3 +633,28 @@ NEWCOMERS_TEST(a_node_waits_until_a_dead_voter_is_gone)
     assert_int_equal(status_of(leader).count, 3);
     CLUSTER_UNTIL(status_of(leader).members[2].role == ROLE_VOTER);
 }
+
+static bool is_current(const struct group_node *node)
+{
+    uint64_t commit;
+
+    return leader_reads_is_current(node->replica->context.reads, true, &commit);
+}
+
+static bool is_voter(const struct group_node *node)
+{
+    return node->replica != NULL && status_of(node).count > 1 &&
+           status_of(node).members[1].role == ROLE_VOTER;
+}
+
+NEWCOMERS_TEST(a_sole_voter_reads_without_a_confirmation_until_it_names_a_second_voter)
+{
+    newcomers_start(1, 1);
+    assert_true(is_current(machine(1)));
+
+    machine_joins(2, 1);
+    machine_join(machine(3), machine(1), 0, 0);
+    CLUSTER_UNTIL(is_voter(machine(1)));
+
+    assert_false(is_current(machine(1)));
+}

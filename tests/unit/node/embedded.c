@@ -21,8 +21,8 @@ void embedded_open(struct embedded *n)
     embedded_set(n, "ballast-bytes", "0");
     embedded_set(n, "request-timeout", "2m"); /* a busy machine can take longer than the defaults */
     embedded_set(n, "transaction-timeout", "10m");
-    if (getenv("EMBEDDED_CALLER_READS") != NULL) {
-        embedded_set(n, "caller-reads", "true");
+    if (getenv("EMBEDDED_NODE_READS") != NULL) {
+        embedded_set(n, "caller-reads", "false");
     }
 }
 

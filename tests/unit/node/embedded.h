@@ -13,8 +13,8 @@ struct embedded {
     struct quorate_result *result; /* of the last question */
 };
 
-/* Options of a sole member without HTTP; nothing is started. With EMBEDDED_CALLER_READS in the environment it
- * has the option caller-reads. */
+/* Options of a sole member without HTTP; nothing is started. With EMBEDDED_NODE_READS in the environment, its
+ * reads run on the node's threads. */
 void embedded_open(struct embedded *n);
 /* Stops it if it runs. */
 void embedded_close(struct embedded *n);

@@ -284,8 +284,13 @@ static void expect_large_rows(struct quorate_stmt *s, int from, int to)
     }
 }
 
-CONNECTED_TEST(a_large_read_waits_in_a_file_and_lets_its_loop_write)
+CONNECTED_TEST(a_large_read_on_a_thread_of_the_node_waits_in_a_file_and_lets_its_loop_write)
 {
+    quorate_db_close(c->db);
+    embedded_stop(&c->n);
+    embedded_set(&c->n, "caller-reads", "false");
+    embedded_start(&c->n);
+    assert_int_equal(quorate_db_open(c->n.node, &c->db), QUORATE_DB_OK);
     struct quorate_stmt *s = prepare(c->db, LARGE_READ);
 
     expect_large_rows(s, 1, 50);
@@ -306,6 +311,7 @@ LIBRARY_TEST(on_a_full_disk_rows_wait_in_memory_up_to_its_limit)
     embedded_start(n);
     embedded_stop(n);
     embedded_set(n, "space-min-bytes", "1000000G");
+    embedded_set(n, "caller-reads", "false"); /* otherwise the rows would need no buffer */
     embedded_start(n);
     assert_int_equal(quorate_db_open(n->node, &db), QUORATE_DB_OK);
     quorate_db_limit(db, PATIENCE_MS, NULL);

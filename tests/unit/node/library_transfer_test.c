@@ -283,7 +283,9 @@ LIBRARY_TEST(an_encrypted_node_encrypts_the_rows_that_wait_and_its_backups_and_n
     embedded_start(n);
     quorate_db_open(n->node, &db);
     exec_ok(db, "CREATE TABLE t (x); INSERT INTO t VALUES ('Ada')");
-    struct quorate_stmt *s = prepare(db, "SELECT 7, 'Ada Lovelace', zeroblob(5000000)");
+    struct quorate_stmt *s = prepare(
+        db,
+        "VALUES (7, '', zeroblob(20000)), (8, 'Ada Lovelace', zeroblob(5000000))"); /* the backup drains it */
 
     assert_int_equal(next_number(s), 7);
     expect_ok(n, quorate_dump(n->node, NULL, QUORATE_DUMP_SQLITE, NULL, scratch_path(&out, "copy.db"), NULL,
