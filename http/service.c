@@ -17,10 +17,10 @@
 #include "http/api/path_form.h"
 #include "http/api/refusal.h"
 #include "http/api/unsupported.h"
-#include "http/api/waiting.h"
 #include "http/data/blob_api.h"
 #include "http/data/subscribers.h"
 #include "http/transfer/spool.h"
+#include "stores/waiting.h"
 
 #define ALLOW_METHODS "Access-Control-Allow-Methods"
 #define ALLOW_HEADERS "Access-Control-Allow-Headers"

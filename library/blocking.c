@@ -4,13 +4,31 @@
 #include <string.h>
 
 #include "library/library.h"
-#include "library/operation.h"
+#include "library/operation_call.h"
 #include "storage/stores/kv.h"
+
+/* As run_operation(), for an operation that may take several steps. */
+static int run_steps(struct quorate *node, struct operation *op, struct quorate_result *r)
+{
+    struct call *call;
+
+    TRY(call_check_node(node, &op->error));
+    TRY(operation_call_new(node, op, &call));
+    int rv = call_wait(call, &op->error);
+    if (rv == 0) {
+        rv = operation_call_result(call, r, &op->error);
+    }
+    call_release(call);
+    return rv;
+}
 
 /* Runs OP and fills R. The caller frees R's raw bytes even after an error. An error is left in OP. */
 static int run_operation(struct quorate *node, struct operation *op, struct quorate_result *r)
 {
     TRY((int)op->error.code);
+    if (op->procedure != NULL || call_limits()->wait_ms != 0) {
+        return run_steps(node, op, r);
+    }
     TRY(call_run(node, &op->command, op->level, &r->raw, &op->error));
     return op->parse(r, &op->error);
 }

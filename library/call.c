@@ -35,10 +35,28 @@ void call_prolong(struct call *call, uint64_t timeout_ms)
     atomic_store(&call->leave_ms, saturating_add(clock_ms(), saturating_add(timeout_ms, LEAVE_MS)));
 }
 
+const volatile int *call_cancel_flag(const struct call *call)
+{
+    return call->queued.cancel != NULL ? call->queued.cancel : &call->left;
+}
+
 bool call_is_left(const struct call *call)
 {
-    return __atomic_load_n(call->queued.cancel != NULL ? call->queued.cancel : &call->left,
-                           __ATOMIC_ACQUIRE) != 0;
+    return __atomic_load_n(call_cancel_flag(call), __ATOMIC_ACQUIRE) != 0;
+}
+
+bool call_ends_wait(const struct call *call)
+{
+    return call_is_left(call) || (call->queued.is_closing != NULL && atomic_load(call->queued.is_closing));
+}
+
+bool call_begin_step(struct call *call, bool changes)
+{
+    pthread_mutex_lock(&call->lock);
+    bool begins = !call_cancel_early(call);
+    call->changes = begins && changes;
+    pthread_mutex_unlock(&call->lock);
+    return begins;
 }
 
 bool call_cancel_early(struct call *call)
@@ -90,6 +108,12 @@ void call_release(struct call *call)
         }
         free(call);
     }
+}
+
+void call_discard(struct call *call)
+{
+    atomic_store(&call->uses, 1);
+    call_release(call);
 }
 
 void call_end(struct call *call)
@@ -458,7 +482,7 @@ static void call_look(struct progress_call *c)
 
     replica_status(node_replica(c->call.node), &status);
     bool done = changes ? member_status_shows(&status, &c->change) : status.ready;
-    if (!done && clock_ms() < c->deadline_ms) {
+    if (!done && clock_ms() < c->deadline_ms && !call_ends_wait(&c->call)) {
         c->wait =
             (struct replica_wait){.index = status.applied + 1, .deadline_ms = 0, .reached = on_progress};
         replica_wait(node_replica(c->call.node), &c->wait);
@@ -469,6 +493,7 @@ static void call_look(struct progress_call *c)
                   "the change of the members is decided (index %" PRIu64 ") but not done after %" PRIu64
                   " ms; it goes on",
                   c->change.index, c->wait_ms);
+        error_because(&c->call.error, call_ends_wait(&c->call) ? QUORATE_CANCELLED : 0, 0);
     } else if (!done) {
         error_set(&c->call.error, Q_TIMEOUT, "this node is not ready: %s",
                   status.leader ? "it has not caught up with the leader" : "no leader is known");
@@ -491,6 +516,8 @@ static void on_decided(struct replica_change *change, const struct error *failed
 
     if (failed == NULL && c->wait_ms > 0) {
         call_look(c);
+    } else if (failed != NULL && error_is_retryable(failed) && call_cancel_early(&c->call)) {
+        call_end(&c->call);
     } else {
         call_end_with(&c->call, failed);
     }
@@ -506,28 +533,36 @@ static void progress_enter(struct loop_queue_item *visit)
     struct progress_call *c = CONTAINER_OF(visit, struct progress_call, call.visit);
 
     if (c->change.done != NULL) {
+        c->deadline_ms = saturating_add(clock_ms(), c->wait_ms);
         replica_change_member(node_replica(c->call.node), &c->change);
     } else {
         call_look(c);
     }
 }
 
-int call_change(struct quorate *node, const struct replica_change *change, uint64_t wait_ms, struct error *e)
+struct call *call_change_new(struct quorate *node, const struct replica_change *change, uint64_t wait_ms,
+                             struct error *e)
 {
     struct progress_call *c =
         call_new(sizeof *c, node, progress_enter, saturating_add(wait_ms, call_timeout_ms(node)), e);
 
     if (c == NULL) {
-        return Q_NOMEM;
+        return NULL;
     }
     c->change = *change;
     c->wait_ms = wait_ms;
-    c->deadline_ms = saturating_add(clock_ms(), wait_ms);
     c->change.timeout_ms = call_timeout_ms(node);
     c->change.done = on_decided;
     c->change.abandoned = change_is_left;
     c->call.changes = true;
-    return call_finish(&c->call, e);
+    return &c->call;
+}
+
+int call_change(struct quorate *node, const struct replica_change *change, uint64_t wait_ms, struct error *e)
+{
+    struct call *call = call_change_new(node, change, wait_ms, e);
+
+    return call != NULL ? call_finish(call, e) : Q_NOMEM;
 }
 
 int call_wait_ready(struct quorate *node, uint64_t timeout_ms, struct error *e)

@@ -23,6 +23,7 @@ struct call_queued {
     struct quorate_queue *queue;
     struct list link;
     const volatile int *cancel; /* the program's flag, or NULL */
+    const atomic_bool *is_closing; /* true once the program frees the queue */
     void (*enter)(struct loop_queue_item *);
     void (*ended)(struct call *), (*finish)(struct call *);
     call_callback *done;
@@ -42,6 +43,7 @@ struct call {
     bool is_patient;
     struct error error; /* the call's error; the loop sets it before call_end() */
     struct call_queued queued;
+    void *subject; /* for the kind of call: the object that its end updates, such as a transaction */
 
     /* The fields below are private to this module. */
     atomic_uint uses; /* references of the caller and the loop; the last release frees the call */
@@ -76,6 +78,8 @@ void *call_new(size_t size, struct quorate *node, void (*enter)(struct loop_queu
  * stops waiting: Q_TIMEOUT, or Q_UNKNOWN if CALL may change data. Always call call_release() afterwards. */
 [[nodiscard]] int call_wait(struct call *call, struct error *e);
 void call_release(struct call *call);
+/* Frees a new call that was never submitted. */
+void call_discard(struct call *call);
 /* Ends CALL and wakes the caller. The loop must not use CALL afterwards. */
 void call_end(struct call *call);
 /* Like call_end(), from a completion callback. FAILED is the error, or NULL on success. */
@@ -85,6 +89,13 @@ void call_prolong(struct call *call, uint64_t timeout_ms);
 /* True if the caller has stopped waiting, or has cancelled a queued call, so work that has not begun can be
  * skipped. Any thread. */
 bool call_is_left(const struct call *call);
+/* Returns the flag that call_is_left() reads. */
+const volatile int *call_cancel_flag(const struct call *call);
+/* True if CALL should stop waiting for an event: call_is_left(), or its queue is being freed. Any thread. */
+bool call_ends_wait(const struct call *call);
+/* For a call with several steps, on the loop. Returns false after call_cancel_early(). Otherwise records
+ * whether the next step may change data, so that a caller that stops waiting gets the right error. */
+bool call_begin_step(struct call *call, bool changes);
 /* If call_is_left(), sets the error of CALL to a cancellation and returns true. Use it only while CALL has
  * had no effect. */
 bool call_cancel_early(struct call *call);
@@ -117,6 +128,9 @@ struct open_read;
  * the change is accepted but has not taken effect. */
 [[nodiscard]] int call_change(struct quorate *node, const struct replica_change *change, uint64_t wait_ms,
                               struct error *e);
+/* Makes the call of call_change(), for a queue. Returns NULL with Q_NOMEM in E if out of memory. */
+struct call *call_change_new(struct quorate *node, const struct replica_change *change, uint64_t wait_ms,
+                             struct error *e);
 /* Asks the leader to transfer leadership; see replica_transfer(). */
 [[nodiscard]] int call_transfer(struct quorate *node, uint64_t to, struct error *e);
 /* Asks the leader to end a long write; see replica_end_write(). */

@@ -1,9 +1,12 @@
 #include "library/call_options.h"
 
+#include <stddef.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "library/library.h"
+
+enum { SIZE_OF_0_6_0 = offsetof(struct quorate_call_options, cancel) + sizeof(const volatile int *) };
 
 /* True if OPTIONS sets a member that this library lacks, as a program built with a newer header may. */
 static bool sets_unknown_member(const struct quorate_call_options *options)
@@ -12,12 +15,17 @@ static bool sets_unknown_member(const struct quorate_call_options *options)
            !is_all_zero((const uint8_t *)(options + 1), options->size - sizeof *options);
 }
 
-static void set_time(struct call_limits *limits, uint64_t timeout_ms, const volatile int *cancel)
+/* Caps a duration at 34 years, so that a deadline cannot overflow. */
+static uint64_t capped_ms(uint64_t ms)
 {
-    /* Cap the timeout at 34 years, so that a deadline cannot overflow. */
     const uint64_t most = UINT64_C(1) << 40;
 
-    limits->timeout_ms = timeout_ms < most ? timeout_ms : most;
+    return ms < most ? ms : most;
+}
+
+static void set_time(struct call_limits *limits, uint64_t timeout_ms, const volatile int *cancel)
+{
+    limits->timeout_ms = capped_ms(timeout_ms);
     limits->cancel = cancel;
 }
 
@@ -53,7 +61,7 @@ void call_options_read(const struct quorate_call_options *options, struct call_l
     if (options == NULL) {
         return;
     }
-    if (options->size < sizeof *options) {
+    if (options->size < SIZE_OF_0_6_0) {
         ret_limits->invalid =
             "invalid size of the call options: set it to sizeof(struct quorate_call_options)";
     } else if (sets_unknown_member(options)) {
@@ -61,7 +69,11 @@ void call_options_read(const struct quorate_call_options *options, struct call_l
     } else if (!set_key(ret_limits, options->idempotency_key)) {
         ret_limits->invalid = "invalid idempotency key: it must have 1 to 255 bytes";
     } else {
-        set_time(ret_limits, options->timeout_ms, options->cancel);
+        struct quorate_call_options known = {.size = 0};
+
+        memcpy(&known, options, options->size < sizeof known ? options->size : sizeof known);
+        set_time(ret_limits, known.timeout_ms, known.cancel);
+        ret_limits->wait_ms = capped_ms(known.wait_ms);
     }
 }
 
@@ -74,16 +86,22 @@ struct call_limits call_options_use(const struct quorate_call_options *options)
     return before;
 }
 
-/* Like call_options_use(), for a call of an open transaction. Refuses an idempotency key, which would not
- * prevent the transaction from running twice. */
+void call_options_refuse_for_transaction(void)
+{
+    if (call_limits()->key[0] != '\0') {
+        call_limits()->invalid =
+            "an open transaction takes no idempotency key: after QUORATE_UNKNOWN call quorate_commit() again";
+    } else if (call_limits()->wait_ms != 0) {
+        call_limits()->invalid = "an open transaction takes no wait_ms, because it sees no new work";
+    }
+}
+
+/* Like call_options_use(), for a call of an open transaction. */
 static struct call_limits use_without_key(const struct quorate_call_options *options)
 {
     struct call_limits before = call_options_use(options);
 
-    if (call_limits()->key[0] != '\0') {
-        call_limits()->invalid =
-            "an open transaction takes no idempotency key: after QUORATE_UNKNOWN call quorate_commit() again";
-    }
+    call_options_refuse_for_transaction();
     return before;
 }
 

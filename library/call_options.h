@@ -12,5 +12,8 @@ void call_options_read(const struct quorate_call_options *options, struct call_l
 struct call_limits call_options_use(const struct quorate_call_options *options);
 /* Undoes call_options_use(), which has returned BEFORE. Returns RV unchanged. */
 int call_options_restore(const struct call_limits *before, int rv);
+/* Marks the call_limits() of this thread as invalid if they have an idempotency key, which would not prevent
+ * a transaction from running twice, or a wait. */
+void call_options_refuse_for_transaction(void);
 
 #endif

@@ -7,6 +7,7 @@
 #include "cluster/membership/changes.h"
 #include "cluster/vacuum/vacuum.h"
 #include "env/address.h"
+#include "library/queue.h"
 #include "node/host/public_error.h"
 #include "node/node.h"
 #include "node/report/version.h"
@@ -476,6 +477,34 @@ int quorate_member_change(struct quorate *node, const struct quorate_member_chan
     return report_with_options(error, rv, &e);
 }
 
+static void finish_member_change(struct call *call)
+{
+    public_error_name_options(call->error.text);
+    queue_call_back(call, (int)call->error.code, NULL);
+}
+
+static int submit_member_change(struct quorate_queue *queue, const struct quorate_member_change *change,
+                                uint64_t wait_ms, quorate_callback *done, void *ctx, struct error *e)
+{
+    struct replica_change asked;
+
+    TRY(queue_check(queue, done != NULL, e));
+    TRY(read_change(change, &asked, e));
+    struct call *call = call_change_new(queue_node(queue), &asked, wait_ms, e);
+    return call != NULL ? queue_push(queue, call, finish_member_change, (call_callback *)done, ctx, e)
+                        : Q_NOMEM;
+}
+
+int quorate_submit_member_change(struct quorate_queue *queue, const struct quorate_call_options *options,
+                                 const struct quorate_member_change *change, uint64_t wait_ms,
+                                 quorate_callback *done, void *ctx, struct quorate_error *error)
+{
+    QUEUE_OPTIONS_UNTIL_RETURN(options);
+    struct error e;
+
+    return report_with_options(error, submit_member_change(queue, change, wait_ms, done, ctx, &e), &e);
+}
+
 int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *error)
 {
     HOLD_NODE_UNTIL_RETURN(node);
@@ -582,13 +611,13 @@ void library_put_parameter(struct buf *b, const struct quorate_value *v)
     command_put_parameter(b, "", 0, &value);
 }
 
-int library_explain_sql(const char *sql, size_t count, struct error *e)
+int library_explain_sql(bool lacks_values, struct error *e)
 {
     const struct call_refusal *refusal = call_sql_refusal(e);
 
     if (refusal != NULL) {
         e->code = refusal->code;
-    } else if (count < sql_values_count(sql, strlen(sql))) {
+    } else if (lacks_values) {
         e->code = Q_INVALID;
     }
     return (int)e->code;

@@ -23,9 +23,9 @@ int library_report(struct quorate_error *to, int rv, const struct error *e);
 [[nodiscard]] int library_check_sql(const char *sql, const struct quorate_value *parameters, size_t count,
                                     struct error *e);
 void library_put_parameter(struct buf *b, const struct quorate_value *v);
-/* Gives E, the Q_SQL error of a statement with COUNT parameters, a more specific code if possible, and
- * returns E's code. If the SQL function assert() failed, its arguments decide the code. A missing parameter
- * gives Q_INVALID. */
-[[nodiscard]] int library_explain_sql(const char *sql, size_t count, struct error *e);
+/* Gives E, the Q_SQL error of a statement, a more specific code if possible, and
+ * returns E's code. If the SQL function assert() failed, its arguments decide the code. If the statement
+ * LACKS_VALUES for its parameters, the code is Q_INVALID. */
+[[nodiscard]] int library_explain_sql(bool lacks_values, struct error *e);
 
 #endif

@@ -20,6 +20,7 @@ static int operation_init(struct operation *op, enum quorate_level level, operat
     buf_init(&op->command, OPERATION_COMMAND_MAX);
     op->level = (enum read_level)level;
     op->parse = parse;
+    op->procedure = NULL;
     op->error.code = Q_OK;
     return (unsigned)level <= QUORATE_STRONG
                ? 0
@@ -186,6 +187,7 @@ void operation_call(struct operation *op, const char *procedure, const char *par
     struct procedure_call c = {procedure, parameters != NULL ? parameters : "", &op->command, &op->error, 0};
 
     operation_init(op, QUORATE_LINEARIZABLE, parse_call);
+    op->procedure = procedure;
     if (procedure == NULL) {
         error_set(&op->error, Q_INVALID, "there is no name of a procedure");
     } else if (call_compute(stack_for_json(c.parameters), put_procedure_call, &c, &op->error) == 0) {

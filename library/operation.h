@@ -16,6 +16,7 @@ struct operation {
     struct buf command;
     enum read_level level;
     operation_parser *parse;
+    const char *procedure; /* the name that operation_call() got, borrowed; otherwise NULL */
     struct error error;
 };
 

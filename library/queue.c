@@ -17,7 +17,8 @@
 #include "env/descriptors.h"
 #include "env/env_thread.h"
 #include "library/call_options.h"
-#include "library/operation.h"
+#include "library/library.h"
+#include "library/operation_call.h"
 
 enum { CAPACITY_DEFAULT = 4096, CAPACITY_MAX = 65536 };
 
@@ -49,7 +50,7 @@ struct quorate_queue {
     struct list ended;
     /* True while a call is running in a queue that runs one call at a time (QUORATE_QUEUE_ORDERED). */
     bool runs;
-    bool closing;
+    atomic_bool closing; /* The loop reads it without the lock. */
 };
 
 /* The queue whose completion callback is running on this thread, or NULL. */
@@ -138,15 +139,33 @@ static void on_watch(struct replica_wait *watch, UNUSED const struct error *fail
     replica_wait(node_replica(q->node), watch);
 }
 
+void queue_leave_loop(struct call *call)
+{
+    struct quorate_queue *q = call->queued.queue;
+
+    if ((q->flags & QUORATE_QUEUE_ORDERED) != 0) {
+        replica_end_wait(&q->watch);
+    }
+}
+
+void queue_end_without_loop(struct call *call)
+{
+    struct quorate_queue *q = call->queued.queue;
+
+    pthread_mutex_lock(&q->lock);
+    wake_callbacks(q);
+    list_push(&q->ended, &call->queued.link);
+    begin_next(q);
+    pthread_mutex_unlock(&q->lock);
+}
+
 static void on_call_ended(struct call *call)
 {
     struct quorate_queue *q = call->queued.queue;
     bool first = list_empty(&q->gathered);
     struct error closed;
 
-    if ((q->flags & QUORATE_QUEUE_ORDERED) != 0) {
-        replica_end_wait(&q->watch);
-    }
+    queue_leave_loop(call);
     list_push(&q->gathered, &call->queued.link);
     if (first && !node_run_on_loop(q->node, &q->hand_over, &closed)) {
         /* The node is stopping, and its loop may not run again, so deliver the finished calls now. */
@@ -400,6 +419,7 @@ int queue_push(struct quorate_queue *q, struct call *call, void (*finish)(struct
 
     call->queued = (struct call_queued){.queue = q,
                                         .cancel = call_limits()->cancel,
+                                        .is_closing = &q->closing,
                                         .enter = call->visit.enter,
                                         .ended = on_call_ended,
                                         .finish = finish,
@@ -433,12 +453,9 @@ int queue_check(const struct quorate_queue *q, bool has_callback, struct error *
     return call_limits()->invalid != NULL ? error_set(e, Q_INVALID, "%s", call_limits()->invalid) : 0;
 }
 
-struct call_limits queue_use_options(const struct quorate_call_options *options)
+int queue_check_node(const struct quorate_queue *q, const struct quorate *node, struct error *e)
 {
-    struct call_limits before = *call_limits();
-
-    call_options_read(options, call_limits());
-    return before;
+    return q->node == node ? 0 : error_set(e, Q_INVALID, "this queue belongs to another node");
 }
 
 void queue_restore_limits(const struct call_limits *before)
@@ -448,31 +465,8 @@ void queue_restore_limits(const struct call_limits *before)
 
 /* ---- calls that are one command ---- */
 
-struct operation_call {
-    struct call call;
-    operation_parser *parse;
-    struct submission submission;
-};
-
-static void operation_call_close(struct call *call)
+static void finish_operation(struct call *call)
 {
-    submission_close(&CONTAINER_OF(call, struct operation_call, call)->submission);
-}
-
-static void on_answered(struct submission *s)
-{
-    call_end_with(&CONTAINER_OF(s, struct operation_call, submission)->call,
-                  s->error.code != Q_OK ? &s->error : NULL);
-}
-
-static void operation_call_enter(struct loop_queue_item *visit)
-{
-    submission_begin(&CONTAINER_OF(visit, struct operation_call, call.visit)->submission);
-}
-
-static void operation_call_finish(struct call *call)
-{
-    struct operation_call *c = CONTAINER_OF(call, struct operation_call, call);
     struct quorate_result *r = NULL;
     int rv = (int)call->error.code;
 
@@ -480,9 +474,7 @@ static void operation_call_finish(struct call *call)
         rv = error_append(&call->error, "; the command was done");
     }
     if (rv == 0) {
-        r->raw = c->submission.result;
-        c->submission.result.bytes = NULL;
-        rv = c->parse(r, &call->error);
+        rv = operation_call_result(call, r, &call->error);
     }
     queue_call_back(call, rv, r);
 }
@@ -490,20 +482,12 @@ static void operation_call_finish(struct call *call)
 /* Validates the operation OP, and adds it to the queue Q. On failure, op->error has the error. */
 static int push_operation(struct quorate_queue *q, struct operation *op, quorate_callback *done, void *ctx)
 {
+    struct call *call;
+
     TRY(queue_check(q, done != NULL, &op->error));
     TRY((int)op->error.code);
-    TRY(submission_prepare(&op->command, call_limits(), &op->error));
-    struct operation_call *c = call_new(sizeof *c, q->node, operation_call_enter, 0, &op->error);
-    if (c == NULL) {
-        return Q_NOMEM;
-    }
-    c->call.close = operation_call_close;
-    c->parse = op->parse;
-    submission_init(&c->submission, q->node, &op->command, op->level, call_limits()->timeout_ms,
-                    call_is_patient(q->node));
-    c->submission.cancel = call_limits()->cancel;
-    c->submission.ended = on_answered;
-    return queue_push(q, &c->call, operation_call_finish, (call_callback *)done, ctx, &op->error);
+    TRY(operation_call_new(q->node, op, &call));
+    return queue_push(q, call, finish_operation, (call_callback *)done, ctx, &op->error);
 }
 
 static int submit_operation(struct quorate_queue *q, const struct quorate_call_options *options,

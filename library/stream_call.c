@@ -25,6 +25,8 @@ struct stream_call {
     bool has_spilled;
     bool borrows;      /* true if the caller wants a loan of the transaction that is open afterwards */
     struct loan *loan; /* a reference to that loan, or NULL */
+    bool follows_unknown; /* as in struct stream_call_order */
+    bool undoes_begin;    /* true once roll_back() has replaced the request */
 };
 
 /* ---- statements on the calling thread ---- */
@@ -161,6 +163,7 @@ static bool roll_back(struct stream_call *c)
     }
     c->request.body.stream = c->stream;
     c->request.abandoned = NULL;
+    c->undoes_begin = true;
     submit(c);
     return true;
 }
@@ -169,12 +172,17 @@ static void stream_call_done(struct stream_request *request, const struct stream
 {
     struct stream_call *c = CONTAINER_OF(request, struct stream_call, request);
     bool answered = answer->error.code == Q_OK;
+    bool had_no_effect =
+        error_is_retryable(&answer->error) || (answer->error.code == Q_UNKNOWN && !c->call.changes);
 
     c->call.error = answer->error;
     c->stream = answer->stream;
     if (answered && request->body.stream.phase == STREAM_AUTOCOMMIT && c->stream.phase == STREAM_OPEN &&
         stream_call_is_left(request) && roll_back(c)) {
         return;
+    }
+    if (c->undoes_begin || (had_no_effect && call_is_left(&c->call))) {
+        submission_explain_cancel(&c->call.error);
     }
     if (answered && !submission_copy_result(&c->reply.outcomes, answer->outcomes.p,
                                             cursor_left(&answer->outcomes), answer->index)) {
@@ -220,15 +228,16 @@ static bool has_check(const struct steps *steps)
     return found;
 }
 
-static int run_on_loop(struct quorate *node, struct stream *stream, const struct stream_call_order *order,
-                       struct stream_reply *ret_reply, struct error *e)
+struct call *stream_call_make(struct quorate *node, const struct stream *stream,
+                              const struct stream_call_order *order, struct error *e)
 {
     struct stream_call *c = stream_call_new(node, order->steps, e);
 
     if (c == NULL) {
-        return (int)e->code;
+        return NULL;
     }
     c->borrows = may_borrow(order) && options_number(node_options(node), OPTION_caller_reads) != 0;
+    c->follows_unknown = order->follows_unknown;
     c->call.changes = order->changes;
     c->call.is_patient = call_is_patient(node);
     if (c->call.is_patient && has_check(&c->steps)) {
@@ -241,14 +250,35 @@ static int run_on_loop(struct quorate *node, struct stream *stream, const struct
                                                   .requester = {.is_patient = c->call.is_patient}},
                                          .done = stream_call_done,
                                          .abandoned = stream_call_is_left};
-    int rv = call_wait(&c->call, e);
-    if (rv == 0 && order->follows_unknown) {
-        rv = unknown_outcome_check_retry(cursor_of(c->reply.outcomes.bytes, c->reply.outcomes.len), e);
+    return &c->call;
+}
+
+int stream_call_take_reply(struct call *call, struct stream *stream, struct stream_reply *ret_reply,
+                           struct error *e)
+{
+    struct stream_call *c = CONTAINER_OF(call, struct stream_call, call);
+
+    if (c->follows_unknown) {
+        TRY(unknown_outcome_check_retry(cursor_of(c->reply.outcomes.bytes, c->reply.outcomes.len), e));
     }
+    *stream = c->stream;
+    *ret_reply = c->reply;
+    c->reply = (struct stream_reply){.file = NULL};
+    return 0;
+}
+
+static int run_on_loop(struct quorate *node, struct stream *stream, const struct stream_call_order *order,
+                       struct stream_reply *ret_reply, struct error *e)
+{
+    struct call *call = stream_call_make(node, stream, order, e);
+
+    if (call == NULL) {
+        return (int)e->code;
+    }
+    struct stream_call *c = CONTAINER_OF(call, struct stream_call, call);
+    int rv = call_wait(call, e);
     if (rv == 0) {
-        *stream = c->stream;
-        *ret_reply = c->reply;
-        c->reply = (struct stream_reply){.file = NULL};
+        rv = stream_call_take_reply(call, stream, ret_reply, e);
     }
     if (rv == 0 && c->loan != NULL) {
         *order->loan = (struct stream_loan){.loan = c->loan, .process = getpid()};
@@ -272,17 +302,36 @@ int stream_call_run(struct quorate *node, struct stream *stream, const struct st
     return end == LOAN_INTERRUPTED ? report_interruption(e) : run_on_loop(node, stream, order, ret_reply, e);
 }
 
-void stream_call_roll_back(struct quorate *node, struct stream *stream)
+struct call *stream_call_make_rollback(struct quorate *node, const struct stream *stream, struct error *e)
 {
     const struct call_limits before = *call_limits();
     struct steps steps = {.bytes = {.max = SIZE_MAX}};
-    struct stream_reply reply = {.file = NULL};
-    struct error ignored;
 
     steps_add_close(&steps);
     *call_limits() = (struct call_limits){.timeout_ms = ROLLBACK_MS};
-    (void)stream_call_run(node, stream, &(struct stream_call_order){.steps = &steps}, &reply, &ignored);
+    struct call *call = stream_call_make(node, stream, &(struct stream_call_order){.steps = &steps}, e);
     *call_limits() = before;
-    stream_reply_close(&reply);
     buf_close(&steps.bytes);
+    return call;
+}
+
+void stream_call_roll_back(struct quorate *node, const struct stream *stream)
+{
+    const struct call_limits before = *call_limits();
+    struct error ignored;
+    struct call *call = stream_call_make_rollback(node, stream, &ignored);
+
+    if (call == NULL) {
+        return;
+    }
+    if (!before.in_callback) {
+        *call_limits() = (struct call_limits){.timeout_ms = 0};
+        (void)call_wait(call, &ignored);
+        *call_limits() = before;
+        call_release(call);
+    } else if (node_run_on_loop(node, &call->visit, &ignored)) {
+        call_release(call);
+    } else {
+        call_discard(call);
+    }
 }

@@ -48,8 +48,15 @@ struct stream_reply {
                                   struct error *e);
 /* Rolls the transaction of STREAM back on the leader, so that the next writer need not wait. The answer is
  * ignored. The thread's timeout and cancel flag do not apply: the flag may still be set from a cancelled
- * call. Blocking is allowed here even inside a callback, so that a callback can close a connection. */
-void stream_call_roll_back(struct quorate *node, struct stream *stream);
+ * call. In a callback of a queue it does not wait. STREAM takes no further request. */
+void stream_call_roll_back(struct quorate *node, const struct stream *stream);
+/* These make the calls of the two functions above, for a queue. They return NULL and set E on error. */
+struct call *stream_call_make(struct quorate *node, const struct stream *stream,
+                              const struct stream_call_order *order, struct error *e);
+struct call *stream_call_make_rollback(struct quorate *node, const struct stream *stream, struct error *e);
+/* Completes stream_call_run() for a CALL that has ended without an error. */
+[[nodiscard]] int stream_call_take_reply(struct call *call, struct stream *stream,
+                                         struct stream_reply *ret_reply, struct error *e);
 /* Frees the contents of REPLY, and zeroes it. A zeroed reply may be closed again. */
 void stream_reply_close(struct stream_reply *reply);
 

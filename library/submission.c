@@ -9,7 +9,8 @@ int submission_prepare(struct buf *command, const struct call_limits *limits, st
         return error_set(e, Q_INVALID, "%s", limits->invalid);
     }
     if (limits->key[0] != '\0' && command->failed == Q_OK && command_takes_key(command)) {
-        command_add_key(command, "library", limits->key, strlen(limits->key), false);
+        /* A call that waits must not store an empty result, or each of its attempts would get that. */
+        command_add_key(command, "library", limits->key, strlen(limits->key), limits->wait_ms != 0);
     }
     return buf_check(command, "the command", e);
 }
@@ -62,6 +63,8 @@ static void on_answer(struct replica_request *request, const struct replica_answ
             error_because(&s->error, QUORATE_LIMIT_EXCEEDED, 0);
         }
         node_explain(s->node, &s->error);
+    } else if (answer->result == NULL && request->format != NULL) {
+        s->result.index = answer->index; /* FORMAT has got the result */
     } else if (!submission_copy_result(&s->result, answer->result, answer->len, answer->index)) {
         error_set(&s->error, Q_NOMEM, "out of memory for the result; the command was done");
     }

@@ -14,15 +14,12 @@ enum { BEHIND_CHECK_MS = 1000 };
  * ends. */
 struct wait_call {
     struct call call;
-    struct table_wait wait;
+    struct table_watch watch;
     /* QUERY is the SQL whose tables the caller watches. Finding those tables needs one of the node's reader
      * threads. The second buffer holds a dummy query ("SELECT 1"), which is submitted only to get a callback
      * on such a thread. */
     struct buf query, nothing;
     struct replica_request request;
-    struct replica_wait entry;
-    uint64_t pause_until_ms, led_ms, checked_ms;
-    bool again;
 };
 
 static void wait_call_close(struct call *call)
@@ -33,14 +30,14 @@ static void wait_call_close(struct call *call)
     buf_close(&c->nothing);
 }
 
-static void look(struct wait_call *c);
+static void look(struct table_watch *c);
 
 static void on_entry(struct replica_wait *entry, const struct error *failed)
 {
-    struct wait_call *c = CONTAINER_OF(entry, struct wait_call, entry);
+    struct table_watch *c = CONTAINER_OF(entry, struct table_watch, entry);
 
     if (failed != NULL && failed->code == Q_CLOSED) {
-        call_end_with(&c->call, failed);
+        c->done(c, failed);
     } else {
         look(c);
     }
@@ -49,7 +46,7 @@ static void on_entry(struct replica_wait *entry, const struct error *failed)
 /* True if this node lags in applying writes, and so would notice a table's change late. The watched query
  * must then be run again, so that the leader answers it. Checks at most once in BEHIND_CHECK_MS, and returns
  * false in between. */
-static bool check_behind(struct wait_call *c, const struct replica_role *role, uint64_t now)
+static bool check_behind(struct table_watch *c, const struct replica_role *role, uint64_t now)
 {
     struct replica_status status;
 
@@ -57,13 +54,13 @@ static bool check_behind(struct wait_call *c, const struct replica_role *role, u
         return false;
     }
     c->checked_ms = now;
-    replica_status(node_replica(c->call.node), &status);
+    replica_status(node_replica(c->call->node), &status);
     return role->left_behind || status.behind != NULL;
 }
 
-static void look(struct wait_call *c)
+static void look(struct table_watch *c)
 {
-    struct replica *replica = node_replica(c->call.node);
+    struct replica *replica = node_replica(c->call->node);
     uint64_t now = clock_ms();
     struct replica_role role;
 
@@ -71,26 +68,45 @@ static void look(struct wait_call *c)
     c->led_ms = role.leader != 0 && !role.fenced && !role.removed ? now : c->led_ms;
     c->again = c->again || check_behind(c, &role, now) || now - c->led_ms > REPLICA_LEADERLESS_MS ||
                (role.applied > c->wait.index && replica_touched(replica, &c->wait.tables, c->wait.index));
-    if ((c->again && now >= c->pause_until_ms) || now >= c->wait.until_ms || call_is_left(&c->call)) {
-        call_end(&c->call);
+    if ((c->again && now >= c->pause_until_ms) || now >= c->wait.until_ms || call_ends_wait(c->call) ||
+        (c->stops != NULL && atomic_load(c->stops))) {
+        c->done(c, NULL);
         return;
     }
     c->entry = (struct replica_wait){.index = role.applied + 1, .reached = on_entry};
     replica_wait(replica, &c->entry);
 }
 
+void table_watch_begin(struct table_watch *w)
+{
+    w->led_ms = w->checked_ms = clock_ms();
+    w->pause_until_ms = w->led_ms + w->wait.read_ms * PAUSE_TIMES;
+    look(w);
+}
+
+static void on_watched(struct table_watch *watch, const struct error *failed)
+{
+    call_end_with(watch->call, failed);
+}
+
 static void on_reader(struct replica_request *request, UNUSED const uint8_t *result, UNUSED size_t n)
 {
     struct wait_call *c = CONTAINER_OF(request, struct wait_call, request);
 
-    replica_read_tables(node_replica(c->call.node), c->query.data, c->query.len, &c->wait.tables);
+    replica_read_tables(node_replica(c->call.node), c->query.data, c->query.len, &c->watch.wait.tables);
 }
 
 /* Begins to wait for changes after the lookup of the query's tables. If the lookup failed with any error but
  * Q_CLOSED, the call waits for a change of any table. */
 static void on_tables(struct replica_request *request, const struct replica_answer *answer)
 {
-    on_entry(&CONTAINER_OF(request, struct wait_call, request)->entry, &answer->error);
+    struct wait_call *c = CONTAINER_OF(request, struct wait_call, request);
+
+    if (answer->error.code == Q_CLOSED) {
+        call_end_with(&c->call, &answer->error);
+    } else {
+        table_watch_begin(&c->watch);
+    }
 }
 
 static void wait_call_enter(struct loop_queue_item *visit)
@@ -98,7 +114,7 @@ static void wait_call_enter(struct loop_queue_item *visit)
     struct wait_call *c = CONTAINER_OF(visit, struct wait_call, call.visit);
 
     if (c->query.len == 0) {
-        look(c);
+        table_watch_begin(&c->watch);
         return;
     }
     c->request = (struct replica_request){.command = c->nothing.data,
@@ -114,7 +130,7 @@ static void wait_call_enter(struct loop_queue_item *visit)
  * of any table instead. */
 static void put_commands(struct wait_call *c, const char *sql)
 {
-    c->wait.tables = (struct touched_tables){.any = true};
+    c->watch.wait.tables = (struct touched_tables){.any = true};
     buf_init(&c->query, SIZE_MAX);
     buf_init(&c->nothing, SIZE_MAX);
     call_sql_put(&c->query, COMMAND_SQL_QUERY, sql, NULL, 0);
@@ -139,15 +155,13 @@ int table_wait(struct quorate *node, const struct call_limits *limits, const str
         return Q_NOMEM;
     }
     c->call.close = wait_call_close;
-    c->wait = *wait;
-    c->led_ms = c->checked_ms = now;
-    c->pause_until_ms = now + wait->read_ms * PAUSE_TIMES;
+    c->watch = (struct table_watch){.call = &c->call, .wait = *wait, .done = on_watched};
     if (wait->sql != NULL) {
         put_commands(c, wait->sql);
     }
     repeat_begin(&once, node, limits);
     int rv = call_wait(&c->call, e);
-    *ret_again = rv == 0 && c->again;
+    *ret_again = rv == 0 && c->watch.again;
     if (rv == Q_TIMEOUT && !call_is_cancelled()) {
         /* The wait for a table change timed out before the event loop answered. Report this as "no change",
          * not as an error. */

@@ -26,4 +26,19 @@ struct table_wait {
 [[nodiscard]] int table_wait(struct quorate *node, const struct call_limits *limits,
                              const struct table_wait *wait, bool *ret_again, struct error *e);
 
+/* The same wait as a step of a call, on the loop. WAIT has no SQL. The owner zeroes the private fields. */
+struct table_watch {
+    struct call *call;
+    struct table_wait wait;
+    const atomic_bool *stops; /* ends the wait early, as call_ends_wait() does; may be NULL */
+    /* Called once, perhaps inside table_watch_begin(). FAILED is NULL, or Q_CLOSED. */
+    void (*done)(struct table_watch *, const struct error *failed);
+    bool again; /* for DONE, as RET_AGAIN above */
+    /* Private. */
+    struct replica_wait entry;
+    uint64_t pause_until_ms, led_ms, checked_ms;
+};
+
+void table_watch_begin(struct table_watch *w);
+
 #endif

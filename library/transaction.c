@@ -1,11 +1,16 @@
 /* The open transactions of quorate.h. Each has its own stream (an SQL session, storage/command/stream.h),
- * which begins with BEGIN and is not used after the transaction has ended. */
+ * which begins with BEGIN and is not used after the transaction has ended.
+ *
+ * Each call has two halves: put_...() checks it and encodes its statements, and conclude_...() reads the
+ * reply. The blocking functions wait between them; a queue runs the second half before its callback. */
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cluster/attempts/stream_request_body.h"
+#include "library/call_options.h"
 #include "library/library.h"
+#include "library/queue.h"
 #include "library/stream_call.h"
 #include "storage/command/steps.h"
 #include "storage/command/unknown_outcome.h"
@@ -20,6 +25,15 @@ struct quorate_transaction {
     struct stream_loan loan;
     enum quorate_transaction_state state;
     int sqlite_code; /* SQLite's result code of the last call */
+    atomic_uint holders;    /* the program, and a queued call until its callback has returned */
+    atomic_bool is_pending; /* true from the submission of a queued call until its callback */
+    bool lacks_values;      /* true if the last SQL had more parameters than values */
+};
+
+/* What a request has got: its answer RAW if RV is 0, or else an error. */
+struct reply {
+    int rv;
+    struct call_result raw;
 };
 
 static struct steps no_steps(void)
@@ -27,18 +41,30 @@ static struct steps no_steps(void)
     return (struct steps){.bytes = {.max = STREAM_REQUEST_BYTES_MAX}};
 }
 
-/* Sends the encoded statements STEPS as one request, and frees them. Errors: those of stream_call_run(). */
-static int send_steps(struct quorate_transaction *t, struct steps *steps, bool commits,
-                      struct call_result *ret_raw, struct error *e)
+static struct stream_call_order order_of(struct quorate_transaction *t, const struct steps *steps,
+                                         bool commits)
 {
-    const struct stream_call_order order = {
+    return (struct stream_call_order){
         .steps = steps, .level = READ_LINEARIZABLE, .changes = commits, .loan = &t->loan};
+}
+
+/* Sends the encoded statements STEPS as one request, and waits. Errors: those of stream_call_run(). */
+static struct reply send_steps(struct quorate_transaction *t, const struct steps *steps, bool commits,
+                               struct error *e)
+{
+    const struct stream_call_order order = order_of(t, steps, commits);
     struct stream_reply reply = {.file = NULL};
     int rv = stream_call_run(t->node, &t->stream, &order, &reply, e);
 
-    buf_close(&steps->bytes);
-    *ret_raw = reply.outcomes;
-    return rv;
+    return (struct reply){.rv = rv, .raw = reply.outcomes};
+}
+
+static int check_idle(const struct quorate_transaction *t, struct error *e)
+{
+    return !atomic_load(&t->is_pending)
+               ? 0
+               : error_set(e, Q_INVALID,
+                           "a call of this transaction is pending: make the next in its callback");
 }
 
 /* Finds the result of the last statement that ran, in the encoded answer RAW. Errors: Q_SQL if that statement
@@ -71,23 +97,21 @@ static int transaction_fail(struct quorate_transaction *t, struct error *e)
     return (int)e->code;
 }
 
-/* Runs the statements STEPS in the transaction T, and closes STEPS. They must not include a COMMIT.
- * RET_RESULT may be NULL. */
-static int transaction_run(struct quorate_transaction *t, struct steps *steps,
-                           struct quorate_result **ret_result, struct error *e)
+/* Updates the transaction T after a request without a COMMIT, and frees its REPLY. RET_RESULT may be NULL. */
+static int conclude_steps(struct quorate_transaction *t, struct reply reply,
+                          struct quorate_result **ret_result, struct error *e)
 {
-    struct call_result raw = {.bytes = NULL};
+    struct call_result raw = reply.raw;
     struct outcome last;
-    int rv = send_steps(t, steps, false, &raw, e);
 
-    if (rv != 0) {
+    if (reply.rv != 0) {
         return transaction_fail(t, e);
     }
     if (t->stream.phase != STREAM_OPEN && t->state == QUORATE_TRANSACTION_OPEN) {
         t->state =
             t->stream.phase == STREAM_FAILED ? QUORATE_TRANSACTION_FAILED : QUORATE_TRANSACTION_ROLLED_BACK;
     }
-    rv = last_outcome(t, &raw, &last, e);
+    int rv = last_outcome(t, &raw, &last, e);
     if (rv == 0 && ret_result != NULL) {
         return library_result_of(&raw, &last, ret_result, e);
     }
@@ -106,7 +130,7 @@ static int check_flags(unsigned flags, struct error *e)
     const unsigned kind = flags & KIND_FLAGS;
 
     return (flags & ~keys) == kind && (kind & (kind - 1)) == 0 && (flags & keys) != keys
-               ? call_check(e)
+               ? 0
                : error_set(e, Q_INVALID,
                            "invalid flags %u: combine one of QUORATE_READ_ONLY, QUORATE_CONCURRENT, "
                            "QUORATE_DEFERRED and QUORATE_EXCLUSIVE with one of QUORATE_FOREIGN_KEYS_ON "
@@ -125,48 +149,55 @@ static const char *begin_sql(unsigned flags)
     }
 }
 
-static int begin(struct quorate *node, unsigned flags, struct quorate_transaction **ret_transaction,
-                 struct error *e)
+/* Makes a transaction, and appends its BEGIN to STEPS. Returns NULL and sets E on error. */
+static struct quorate_transaction *put_begin(struct quorate *node, unsigned flags, struct steps *steps,
+                                             struct error *e)
 {
+    if (check_flags(flags, e) != 0 || call_check_node(node, e) != 0) {
+        return NULL;
+    }
     struct quorate_transaction *t = calloc(1, sizeof *t);
 
     if (t == NULL) {
-        return error_set(e, Q_NOMEM, "out of memory for a transaction");
+        error_set(e, Q_NOMEM, "out of memory for a transaction");
+        return NULL;
     }
     node_hold(node);
     t->node = node;
+    atomic_init(&t->holders, 1);
     randombytes_buf(t->stream.id, sizeof t->stream.id);
     if ((flags & QUORATE_FOREIGN_KEYS_ON) != 0) {
         t->stream.settings.flags = STREAM_FOREIGN_KEYS_ON;
     } else if ((flags & QUORATE_FOREIGN_KEYS_OFF) != 0) {
         t->stream.settings.flags = STREAM_FOREIGN_KEYS_OFF;
     }
-    struct steps steps = no_steps();
-    steps_add_script(&steps, 0, cursor_of(begin_sql(flags), strlen(begin_sql(flags))));
-    if (transaction_run(t, &steps, NULL, e) != 0) {
-        e->code = (t->sqlite_code & OUTCOME_PRIMARY) == CODE_BUSY ? Q_BUSY : e->code;
-        quorate_transaction_free(t);
-        return (int)e->code;
+    steps_add_script(steps, 0, cursor_of(begin_sql(flags), strlen(begin_sql(flags))));
+    return t;
+}
+
+/* Returns T; or frees it, and returns NULL with the error in E. */
+static struct quorate_transaction *conclude_begin(struct quorate_transaction *t, struct reply reply,
+                                                  struct error *e)
+{
+    if (conclude_steps(t, reply, NULL, e) == 0) {
+        return t;
     }
-    *ret_transaction = t;
-    return 0;
+    e->code = (t->sqlite_code & OUTCOME_PRIMARY) == CODE_BUSY ? Q_BUSY : e->code;
+    quorate_transaction_free(t);
+    return NULL;
 }
 
 int quorate_begin(struct quorate *node, unsigned flags, struct quorate_transaction **ret_transaction,
                   struct quorate_error *error)
 {
     HOLD_NODE_UNTIL_RETURN(node);
+    struct steps steps = no_steps();
     struct error e;
-    int rv = check_flags(flags, &e);
+    struct quorate_transaction *t = call_check(&e) == 0 ? put_begin(node, flags, &steps, &e) : NULL;
 
-    *ret_transaction = NULL;
-    if (rv == 0) {
-        rv = call_check_node(node, &e);
-    }
-    if (rv == 0) {
-        rv = begin(node, flags, ret_transaction, &e);
-    }
-    return library_report(error, rv, &e);
+    *ret_transaction = t != NULL ? conclude_begin(t, send_steps(t, &steps, false, &e), &e) : NULL;
+    buf_close(&steps.bytes);
+    return *ret_transaction != NULL ? 0 : library_report(error, (int)e.code, &e);
 }
 
 /* ---- statements ---- */
@@ -185,17 +216,20 @@ static int check_not_ended(const struct quorate_transaction *t, struct error *e)
                      t->state == QUORATE_TRANSACTION_COMMITTED ? "it is committed" : "it was rolled back");
 }
 
-/* Appends a step for each statement of SQL. Each step runs only if the previous one has succeeded. */
-static void add_statements(struct steps *steps, const char *sql, const struct quorate_value *parameters,
+/* Appends a step for each statement of SQL. Each step runs only if the previous one has succeeded. Returns
+ * false if SQL has more parameters than COUNT. */
+static bool add_statements(struct steps *steps, const char *sql, const struct quorate_value *parameters,
                            size_t count)
 {
     struct sql_text script = sql_text_whole(sql), s;
     struct buf condition = {.max = SIZE_MAX};
+    bool has_values = true;
 
     for (size_t used = 0; sql_text_next(&script, &s);) {
         size_t wanted = sql_values_count(s.at, (size_t)(s.end - s.at));
         size_t given = wanted < count - used ? wanted : count - used;
 
+        has_values = has_values && given == wanted;
         steps_add(steps, 0, cursor_of(condition.data, condition.len), sql_text_bytes(s), (uint32_t)given);
         while (given-- > 0) {
             library_put_parameter(&steps->bytes, &parameters[used++]);
@@ -205,6 +239,7 @@ static void add_statements(struct steps *steps, const char *sql, const struct qu
         steps->bytes.failed = condition.failed != Q_OK ? condition.failed : steps->bytes.failed;
     }
     buf_close(&condition);
+    return has_values;
 }
 
 static int check_statements(const struct steps *steps, struct error *e)
@@ -227,6 +262,26 @@ static int check_statements(const struct steps *steps, struct error *e)
     return rv;
 }
 
+static int put_execute(struct quorate_transaction *t, const char *sql, const struct quorate_value *parameters,
+                       size_t count, struct steps *steps, struct error *e)
+{
+    TRY(check_idle(t, e));
+    t->sqlite_code = 0;
+    TRY(check_not_ended(t, e));
+    TRY(library_check_sql(sql, parameters, count, e));
+    t->lacks_values = !add_statements(steps, sql, parameters, count);
+    return check_statements(steps, e);
+}
+
+static int conclude_execute(struct quorate_transaction *t, struct reply reply,
+                            struct quorate_result **ret_result, struct error *e)
+{
+    int rv = conclude_steps(t, reply, ret_result, e);
+
+    return rv == Q_SQL && t->state != QUORATE_TRANSACTION_FAILED ? library_explain_sql(t->lacks_values, e)
+                                                                 : rv;
+}
+
 int quorate_transaction_execute(struct quorate_transaction *t, const char *sql,
                                 const struct quorate_value *parameters, size_t count,
                                 struct quorate_result **ret_result, struct quorate_error *error)
@@ -238,22 +293,11 @@ int quorate_transaction_execute(struct quorate_transaction *t, const char *sql,
     if (ret_result != NULL) {
         *ret_result = NULL;
     }
-    t->sqlite_code = 0;
     if (rv == 0) {
-        rv = check_not_ended(t, &e);
+        rv = put_execute(t, sql, parameters, count, &steps, &e);
     }
     if (rv == 0) {
-        rv = library_check_sql(sql, parameters, count, &e);
-    }
-    if (rv == 0) {
-        add_statements(&steps, sql, parameters, count);
-        rv = check_statements(&steps, &e);
-    }
-    if (rv == 0) {
-        rv = transaction_run(t, &steps, ret_result, &e);
-    }
-    if (rv == Q_SQL && t->state != QUORATE_TRANSACTION_FAILED) {
-        rv = library_explain_sql(sql, count, &e);
+        rv = conclude_execute(t, send_steps(t, &steps, false, &e), ret_result, &e);
     }
     buf_close(&steps.bytes);
     return library_report(error, rv, &e);
@@ -276,19 +320,30 @@ static int commit_unanswered(struct quorate_transaction *t, struct error *e)
     return is_repeat ? error_wrap(e, "the outcome of the commit is still unknown") : Q_UNKNOWN;
 }
 
-static int commit(struct quorate_transaction *t, struct error *e)
+/* Appends the COMMIT to STEPS, unless T is committed already. */
+static int put_commit(struct quorate_transaction *t, struct steps *steps, struct error *e)
 {
-    struct steps steps = no_steps();
-    struct call_result raw = {.bytes = NULL};
+    TRY(check_idle(t, e));
+    t->sqlite_code = 0;
+    if (t->state == QUORATE_TRANSACTION_COMMITTED) {
+        return 0;
+    }
+    if (t->state != QUORATE_TRANSACTION_UNKNOWN) {
+        TRY(check_not_ended(t, e));
+    }
+    steps_add(steps, 0, cursor_of(NULL, 0), cursor_of("COMMIT", strlen("COMMIT")), 0);
+    return 0;
+}
+
+static int conclude_commit(struct quorate_transaction *t, struct reply reply, struct error *e)
+{
     struct outcome outcome;
 
-    steps_add(&steps, 0, cursor_of(NULL, 0), cursor_of("COMMIT", strlen("COMMIT")), 0);
-    int rv = send_steps(t, &steps, true, &raw, e);
-    if (rv != 0) {
+    if (reply.rv != 0) {
         return commit_unanswered(t, e);
     }
-    rv = last_outcome(t, &raw, &outcome, e);
-    free(raw.bytes);
+    int rv = last_outcome(t, &reply.raw, &outcome, e);
+    free(reply.raw.bytes);
     if (rv == 0) {
         t->state = QUORATE_TRANSACTION_COMMITTED;
     } else {
@@ -299,16 +354,17 @@ static int commit(struct quorate_transaction *t, struct error *e)
 
 int quorate_commit(struct quorate_transaction *t, struct quorate_error *error)
 {
+    struct steps steps = no_steps();
     struct error e;
     int rv = call_check(&e);
 
-    t->sqlite_code = 0;
-    if (rv == 0 && t->state != QUORATE_TRANSACTION_COMMITTED) {
-        rv = t->state == QUORATE_TRANSACTION_UNKNOWN ? 0 : check_not_ended(t, &e);
-        if (rv == 0) {
-            rv = commit(t, &e);
-        }
+    if (rv == 0) {
+        rv = put_commit(t, &steps, &e);
     }
+    if (rv == 0 && t->state != QUORATE_TRANSACTION_COMMITTED) {
+        rv = conclude_commit(t, send_steps(t, &steps, true, &e), &e);
+    }
+    buf_close(&steps.bytes);
     return library_report(error, rv, &e);
 }
 
@@ -317,31 +373,45 @@ static void close_stream(struct quorate_transaction *t)
 {
     if (t->stream.phase != STREAM_AUTOCOMMIT) {
         stream_call_roll_back(t->node, &t->stream);
-        t->stream.phase = STREAM_AUTOCOMMIT;
     }
+}
+
+static int check_rollback(struct quorate_transaction *t, struct error *e)
+{
+    TRY(check_idle(t, e));
+    t->sqlite_code = 0;
+    if (t->state != QUORATE_TRANSACTION_COMMITTED && t->state != QUORATE_TRANSACTION_UNKNOWN) {
+        return 0;
+    }
+    check_not_ended(t, e);
+    e->code = t->state == QUORATE_TRANSACTION_UNKNOWN ? Q_UNKNOWN : e->code;
+    return (int)e->code;
+}
+
+static void conclude_rollback(struct quorate_transaction *t)
+{
+    t->stream.phase = STREAM_AUTOCOMMIT;
+    t->state = t->state == QUORATE_TRANSACTION_OPEN ? QUORATE_TRANSACTION_ROLLED_BACK : t->state;
 }
 
 int quorate_rollback(struct quorate_transaction *t, struct quorate_error *error)
 {
     struct error e;
+    int rv = call_check(&e);
 
-    t->sqlite_code = 0;
-    if (call_check(&e) != 0) {
-        return library_report(error, Q_INVALID, &e);
+    if (rv == 0) {
+        rv = check_rollback(t, &e);
     }
-    if (t->state == QUORATE_TRANSACTION_COMMITTED || t->state == QUORATE_TRANSACTION_UNKNOWN) {
-        check_not_ended(t, &e);
-        e.code = t->state == QUORATE_TRANSACTION_UNKNOWN ? Q_UNKNOWN : e.code;
-        return library_report(error, (int)e.code, &e);
+    if (rv == 0) {
+        close_stream(t);
+        conclude_rollback(t);
     }
-    close_stream(t);
-    t->state = t->state == QUORATE_TRANSACTION_OPEN ? QUORATE_TRANSACTION_ROLLED_BACK : t->state;
-    return 0;
+    return library_report(error, rv, &e);
 }
 
 void quorate_transaction_free(struct quorate_transaction *t)
 {
-    if (t == NULL) {
+    if (t == NULL || atomic_fetch_sub(&t->holders, 1) > 1) {
         return;
     }
     if (t->state == QUORATE_TRANSACTION_UNKNOWN) {
@@ -362,4 +432,197 @@ enum quorate_transaction_state quorate_transaction_get_state(const struct quorat
 int quorate_transaction_sqlite_code(const struct quorate_transaction *t)
 {
     return t->sqlite_code;
+}
+
+/* ---- through a queue ---- */
+
+/* Takes the reply from a queued CALL that has ended. Its error is in CALL. */
+static struct reply reply_of(struct call *call)
+{
+    struct quorate_transaction *t = call->subject;
+    struct stream_reply reply = {.file = NULL};
+    int rv = (int)call->error.code;
+
+    if (rv == 0) {
+        rv = stream_call_take_reply(call, &t->stream, &reply, &call->error);
+    }
+    return (struct reply){.rv = rv, .raw = reply.outcomes};
+}
+
+/* Runs the callback of CALL, and releases the call's reference to its transaction. */
+static void call_back(struct call *call, int rv, struct quorate_result *result)
+{
+    struct quorate_transaction *t = call->subject;
+
+    atomic_store(&t->is_pending, false);
+    queue_call_back(call, rv, result);
+    quorate_transaction_free(t);
+}
+
+static void finish_begin(struct call *call)
+{
+    struct quorate_transaction *const held = call->subject;
+    struct quorate_transaction *t = conclude_begin(held, reply_of(call), &call->error);
+    struct quorate_error error;
+
+    library_report(&error, t == NULL, &call->error);
+    atomic_store(&held->is_pending, false);
+    ((quorate_transaction_callback *)call->queued.done)(call->queued.ctx, t, t == NULL ? &error : NULL);
+    quorate_transaction_free(held);
+}
+
+static void finish_execute(struct call *call)
+{
+    struct quorate_result *result = NULL;
+    int rv = conclude_execute(call->subject, reply_of(call), &result, &call->error);
+
+    call_back(call, rv, result);
+}
+
+static void finish_commit(struct call *call)
+{
+    struct quorate_transaction *t = call->subject;
+
+    call_back(call,
+              t->state != QUORATE_TRANSACTION_COMMITTED ? conclude_commit(t, reply_of(call), &call->error)
+                                                        : 0,
+              NULL);
+}
+
+static void finish_rollback(struct call *call)
+{
+    conclude_rollback(call->subject);
+    call_back(call, 0, NULL);
+}
+
+static void end_at_once(struct loop_queue_item *visit)
+{
+    call_end(CONTAINER_OF(visit, struct call, visit));
+}
+
+/* Makes a call for a callback that needs no request. */
+static struct call *new_empty_call(const struct quorate_transaction *t, struct error *e)
+{
+    return call_new(sizeof(struct call), t->node, end_at_once, 0, e);
+}
+
+static struct call *new_request(struct quorate_transaction *t, const struct steps *steps, bool commits,
+                                struct error *e)
+{
+    struct stream_call_order order = order_of(t, steps, commits);
+
+    /* A queued statement never runs on the caller's thread. */
+    stream_loan_close(&t->loan);
+    order.loan = NULL;
+    return stream_call_make(t->node, &t->stream, &order, e);
+}
+
+/* Submits CALL for T. CALL is NULL if making it has failed with E. */
+static int push(struct quorate_queue *queue, struct quorate_transaction *t, struct call *call,
+                void (*finish)(struct call *), call_callback *done, void *ctx, struct error *e)
+{
+    if (call == NULL) {
+        return (int)e->code;
+    }
+    call->subject = t;
+    atomic_fetch_add(&t->holders, 1);
+    atomic_store(&t->is_pending, true);
+    int rv = queue_push(queue, call, finish, done, ctx, e);
+    if (rv != 0) {
+        atomic_store(&t->is_pending, false);
+        atomic_fetch_sub(&t->holders, 1);
+    }
+    return rv;
+}
+
+static int check_submit(const struct quorate_queue *queue, const struct quorate *node, bool has_callback,
+                        struct error *e)
+{
+    call_options_refuse_for_transaction();
+    TRY(queue_check(queue, has_callback, e));
+    return queue_check_node(queue, node, e);
+}
+
+int quorate_submit_begin(struct quorate_queue *queue, const struct quorate_call_options *options,
+                         unsigned flags, quorate_transaction_callback *done, void *ctx,
+                         struct quorate_error *error)
+{
+    QUEUE_OPTIONS_UNTIL_RETURN(options);
+    struct quorate *node = queue_node(queue);
+    struct steps steps = no_steps();
+    struct error e;
+    struct quorate_transaction *t =
+        check_submit(queue, node, done != NULL, &e) == 0 ? put_begin(node, flags, &steps, &e) : NULL;
+    int rv = t != NULL ? push(queue, t, new_request(t, &steps, false, &e), finish_begin,
+                              (call_callback *)done, ctx, &e)
+                       : (int)e.code;
+
+    if (rv != 0) {
+        quorate_transaction_free(t);
+    }
+    buf_close(&steps.bytes);
+    return library_report(error, rv, &e);
+}
+
+int quorate_submit_transaction_execute(struct quorate_queue *queue, struct quorate_transaction *t,
+                                       const struct quorate_call_options *options, const char *sql,
+                                       const struct quorate_value *parameters, size_t count,
+                                       quorate_callback *done, void *ctx, struct quorate_error *error)
+{
+    QUEUE_OPTIONS_UNTIL_RETURN(options);
+    struct steps steps = no_steps();
+    struct error e;
+    int rv = check_submit(queue, t->node, done != NULL, &e);
+
+    if (rv == 0) {
+        rv = put_execute(t, sql, parameters, count, &steps, &e);
+    }
+    if (rv == 0) {
+        rv =
+            push(queue, t, new_request(t, &steps, false, &e), finish_execute, (call_callback *)done, ctx, &e);
+    }
+    buf_close(&steps.bytes);
+    return library_report(error, rv, &e);
+}
+
+int quorate_submit_commit(struct quorate_queue *queue, struct quorate_transaction *t,
+                          const struct quorate_call_options *options, quorate_callback *done, void *ctx,
+                          struct quorate_error *error)
+{
+    QUEUE_OPTIONS_UNTIL_RETURN(options);
+    struct steps steps = no_steps();
+    struct error e;
+    int rv = check_submit(queue, t->node, done != NULL, &e);
+
+    if (rv == 0) {
+        rv = put_commit(t, &steps, &e);
+    }
+    if (rv == 0) {
+        struct call *call = t->state != QUORATE_TRANSACTION_COMMITTED ? new_request(t, &steps, true, &e)
+                                                                      : new_empty_call(t, &e);
+
+        rv = push(queue, t, call, finish_commit, (call_callback *)done, ctx, &e);
+    }
+    buf_close(&steps.bytes);
+    return library_report(error, rv, &e);
+}
+
+int quorate_submit_rollback(struct quorate_queue *queue, struct quorate_transaction *t,
+                            quorate_callback *done, void *ctx, struct quorate_error *error)
+{
+    QUEUE_OPTIONS_UNTIL_RETURN(NULL);
+    struct error e;
+    int rv = check_submit(queue, t->node, done != NULL, &e);
+
+    if (rv == 0) {
+        rv = check_rollback(t, &e);
+    }
+    if (rv == 0) {
+        struct call *call = t->stream.phase != STREAM_AUTOCOMMIT
+                                ? stream_call_make_rollback(t->node, &t->stream, &e)
+                                : new_empty_call(t, &e);
+
+        rv = push(queue, t, call, finish_rollback, (call_callback *)done, ctx, &e);
+    }
+    return library_report(error, rv, &e);
 }

@@ -525,6 +525,9 @@ static void close_interfaces(struct quorate *node)
 {
     directory_watch_stop(&node->directory_watch);
     last_start_end(&node->last_start);
+    if (node->api != NULL) {
+        service_stop(node->api); /* also ends the library's calls that wait for work */
+    }
     caller_reads_end(&node->caller_reads);
     caller_files_end(&node->caller_files);
     encryption_stop(node->encryption);
@@ -1236,6 +1239,11 @@ struct caller_files *node_caller_files(struct quorate *node)
 const struct options *node_options(const struct quorate *node)
 {
     return &node->options;
+}
+
+struct waiting *node_waiting(struct quorate *node)
+{
+    return node->api->waiting;
 }
 
 struct encryption *node_encryption(struct quorate *node)

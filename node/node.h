@@ -64,6 +64,8 @@ struct caller_files *node_caller_files(struct quorate *node);
 const struct options *node_options(const struct quorate *node);
 /* Returns the node's replica. Call it only on the event loop's thread. */
 struct replica *node_replica(struct quorate *node);
+/* Returns the requests that wait for a change (stores/waiting.h). Loop only. */
+struct waiting *node_waiting(struct quorate *node);
 /* Returns the state of the node's encryption. Call it only on the event loop's thread. */
 struct encryption *node_encryption(struct quorate *node);
 /* Returns the node's startup statistics, which the node owns. Call it only on the event loop's thread. */

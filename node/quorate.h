@@ -430,7 +430,11 @@ int quorate_query(struct quorate *node, enum quorate_level level, const char *sq
 /* Runs a built-in stored procedure, such as "queue.take", or one of your own, as one transaction. PARAMETERS
  * is a JSON object such as {"queue":"mail"}, an array of objects (one call for each), or NULL for no
  * parameters. The result has the rows of the last call. QUORATE_CONFLICT, QUORATE_NOT_FOUND, QUORATE_INVALID:
- * the procedure refused, and changed nothing. QUORATE_SQL: a statement failed. */
+ * the procedure refused, and changed nothing. QUORATE_SQL: a statement failed.
+ *
+ * To wait for a message, a task or a record, set wait_ms in struct quorate_call_options. An idle worker does
+ * not write to the Raft log: once queue.take, log.take or task.claim has found nothing, identical calls
+ * without an idempotency key are linearizable reads, until there is work. */
 int quorate_call(struct quorate *node, const char *procedure, const char *parameters,
                  struct quorate_result **ret_result, struct quorate_error *error);
 
@@ -583,6 +587,13 @@ struct quorate_call_options {
     uint64_t timeout_ms; /* the call's time limit, as in quorate_limit_calls() */
     /* The cancel flag, as in quorate_limit_calls(); must stay valid until the call has ended. */
     const volatile int *cancel;
+    /* Makes a call of a procedure wait up to this long for work, as ?wait= does in HTTP: a message
+     * (queue.take), a task (task.claim), a record (log.take, log.read), or whatever the procedure NAME.ready
+     * announces. The call ends with the first result that has rows; at the end of the wait with no rows, or
+     * with QUORATE_CONFLICT. The timeout applies to each attempt, and not to the wait. QUORATE_NO_LEADER ends
+     * a wait on a node that has lost its leader. It is for quorate_call_with(), quorate_submit_call(), and
+     * SQL that is one CALL; other SQL, keys and transactions refuse it with QUORATE_INVALID. */
+    uint64_t wait_ms;
 };
 
 /* These work like the functions without _with, but take the timeout, cancel flag and idempotency key from
@@ -724,8 +735,9 @@ typedef void quorate_callback(void *ctx, struct quorate_result *result, const st
 int quorate_queue_new(struct quorate *node, unsigned flags, size_t capacity, struct quorate_queue **ret_queue,
                       struct quorate_error *error);
 /* Waits until all calls have ended and their callbacks have run, and frees QUEUE. It may be called before or
- * after quorate_stop(). Submits to QUEUE from these callbacks fail with QUORATE_CLOSED. NULL is fine. Returns
- * 0, or QUORATE_INVALID if it is called in a callback. */
+ * after quorate_stop(). Calls that only wait, for work or for a change, are cancelled. Submits to QUEUE from
+ * these callbacks fail with QUORATE_CLOSED. NULL is fine. Returns 0, or QUORATE_INVALID if it is called in a
+ * callback. */
 int quorate_queue_free(struct quorate_queue *queue);
 /* Runs the callbacks of all calls that have ended, on this thread. If no call has ended, it waits up to
  * TIMEOUT_MS (0: not at all), then fails with QUORATE_TIMEOUT. QUORATE_INVALID: the queue has its own thread
@@ -777,6 +789,34 @@ int quorate_submit_kv_list(struct quorate_queue *queue, const struct quorate_cal
                            enum quorate_level level, const char *ns, const void *prefix, size_t prefix_len,
                            const void *after, size_t after_len, size_t limit, quorate_callback *done,
                            void *ctx, struct quorate_error *error);
+
+/* Open transactions through a queue. The callback of a begin gets the transaction, which you must free, or
+ * NULL and the error. Those of a commit and a rollback get a NULL result.
+ *
+ * A transaction has one call at a time (otherwise QUORATE_INVALID): submit the next in the callback, where
+ * you know whether the last one has failed. Between two calls it may also be used with the blocking
+ * functions. A submit that fails leaves it unchanged. quorate_transaction_free() does not block in a
+ * callback, nor while a call is pending: the rollback then follows in the background. In an ordered queue, do
+ * not submit other writes while a transaction is open, because they would wait for it, and it for them. */
+typedef void quorate_transaction_callback(void *ctx, struct quorate_transaction *transaction,
+                                          const struct quorate_error *error);
+int quorate_submit_begin(struct quorate_queue *queue, const struct quorate_call_options *options,
+                         unsigned flags, quorate_transaction_callback *done, void *ctx,
+                         struct quorate_error *error);
+int quorate_submit_transaction_execute(struct quorate_queue *queue, struct quorate_transaction *transaction,
+                                       const struct quorate_call_options *options, const char *sql,
+                                       const struct quorate_value *parameters, size_t count,
+                                       quorate_callback *done, void *ctx, struct quorate_error *error);
+int quorate_submit_commit(struct quorate_queue *queue, struct quorate_transaction *transaction,
+                          const struct quorate_call_options *options, quorate_callback *done, void *ctx,
+                          struct quorate_error *error);
+int quorate_submit_rollback(struct quorate_queue *queue, struct quorate_transaction *transaction,
+                            quorate_callback *done, void *ctx, struct quorate_error *error);
+/* quorate_member_change() through a queue; the result is NULL. Cancelling a committed change ends only the
+ * wait for it. */
+int quorate_submit_member_change(struct quorate_queue *queue, const struct quorate_call_options *options,
+                                 const struct quorate_member_change *change, uint64_t wait_ms,
+                                 quorate_callback *done, void *ctx, struct quorate_error *error);
 
 /* ---- Connections and statements, as in sqlite3.h ----
  *
@@ -1056,8 +1096,8 @@ void quorate_blob_close(struct quorate_blob *blob);
 
 /* Reads the changes of a table, of keys or of an event log, in order and without gaps, as /v1/follow does.
  * Positions are the same on all nodes: store the last position that you have processed, and continue after it
- * when you restart. The queues of queue.put have no positions, and cannot be followed; poll them with
- * queue.take. */
+ * when you restart. The queues of queue.put have no positions, and cannot be followed; call queue.take
+ * with wait_ms. */
 struct quorate_follower;
 
 enum quorate_source {
@@ -1085,7 +1125,16 @@ struct quorate_change {
      * an event log has "key" and "body". "large":true replaces a row of more than 1 MiB, or a value of more
      * than 768 KiB. */
     const char *json;
+    const char *op; /* "put", "delete", "append" or "reset" */
+    int large;      /* true if the row or the value is missing because of its size: read it yourself */
 };
+
+/* Returns a value of CHANGE, whose bytes are valid as long as CHANGE, and are followed by a NUL. NAME is a
+ * column of a table (a delete has only those of the primary key, or "rowid"); "key", "version" or "value" for
+ * a key; "key" or "body" for an event log. The type is QUORATE_NULL if there is no such value. The feed is
+ * JSON, so a blob in a row or an event log is base64 text, and a whole REAL in a row is an INTEGER, whose
+ * field `real` is set, too. */
+struct quorate_value quorate_change_value(const struct quorate_change *change, const char *name);
 
 /* Starts to follow the changes of NAME. FROM is the position of the first change to return. With
  * QUORATE_SOURCE_KEYS, PREFIX selects the keys that begin with it, and NULL selects all; with other sources
@@ -1101,8 +1150,22 @@ int quorate_follow_next(struct quorate_follower *follower, uint64_t timeout_ms,
                         const struct quorate_change **ret_change, struct quorate_error *error);
 /* Returns the value of FROM with which a later quorate_follow() continues where FOLLOWER is now. */
 uint64_t quorate_follow_position(const struct quorate_follower *follower);
-/* Frees FOLLOWER, which may be NULL. */
+/* Frees FOLLOWER, which may be NULL. A pending queued call on it is cancelled. */
 void quorate_follow_close(struct quorate_follower *follower);
+
+/* quorate_follow() and quorate_follow_next() through a queue. On failure, FOLLOWER or CHANGE is NULL. CHANGE
+ * is also NULL if there was none within TIMEOUT_MS. A follower has one call at a time (otherwise
+ * QUORATE_INVALID), so submit the next one at the end of the callback, when you are done with CHANGE. */
+typedef void quorate_follower_callback(void *ctx, struct quorate_follower *follower,
+                                       const struct quorate_error *error);
+typedef void quorate_change_callback(void *ctx, const struct quorate_change *change,
+                                     const struct quorate_error *error);
+int quorate_submit_follow(struct quorate_queue *queue, const struct quorate_call_options *options,
+                          enum quorate_source source, const char *name, const char *prefix, uint64_t from,
+                          quorate_follower_callback *done, void *ctx, struct quorate_error *error);
+int quorate_submit_follow_next(struct quorate_queue *queue, struct quorate_follower *follower,
+                               uint64_t timeout_ms, quorate_change_callback *done, void *ctx,
+                               struct quorate_error *error);
 
 /* quorate_dump() and quorate_backup() copy one state of the database, which has every write that was
  * acknowledged before the call. Writes continue meanwhile. *RET_INDEX gets the log index of that state;
@@ -1134,6 +1197,9 @@ int quorate_dump(struct quorate *node, const struct quorate_call_options *option
  * restore, or a start with empty disks, the backup goes to a subfolder of DIR (docs/run/backup.md). */
 int quorate_backup(struct quorate *node, const struct quorate_call_options *options, const char *dir,
                    uint64_t *ret_index, struct quorate_error *error);
+/* quorate_backup() through a queue. quorate_result_index() of the result is the backup's log index. */
+int quorate_submit_backup(struct quorate_queue *queue, const struct quorate_call_options *options,
+                          const char *dir, quorate_callback *done, void *ctx, struct quorate_error *error);
 
 #ifdef __cplusplus
 }

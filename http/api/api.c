@@ -8,7 +8,7 @@
 #include "base/percent.h"
 #include "base/utf8.h"
 #include "cluster/replica/replica_status.h"
-#include "http/api/waiting.h"
+#include "stores/waiting.h"
 
 void api_find_address(struct api *api)
 {

@@ -15,6 +15,7 @@
 #include "http/api/params.h"
 #include "http/api/refusal.h"
 #include "storage/command/command.h"
+#include "stores/work_wait.h"
 
 /* Bodies and write results of more bytes than this are processed on another thread: they would delay all
  * other requests on the loop. */
@@ -452,7 +453,7 @@ void exchange_wait(struct exchange *x, uint64_t due_us, void (*again)(struct exc
     }
     x->again = again;
     x->waiting.due_us = due_us;
-    x->waiting.wakes = 2;
+    x->waiting.wakes = WORK_WAKES;
     begin_waiting(x);
 }
 
@@ -580,8 +581,8 @@ static void on_done(struct replica_request *request, const struct replica_answer
     if (answer->replay == REPLAY_ANSWER) {
         http_set_header(x->http, "Idempotency-Replayed", "true");
     }
-    if (answer->error.code == Q_OK && !answer->logged) {
-        http_set_repeatable(x->http);
+    if (answer->error.code == Q_OK) {
+        http_set_repeatable(x->http, !answer->logged);
     }
     if (answer->error.code != Q_OK) {
         struct error why = answer->error;
@@ -650,7 +651,7 @@ static struct origin origin_of(struct exchange *x, char sender[COMMAND_SENDER_MA
 
     return (struct origin){
         .rights = account != NULL ? rights_of(x, account) : NULL,
-        .dry = params_dry_run(x->http),
+        .dry = x->is_dry || params_dry_run(x->http),
         .key = keyed ? http_header(x->http, "Idempotency-Key") : NULL,
         .method = http_method_name(x->http),
         .path = http_path(x->http),

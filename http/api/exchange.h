@@ -18,7 +18,7 @@
 #include "http/api/api.h"
 #include "http/api/etag.h"
 #include "http/api/overflow.h"
-#include "http/api/waiting.h"
+#include "stores/waiting.h"
 
 enum {
     EXCHANGE_MAGIC = 0x43414c31,
@@ -57,6 +57,7 @@ struct exchange {
      * command of the request carries the key. If `only_rows` is true, a result is cached under the key only
      * if it has rows, so a retry after an empty result runs the command again. */
     bool unkeyed, only_rows;
+    bool is_dry; /* true if this command is a dry run, although the client has not asked for one */
     const struct rights *own_rights; /* for SQL that the node has made; NULL: those of the account */
     struct error failed;             /* the error from parsing the request body or rendering the response */
     bool tags;          /* true if the ETag is a hash of the body; the callback RENDER may clear this */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "http/api/exchange.h"
 #include "http/api/params.h"
@@ -13,6 +14,7 @@
 #include "storage/stores/procedures.h"
 #include "storage/stores/stores.h"
 #include "stores/call_sql.h"
+#include "stores/work_wait.h"
 
 enum {
     EVENTS_RETRY_MS = 100, /* how long a client of server-sent events waits before it reconnects */
@@ -31,21 +33,10 @@ struct call_exchange {
     unsigned failed_at;  /* index of the statement that failed */
     bool adds_rule;      /* true if the called procedure is rule.add */
     uint64_t rows;       /* number of rows in the answer */
-    /* The called procedure's name. With the parameter `wait`, a call that finds nothing is repeated at the
-     * time that the companion procedure <name>.ready reports. */
-    char name[PROCEDURES_NAME_MAX + 1];
+    char name[PROCEDURES_NAME_MAX + 1]; /* of the called procedure */
     enum read_level level;
-    /* The time at which the request stops waiting for its procedure to return rows; 0 if it does not wait. */
-    uint64_t until_us;
-    /* True while the command calls the procedure's companion, <name>.ready, which returns the time at which
-     * the procedure will have work. */
-    bool asks;
-    /* Unix time at which a call of the procedure may next find work, as reported by its companion procedure
-     * <name>.ready; UINT64_MAX if unknown. */
-    uint64_t ready_ms;
-    /* True if the procedure is called because its companion <name>.ready has reported work. If the call finds
-     * none, the request pauses before it asks again. */
-    bool in_vain;
+    /* For a call that waits for work, or that needs no log entry if it finds none. */
+    struct work_wait wait;
 };
 
 /* ---- responses to procedure calls ---- */
@@ -232,30 +223,11 @@ static void call_api_finish(struct exchange *x, const struct replica_answer *ans
 
 /* ---- waiting until a call finds something ---- */
 
-/* A waiting request pauses this long if its procedure finds no work although the companion procedure
- * <name>.ready reported some. */
-enum { PAUSE_MS = 100 };
-
-/* Reads the result of the procedure NAME.ready: one Unix time, or NULL. */
 static int render_ready(struct exchange *x, const uint8_t *result, size_t n, struct error *)
 {
     struct call_exchange *c = (struct call_exchange *)x;
-    struct result_sql item;
-    struct cursor body;
-    struct error ignored;
 
-    /* The time at which the procedure will have work stays unknown, unless its companion procedure
-     * <name>.ready has returned one. */
-    c->ready_ms = UINT64_MAX;
-    (void)call_sql_open(result, n, &item, &body, &ignored);
-    if (item.item == RESULT_STATEMENT_ERROR) {
-        call_api_fail(c, &item);
-        return 0;
-    }
-    if (item.item == RESULT_ROWS && result_next_row(&body)) {
-        struct value v = value_get(&body);
-        c->ready_ms = v.type == VALUE_INTEGER ? (uint64_t)v.integer : UINT64_MAX;
-    }
+    work_wait_read_ready(&c->wait, result, n, &c->failed);
     return 0;
 }
 
@@ -267,70 +239,79 @@ static int put_call(struct exchange *x, struct error *e)
     const void *body = http_body(x->http, &n);
 
     c->adds_rule = stores_adds_rule(c->name, strlen(c->name));
-    snprintf(name, sizeof name, "%s%s", c->name, c->asks ? ".ready" : "");
+    snprintf(name, sizeof name, "%s%s", c->name, work_wait_asks(&c->wait) ? ".ready" : "");
     TRY(call_sql_put_json(name, body, n, &x->command, &c->several, e));
-    if (c->several && c->until_us != 0) {
+    if (c->several && c->wait.until_us != 0) {
         return error_set(e, Q_INVALID, "wait is for one call, not for an array of them");
     }
     return 0;
 }
 
-/* Submits the call of C's procedure. If ASKS is true, calls its companion <name>.ready instead, which returns
- * the time at which the procedure will have work. */
-static void call_api_submit(struct call_exchange *c, bool asks)
+/* Submits the current step of C: a call of its procedure, or of the companion <name>.ready. */
+static void call_api_submit(struct call_exchange *c)
 {
-    c->asks = asks;
+    const enum work_step step = c->wait.step;
+    const bool asks = work_wait_asks(&c->wait);
+
+    c->failed.code = Q_OK;
     c->x.unkeyed = asks;
+    c->x.is_dry = step == WORK_DRY_RUN;
     /* A call that waits for rows must not store an empty answer under its idempotency key, or each repetition
      * would get that empty answer. */
-    c->x.only_rows = c->until_us != 0;
+    c->x.only_rows = c->wait.until_us != 0;
     c->x.render = asks ? render_ready : render;
-    c->x.tags = !asks && !c->events;
-    c->x.records_tables = asks;
+    c->x.tags = step == WORK_CALL && !c->events;
+    c->x.records_tables = step == WORK_ASK;
     buf_clear(&c->x.command);
     buf_clear(&c->x.body);
-    exchange_set_level(&c->x, asks ? READ_NONE : c->level);
+    exchange_set_level(&c->x, step == WORK_CONFIRM ? READ_LINEARIZABLE : c->level);
+    if (step == WORK_ASK) {
+        exchange_set_level(&c->x, READ_NONE);
+    }
     exchange_parse_body(&c->x, put_call, exchange_submit_if);
 }
 
-/* Resumes a long-polling call: asks the companion procedure <name>.ready when there will be work. After the
- * deadline, calls the requested procedure one last time instead, and answers with its result. */
 static void look_again(struct exchange *x)
 {
     struct call_exchange *c = (struct call_exchange *)x;
-    call_api_submit(c, env_now_us(x->api->config.env) < c->until_us);
-}
 
-/* True if the procedure failed with a conflict, which may be temporary: for example, another worker still has
- * the lease on a task. A waiting request treats that like an empty result. */
-static bool can_pass(const struct error *failed)
-{
-    const struct call_refusal *refusal = call_sql_refusal(failed);
-
-    return refusal != NULL && refusal->code == Q_CONFLICT;
+    work_wait_wake(&c->wait);
+    call_api_submit(c);
 }
 
 static bool continues(struct exchange *x)
 {
     struct call_exchange *c = (struct call_exchange *)x;
-    struct env *env = x->api->config.env;
-    uint64_t now = env_now_us(env), wall_ms = env_wall_ms(env);
 
-    if (!c->asks && now < c->until_us && can_pass(&c->failed)) {
-        c->failed.code = Q_OK;
-    }
-    if (c->failed.code != Q_OK || c->until_us == 0 || (!c->asks && (c->rows > 0 || now >= c->until_us))) {
+    work_wait_next(&c->wait, &c->failed, c->rows > 0);
+    if (c->wait.step == WORK_RESPOND) {
         return false;
     }
-    bool is_ready = c->asks && c->ready_ms <= wall_ms, pauses = !c->asks && c->in_vain;
-    if (!pauses && (!c->asks || is_ready)) {
-        c->in_vain = is_ready;
-        call_api_submit(c, !c->asks);
-        return true;
+    if (c->wait.step == WORK_SLEEP) {
+        exchange_wait(x, c->wait.due_us, look_again);
+    } else {
+        call_api_submit(c);
     }
-    uint64_t wait_ms = pauses ? PAUSE_MS : c->ready_ms - wall_ms;
-    exchange_wait(x, wait_ms <= EXCHANGE_WAIT_MAX_S * UINT64_C(1000) ? now + wait_ms * 1000 : 0, look_again);
     return true;
+}
+
+static void call_api_begin(struct call_exchange *c)
+{
+    struct http_request *r = c->x.http;
+
+    c->wait.all = c->x.api->waiting;
+    if (work_wait_can_idle(c->name, strlen(c->name)) && http_header(r, "Idempotency-Key") == NULL &&
+        !params_dry_run(r)) {
+        size_t n;
+        const void *body = http_body(r, &n);
+
+        c->wait.idle_hash = XXH3_64bits_withSeed(body, n, XXH3_64bits(c->name, strlen(c->name)));
+    }
+    if (c->wait.until_us != 0 || c->wait.idle_hash != 0) {
+        c->x.continues = continues;
+    }
+    work_wait_begin(&c->wait);
+    call_api_submit(c);
 }
 
 /* Sets up long polling from the query parameter `wait`. With If-None-Match, a read-only procedure call waits
@@ -345,8 +326,7 @@ static int read_wait(struct call_exchange *c, struct error *e)
     if (rv != 0 || c->x.wait_until_us == 0 || http_header(c->x.http, "If-None-Match") != NULL) {
         return rv;
     }
-    c->until_us = c->x.wait_until_us;
-    c->x.continues = continues;
+    c->wait.until_us = c->x.wait_until_us;
     return 0;
 }
 
@@ -396,7 +376,7 @@ void call_api_call(void *ctx, struct http_request *r)
         exchange_refuse(&c->x, &e);
         return;
     }
-    call_api_submit(c, false);
+    call_api_begin(c);
 }
 
 /* Reads the request, and writes the parameters of changes.read to BODY as JSON. */
@@ -446,7 +426,7 @@ void call_api_changes(void *ctx, struct http_request *r)
     snprintf(c->name, sizeof c->name, "changes.read");
     c->changes = true;
     http_set_body(r, &body, NULL, NULL);
-    call_api_submit(c, false);
+    call_api_begin(c);
 }
 
 /* ---- the routes for retention rules ---- */

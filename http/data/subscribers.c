@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cluster/requests/origin.h"
-#include "http/api/waiting.h"
+#include "stores/waiting.h"
 
 enum { LINEARIZABLE_TIMEOUT_MS = 10000 };
 
@@ -336,7 +336,7 @@ static struct feed *feed_new(struct api *api, const struct follow_source *source
     feed->source = *source;
     feed->news = feed->catch_up = (struct feed_read){.feed = feed, .command = {.max = SIZE_MAX}};
     feed->waiting = (struct waiting_request){
-        .same = (uintptr_t)feed, .until_us = INT64_MAX, .is_feed = true, .woken = on_woken};
+        .same = (uintptr_t)feed, .until_us = INT64_MAX, .has_no_connection = true, .woken = on_woken};
     follow_page_tables(source, &feed->waiting.tables);
     list_init(&feed->parked);
     list_init(&feed->behind);

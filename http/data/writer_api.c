@@ -16,10 +16,10 @@
 #include "http/api/params.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
-#include "http/api/waiting.h"
 #include "http/server/connection.h"
 #include "stores/call_sql.h"
 #include "stores/file_writer.h"
+#include "stores/waiting.h"
 
 enum { NAME_BYTES_MAX = 64, COMMAND_BYTES_MAX = 4096, FIRST_PAUSE_MS = 50, ROUNDS = 7, TIMEOUT_MS = 1000 };
 

@@ -119,7 +119,7 @@ static void on_rendered(void *x, const struct error *failed)
         hrana_api_refuse(h, refusal_status(failed->code), failed);
     } else {
         if (!h->may_have_written) {
-            http_set_repeatable(h->x.http);
+            http_set_repeatable(h->x.http, true);
         }
         if (h->first_failure.code != Q_OK) {
             refusal_mark(h->x.http, &h->first_failure);

@@ -88,9 +88,9 @@ bool http_header_is_set(const struct http_request *r, const char *name)
     return find_line(r, name, &at) > 0;
 }
 
-void http_set_repeatable(struct http_request *r)
+void http_set_repeatable(struct http_request *r, bool is_repeatable)
 {
-    r->repeatable = true;
+    r->repeatable = is_repeatable;
 }
 
 void answer_date(char date[ANSWER_DATE_MAX])

@@ -74,9 +74,9 @@ void http_client_address(const struct http_request *r, char *p, size_t n);
 const struct tls_session *http_tls(const struct http_request *r);
 /* Whether the client is on this machine: it came over a loopback address or a Unix socket. */
 bool http_is_local(const struct http_request *r);
-/* Marks R as having changed nothing, whatever its method; GET and HEAD always count as such. If there is no
+/* Marks whether R has changed nothing, whatever its method; GET and HEAD always count as such. If there is no
  * memory for the answer, the server then sends 503, and the client may retry. */
-void http_set_repeatable(struct http_request *r);
+void http_set_repeatable(struct http_request *r, bool is_repeatable);
 /* True if R asks for server-sent events and its route offers them. Any status but 200 stops a browser's
  * EventSource permanently. So http_respond() turns a temporary failure (5xx) into a stream without events,
  * which tells the browser to reconnect. */

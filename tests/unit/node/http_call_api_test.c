@@ -1,6 +1,6 @@
 /* Calls whose requests to the replica are counted, held or failed. The rest is in
  * tests/sessions/route_call.session. */
-#include "http/api/waiting.h"
+#include "stores/waiting.h"
 #include "tests/unit/node/api_world.h"
 
 static struct reply call(struct api_world *w, const char *name, const char *parameters)

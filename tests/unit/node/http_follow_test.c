@@ -1,5 +1,5 @@
 /* Many clients of one source: streams (http/data/subscribers.h), and requests that are woken in turn. */
-#include "http/api/waiting.h"
+#include "stores/waiting.h"
 #include "tests/unit/node/api_world.h"
 
 static struct waiting_request requests[API_WORLD_WAITING_MAX], *woken[API_WORLD_WAITING_MAX];

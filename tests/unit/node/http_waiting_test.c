@@ -1,4 +1,4 @@
-#include "http/api/waiting.h"
+#include "stores/waiting.h"
 
 #include <unistd.h>
 

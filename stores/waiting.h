@@ -6,8 +6,8 @@
  * Requests that make the same read are grouped by a hash of that read. The first of a group repeats the read,
  * and the others do so only if its result has changed. After the repeated reads have ended, the module pauses
  * for four times their duration, which leaves most of the time to other requests. Threads: loop only. */
-#ifndef QUORATE_HTTP_API_WAITING_H
-#define QUORATE_HTTP_API_WAITING_H
+#ifndef QUORATE_STORES_WAITING_H
+#define QUORATE_STORES_WAITING_H
 
 #include "base/list.h"
 #include "base/metrics.h"
@@ -42,8 +42,8 @@ struct waiting_request {
      * that only one request can take, such as a queue's message. */
     unsigned wakes;
     bool any_age; /* true if the request reads at READ_NONE, and so needs no leader */
-    /* True for a read that subscribers to changes share (subscribers.h). It has no connection of its own. */
-    bool is_feed;
+    /* True for a call of the library, and for a read that subscribers to changes share. */
+    bool has_no_connection;
     struct touched_tables tables; /* the tables that the request reads */
     /* Called when the wait ends, never inside waiting_begin(). The owner must then call waiting_begin() or
      * waiting_end(), at once or later. */
@@ -82,5 +82,11 @@ void waiting_free(struct waiting *w);
 void waiting_end(struct waiting_request *r, bool changed);
 /* Wakes R soon with WAITING_OVER, if it waits. For use when its client has left. */
 void waiting_expire_now(struct waiting_request *r);
+
+struct env *waiting_env(const struct waiting *w);
+/* These remember whether the last call with HASH has found nothing (work_wait.h). HASH is not 0. W keeps
+ * about a thousand idle calls, and forgets the oldest. */
+void waiting_set_idle(struct waiting *w, uint64_t hash, bool is_idle);
+bool waiting_is_idle(const struct waiting *w, uint64_t hash);
 
 #endif

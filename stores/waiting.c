@@ -1,4 +1,4 @@
-#include "http/api/waiting.h"
+#include "stores/waiting.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -17,6 +17,8 @@ enum {
     READING_MAX = 16,
     WAITING_ALWAYS = 64, /* clients that may wait, however little memory is free */
 };
+
+enum { IDLE_SETS = 256, IDLE_WAYS = 8 };
 
 enum { WAITING, WOKEN, COUNTS };
 
@@ -73,6 +75,7 @@ struct waiting {
     unsigned all_reading; /* number of such reads, including those that earlier checks of tables began */
     uint64_t led_us;      /* the last time at which this node was seen to have a leader */
     struct metric metrics[COUNTS];
+    uint64_t idle[IDLE_SETS][IDLE_WAYS]; /* hashes of idle calls, the newest of a set first; 0: free */
 };
 
 /* ---- groups of waiting requests that make the same read ---- */
@@ -130,7 +133,7 @@ static void wake(struct waiting_request *r, enum waiting_why why)
 
     assert(r->waits);
     r->waits = r->is_expiring = false;
-    w->connections -= !r->is_feed;
+    w->connections -= !r->has_no_connection;
     metric_set(&w->metrics[WAITING], --w->count);
     metric_add(&w->metrics[WOKEN], why == WAITING_CHANGED);
     env_timer_stop(w->env, r->timer);
@@ -376,7 +379,7 @@ int waiting_begin(struct waiting *w, struct waiting_request *r, struct error *e)
     r->group = g;
     list_push(&g->requests, &r->link);
     r->waits = true;
-    w->connections += !r->is_feed;
+    w->connections += !r->has_no_connection;
     metric_set(&w->metrics[WAITING], ++w->count);
     bool due = r->due_us != 0 && r->due_us < r->until_us && (g->due == NULL || r->due_us < g->due->due_us);
     g->due = due ? r : g->due;
@@ -457,6 +460,46 @@ void waiting_expire_now(struct waiting_request *r)
         r->is_expiring = true;
         env_timer_start(r->all->env, r->timer, 0);
     }
+}
+
+/* ---- calls that have found nothing ---- */
+
+/* Returns the position of HASH in its set, or IDLE_WAYS. */
+static size_t find_idle(const struct waiting *w, uint64_t hash)
+{
+    size_t i = 0;
+
+    while (i < IDLE_WAYS && w->idle[hash % IDLE_SETS][i] != hash) {
+        i++;
+    }
+    return i;
+}
+
+bool waiting_is_idle(const struct waiting *w, uint64_t hash)
+{
+    return find_idle(w, hash) < IDLE_WAYS;
+}
+
+void waiting_set_idle(struct waiting *w, uint64_t hash, bool is_idle)
+{
+    uint64_t *set = w->idle[hash % IDLE_SETS];
+    size_t at = find_idle(w, hash);
+
+    assert(hash != 0);
+    if (is_idle) {
+        memmove(set + 1, set, (at < IDLE_WAYS ? at : IDLE_WAYS - 1) * sizeof *set);
+        set[0] = hash;
+    } else if (at < IDLE_WAYS) {
+        memmove(set + at, set + at + 1, (IDLE_WAYS - 1 - at) * sizeof *set);
+        set[IDLE_WAYS - 1] = 0;
+    }
+}
+
+/* ---- starting and stopping ---- */
+
+struct env *waiting_env(const struct waiting *w)
+{
+    return w->env;
 }
 
 struct waiting *waiting_new(struct env *env, struct replica *replica, unsigned max, struct metrics *metrics)

@@ -1,0 +1,106 @@
+#include "stores/work_wait.h"
+
+#include <assert.h>
+
+#include "stores/call_sql.h"
+
+/* The pause after a call has found no work, although the companion had reported some. */
+enum { PAUSE_MS = 100 };
+
+/* A time that is further away than this stands for "never". */
+constexpr uint64_t DUE_MS_MAX = UINT64_C(1) << 40;
+
+bool work_wait_can_idle(const char *name, size_t n)
+{
+    const struct cursor text = cursor_of(name, n);
+
+    return cursor_is(&text, "queue.take") || cursor_is(&text, "log.take") || cursor_is(&text, "task.claim");
+}
+
+void work_wait_read_ready(struct work_wait *w, const uint8_t *result, size_t n, struct error *failed)
+{
+    struct result_sql item;
+    struct cursor body;
+    struct error ignored;
+
+    w->ready_ms = UINT64_MAX;
+    (void)call_sql_open(result, n, &item, &body, &ignored);
+    if (item.item == RESULT_STATEMENT_ERROR) {
+        statement_error(failed, item.text);
+    } else if (item.item == RESULT_ROWS && result_next_row(&body)) {
+        struct value v = value_get(&body);
+
+        w->ready_ms = v.type == VALUE_INTEGER ? (uint64_t)v.integer : UINT64_MAX;
+    }
+}
+
+static bool has_time_left(const struct work_wait *w)
+{
+    return env_now_us(waiting_env(w->all)) < w->until_us;
+}
+
+void work_wait_begin(struct work_wait *w)
+{
+    w->step = w->idle_hash != 0 && waiting_is_idle(w->all, w->idle_hash) ? WORK_CONFIRM : WORK_CALL;
+}
+
+void work_wait_wake(struct work_wait *w)
+{
+    assert(w->step == WORK_SLEEP);
+    if (has_time_left(w)) {
+        w->step = WORK_ASK;
+    } else {
+        work_wait_begin(w);
+    }
+}
+
+static enum work_step sleep_for(struct work_wait *w, uint64_t ms)
+{
+    w->due_us = ms <= DUE_MS_MAX ? env_now_us(waiting_env(w->all)) + ms * 1000 : 0;
+    return WORK_SLEEP;
+}
+
+/* True for a conflict, which may be temporary: for example, another worker still has the lease on a task. It
+ * counts as an empty result. */
+static bool can_pass(const struct error *failed)
+{
+    const struct call_refusal *refusal = call_sql_refusal(failed);
+
+    return refusal != NULL && refusal->code == Q_CONFLICT;
+}
+
+static enum work_step after_procedure(struct work_wait *w, const struct error *failed, bool has_rows)
+{
+    bool is_empty = failed->code == Q_OK ? !has_rows : can_pass(failed);
+
+    if (w->step == WORK_DRY_RUN && !is_empty) {
+        return WORK_CALL;
+    }
+    if (w->idle_hash != 0) {
+        waiting_set_idle(w->all, w->idle_hash, is_empty);
+    }
+    if (!is_empty || !has_time_left(w)) {
+        return WORK_RESPOND;
+    }
+    return w->was_promised ? sleep_for(w, PAUSE_MS) : WORK_ASK;
+}
+
+static enum work_step after_companion(struct work_wait *w, const struct error *failed)
+{
+    uint64_t wall_ms = env_wall_ms(waiting_env(w->all));
+
+    if (w->step == WORK_CONFIRM) {
+        return failed->code != Q_OK || w->ready_ms <= wall_ms ? WORK_CALL : WORK_DRY_RUN;
+    }
+    if (failed->code != Q_OK) {
+        return WORK_RESPOND;
+    }
+    w->was_promised = w->ready_ms <= wall_ms;
+    return w->was_promised ? WORK_CALL : sleep_for(w, w->ready_ms - wall_ms);
+}
+
+void work_wait_next(struct work_wait *w, const struct error *failed, bool has_rows)
+{
+    assert(w->step != WORK_SLEEP && w->step != WORK_RESPOND);
+    w->step = work_wait_asks(w) ? after_companion(w, failed) : after_procedure(w, failed, has_rows);
+}
