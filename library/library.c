@@ -43,6 +43,7 @@ SAME_CODE(QUORATE_MEMBER_PROMOTE, REPLICA_PROMOTE);
 SAME_CODE(QUORATE_MEMBER_DEMOTE, REPLICA_DEMOTE);
 SAME_CODE(QUORATE_MEMBER_MOVE, REPLICA_MOVE);
 SAME_CODE(QUORATE_MEMBER_REPLACE, REPLICA_REPLACE);
+SAME_CODE(QUORATE_MEMBER_AUTO, REPLICA_AUTO);
 static_assert(sizeof((struct quorate_error *)0)->text == ERROR_TEXT_MAX,
               "the public text is the internal one");
 
@@ -395,6 +396,8 @@ static void library_tell(struct told *t)
             .leads = m->id == from->leader,
             .reachable = m->reachable || m->id == from->id,
             .disk_full = m->disk_full,
+            .zone = m->zone,
+            .pinned = m->wanted == MEMBER_VOTER || m->wanted == MEMBER_STANDBY,
         };
         t->pointers[i] = &t->members[i];
     }
@@ -440,7 +443,7 @@ static int read_change(const struct quorate_member_change *change, struct replic
     bool needs_address = change->verb == QUORATE_MEMBER_ADD || change->verb == QUORATE_MEMBER_MOVE;
     const char *address = change->address != NULL ? change->address : "";
 
-    if ((unsigned)change->verb > QUORATE_MEMBER_REPLACE) {
+    if ((unsigned)change->verb > QUORATE_MEMBER_AUTO) {
         return error_set(e, Q_INVALID, "unknown member action %d", (int)change->verb);
     }
     if (change->id == 0 || change->id > INT64_MAX) {
@@ -510,6 +513,15 @@ int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *er
     HOLD_NODE_UNTIL_RETURN(node);
     struct error e;
     return library_report(error, call_transfer(node, to, &e), &e);
+}
+
+int quorate_handover(struct quorate *node, uint64_t wait_ms, struct quorate_error *error)
+{
+    HOLD_NODE_UNTIL_RETURN(node);
+    struct error e;
+    int rv = call_change(node, &(struct replica_change){.verb = REPLICA_HANDOVER}, wait_ms, &e);
+
+    return report_with_options(error, rv, &e);
 }
 
 int quorate_end_write(struct quorate *node, uint64_t id, struct quorate_error *error)

@@ -186,6 +186,9 @@ static void put_ask(const struct joining_config *config, uint64_t incarnation, s
     ask->replaces = config->settings->replaces;
     snprintf(ask->address, sizeof ask->address, "%s", r->advertise);
     join_ask_set_command_version(ask, COMMAND_VERSION_MAX);
+    if (r->rejoins) {
+        join_ask_set_rejoins(ask);
+    }
     snprintf(ask->cluster_name, sizeof ask->cluster_name, "%s", r->cluster_name);
     snprintf(ask->semantics, sizeof ask->semantics, "%s", semantics);
 }

@@ -420,6 +420,14 @@ static void trust_directory(void *ctx)
     }
 }
 
+static void on_rejoined(void *ctx)
+{
+    struct quorate *node = node_of(ctx);
+
+    node->settings.replica.id = replica_id(node->replica);
+    api_find_address(node->api);
+}
+
 /* Sets up the encryption of the data directory. Checks first for a running restore, which holds the
  * directory's lock, because restoring_check() gives a better message than the failed lock. */
 static int open_encryption(struct quorate *node, struct error *e)
@@ -467,6 +475,7 @@ static int open_replica(struct quorate *node, struct error *e)
     config.would_bootstrap = would_bootstrap;
     config.is_copy = node->is_directory_copy;
     config.copy_checked = trust_directory;
+    config.rejoined = on_rejoined;
     config.ctx = node;
     int rv = replica_open(&config, &node->replica, e);
     if (config.is_copy) {

@@ -210,12 +210,13 @@ struct quorate;
  * QUORATE_MISMATCH: the directory belongs to another cluster or version. */
 int quorate_start(const struct quorate_options *options, struct quorate **ret_node,
                   struct quorate_error *error);
-/* Transfers leadership, makes everything durable, ends the threads and frees NODE. Pending calls of other
- * threads and of queues end first, with their result, QUORATE_CLOSED or QUORATE_UNKNOWN. Results,
- * transactions and queues stay valid, and you must still free them. NODE may be NULL. It does not wait for a
- * thread that hangs on the backup directory; that thread ends and frees its resources when the directory
- * responds. With an object store, that thread may still be in libcurl. exit() would then free libraries that
- * the thread is using; _exit() is safe.
+/* Hands over leadership, and its vote if a healthy standby exists (see quorate_handover(); the vote adds at
+ * most 2 s). Makes everything durable, ends the threads and frees NODE. Pending calls of other threads and of
+ * queues end first, with their result, QUORATE_CLOSED or QUORATE_UNKNOWN. Results, transactions and queues
+ * stay valid, and you must still free them. NODE may be NULL. It does not wait for a thread that hangs on the
+ * backup directory; that thread ends and frees its resources when the directory responds. With an object
+ * store, that thread may still be in libcurl. exit() would then free libraries that the thread is using;
+ * _exit() is safe.
  *
  * No call on NODE may begin after quorate_stop() has begun, unless a connection (quorate_db_open()) or a
  * queue of NODE is still open. That keeps NODE allocated: a late call that needs the running node fails with
@@ -262,6 +263,8 @@ struct quorate_member {
     int votes, leads;
     int reachable; /* true if this node can reach the member */
     int disk_full;
+    const char *zone; /* the member's option zone; "" if it has none, or is not reachable */
+    int pinned;       /* true if a membership change has fixed its role; see QUORATE_MEMBER_AUTO */
 };
 
 /* A write or a migration that takes long on the leader. Later versions may add fields at the end. */
@@ -328,12 +331,13 @@ void quorate_status_free(struct quorate_status *status);
 enum quorate_member_verb {
     QUORATE_MEMBER_ADD = 0,     /* allows node ID at ADDRESS to join */
     QUORATE_MEMBER_REMOVE = 1,  /* removes member ID permanently; a leader first transfers leadership */
-    QUORATE_MEMBER_PROMOTE = 2, /* makes standby ID a voter */
-    QUORATE_MEMBER_DEMOTE = 3,  /* makes voter ID a standby */
+    QUORATE_MEMBER_PROMOTE = 2, /* makes member ID a voter, and pins that role */
+    QUORATE_MEMBER_DEMOTE = 3,  /* makes member ID a standby, and pins that role */
     QUORATE_MEMBER_MOVE = 4,    /* sets a new ADDRESS for member ID; refused if that member still answers */
     /* The standby `with` replaces member `id`. If `id` is dead, `with` may be 0: the next node that joins
      * then replaces it. */
-    QUORATE_MEMBER_REPLACE = 5
+    QUORATE_MEMBER_REPLACE = 5,
+    QUORATE_MEMBER_AUTO = 6 /* unpins the role of member ID, so that the cluster may move its vote */
 };
 
 struct quorate_member_change {
@@ -351,6 +355,12 @@ int quorate_member_change(struct quorate *node, const struct quorate_member_chan
  * has begun, or if TO already leads. QUORATE_CONFLICT: that member does not answer. QUORATE_NOT_FOUND: there
  * is no such member, or no other voter. */
 int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *error);
+/* Hands over this node's leadership, and its vote to a healthy standby; the node keeps running. In a cluster
+ * without a standby it keeps its vote. quorate_stop() does the same by itself, but never fails. If WAIT_MS is
+ * 0, returns when the handover has begun; otherwise when both have moved. QUORATE_CONFLICT: the vote is
+ * pinned, or a voter or the standby is down; nothing has moved. QUORATE_NOT_FOUND: there is no other voter.
+ * QUORATE_TIMEOUT: it was not complete after WAIT_MS; the node tries for 30 s in all. */
+int quorate_handover(struct quorate *node, uint64_t wait_ms, struct quorate_error *error);
 /* Aborts a long-running write, as `quorate write end` does. ID comes from the list of these writes in struct
  * quorate_status. The write changes nothing, and its client gets an error. QUORATE_NOT_FOUND: there is no
  * such write. QUORATE_CONFLICT: it is already in the Raft log, and every node completes it. */

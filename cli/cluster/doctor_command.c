@@ -54,13 +54,43 @@ static void ask_told(struct doctor *d, const struct node_view *view, struct doct
     json_decref(root);
 }
 
-/* Reports if the cluster has more voters than LEADER's option `voters` specifies. Members that an operator
- * has promoted are not counted. */
+static bool is_voter(const json_t *member)
+{
+    return strcmp(answer_text(member, "role"), "voter") == 0;
+}
+
+/* Reports the zone of MEMBER if it has half of the voters or more, and is not the only zone. */
+static bool report_zone(struct doctor *d, const json_t *members, const json_t *member)
+{
+    const char *zone = answer_text(member, "zone");
+    unsigned voters = 0, in_zone = 0;
+    bool has_other_zone = false;
+    json_t *other;
+    size_t i;
+
+    json_array_foreach(members, i, other)
+    {
+        bool is_same = strcmp(answer_text(other, "zone"), zone) == 0;
+
+        voters += is_voter(other);
+        in_zone += is_voter(other) && is_same;
+        has_other_zone = has_other_zone || (!is_same && answer_text(other, "zone")[0] != '\0');
+    }
+    bool is_crowded = zone[0] != '\0' && has_other_zone && in_zone > 1 && 2 * in_zone >= voters;
+    if (is_crowded) {
+        add(d, DOCTOR_ZONES, 0, NULL, "zone %s has %u of the %u voters", zone, in_zone, voters);
+    }
+    return is_crowded;
+}
+
+/* Reports a crowded zone, and if the cluster has more voters than LEADER's option `voters` specifies. Members
+ * that an operator has promoted are not counted. */
 static void ask_voters(struct doctor *d, const struct doctor_node *leader)
 {
     json_t *roster = NULL, *member;
     struct error ignored;
     uint64_t count = 0;
+    bool has_reported_zone = false;
     size_t i;
 
     if (answer_probe(d->client, leader->url, "GET", "/v1/cluster/members", CLUSTER_VIEW_PROBE_MS, &roster,
@@ -69,8 +99,8 @@ static void ask_voters(struct doctor *d, const struct doctor_node *leader)
     }
     json_array_foreach(json_object_get(roster, "members"), i, member)
     {
-        count += strcmp(answer_text(member, "role"), "voter") == 0 &&
-                 strcmp(answer_text(member, "state"), "auto") == 0;
+        count += is_voter(member) && strcmp(answer_text(member, "state"), "auto") == 0;
+        has_reported_zone = has_reported_zone || report_zone(d, json_object_get(roster, "members"), member);
     }
     uint64_t wanted = answer_number(roster, "voters");
     if (wanted != 0 && count > wanted) {

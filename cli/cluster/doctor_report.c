@@ -62,6 +62,8 @@ static const struct {
     [DOCTOR_VOTERS] = {"voters",
                        "writes need a majority of all voters, and a restore makes each standby a voter",
                        "quorate member demote ID; if all are to vote, raise voters on all nodes"},
+    [DOCTOR_ZONES] = {"zones", "the loss of that zone stops all writes",
+                      "run members in three zones, and unpin their roles: quorate member auto ID"},
     [DOCTOR_CONDITION] = {"condition"},
 };
 

@@ -41,13 +41,20 @@ static bool is_removed(const json_t *member)
     return strcmp(answer_text(member, "state"), "removed") == 0;
 }
 
+#define ROSTER_COLUMNS ">id|role|wanted|leader|>behind|reachable|peers|http"
+
 static int print_roster(const json_t *roster, struct error *e)
 {
+    bool has_zones = false;
     struct table t;
     json_t *m;
     size_t i;
 
-    table_begin(&t, ">id|role|wanted|leader|>behind|reachable|peers|http");
+    json_array_foreach(json_object_get(roster, "members"), i, m)
+    {
+        has_zones = has_zones || answer_text(m, "zone")[0] != 0;
+    }
+    table_begin(&t, has_zones ? ROSTER_COLUMNS "|zone" : ROSTER_COLUMNS);
     json_array_foreach(json_object_get(roster, "members"), i, m)
     {
         bool removed = is_removed(m), counted = json_is_integer(json_object_get(m, "lag"));
@@ -64,6 +71,9 @@ static int print_roster(const json_t *roster, struct error *e)
         }
         table_add(&t, answer_text(m, "address"));
         table_add(&t, answer_text(m, "api_address"));
+        if (has_zones) {
+            table_add(&t, answer_text(m, "zone"));
+        }
     }
     int rv = table_end(&t, e);
     if (rv == 0 && answer_text(roster, "waiting")[0] != 0) {
@@ -300,6 +310,7 @@ static const struct {
 } changes[] = {
     {"promote", "it is a voter now", false},
     {"demote", "it is a standby now, and does not vote", false},
+    {"auto", "its role is not pinned any more", false},
     {"move", "the other members connect to its new address from now on", false},
     {"remove", "it is removed: its directory can be deleted", true},
     {"replace", "the old member is removed, and the new one has its place", true},
@@ -355,9 +366,37 @@ static int transfer(const struct args *a, struct client *client, struct error *e
                 : answer_tell(a, root, "leadership is being handed over");
 }
 
+static int hand_over(const struct args *a, struct client *client, struct error *e)
+{
+    bool wait = !args_flag(a, "no-wait");
+    char target[TARGET_MAX];
+    const struct client_request request = {
+        .method = "POST", .target = target, .body = "", .policy = CLIENT_REPEATABLE, .own_time = true};
+    uint64_t id, timeout_ms = (uint64_t)args_number(a, "timeout");
+    json_t *root;
+
+    if (read_id(a->words[0], &id, e) != 0) {
+        return OUTCOME_USAGE;
+    }
+    snprintf(target, sizeof target, "/v1/cluster/members/%" PRIu64 "/handover?timeout=%" PRIu64 "ms%s", id,
+             timeout_ms > 1 ? timeout_ms / 2 : 1, wait ? "&wait" : "");
+    TRY(answer_fetch(client, &request, &root, e));
+    if (!wait) {
+        return answer_tell(a, root, "member %" PRIu64 " is handing over", id);
+    }
+    if (!answer_flag(root, "done")) {
+        json_decref(root);
+        return error_set(e, Q_TIMEOUT,
+                         "member %" PRIu64 " has not handed over yet: quorate member list shows its role",
+                         id);
+    }
+    return answer_tell(a, root, "member %" PRIu64 " does not lead, and %s", id,
+                       answer_flag(root, "keeps_role") ? "keeps its role" : "is a standby now");
+}
+
 const struct command member_commands[] = {
     {"member list", "", "list the members and their roles",
-     "wanted is the member's target role (auto: voter if there are too few, else standby). behind is\n"
+     "wanted is the member's target role (auto: the cluster chooses; others are pinned). behind is\n"
      "the number of log entries that it lacks. (under way) means that the change is in progress.\n",
      COMMAND_OPTIONS(list_options), .ask = member_command_list},
     {"member add", "ID ADDRESS", "let a new machine join with this id",
@@ -368,12 +407,19 @@ const struct command member_commands[] = {
      "leadership. If the others could not continue without the member, the command is refused and says\n"
      "what to do.\n",
      COMMAND_OPTIONS(change_options), .words_min = 1, .how = "remove", .ask = change_member},
-    {"member promote", "ID", "make a standby a voter",
+    {"member promote", "ID", "make a member a voter, and pin that role",
      "There may be more voters than --voters says. A cluster with one voter needs two more: promote both.\n",
      COMMAND_OPTIONS(change_options), .words_min = 1, .how = "promote", .ask = change_member},
-    {"member demote", "ID", "make a voter a standby",
+    {"member demote", "ID", "make a member a standby, and pin that role",
      "It keeps its copy of the database and does not vote any more.\n", COMMAND_OPTIONS(change_options),
      .words_min = 1, .how = "demote", .ask = change_member},
+    {"member auto", "ID", "unpin the role of a member",
+     "The cluster then moves its vote as needed: when a voter stops or stays silent, and between zones.\n",
+     COMMAND_OPTIONS(change_options), .words_min = 1, .how = "auto", .ask = change_member},
+    {"member handover", "ID", "let a member hand over leadership and its vote",
+     "A healthy standby takes the vote; in a cluster without one, only leadership moves. A node that\n"
+     "stops does this by itself.\n",
+     COMMAND_OPTIONS(transfer_options), .words_min = 1, .ask = hand_over},
     {"member transfer", "[ID]", "transfer leadership to another member",
      "Without ID, the most up-to-date member leads. A node that the option preferred-leader names\n"
      "takes leadership back after 10 minutes, or after its restart.\n",

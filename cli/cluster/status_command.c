@@ -356,6 +356,30 @@ static void print_notes(const struct node_view *n)
     print_snapshot_transfer(n);
 }
 
+/* Prints the zones that the leader knows, and what a change of the voters waits for. */
+static void print_votes(const struct cluster_view *view)
+{
+    const struct node_view *leader = cluster_view_leader(view);
+    const json_t *own = leader != NULL ? leader->own : NULL;
+    unsigned zones = 0;
+    json_t *member;
+    size_t i;
+
+    json_array_foreach(json_object_get(own, "members"), i, member)
+    {
+        if (answer_text(member, "zone")[0] != '\0') {
+            printf("%s%" PRIu64 "=%s", zones++ == 0 ? "zones: " : ", ", answer_number(member, "id"),
+                   answer_text(member, "zone"));
+        }
+    }
+    if (zones > 0) {
+        printf("\n");
+    }
+    if (answer_text(own, "members_waiting")[0] != '\0') {
+        printf("waiting: %s\n", answer_text(own, "members_waiting"));
+    }
+}
+
 static int print_table(const struct cluster_view *view, struct error *e)
 {
     bool refused = false;
@@ -372,6 +396,7 @@ static int print_table(const struct cluster_view *view, struct error *e)
     print_backup_folder(view);
     print_time_zone(view);
     print_preferred_leader(view);
+    print_votes(view);
     for (unsigned i = 0; i < view->count; i++) {
         print_notes(&view->nodes[i]);
         refused |= view->nodes[i].refused;

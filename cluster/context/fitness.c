@@ -1,6 +1,7 @@
 #include "cluster/context/fitness.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "cluster/context/handover.h"
 #include "cluster/directory/members.h"
@@ -10,7 +11,7 @@ enum {
     LAGS_AT = 5,
     MEMORY_AT = 6,
     TABLE_AT = 14,
-    TAIL_BYTES = 11, /* after the table */
+    TAIL_BYTES = 17 + REPLICA_ZONE_MAX, /* after the table */
     LAG_MS = 500,
     /* Disks that hang on the same entry are found within this time, so none of them is taken for fit. */
     HANG_SPREAD_MS = 500,
@@ -62,15 +63,32 @@ const struct member_fitness *fitness_announced(const struct fitness *f, uint64_t
     return id != 0 && i < PEERS_MAX && peers_connected(f->context->peers, id) ? &f->members[i] : NULL;
 }
 
+const struct member_fitness *fitness_member(const struct fitness *f, uint64_t id)
+{
+    return id == f->context->id ? &f->own : fitness_announced(f, id);
+}
+
 unsigned fitness_of(const struct fitness *f, uint64_t id)
 {
-    const struct member_fitness *m = id == f->context->id ? &f->own : fitness_announced(f, id);
+    const struct member_fitness *m = fitness_member(f, id);
 
     return m != NULL ? m->reasons : 0;
 }
 
+const char *fitness_zone(const struct fitness *f, uint64_t id)
+{
+    const struct member_fitness *m = fitness_announced(f, id);
+
+    if (id == f->context->id && f->context->config->zone != NULL) {
+        return f->context->config->zone;
+    }
+    return m != NULL ? m->zone : "";
+}
+
 void fitness_up(struct fitness *f, uint64_t id)
 {
+    const char *zone = fitness_zone(f, f->context->id);
+    size_t zone_bytes = strnlen(zone, REPLICA_ZONE_MAX);
     uint8_t body[TABLE_AT + MEMBER_MEMORY_TABLE_MAX + TAIL_BYTES] = {(uint8_t)f->own.reasons,
                                                                      [LAGS_AT] = f->own.lags};
 
@@ -82,7 +100,12 @@ void fitness_up(struct fitness *f, uint64_t id)
     body[n++] = f->own.candidacy.state;
     body[n++] = f->own.candidacy.connections;
     body[n++] = f->own.is_unsafe_guard;
-    context_send(f->context, id, PEERS_URGENT, FRAME_FITNESS, body, n);
+    body[n++] = f->own.stops;
+    body[n++] = f->own.yields;
+    put_le32(body + n, (uint32_t)zone_bytes);
+    n += sizeof(uint32_t);
+    memcpy(body + n, zone, zone_bytes);
+    context_send(f->context, id, PEERS_URGENT, FRAME_FITNESS, body, n + zone_bytes);
 }
 
 static void announce_change(struct fitness *f)
@@ -91,6 +114,18 @@ static void announce_change(struct fitness *f)
         if (f->slots.id[i] != 0) {
             fitness_up(f, f->slots.id[i]);
         }
+    }
+}
+
+static void read_departure_and_zone(struct cursor *c, struct member_fitness *announced)
+{
+    announced->moves_votes = true;
+    announced->stops = cursor_u8(c) != 0;
+    announced->yields = cursor_u8(c) != 0;
+    struct cursor zone = cursor_blob(c);
+    c->bad = c->bad || cursor_left(&zone) > REPLICA_ZONE_MAX;
+    if (!c->bad && cursor_left(&zone) > 0) {
+        memcpy(announced->zone, zone.p, cursor_left(&zone));
     }
 }
 
@@ -108,6 +143,9 @@ int fitness_received(struct fitness *f, uint64_t from, const uint8_t *body, size
     announced.candidacy.state = cursor_u8(&c);
     announced.candidacy.connections = cursor_u8(&c);
     announced.is_unsafe_guard = cursor_left(&c) > 0 && cursor_u8(&c) != 0;
+    if (cursor_left(&c) > 0) {
+        read_departure_and_zone(&c, &announced);
+    }
     if (c.bad) {
         return error_set(e, Q_CORRUPT, "a frame of %zu bytes about the fitness to lead is not understood", n);
     }
@@ -192,6 +230,15 @@ void fitness_set_unsafe_guard(struct fitness *f, bool is_unsafe)
 {
     if (is_unsafe != f->own.is_unsafe_guard) {
         f->own.is_unsafe_guard = is_unsafe;
+        announce_change(f);
+    }
+}
+
+void fitness_set_departure(struct fitness *f, bool stops, bool yields)
+{
+    if (stops != f->own.stops || yields != f->own.yields) {
+        f->own.stops = stops;
+        f->own.yields = yields;
         announce_change(f);
     }
 }

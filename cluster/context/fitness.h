@@ -12,9 +12,10 @@
  * moves in a circle.
  *
  * FRAME_FITNESS, little-endian: u8 reasons, u32 disk_wait_ms, u8 lags, u64 memory_bytes, the table of
- * member_memory.h, u64 preferred_leader, u8 state and u8 connections of struct candidacy, u8 is_unsafe_guard
- * (0.6.0 omits it); further bytes are ignored. A node sends it on each new connection, and after each change
- * to the members that have sent one. A member counts as fit until its first frame arrives.
+ * member_memory.h, u64 preferred_leader, u8 state and u8 connections of struct candidacy, u8 is_unsafe_guard,
+ * u8 stops, u8 yields, blob zone (0.6.0 omits these four); further bytes are ignored. A node sends it on each
+ * new connection, and after each change to the members that have sent one. A member counts as fit until its
+ * first frame arrives.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_CONTEXT_FITNESS_H
@@ -53,6 +54,9 @@ struct member_fitness {
     uint64_t preferred_leader; /* the option of another member; 0: none */
     struct candidacy candidacy;
     bool is_unsafe_guard; /* see cluster/membership/bootstrap_guard.h */
+    bool stops, yields;   /* see cluster/membership/departure.h */
+    bool moves_votes;     /* of another member: false if it runs 0.6.0, which ignores YIELDS */
+    char zone[REPLICA_ZONE_MAX + 1]; /* the option of another member */
 };
 
 /* The owner provides the memory, which starts zeroed, and sets the first two fields. */
@@ -79,12 +83,17 @@ void fitness_set(struct fitness *f, enum unfit_reason reason, bool applies);
 void fitness_set_disk_wait(struct fitness *f, uint32_t ms);
 void fitness_set_candidacy(struct fitness *f, struct candidacy candidacy);
 void fitness_set_unsafe_guard(struct fitness *f, bool is_unsafe);
+void fitness_set_departure(struct fitness *f, bool stops, bool yields);
 void fitness_tick(struct fitness *f); /* call about every 50 ms */
 
 /* The reasons of member ID, which may be this node. */
 unsigned fitness_of(const struct fitness *f, uint64_t id);
 /* What another member has announced; NULL if it has not, or is not connected. */
 const struct member_fitness *fitness_announced(const struct fitness *f, uint64_t id);
+/* As fitness_announced(), but ID may be this node. */
+const struct member_fitness *fitness_member(const struct fitness *f, uint64_t id);
+/* The zone of member ID, which may be this node; "" if it has none, or is not connected. Borrowed. */
+const char *fitness_zone(const struct fitness *f, uint64_t id);
 /* The worst of REASONS, which is not 0, as the end of a sentence: "its disk hangs". */
 const char *fitness_explain(unsigned reasons);
 

@@ -1,21 +1,50 @@
 #include "cluster/membership/bootstrap_guard.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
 
+/* A member that has rejoined has a new id, but still the options of the entry with its address. */
+static bool is_entry_of(const struct bootstrap_guard *g, const struct peers_member *entry,
+                        const struct member *m)
+{
+    return entry->id == m->id || (g->context->config->rejoins && strcmp(entry->address, m->address) == 0);
+}
+
+/* Returns the entry of the list for M, which may be NULL; or NULL. */
+static const struct peers_member *find_entry(const struct bootstrap_guard *g, const struct member *m)
+{
+    for (unsigned i = 0; m != NULL && i < g->count; i++) {
+        if (is_entry_of(g, &g->list[i], m)) {
+            return &g->list[i];
+        }
+    }
+    return NULL;
+}
+
+static bool has_member(const struct bootstrap_guard *g, const struct peers_member *entry)
+{
+    for (unsigned i = 0; i < members_count(g->context->members); i++) {
+        if (is_entry_of(g, entry, members_at(g->context->members, i))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_unsafe_guard(const struct bootstrap_guard *g)
 {
     const struct replica_config *config = g->context->config;
+    const struct peers_member *own = find_entry(g, members_find(g->context->members, config->id));
 
-    for (unsigned i = 0; i < g->count; i++) {
-        if (g->list[i].id < config->id || members_find_active(g->context->members, g->list[i].id) == NULL) {
+    for (unsigned i = 0; own != NULL && i < g->count; i++) {
+        if (g->list[i].id < own->id || !has_member(g, &g->list[i])) {
             return false;
         }
     }
-    return peers_find(g->list, g->count, config->id) != NULL && config->would_bootstrap != NULL &&
-           config->would_bootstrap(config->ctx);
+    return own != NULL && config->would_bootstrap != NULL && config->would_bootstrap(config->ctx);
 }
 
 int bootstrap_guard_check_start(const struct bootstrap_guard *g, struct error *e)
@@ -25,7 +54,7 @@ int bootstrap_guard_check_start(const struct bootstrap_guard *g, struct error *e
     for (unsigned i = 0; i < members_count(members); i++) {
         const struct member *m = members_at(members, i);
 
-        if (peers_find(g->list, g->count, m->id) == NULL && is_unsafe_guard(g)) {
+        if (find_entry(g, m) == NULL && is_unsafe_guard(g)) {
             return error_set(e, Q_INVALID,
                              "the cluster has grown beyond the option members, so this node could start an "
                              "empty cluster after a lost disk: add the option join = %s, and start the node "

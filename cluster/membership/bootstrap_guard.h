@@ -9,6 +9,8 @@
  *   - The leader adds no member while it hears an unsafe guard. A replacement is never refused.
  *   - An unsafe guard does not start if the cluster has other members than those of its list.
  *
+ * With lost-disk = rejoin, the member at an address of the list counts as that node, whatever its id.
+ *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_MEMBERSHIP_BOOTSTRAP_GUARD_H
 #define QUORATE_CLUSTER_MEMBERSHIP_BOOTSTRAP_GUARD_H

@@ -1,6 +1,7 @@
 #include "cluster/membership/changes.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -227,6 +228,11 @@ static void on_answer(struct rpc_call *call, const struct rpc_reply *answer)
         end_attempt(change, &e);
         return;
     }
+    if (answer->error.code == Q_CORRUPT && change->verb > REPLICA_REPLACE) {
+        error_set(&e, Q_CONFLICT, "a member that must decide this runs release 0.6.0: upgrade it first");
+        end_attempt(change, &e);
+        return;
+    }
     change->index = answer->index;
     change->member = answer->error.code == Q_OK ? get_le64(answer->result) : 0;
     end_attempt(change, answer->error.code != Q_OK ? &answer->error : NULL);
@@ -297,6 +303,33 @@ static uint64_t next_connected_member(struct changes *cs)
     return cs->asked;
 }
 
+/* RET_MEMBER is as in struct replica_change. */
+static int hand_over_here(struct changes *cs, uint64_t *ret_member, struct error *e)
+{
+    bool keeps_vote;
+
+    TRY(cs->hand_over(cs->context, &keeps_vote, e));
+    *ret_member = keeps_vote ? 0 : cs->context->id;
+    return 0;
+}
+
+static void attempt_handover(struct replica_change *change)
+{
+    struct changes *cs = change->owner;
+    struct error e;
+
+    change->id = change->id != 0 ? change->id : cs->context->id;
+    if (change->id == cs->context->id) {
+        end_attempt(change, hand_over_here(cs, &change->member, &e) != 0 ? &e : NULL);
+    } else if (members_find_active(cs->context->members, change->id) == NULL) {
+        error_set(&e, Q_NOT_FOUND, "no member has the id %" PRIu64, change->id);
+        end_attempt(change, &e);
+    } else if (!forward_change(change, change->id)) {
+        error_set(&e, Q_CONFLICT, "node %" PRIu64 " does not answer", change->id);
+        end_attempt(change, &e);
+    }
+}
+
 static void start_attempt(struct replica_change *change)
 {
     struct changes *cs = change->owner;
@@ -307,6 +340,8 @@ static void start_attempt(struct replica_change *change)
     if (cs->context->raft->removed) {
         members_refuse_removed(cs->context->id, &change->ended);
         end_change(change);
+    } else if (change->verb == REPLICA_HANDOVER) {
+        attempt_handover(change);
     } else if (leader == cs->context->id) {
         propose_locally(change);
     } else if (to == 0 || !forward_change(change, to)) {
@@ -425,7 +460,7 @@ static int read_member_request(struct sent_change *sent, struct error *e)
     uint8_t relayed = cursor_u8(&c);
 
     if (c.bad || cursor_left(&c) > 0 || relayed > 1 || cursor_left(&address) > MEMBER_ADDRESS_MAX ||
-        verb > REPLICA_REPLACE) {
+        verb > REPLICA_HANDOVER) {
         return error_set(e, Q_CORRUPT, "malformed membership change of %zu bytes", sent->request.len);
     }
     snprintf(sent->address, sizeof sent->address, "%.*s", (int)cursor_left(&address),
@@ -447,6 +482,11 @@ static void serve(void *ctx, struct rpc_request *request)
     sent->relay_call.done = on_relayed;
     if (read_member_request(sent, &refused.error) != 0) {
         rpc_reply(request, &refused);
+        return;
+    }
+    if (sent->proposal.request.verb == REPLICA_HANDOVER && sent->proposal.request.id == cs->context->id) {
+        bool has_failed = hand_over_here(cs, &sent->proposal.member, &refused.error) != 0;
+        on_served(&sent->proposal, has_failed ? &refused.error : NULL);
         return;
     }
     bool should_relay = leader != 0 && leader != cs->context->id && leader != request->from && !sent->relayed;

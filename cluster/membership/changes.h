@@ -7,9 +7,11 @@
  * A node that knows no leader sends the change to any member that it reaches, which relays it to its leader.
  * So a node whose new address the leader does not know yet can report it.
  *
+ * A REPLICA_HANDOVER goes to the member that it names instead, and writes nothing.
+ *
  * Body of an RPC_MEMBER, little-endian: u8 enum replica_verb, u64 id, u64 with, u64 incarnation, blob
  * address, u8 1 if a member relays it for another node (then it is not relayed again). The reply's result:
- * u64 id of the member that was changed.
+ * u64 id of the member that was changed. Release 0.6.0 refuses the verbs after REPLICA_REPLACE as malformed.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_MEMBERSHIP_CHANGES_H
@@ -50,7 +52,7 @@ struct proposal {
  * change. */
 struct replica_change {
     enum replica_verb verb;
-    uint64_t id, with;
+    uint64_t id, with; /* for REPLICA_HANDOVER, ID 0 is this node */
     /* For REPLICA_ADD, REPLICA_MOVE, and REPLICA_REPLACE by a new member. */
     char address[PEERS_ADDRESS_MAX + 1];
     uint64_t incarnation; /* of a node that joins, or that reports its own address; else 0 */
@@ -64,7 +66,9 @@ struct replica_change {
      * may retry; Q_NO_LEADER, Q_TIMEOUT: nothing was done; Q_UNKNOWN; Q_CLOSED. */
     void (*done)(struct replica_change *, const struct error *failed);
     uint64_t index;  /* of the entry that made the change; 0: the first member list */
-    uint64_t member; /* the affected member; the new member for an addition or a replacement */
+    /* The affected member; the new member for an addition or a replacement; 0 for a handover in which the
+     * member keeps its role. */
+    uint64_t member;
 
     /* Private. */
     struct list link;
@@ -86,6 +90,8 @@ struct changes {
      * Errors: Q_NOT_LEADER; Q_BUSY earlier changes are not visible yet: retry. */
     int (*view)(void *ctx, const struct member_request *request, const struct policy_view **ret_view,
                 struct error *e);
+    /* Begins this node's handover: see departure_hand_over(). */
+    int (*hand_over)(void *ctx, bool *ret_keeps_vote, struct error *e);
 
     /* Private. */
     uint64_t asked;        /* the member that was last asked to relay a change */

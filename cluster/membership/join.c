@@ -417,6 +417,44 @@ static int check_can_help(const struct join_server *s, struct join_request *q, s
     return 0;
 }
 
+/* True if M is at the address in ASK, and is not the node that asks: it has another id, or another directory
+ * has used the id. */
+static bool is_lost_self(const struct context *c, const struct member *m, const struct join_ask *ask)
+{
+    uint64_t incarnation =
+        m->incarnation != 0 ? m->incarnation : peer_memory_find(c->files, m->id).incarnation;
+
+    return m->state != MEMBER_LEAVING && strcmp(m->address, ask->address) == 0 &&
+           incarnation != ask->incarnation && (m->id != ask->id || incarnation != 0);
+}
+
+/* Rewrites the ASK of a node that rejoins. Its options may name an id that it has used up, and a member that
+ * it has replaced long ago. */
+static int replace_lost_self(const struct join_server *s, struct join_ask *ask, struct error *e)
+{
+    const struct members *members = s->context->members;
+    const struct member *named = members_find(members, ask->id), *lost = NULL;
+    bool is_id_used = named != NULL && (named->state == MEMBER_LEAVING || named->state == MEMBER_REMOVED);
+
+    for (unsigned i = 0; i < members_count(members); i++) {
+        const struct member *m = members_at(members, i);
+
+        if (m->incarnation == ask->incarnation) { /* it asks again */
+            ask->id = ask->replaces = 0;
+            return 0;
+        }
+        lost = is_lost_self(s->context, m, ask) ? m : lost;
+    }
+    if (lost != NULL && s->answers(s->context, lost->id)) {
+        return error_set(e, Q_BUSY,
+                         "node %" PRIu64 " still runs at %s: another machine needs another address", lost->id,
+                         lost->address);
+    }
+    ask->replaces = lost != NULL ? lost->id : ask->replaces;
+    ask->id = is_id_used || (lost != NULL && named != NULL) ? 0 : ask->id;
+    return 0;
+}
+
 void join_server_asked(struct join_server *s, uint64_t guest, const struct join_ask *ask)
 {
     struct join_request *q = calloc(1, sizeof *q);
@@ -429,10 +467,11 @@ void join_server_asked(struct join_server *s, uint64_t guest, const struct join_
     q->guest = guest;
     q->ask = *ask;
     list_push(&s->requests, &q->link);
-    if (check_can_help(s, q, &e) != 0) {
+    if (check_can_help(s, q, &e) != 0 || (join_ask_rejoins(ask) && replace_lost_self(s, &q->ask, &e) != 0)) {
         answer_join(q, &e);
         return;
     }
+    ask = &q->ask;
     context_log(s->context, "join_asked address=%s id=%" PRIu64 " replaces=%" PRIu64, ask->address, ask->id,
                 ask->replaces);
     if (check_fits(s, ask, &e) != 0) {

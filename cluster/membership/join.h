@@ -18,7 +18,8 @@
  *
  * The member that it asks (struct join_server) checks that the node fits the cluster, asks the leader for the
  * change (changes.h), and answers when its own member list has the new member. It withdraws the change if the
- * connection ends first.
+ * connection ends first. If the node rejoins after a lost disk, the change replaces the member at its
+ * address.
  *
  * Threads: loop only. */
 #ifndef QUORATE_CLUSTER_MEMBERSHIP_JOIN_H

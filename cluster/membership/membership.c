@@ -12,6 +12,7 @@
 #include "cluster/context/preference.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/integrity/fence.h"
+#include "cluster/membership/rejoin.h"
 #include "cluster/requests/long_writes.h"
 #include "storage/engine/readers.h"
 
@@ -91,10 +92,19 @@ static unsigned unfit_reasons(const struct context *c, uint64_t id)
     return fitness_of(c->fitness, id) | (is_full ? UNFIT_DISK_FULL | UNFIT_DISK_NEARLY_FULL : 0);
 }
 
+static bool is_preferred(const struct context *c, uint64_t id)
+{
+    const struct member_fitness *announced = fitness_announced(c->fitness, id);
+
+    return id == c->config->preferred_leader &&
+           (id == c->id || (announced != NULL && announced->preferred_leader == id));
+}
+
 static void add_to_view(struct membership *m, const struct member *member, uint64_t silent_ms)
 {
     struct consensus_progress progress = consensus_progress(m->context->consensus, member->id);
     const struct member_fitness *announced = fitness_announced(m->context->fitness, member->id);
+    const struct member_fitness *fitness = fitness_member(m->context->fitness, member->id);
 
     if (m->view.members_count == POLICY_MEMBERS_MAX ||
         (member->changed == 0 && member->incarnation == INTRODUCED)) {
@@ -114,6 +124,12 @@ static void add_to_view(struct membership *m, const struct member *member, uint6
         .agrees = fence_agrees(m->context->fence, member->id),
         .unfit =
             unfit_reasons(m->context, member->id) | (announced != NULL && announced->lags ? FITNESS_LAGS : 0),
+        .zone = fitness_zone(m->context->fitness, member->id),
+        .is_gone = presence_has_lasted(&m->presence, member->id, PRESENCE_SILENT),
+        .is_steady = presence_has_lasted(&m->presence, member->id, PRESENCE_ANSWERS),
+        .stops = fitness != NULL && fitness->stops,
+        .yields = fitness != NULL && fitness->yields,
+        .is_preferred = is_preferred(m->context, member->id),
     };
 }
 
@@ -173,6 +189,11 @@ uint64_t membership_fitter_voter(void *ctx)
         next != NULL && unfit_reasons(m->context, next->id) < unfit_reasons(m->context, m->context->id);
 
     return is_fitter && next->agrees ? next->id : 0;
+}
+
+int membership_check_yield(struct membership *m, struct error *e)
+{
+    return policy_check_yield(make_view(m, NULL, patience_ms(m, true)), m->context->id, e);
 }
 
 const char *membership_obstacle(void *ctx, uint64_t id)
@@ -299,6 +320,13 @@ static void connect_members(const struct membership *m)
     }
 }
 
+void membership_reconnect(struct membership *m)
+{
+    peers_rename(m->context->peers, m->context->id);
+    m->changed(m->context);
+    connect_members(m);
+}
+
 /* A node that was offline for a long time may know none of the current members. It adds a member that
  * connects to it, so that it can catch up. Nothing else relies on such a member (INTRODUCED), and its row in
  * the table replaces it. */
@@ -343,7 +371,7 @@ void membership_on_removed(void *ctx, uint64_t by, uint64_t index)
 {
     const struct membership *m = membership_of(ctx);
 
-    if (!m->context->raft->removed) {
+    if (!m->context->raft->removed && !rejoin_is_possible(m->context)) {
         context_log(m->context, "removed by=%" PRIu64 " index=%" PRIu64, by, index);
         consensus_retire_removed(m->context->consensus);
         membership_log_removed(m);
@@ -612,6 +640,7 @@ void membership_tick(struct membership *m)
     join_server_poll(&m->join_server);
     move_if_needed(m);
     check_id_holder(m);
+    presence_tick(&m->presence);
     reconciler_tick(&m->reconciler);
     if (m->save_retry_ms != 0 && now_ms(m) >= m->save_retry_ms) {
         m->save_retry_ms = members_save(m->context->members, &e) != 0 ? now_ms(m) + SAVE_RETRY_MS : 0;
@@ -644,7 +673,8 @@ int membership_open(struct membership *m, struct error *e)
     if (m->reading.rows == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for the members");
     }
-    m->changes = (struct changes){.context = m->context, .view = get_view};
+    m->changes = (struct changes){.context = m->context, .view = get_view, .hand_over = m->hand_over};
+    m->presence = (struct presence){.context = m->context, .answers = membership_answers};
     m->reconciler = (struct reconciler){.context = m->context, .changes = &m->changes};
     m->join_server =
         (struct join_server){.context = m->context, .changes = &m->changes, .answers = membership_answers};

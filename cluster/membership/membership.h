@@ -14,6 +14,7 @@
 #include "cluster/membership/changes.h"
 #include "cluster/membership/join.h"
 #include "cluster/membership/policy.h"
+#include "cluster/membership/presence.h"
 #include "cluster/membership/reconciler.h"
 #include "raft_glue/applier.h"
 
@@ -22,12 +23,14 @@
 struct membership {
     struct context *context;
     void (*changed)(void *ctx); /* the member list may have changed; CTX is the context */
+    int (*hand_over)(void *ctx, bool *ret_keeps_vote, struct error *e); /* as in struct changes */
     struct bootstrap_guard guard;
 
     struct changes changes;       /* for requests of this node and of others */
     struct reconciler reconciler; /* works on the leader; read-only for other modules */
     /* Private. */
     struct join_server join_server;
+    struct presence presence;
 
     struct policy_member view_members[POLICY_MEMBERS_MAX]; /* the members of VIEW */
     struct policy_view view;
@@ -82,6 +85,8 @@ bool membership_is_close(const struct membership *m, uint64_t id);
 uint64_t membership_next_leader(void *ctx);
 /* On any node: policy_next_leader(), if that is fitter than this node (fitness.h); else 0. */
 uint64_t membership_fitter_voter(void *ctx);
+/* On any node: policy_check_yield() for this node. */
+[[nodiscard]] int membership_check_yield(struct membership *m, struct error *e);
 /* The obstacle() of struct preference. */
 const char *membership_obstacle(void *ctx, uint64_t id);
 /* Transfers leadership to member TO; 0: to the next leader, or, if there is none, to the voter with the
@@ -100,6 +105,8 @@ void membership_log_removed(const struct membership *m);
 
 /* The members to connect to; returns how many. */
 unsigned membership_peers(const struct membership *m, struct peers_member ret_members[PEERS_MAX]);
+/* Connects to the members of the list anew, after this node has got a new id. */
+void membership_reconnect(struct membership *m);
 /* Callbacks of the peers: see struct peers_config. */
 void membership_on_removed(void *ctx, uint64_t by, uint64_t index);
 void membership_introduced(void *ctx, uint64_t id, const char *address);

@@ -374,11 +374,14 @@ static int check_add(struct check *c, uint64_t id, uint64_t replaced, struct err
     /* A voter that answers waits for a successor that is to vote, also while that node is still starting. */
     const struct policy_member *old = policy_find(c->view, replaced);
     bool takes_vote = old != NULL && old->role == ROLE_VOTER && old->answers;
+    /* A machine that replaces its own member keeps a pinned role. */
+    bool is_same_machine = old != NULL && !is_leaving(old) && strcmp(old->address, request->address) == 0;
+    enum member_state state = is_same_machine ? old->wanted : MEMBER_AUTO;
     c->plan.changes[c->plan.count++] = (struct member_change){
         .kind = MEMBER_ADMIT,
         .id = c->plan.id,
         .incarnation = request->incarnation,
-        .state = takes_vote ? MEMBER_VOTER : MEMBER_AUTO,
+        .state = takes_vote ? MEMBER_VOTER : state,
         .address = cursor_of(request->address, strlen(request->address)),
     };
     return 0;
@@ -400,7 +403,7 @@ static int check_promote(struct check *c, uint64_t id, struct error *e)
     const struct policy_member *m;
 
     TRY(find_staying(c, id, &m, e));
-    if (m->wanted == MEMBER_VOTER || (m->wanted == MEMBER_AUTO && m->role == ROLE_VOTER)) {
+    if (m->wanted == MEMBER_VOTER) {
         return plan_no_change(c, m);
     }
     if (m->role != ROLE_VOTER && count_voters(c->view) == 1 && !has_other_standby(c->view, id)) {
@@ -427,6 +430,18 @@ static int check_demote(struct check *c, uint64_t id, struct error *e)
     }
     TRY(check_may_lose_vote(c, m, "demote", e));
     add_change(c, MEMBER_STATE, m, MEMBER_STANDBY, m->address);
+    return 0;
+}
+
+static int check_auto(struct check *c, uint64_t id, struct error *e)
+{
+    const struct policy_member *m;
+
+    TRY(find_staying(c, id, &m, e));
+    if (m->wanted == MEMBER_AUTO) {
+        return plan_no_change(c, m);
+    }
+    add_change(c, MEMBER_STATE, m, MEMBER_AUTO, m->address);
     return 0;
 }
 
@@ -544,6 +559,8 @@ int policy_check(const struct policy_view *view, const struct member_request *re
     case REPLICA_DEMOTE: rv = check_demote(&c, request->id, e); break;
     case REPLICA_MOVE: rv = check_move(&c, request->id, e); break;
     case REPLICA_REPLACE: rv = check_replace(&c, request->id, request->with, e); break;
+    case REPLICA_AUTO: rv = check_auto(&c, request->id, e); break;
+    case REPLICA_HANDOVER: rv = error_set(e, Q_INVALID, "a member decides its own handover"); break;
     }
     if (rv == 0) {
         *ret_plan = c.plan;
@@ -610,11 +627,19 @@ static bool may_relieve(const struct policy_member *m, const struct policy_membe
     return keeps_vote(m) || (leader != NULL && leader_rank(m) < faults_of(leader));
 }
 
+static bool departs(const struct policy_member *m)
+{
+    return m->stops || m->yields;
+}
+
 static bool is_better_leader(const struct policy_view *view, const struct policy_member *m,
                              const struct policy_member *than)
 {
     if (m->agrees != than->agrees) {
         return m->agrees;
+    }
+    if (departs(m) != departs(than)) {
+        return !departs(m);
     }
     if (leader_rank(m) != leader_rank(than)) {
         return leader_rank(m) < leader_rank(than);
@@ -646,7 +671,7 @@ bool policy_may_stay_leader(const struct policy_view *view, uint64_t id)
 {
     const struct policy_member *m = policy_find(view, id);
 
-    return m != NULL && m->role == ROLE_VOTER && keeps_vote(m) && m->agrees;
+    return m != NULL && m->role == ROLE_VOTER && keeps_vote(m) && m->agrees && !departs(m);
 }
 
 /* True if M has no vote, and should get one when N voters count towards the target. */
@@ -694,16 +719,53 @@ static const struct policy_member *find_successor(const struct policy_view *view
     return NULL;
 }
 
-/* Returns a ready standby other than EXCLUDED that should vote, or NULL. Prefers a standby that an operator
- * has promoted. */
+static bool has_zone(const struct policy_member *m)
+{
+    return m->zone != NULL && m->zone[0] != '\0';
+}
+
+/* Returns how many other voters are in the zone of M, and stay. */
+static unsigned count_neighbours(const struct policy_view *view, const struct policy_member *m)
+{
+    unsigned n = 0;
+
+    for (EACH(other, view)) {
+        n += other != m && other->role == ROLE_VOTER && keeps_vote(other) && other->answers &&
+             !other->yields && has_zone(m) && has_zone(other) && strcmp(other->zone, m->zone) == 0;
+    }
+    return n;
+}
+
+/* True if the standby M should get a vote before THAN, which may be NULL. */
+static bool is_better_voter(const struct policy_view *view, const struct policy_member *m,
+                            const struct policy_member *than)
+{
+    if (than == NULL) {
+        return true;
+    }
+    if (m->wanted != than->wanted) {
+        return m->wanted == MEMBER_VOTER;
+    }
+    if (departs(m) != departs(than)) {
+        return !departs(m);
+    }
+    if (m->is_preferred != than->is_preferred) {
+        return m->is_preferred;
+    }
+    if (count_neighbours(view, m) != count_neighbours(view, than)) {
+        return count_neighbours(view, m) < count_neighbours(view, than);
+    }
+    return has_zone(m) && !has_zone(than);
+}
+
+/* Returns the best ready standby other than EXCLUDED that should vote, or NULL. */
 static const struct policy_member *next_voter(const struct policy_view *view, unsigned n,
                                               const struct policy_member *excluded)
 {
     const struct policy_member *next = NULL;
 
     for (EACH(m, view)) {
-        bool is_preferred = next == NULL || (m->wanted == MEMBER_VOTER && next->wanted != MEMBER_VOTER);
-        if (m != excluded && should_vote(view, m, n) && can_take_vote(m) && is_preferred) {
+        if (m != excluded && should_vote(view, m, n) && can_take_vote(m) && is_better_voter(view, m, next)) {
             next = m;
         }
     }
@@ -854,10 +916,225 @@ static void promote(const struct policy_view *view, struct policy_step *step)
     set_step(step, next->caught_up ? POLICY_PROMOTE : POLICY_CATCH_UP, next->id);
 }
 
+/* Votes that move by themselves. */
+
+enum { MOVING_VOTERS_MIN = 3 }; /* fewer survive no failure, with or without a move */
+
+static bool is_movable(const struct policy_member *m)
+{
+    return m->role == ROLE_VOTER && m->wanted == MEMBER_AUTO;
+}
+
+static bool has_surplus_voter(const struct policy_view *view)
+{
+    unsigned n = count_voters(view);
+
+    return n > MOVING_VOTERS_MIN && n > view->target && (n % 2 == 0 || n == view->target + 1);
+}
+
+/* Uses nothing that only the leader knows. */
+static bool is_healthy_standby(const struct policy_member *m)
+{
+    return m->role == ROLE_STANDBY && keeps_vote(m) && m->answers && m->agrees && !departs(m) &&
+           disk_fault(m) == NULL && (m->unfit & (FITNESS_LAGS | UNFIT_FILES_MISSING)) == 0;
+}
+
+/* Returns the best healthy standby that has the log, or NULL. */
+static const struct policy_member *find_substitute(const struct policy_view *view, bool must_be_steady)
+{
+    const struct policy_member *best = NULL;
+
+    for (EACH(m, view)) {
+        if (is_healthy_standby(m) && can_take_vote(m) && (m->is_steady || !must_be_steady) &&
+            is_better_voter(view, m, best)) {
+            best = m;
+        }
+    }
+    return best;
+}
+
+static void give_vote(const struct policy_member *standby, struct policy_step *step)
+{
+    set_step(step, standby->caught_up ? POLICY_PROMOTE : POLICY_CATCH_UP, standby->id);
+}
+
+static void take_vote(const struct policy_view *view, const struct policy_member *m, const char *because,
+                      struct policy_step *step)
+{
+    const struct policy_member *next = policy_next_leader(view);
+
+    assert(is_movable(m));
+    if (m->id != view->leader) {
+        end_vote(view, m, POLICY_DEMOTE, step);
+        step->because = step->kind == POLICY_DEMOTE ? because : NULL;
+    } else if (next != NULL && next->agrees && faults_of(next) <= faults_of(m)) {
+        set_step(step, POLICY_TRANSFER, next->id);
+    }
+}
+
+/* The standby gets no vote while any voter is silent, so all silent ones must be replaceable. Beyond the
+ * target, nothing would promote the standby after the demotion, so it gets its vote first. */
+static void replace_gone_voter(const struct policy_view *view, struct policy_step *step)
+{
+    const struct policy_member *gone = NULL, *standby = find_substitute(view, false);
+    unsigned n = count_voters(view), silent = 0, replaceable = 0;
+
+    for (EACH(m, view)) {
+        bool is_silent = m->role == ROLE_VOTER && !m->answers;
+
+        silent += is_silent;
+        if (is_silent && m->is_gone && is_movable(m)) {
+            gone = m;
+            replaceable++;
+        } else if (is_silent && m->is_gone && standby != NULL) {
+            wait_for(step,
+                     "node %" PRIu64 " does not answer, and its vote is pinned: quorate member auto %" PRIu64
+                     " lets node %" PRIu64 " take it",
+                     m->id, m->id, standby->id);
+        }
+    }
+    if (gone == NULL || (!has_surplus_voter(view) && (standby == NULL || replaceable < silent))) {
+        return;
+    }
+    if (has_surplus_voter(view) || (standby->caught_up && n <= view->target)) {
+        take_vote(view, gone, "silent", step);
+    } else if (n <= view->target || n - silent > (n + 1) / 2) {
+        give_vote(standby, step);
+    }
+}
+
+/* While the whole cluster stops, at most one vote moves. Otherwise:
+ * 1. The voters A, B and C stop one after the other. The standbys D and E take the votes of A and B.
+ * 2. D and E stop, too.
+ * 3. The operator starts A, B and C, of which only C votes. */
+static int check_others_stay(const struct policy_view *view, const struct policy_member *m, struct error *e)
+{
+    for (EACH(other, view)) {
+        bool has_just_left = !other->answers && !other->is_gone && other->role != ROLE_OUT;
+
+        if (other != m && other->role == ROLE_VOTER && !other->answers) {
+            return error_set(e, Q_CONFLICT, "voter %" PRIu64 " does not answer: start or remove it first",
+                             other->id);
+        }
+        if (other != m && m->stops && (other->stops || has_just_left)) {
+            return error_set(e, Q_CONFLICT, "node %" PRIu64 " stops, too", other->id);
+        }
+    }
+    return 0;
+}
+
+int policy_check_yield(const struct policy_view *view, uint64_t id, struct error *e)
+{
+    const struct policy_member *m = policy_find(view, id), *standby = NULL;
+
+    for (EACH(other, view)) {
+        if (other->role == ROLE_STANDBY && keeps_vote(other) &&
+            (standby == NULL || is_healthy_standby(other))) {
+            standby = other;
+        }
+    }
+    if (m == NULL || m->role != ROLE_VOTER || count_voters(view) < MOVING_VOTERS_MIN ||
+        (standby == NULL && !has_surplus_voter(view))) {
+        return error_set(e, Q_NOT_FOUND, "no member can take a vote from node %" PRIu64, id);
+    }
+    if (m->wanted == MEMBER_VOTER) {
+        return error_set(e, Q_CONFLICT,
+                         "the vote of node %" PRIu64 " is pinned: unpin it with quorate member auto %" PRIu64
+                         ", or move only leadership with quorate member transfer",
+                         id, id);
+    }
+    if (!has_surplus_voter(view) && !is_healthy_standby(standby)) {
+        return error_set(e, Q_CONFLICT,
+                         "standby %" PRIu64
+                         " cannot take a vote now, because it is down, behind or unhealthy: "
+                         "retry later, or move only leadership with quorate member transfer",
+                         standby->id);
+    }
+    return check_others_stay(view, m, e);
+}
+
+/* A leader that yields transfers leadership by itself. */
+static void relieve_yielding_voter(const struct policy_view *view, struct policy_step *step)
+{
+    const struct policy_member *standby = find_substitute(view, false);
+
+    for (EACH(m, view)) {
+        if (!is_movable(m) || !m->yields || m->id == view->leader || step->kind != POLICY_NO_STEP) {
+            continue;
+        }
+        if (has_surplus_voter(view)) {
+            take_vote(view, m, m->stops ? "stop" : "handover", step);
+        } else if (standby != NULL && policy_check_yield(view, m->id, NULL) == 0) {
+            give_vote(standby, step);
+        }
+    }
+}
+
+/* Returns the movable voter with the most neighbours, if possible not the leader; or NULL. */
+static const struct policy_member *find_crowded_voter(const struct policy_view *view)
+{
+    const struct policy_member *worst = NULL;
+    unsigned worst_rank = 0;
+
+    for (EACH(m, view)) {
+        unsigned rank = 2 * count_neighbours(view, m) + (m->id != view->leader);
+
+        if (is_movable(m) && !m->is_preferred && rank >= worst_rank) {
+            worst = m;
+            worst_rank = rank;
+        }
+    }
+    return worst;
+}
+
+/* Each move lowers the number of pairs of voters that share a zone, or gives the preferred leader its vote,
+ * so no vote moves back. A surplus voter stays beside a pinned one, because the operator may want it. */
+static void spread_votes(const struct policy_view *view, struct policy_step *step)
+{
+    const struct policy_member *worst = find_crowded_voter(view), *standby = find_substitute(view, true);
+    bool has_preferred = false, has_pinned = false;
+
+    for (EACH(m, view)) {
+        if (m->role == ROLE_VOTER && (!m->answers || !m->is_steady || departs(m))) {
+            return;
+        }
+        has_preferred = has_preferred || (m->role == ROLE_VOTER && m->is_preferred);
+        has_pinned = has_pinned || m->wanted == MEMBER_VOTER;
+    }
+    if (worst == NULL) {
+        return;
+    }
+    unsigned neighbours = count_neighbours(view, worst);
+    if (has_surplus_voter(view) && (neighbours > 0 || (has_preferred && !has_pinned))) {
+        take_vote(view, worst, neighbours > 0 ? "zone" : "preferred", step);
+    } else if (!has_surplus_voter(view) && standby != NULL &&
+               (standby->is_preferred ||
+                (has_zone(standby) && count_neighbours(view, standby) < neighbours))) {
+        give_vote(standby, step);
+    }
+}
+
+static void move_votes(const struct policy_view *view, struct policy_step *step)
+{
+    for (EACH(m, view)) {
+        if (m->role == ROLE_VOTER && !keeps_vote(m)) {
+            return; /* the operator's change comes first */
+        }
+    }
+    if (count_voters(view) < MOVING_VOTERS_MIN) {
+        return;
+    }
+    replace_gone_voter(view, step);
+    relieve_yielding_voter(view, step);
+    if (step->kind == POLICY_NO_STEP) {
+        spread_votes(view, step);
+    }
+}
+
 void policy_next_step(const struct policy_view *view, struct policy_step *ret_step)
 {
     void (*const stages[])(const struct policy_view *, struct policy_step *) = {
-        record_removed_early, remove_or_demote, add_new, promote, record_removed};
+        record_removed_early, remove_or_demote, add_new, promote, record_removed, move_votes};
     struct policy_step step = {.kind = POLICY_NO_STEP};
 
     for (unsigned i = 0; i < sizeof stages / sizeof stages[0] && step.kind == POLICY_NO_STEP; i++) {

@@ -9,10 +9,16 @@
  * configuration, remove and demote (dead members first, which makes room), add new ones as standbys, promote.
  * A leader that is leaving transfers leadership first, and its successor removes it. No step may cost the
  * majority, or lead through a state that survives fewer deaths than the first and the last one:
- * - No member becomes a voter while another voter does not answer.
+ * - No member becomes a voter while another voter does not answer, unless the others stay a majority.
  * - One voter never becomes two unless a third has caught up, because two voters tolerate no failure.
  * - A voter stays if the other voters that answer and are up to date would not be a majority.
- * - A voter that answers stays until its successor, if there is one, votes. */
+ * - A voter that answers stays until its successor, if there is one, votes.
+ *
+ * When no requested change is left, votes move by themselves between members that are not pinned
+ * (MEMBER_AUTO): from a voter that is *gone* (presence.h), from one that yields (departure.h), to a zone with
+ * fewer voters, and to the preferred leader. Such a move writes no row. It passes through one voter less if
+ * the old one is gone, and otherwise through a *surplus* voter, from which a new leader can tell that the
+ * move is half done. A surplus voter is one more than the target, or the even one beyond it. */
 #ifndef QUORATE_CLUSTER_MEMBERSHIP_POLICY_H
 #define QUORATE_CLUSTER_MEMBERSHIP_POLICY_H
 
@@ -39,6 +45,10 @@ struct policy_member {
     uint64_t match;
     bool agrees;    /* true unless its content is known to be wrong */
     unsigned unfit; /* why it should not lead: enum unfit_reason (cluster/context/fitness.h) */
+    const char *zone;        /* borrowed; NULL or "": none, or unknown */
+    bool is_gone, is_steady; /* see presence.h */
+    bool stops, yields;      /* see departure.h */
+    bool is_preferred;       /* true if it and the leader prefer it as the leader */
 };
 
 struct policy_view {
@@ -52,13 +62,16 @@ struct policy_view {
 };
 
 enum replica_verb {
-    REPLICA_ADD,     /* ID at ADDRESS becomes a member */
-    REPLICA_REMOVE,  /* ID leaves permanently */
-    REPLICA_PROMOTE, /* ID becomes a voter */
-    REPLICA_DEMOTE,  /* ID becomes a standby, and stays one */
-    REPLICA_MOVE,    /* ID, which does not answer or asks itself, is now at ADDRESS */
-    REPLICA_REPLACE, /* ID leaves, and WITH, a standby or a new member at ADDRESS, takes its place; 0: the
-                        next node that joins. A member that answers is replaced only by one that answers */
+    REPLICA_ADD,      /* ID at ADDRESS becomes a member */
+    REPLICA_REMOVE,   /* ID leaves permanently */
+    REPLICA_PROMOTE,  /* ID becomes a voter, and stays one */
+    REPLICA_DEMOTE,   /* ID becomes a standby, and stays one */
+    REPLICA_MOVE,     /* ID, which does not answer or asks itself, is now at ADDRESS */
+    REPLICA_REPLACE,  /* ID leaves, and WITH, a standby or a new member at ADDRESS, takes its place; 0: the
+                         next node that joins. A member that answers is replaced only by one that answers */
+    REPLICA_AUTO,     /* the role of ID is no longer pinned */
+    REPLICA_HANDOVER, /* ID hands over leadership and its vote (departure.h); it decides that, not the leader
+                       */
 };
 
 struct member_request {
@@ -96,11 +109,16 @@ enum policy_step_kind {
 struct policy_step {
     enum policy_step_kind kind;
     uint64_t id;
+    const char *because; /* of a demotion that no operator has requested: a static word; else NULL */
     char waits[256]; /* POLICY_NO_STEP: which change waits for what; "" if none does */
 };
 
 /* For a leader that has committed an entry of its term and has no configuration change under way. */
 void policy_next_step(const struct policy_view *view, struct policy_step *ret_step);
+
+/* On any node: checks that another member can take the vote of voter ID, which yields. Errors: Q_NOT_FOUND
+ * the cluster has no member for that; Q_CONFLICT not now, with the reason. */
+[[nodiscard]] int policy_check_yield(const struct policy_view *view, uint64_t id, struct error *e);
 
 /* True if member ID is a voter that keeps its vote, and whose content and SQLite version allow it to lead. */
 bool policy_may_stay_leader(const struct policy_view *view, uint64_t id);
@@ -110,9 +128,10 @@ bool policy_may_stay_leader(const struct policy_view *view, uint64_t id);
  * may lead. One that loses its vote only relieves a leader that takes no writes, and ranks as if its disk
  * were slow and nearly full. Returns NULL if there is none. The first criterion that differs decides:
  *     1. Its content agrees with the majority's.
- *     2. Its disk and its clock are fitter.
- *     3. It applies entries in time; then, its log is the longest.
- *     4. Its id follows the leader's, so trouble that moves with leadership does not return at once. */
+ *     2. It neither stops nor yields.
+ *     3. Its disk and its clock are fitter.
+ *     4. It applies entries in time; then, its log is the longest.
+ *     5. Its id follows the leader's, so trouble that moves with leadership does not return at once. */
 const struct policy_member *policy_next_leader(const struct policy_view *view);
 
 #endif

@@ -141,4 +141,7 @@ void reconciler_tick(struct reconciler *r)
     } else if (step.kind != POLICY_NO_STEP) {
         context_log(r->context, "steward step=%s id=%" PRIu64, step_names[step.kind], step.id);
     }
+    if (rv == 0 && step.because != NULL) {
+        context_log(r->context, "vote_moved from=%" PRIu64 " because=%s", step.id, step.because);
+    }
 }

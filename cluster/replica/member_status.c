@@ -50,6 +50,12 @@ bool member_status_shows(const struct replica_status *status, const struct repli
     if (removes_member && status->removed && status->id == change->id) {
         return true; /* a removed node gets no more entries; its replacement caught up before */
     }
+    if (change->verb == REPLICA_HANDOVER) {
+        const struct replica_member *m = member_status_find(status, change->id);
+
+        return status->leader != 0 && status->leader != change->id &&
+               (change->member == 0 || m == NULL || m->role != ROLE_VOTER);
+    }
     if (status->applied < change->index) {
         return false; /* this node's member list is older than the change */
     }

@@ -50,6 +50,14 @@ static bool advise_joining(const struct context *c, uint64_t by, const char *dir
             "--join %s and --advertise HOST:PORT, not --id and --members, and its own node-cert if any",
             id, own, dir, join);
     }
+    if (c->config->rejoins) {
+        return shorten_printf(
+            ret_why->text, ADVICE_BYTES,
+            "leader not found: node %" PRIu64 " has lost its disk, and rejoins under a new id as "
+            "soon as a majority of the other voters runs. If most disks are lost, stop this node, "
+            "and run quorate recover on one that is left",
+            id);
+    }
     return shorten_printf(
         ret_why->text, ADVICE_BYTES,
         "leader not found: this directory is new, but node %" PRIu64 " remembers data of node %" PRIu64

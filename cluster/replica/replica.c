@@ -584,7 +584,7 @@ static bool modules_are_idle(struct replica *r)
     return applier_idle(r->context.applier) && trials_idle(r->context.trials) &&
            speculative_runs_idle(&r->speculative_runs) && rpc_idle(r->context.rpc) && !r->space.busy &&
            !r->check.busy && r->context.dumps == 0 && membership_idle(&r->membership) &&
-           snapshots_are_idle(r) && !r->memory_pressure.is_busy;
+           rejoin_idle(&r->rejoin) && snapshots_are_idle(r) && !r->memory_pressure.is_busy;
 }
 
 static void close_peers(struct replica *r)
@@ -668,30 +668,9 @@ void replica_stop(struct replica *r, void (*stopped)(void *ctx))
     env_timer_start(r->config.env, r->tick, 0); /* the timer is not running if the start failed */
 }
 
-static void continue_step_down(struct replica *r)
-{
-    void (*done)(void *ctx) = r->stepped_down;
-    bool leads = r->context.raft->role == CONSENSUS_LEADER;
-    bool is_under_way = membership_will_transfer(&r->membership) || !r->context.raft->leads;
-
-    assert(done != NULL);
-    if (!leads || !is_under_way || env_now_ms(r->config.env) >= r->step_down_deadline_ms) {
-        r->stepped_down = NULL;
-        done(r->config.ctx);
-    }
-}
-
 void replica_step_down(struct replica *r, void (*done)(void *ctx))
 {
-    struct error ignored; /* replica_stop() tries again, and logs a failure */
-
-    if (context_is_stopping(&r->context) || !r->context.raft->leads || other_voters(r) == 0 ||
-        membership_hand_over(&r->membership, 0, &ignored) != 0) {
-        done(r->config.ctx);
-        return;
-    }
-    r->stepped_down = done;
-    r->step_down_deadline_ms = env_now_ms(r->config.env) + HANDOVER_WAIT_MS + HANDOVER_TRANSFER_MS;
+    departure_stop(&r->departure, done);
 }
 
 /* ---- tick ---- */
@@ -770,6 +749,7 @@ void replica_on_tick(void *owner)
     lease_setting_tick(&r->context);
     key_clock_tick(&r->key_clock, &r->context);
     membership_tick(&r->membership);
+    rejoin_tick(&r->rejoin);
     replica_update_writes(r);
     sqlite_switch_tick(&r->sqlite_switch);
     version_raise_tick(&r->version_raise, &r->context);
@@ -789,8 +769,8 @@ void replica_on_tick(void *owner)
     complete_waits(r, false);
     if (r->context.stopping) {
         continue_stop(r);
-    } else if (r->stepped_down != NULL && !r->context.dead) {
-        continue_step_down(r);
+    } else {
+        departure_tick(&r->departure);
     }
 }
 

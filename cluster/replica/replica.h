@@ -49,9 +49,9 @@ void replica_read_mark(struct replica *r, bool after_crash);
 void replica_set_secrets(struct replica *r, const struct peers_secrets *secrets);
 /* As peers_retry_certificates(). */
 void replica_retry_certificates(struct replica *r);
-/* Prepares a stop while the node still serves: a leader hands over, and waits at most HANDOVER_WAIT_MS and
- * HANDOVER_TRANSFER_MS for that. DONE is called once, possibly inside this call, also if the handover fails;
- * but not after FATAL or replica_stop(). */
+/* Prepares a stop while the node still serves: it hands over leadership, within HANDOVER_WAIT_MS and
+ * HANDOVER_TRANSFER_MS, and then its vote, within DEPARTURE_STOP_MS. DONE is called once, possibly inside
+ * this call, also if the handover fails; but not after FATAL or replica_stop(). */
 void replica_step_down(struct replica *r, void (*done)(void *ctx));
 /* Stops as described above. STOPPED is called once; then call replica_free(). */
 void replica_stop(struct replica *r, void (*stopped)(void *ctx));

@@ -24,7 +24,9 @@
 #include "cluster/integrity/content_check.h"
 #include "cluster/integrity/fence.h"
 #include "cluster/integrity/repair.h"
+#include "cluster/membership/departure.h"
 #include "cluster/membership/membership.h"
+#include "cluster/membership/rejoin.h"
 #include "cluster/replica/copy_watch.h"
 #include "cluster/replica/entry_watch.h"
 #include "cluster/replica/first_zone.h"
@@ -67,6 +69,8 @@ struct replica {
     struct key_clock key_clock;
     struct memory_pressure memory_pressure;
     struct membership membership;
+    struct departure departure;
+    struct rejoin rejoin;
     struct member_versions versions;
     struct version_raise version_raise;
     struct first_zone first_zone;
@@ -108,8 +112,6 @@ struct replica {
     atomic_bool readable;         /* true if replica_read_on_caller_thread() may read */
     uint64_t peer_state_saved_ms; /* time of the last peer_memory_save() */
     struct handover handover;
-    void (*stepped_down)(void *ctx); /* DONE of replica_step_down(); NULL: none is in progress */
-    uint64_t step_down_deadline_ms;  /* deadline of replica_step_down() */
     void (*stopped)(void *ctx);
     void *stopped_ctx;
     uint64_t stop_deadline_ms;

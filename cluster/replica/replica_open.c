@@ -77,6 +77,16 @@ static int ignore_list_if_changed(struct replica *r, const struct meta_state *me
     return rv;
 }
 
+/* A node that has rejoined keeps the options with its first id. */
+static void take_rejoined_id(struct replica *r)
+{
+    struct meta_state meta;
+
+    if (r->config.rejoins && meta_read(r->config.env, r->dir, &meta, NULL) == 0 && !meta.founder) {
+        r->config.id = meta.node_id;
+    }
+}
+
 /* Sets the cluster id, unless only the directory has it. The id of a restored cluster also depends on its
  * origin, which is in the meta file. */
 static int make_cluster_id(struct replica *r, struct error *e)
@@ -195,7 +205,7 @@ static void log_ignored_members(struct replica *r)
                            given->address, known != NULL ? known->address : "no member");
         }
     }
-    if (text[0] != '\0') {
+    if (text[0] != '\0' && !r->config.rejoins) { /* a node that rejoins needs the list */
         replica_log(r,
                     "members_ignored differs=\"%s\" why=\"the directory has the list of members since the "
                     "first start: remove the option members; to move this node use advertise, for the others "
@@ -747,6 +757,17 @@ static int open_modules(struct replica *r, struct error *e)
 
 /* ---- open and free ---- */
 
+static void on_renamed(void *ctx)
+{
+    struct replica *r = replica_of(ctx);
+
+    r->config.id = r->context.id = r->context.raft->meta->node_id;
+    membership_reconnect(&r->membership);
+    if (r->config.rejoined != NULL) {
+        r->config.rejoined(r->config.ctx);
+    }
+}
+
 /* Connects the modules with the context. After it, replica_free() works whichever later step fails. */
 static void link_modules(struct replica *r, struct env *env)
 {
@@ -795,7 +816,11 @@ static void link_modules(struct replica *r, struct env *env)
     list_init(&r->takes.waiting);
     list_init(&r->takes.loans);
     r->space = (struct space){.context = &r->context, .changed = replica_on_space_changed};
-    r->membership = (struct membership){.context = &r->context, .changed = replica_update_writes};
+    r->membership = (struct membership){
+        .context = &r->context, .changed = replica_update_writes, .hand_over = departure_hand_over};
+    r->context.departure = &r->departure;
+    r->departure.context = &r->context;
+    r->rejoin = (struct rejoin){.context = &r->context, .renamed = on_renamed};
     list_init(&r->waits);
     list_init(&r->parts);
 }
@@ -826,6 +851,7 @@ static int open_steps(struct replica *r, const struct replica_config *config, st
     TRY(check_directory_has_node(r, e));
     TRY(dir_make(r->config.env, r->dir, e));
     TRY(lock_directory(r, e));
+    take_rejoined_id(r);
     TRY(make_cluster_id(r, e));
     TRY(space_open(&r->space, e)); /* before the steps that need disk space: it may release the ballast */
     TRY(open_members(r, e));
@@ -894,6 +920,7 @@ void replica_free(struct replica *r)
     env_timer_free(r->config.env, r->tick);
     peers_free(r->context.peers);
     membership_close(&r->membership);
+    rejoin_close(&r->rejoin);
     snapshot_receiver_free(r->installer.receiver);
     snapshot_sender_free(r->snapshot_sender);
     snapshots_free(r->context.snapshots);

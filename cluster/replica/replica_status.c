@@ -36,6 +36,7 @@ static void member_status(struct replica *r, const struct member *member, struct
         .last_heard_ms = heard ? env_now_ms(r->config.env) - heard : 0,
     };
     memcpy(to->address, member->address, sizeof to->address);
+    snprintf(to->zone, sizeof to->zone, "%s", fitness_zone(&r->fitness, member->id));
     snprintf(to->encryption, sizeof to->encryption, "%s", now.encryption);
     snprintf(to->proof, sizeof to->proof, "%s", now.proof);
     shorten_printf(to->refusal, sizeof to->refusal, "%s", now.refusal);

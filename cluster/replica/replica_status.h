@@ -24,6 +24,7 @@ struct replica_member {
     bool disk_full;               /* as the member reported it */
     bool has_announced;           /* true if it is another member, and PREFERRED_LEADER is known */
     uint64_t preferred_leader;    /* its option; 0: none */
+    char zone[REPLICA_ZONE_MAX + 1]; /* as fitness_zone() */
     char encryption[16];          /* of the connection to it: see peers_protection() */
     char proof[16];               /* as above */
     char refusal[ERROR_TEXT_MAX]; /* as above */

@@ -10,6 +10,7 @@
 enum { JOIN_VERSION = 1 };
 
 #define ARCHITECTURE ",architecture="
+#define REJOINS      ",rejoins"
 
 static void put_string(struct buf *out, const char *text)
 {
@@ -20,6 +21,17 @@ void join_ask_set_command_version(struct join_ask *ask, uint8_t command_version)
 {
     snprintf(ask->command_version, sizeof ask->command_version, "rules=%u" ARCHITECTURE "%s", command_version,
              build_own_architecture());
+}
+
+void join_ask_set_rejoins(struct join_ask *ask)
+{
+    snprintf(ask->command_version, sizeof ask->command_version, "rules=%u" REJOINS ARCHITECTURE "%s",
+             join_ask_command_version(ask), build_own_architecture());
+}
+
+bool join_ask_rejoins(const struct join_ask *ask)
+{
+    return strstr(ask->command_version, REJOINS ",") != NULL;
 }
 
 const char *join_ask_architecture(const struct join_ask *ask)

@@ -5,7 +5,7 @@
  *
  *   JOIN     u8 version (1), u64 id, u64 incarnation, u64 id of the member that it replaces, string address,
  *            string "rules=N,architecture=NAME" with the highest command version that it knows
- *            (storage/command/abilities.h),
+ *            (storage/command/abilities.h), and ",rejoins" after N for the option lost-disk = rejoin,
  *            string cluster's name, string semantics
  *   JOINED   u8 version (1), u16 error code, string text of the error, u64 id, 16 bytes cluster id,
  *            string cluster's name, u32 number of members, and of each
@@ -14,6 +14,8 @@
  * A JOIN with incarnation 0 only asks which cluster this is, and needs no address. It is refused, and every
  * refusal names the cluster. If it names a member to replace, it also asks whether that member answers. The
  * id in the refusal is then that member's id if it answers, and otherwise 0.
+ *
+ * Release 0.6.0 ignores ",rejoins", and so refuses a node whose address or id is that of a member.
  *
  * Every length is checked; another version is an error. */
 #ifndef QUORATE_CLUSTER_TRANSPORT_JOIN_MESSAGE_H
@@ -52,6 +54,9 @@ struct join_answer {
 
 /* Also names the architecture of this program. */
 void join_ask_set_command_version(struct join_ask *ask, uint8_t command_version);
+/* Asks to replace the member at the node's own address, if there is one. Call it after the function above. */
+void join_ask_set_rejoins(struct join_ask *ask);
+bool join_ask_rejoins(const struct join_ask *ask);
 /* Returns 0 if ASK names none. */
 uint8_t join_ask_command_version(const struct join_ask *ask);
 /* Borrowed from ASK. Returns "" if ASK names none. */

@@ -322,6 +322,15 @@ int peers_set_members(struct peers *p, const struct peers_member *members, unsig
     return 0;
 }
 
+void peers_rename(struct peers *p, uint64_t id)
+{
+    p->self.id = id;
+    inbounds_close(p); /* a handshake under the old id could end with the news of its removal */
+    LIST_EACH_SAFE (&p->members, item) {
+        peers_leave(CONTAINER_OF(item, struct peer, link));
+    }
+}
+
 /* ---- secrets ---- */
 
 /* Returns the index of SECRET in SECRETS, or TRANSPORT_SECRET_GONE. */

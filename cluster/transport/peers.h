@@ -35,6 +35,9 @@ void peers_free(struct peers *p);
  * of 0, a duplicate id, an invalid address, more than PEERS_MAX), Q_NOMEM. */
 [[nodiscard]] int peers_set_members(struct peers *p, const struct peers_member *members, unsigned count,
                                     struct error *e);
+/* Gives this node a new ID, closes all connections, and forgets the members: call peers_set_members() next.
+ */
+void peers_rename(struct peers *p, uint64_t id);
 /* Replaces the secrets (copied): at least one, of lengths that peers_open() accepts. Connections that use a
  * removed secret are closed and dialled again. P may be NULL. */
 void peers_set_secrets(struct peers *p, const struct peers_secrets *secrets);

@@ -63,12 +63,25 @@ static void cluster_api_respond(struct http_request *r, bool done, const uint64_
     api_respond_json(r, done ? 200 : 202, &j);
 }
 
+static void respond_to_handover(struct http_request *r, bool done, bool keeps_role)
+{
+    struct buf body;
+    struct json j;
+
+    api_begin_json(r, &body, &j);
+    js_put_bool(&j, "done", done);
+    js_put_bool(&j, "keeps_role", keeps_role);
+    api_respond_json(r, done ? 200 : 202, &j);
+}
+
 static void succeed(struct change *c, bool done)
 {
     if (c->plain) {
         http_respond(c->x.http, 200, NULL, NULL);
     } else if (c->transfers) {
         cluster_api_respond(c->x.http, done, NULL, done ? c->leader : 0);
+    } else if (c->change.verb == REPLICA_HANDOVER) {
+        respond_to_handover(c->x.http, done, c->change.member == 0);
     } else {
         cluster_api_respond(c->x.http, done, &c->change.index, 0);
     }
@@ -212,8 +225,9 @@ static const struct verb {
     const char *name; /* the last segment of the path members/ID/NAME; NULL for the path members/ID */
     enum replica_verb verb;
 } verbs[] = {
-    {NULL, REPLICA_REMOVE}, {"promote", REPLICA_PROMOTE}, {"demote", REPLICA_DEMOTE},
-    {"move", REPLICA_MOVE}, {"replace", REPLICA_REPLACE},
+    {NULL, REPLICA_REMOVE},         {"promote", REPLICA_PROMOTE}, {"demote", REPLICA_DEMOTE},
+    {"move", REPLICA_MOVE},         {"replace", REPLICA_REPLACE}, {"auto", REPLICA_AUTO},
+    {"handover", REPLICA_HANDOVER},
 };
 
 /* Parses TEXT, which may be NULL, as a decimal member id of at least 1, with nothing after it. */
@@ -244,10 +258,11 @@ static int find_change(const char *rest, struct replica_change *ret_change, stru
         }
     }
     if (verb == NULL) {
-        return error_set(e, Q_NOT_FOUND, "unknown member action \"%s\"%s", name,
-                         name == NULL || name[0] == 0
-                             ? ""
-                             : " (known: promote, demote, move, replace; to remove a member use DELETE)");
+        return error_set(
+            e, Q_NOT_FOUND, "unknown member action \"%s\"%s", name,
+            name == NULL || name[0] == 0
+                ? ""
+                : " (known: promote, demote, auto, handover, move, replace; to remove a member use DELETE)");
     }
     snprintf(text, sizeof text, "%.*s", (int)(n < sizeof text ? n : sizeof text), rest);
     if (n >= sizeof text || !read_id(text, &id)) {

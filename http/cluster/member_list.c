@@ -39,6 +39,9 @@ static void put_member(struct json *j, const struct replica_status *status, cons
     js_put_bool(j, "reachable", m->reachable);
     put_progress(j, status, m);
     js_put_bool(j, "disk_full", m->disk_full);
+    if (m->zone[0] != '\0') {
+        js_put_string(j, "zone", m->zone);
+    }
     js_put_unsigned(j, "last_heard_ms", m->last_heard_ms);
     js_put_unsigned(j, "changed", m->changed);
     js_end_object(j);

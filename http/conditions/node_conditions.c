@@ -156,7 +156,11 @@ static void look_at_preference(const struct look *l)
     {
         uint64_t id = json_tree_number(member, "id");
 
-        is_voter = is_voter || (id == preferred && json_tree_flag(member, "voter"));
+        /* A standby that is not pinned gets a vote by itself. */
+        bool may_vote =
+            json_tree_flag(member, "voter") || strcmp(json_tree_text(member, "wanted"), "auto") == 0;
+
+        is_voter = is_voter || (id == preferred && may_vote);
         if (json_object_get(member, "preferred_leader") != NULL &&
             json_tree_number(member, "preferred_leader") != preferred) {
             differs = id;

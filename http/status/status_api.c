@@ -100,6 +100,9 @@ static void put_members(struct json *j, const struct replica_status *status)
         js_put_string(j, "proof", m->proof);
         js_put_string(j, "refusal", m->refusal);
         js_put_bool(j, "disk_full", m->disk_full);
+        if (m->zone[0] != '\0') {
+            js_put_string(j, "zone", m->zone);
+        }
         if (m->has_announced) {
             js_put_unsigned(j, "preferred_leader", m->preferred_leader);
         }
@@ -339,6 +342,9 @@ static void put_facts(struct json *j, const struct api *api, const struct replic
         api->config.put_status(api->config.ctx, j);
     }
     put_members(j, status);
+    if (status->reconciler[0] != '\0') {
+        js_put_string(j, "members_waiting", status->reconciler);
+    }
 }
 
 static json_t *find_conditions(struct api *api, const struct replica_status *status)

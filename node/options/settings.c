@@ -24,6 +24,8 @@ enum {
     SNAPSHOT_RATE_MIN = 128 * 1024,
 };
 
+#define ZONE_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-/:"
+
 /* Refuses a member list in the configuration file that is cut short by a semicolon, which starts a comment. A
  * new node would otherwise bootstrap a cluster of only the members before the semicolon. */
 static int check_cut(const struct options *o, enum option option, struct error *e)
@@ -58,6 +60,11 @@ static int parse_members(const struct options *o, struct settings *s, struct err
 static bool needs_certificates(const struct options *o)
 {
     return strcmp(options_text(o, OPTION_peer_security), "certificate") == 0;
+}
+
+static bool rejoins(const struct options *o)
+{
+    return strcmp(options_text(o, OPTION_lost_disk), "rejoin") == 0;
 }
 
 /* Returns the kind of transaction that NAME selects. NAME is the already validated value of
@@ -184,7 +191,13 @@ static int check_identity(const struct options *o, bool settled, struct error *e
                          "option members is missing: name the first members of a new cluster, or with join a "
                          "member of the cluster that this machine is to join");
     }
-    if (members && join && !settled) {
+    if (rejoins(o) && is_given(o, OPTION_node_cert)) {
+        return error_set(
+            e, Q_INVALID,
+            "option lost-disk = rejoin does not go with node-cert: the node gets a new id, and its "
+            "certificate names the old one. Use the secret alone, or replace lost members yourself");
+    }
+    if (members && join && !settled && !rejoins(o)) {
         return error_set(
             e, Q_INVALID,
             "options members and join do not go together in a new directory: a new machine is one of the "
@@ -206,6 +219,23 @@ static int check_identity(const struct options *o, bool settled, struct error *e
     return 0;
 }
 
+/* An initial member with the option join has lost its disk if its directory is empty. Of the list it needs
+ * only its address, by which the cluster recognizes it. */
+static int rejoin_without_list(const struct options *o, struct settings *s, struct error *e)
+{
+    const struct peers_member *own = peers_find(s->members, s->replica.count, s->replica.id);
+
+    if (own == NULL) {
+        return error_set(e, Q_INVALID, "node id %" PRIu64 " is not in the list of members", s->replica.id);
+    }
+    if (!is_given(o, OPTION_advertise)) {
+        memcpy(s->own_address, own->address, sizeof s->own_address);
+    }
+    s->replica.count = 0;
+    s->replica.id = 0;
+    return 0;
+}
+
 /* Determines the address at which other members reach this node: --advertise if it is given. Otherwise uses
  * --listen, unless that is a wildcard or --members gives the address. */
 static int find_advertised(const struct options *o, struct settings *s, struct error *e)
@@ -214,6 +244,10 @@ static int find_advertised(const struct options *o, struct settings *s, struct e
     const char *text = options_text(o, told ? OPTION_advertise : OPTION_listen);
     struct address address;
 
+    if (s->own_address[0] != 0) {
+        s->replica.advertise = s->own_address;
+        return 0;
+    }
     if (s->joins > 0 && text[0] == 0) {
         return error_set(e, Q_INVALID,
                          "option listen is missing: a machine that joins says at which host:port the other "
@@ -373,6 +407,10 @@ static int settings_check(const struct options *o, struct settings *s, struct er
                          "old release first",
                          options_number(o, OPTION_max_rules), COMMAND_VERSION_MIN, COMMAND_VERSION_MIN);
     }
+    const char *zone = options_text(o, OPTION_zone);
+    if (zone[strspn(zone, ZONE_CHARACTERS)] != 0) {
+        return error_set(e, Q_INVALID, "option zone may have only letters, digits and . _ - / :");
+    }
     TRY(check_https(o, e));
     TRY(check_node_certificates(o, e));
     TRY(check_address(o, OPTION_listen, e));
@@ -417,11 +455,15 @@ static int make(const struct options *o, struct settings *s, struct error *e)
         s->replica.elsewhere_count = s->joins;
         s->joins = 0;
     }
+    s->replica.id = (uint64_t)options_number(o, OPTION_id);
+    if (s->joins > 0 && s->replica.count > 0) {
+        TRY(rejoin_without_list(o, s, e));
+    }
     TRY(find_advertised(o, s, e));
     TRY(settings_secrets(o, &s->secrets, e));
     s->replica.dir = options_text(o, OPTION_dir);
     s->replica.certificates = needs_certificates(o);
-    s->replica.id = (uint64_t)options_number(o, OPTION_id);
+    s->replica.rejoins = rejoins(o);
     s->replica.cluster_name =
         s->settled && o->source[OPTION_cluster_name] == FROM_DEFAULT && !is_given(o, OPTION_members)
             ? NULL /* use the cluster name that the data directory stores */
@@ -505,6 +547,12 @@ int settings_make(const struct options *o, struct settings *ret_settings, struct
         ret_settings->replica.elsewhere = ret_settings->join;
         ret_settings->replica.secrets = &ret_settings->secrets;
         ret_settings->replica.time_zone = ret_settings->time_zone;
+        if (made.replica.advertise == made.own_address) {
+            ret_settings->replica.advertise = ret_settings->own_address;
+        }
+        if (made.replica.listen == made.own_address) {
+            ret_settings->replica.listen = ret_settings->own_address;
+        }
     }
     explicit_bzero(&made, sizeof made);
     return rv;

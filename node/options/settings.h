@@ -20,6 +20,8 @@ struct settings {
     unsigned joins; /* number of member addresses in the array JOIN; 0 if the node does not join a cluster */
     char join[SETTINGS_JOIN_MAX][PEERS_ADDRESS_MAX + 1];
     uint64_t replaces; /* id of the member that this node replaces; 0: none */
+    char own_address[PEERS_ADDRESS_MAX +
+                     1]; /* from the option members, if the node rejoins with join; else "" */
     struct peers_secrets secrets;
     /* UNPROTECTED names the security options that are missing although HTTP is open to other hosts. It is
      * NULL if there is nothing to warn about. */

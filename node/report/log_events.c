@@ -220,6 +220,7 @@ static const struct log_event events[] = {
     {"peer_up", "info", LOG_HISTORY, "a member is connected", NULL},
     {"rebuild_started", "info", LOG_ALWAYS, "a received snapshot replaces the database", NULL},
     {"rebuilt", "info", LOG_HISTORY, "a received snapshot replaced diverged or damaged data", NULL},
+    {"rejoined", "warn", LOG_HISTORY, "this node had lost its disk, and has a new id", NULL},
     {"removed", "info", LOG_HISTORY, "this node learned that it was removed", NULL},
     {"replace_ignored", "warn", LOG_ALWAYS, "`replace` has no effect: this node is already a member",
      "Use `quorate member replace`"},
@@ -268,7 +269,8 @@ static const struct log_event events[] = {
     {"stopped", "info", LOG_ALWAYS, "the node has stopped", NULL},
     {"stopping", "info", LOG_HISTORY, "the node was asked to stop", NULL},
     {"superseded", "warn", LOG_ALWAYS, "the node's directory is empty, but its cluster has data",
-     "If a member with this id runs elsewhere, use another id. Otherwise join with `--replace`, or "
+     "If a member with this id runs elsewhere, use another id. Otherwise set `lost-disk = rejoin`, join with "
+     "`--replace`, or "
      "[recover](../run/recovery.md) if a majority lost its disks"},
     {"swept", "info", LOG_ALWAYS, "parts of old snapshots were deleted", NULL},
     {"take_failed", "warn", LOG_BY_REASON, "a snapshot could not be taken", NULL},
@@ -290,6 +292,11 @@ static const struct log_event events[] = {
     {"vacuum_failed", "warn", LOG_ALWAYS, "the vacuum could not rewrite the database file", NULL},
     {"vacuum_started", "info", LOG_ALWAYS, "the database file is being rewritten", NULL},
     {"vacuumed", "info", LOG_ALWAYS, "the database file was rewritten", NULL},
+    {"vote_kept", "info", LOG_HISTORY, "this node could not hand over its vote", NULL},
+    {"vote_moved", "info", LOG_HISTORY,
+     "the leader has demoted a voter that is silent, stops or hands over, or in favour of another zone or "
+     "the preferred leader",
+     NULL},
     {"wal_rescued", "warn", LOG_ALWAYS,
      "an earlier release left commits without checksums in the WAL; the content is intact", NULL},
     {"write_end_requested", "info", LOG_HISTORY,

@@ -869,6 +869,23 @@ int consensus_catch_up(struct consensus *c, uint64_t id, struct error *e)
     return finish_request(c, rv, &failed, "catch-up", SOON, e);
 }
 
+int consensus_rename(struct consensus *c, uint64_t id, struct error *e)
+{
+    struct meta_state state = *c->status.meta;
+
+    assert(c->driver == NULL && c->admission.bootstrap.waits && state.vote == 0);
+    state.node_id = id;
+    state.founder = state.superseded = false;
+    member_files_save(&c->files, &state, "the new id %" PRIu64, id);
+    if (has_failed(c)) {
+        return error_copy(e, &c->status.cause);
+    }
+    c->config.id = id;
+    c->admission.bootstrap = (struct bootstrap){.waits = false};
+    settle_soon(c);
+    return 0;
+}
+
 void consensus_retire_removed(struct consensus *c)
 {
     struct meta_state state = *c->status.meta;

@@ -156,6 +156,9 @@ uint64_t consensus_floor(const struct consensus *c);
 /* Records that all members have the entries up to FLOOR durably. FLOOR is an applied index, and comes from
  * the header of an entry that was just applied. */
 void consensus_remember_floor(struct consensus *c, uint64_t floor);
+/* Blocking: gives the new ID to a member that waits for the bootstrap (bootstrap.h). It then takes part as
+ * one that has joined. An error is final. */
+[[nodiscard]] int consensus_rename(struct consensus *c, uint64_t id, struct error *e);
 /* Records durably that this node was removed from the cluster. From now on, also after restarts, it neither
  * votes, campaigns, answers nor follows. */
 void consensus_retire_removed(struct consensus *c);

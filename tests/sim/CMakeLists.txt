@@ -15,7 +15,7 @@ add_executable(quorate-sim
     speculation_oracle.c liveness.c long_judge.c long_operator.c long_readers.c long_writers.c
     mirror.c nemesis.c nemesis_core.c nemesis_disk.c nemesis_half_dead.c nemesis_net.c nemesis_power.c new_disks.c outages.c peek.c pool.c
     quorate_sim.c restores.c shrink.c sizes.c slow_statements.c stream_clients.c survey.c swarm.c thread_waits.c totals.c transaction.c
-    transaction_oracle.c vacuums.c vault.c voters.c wide_client.c workers.c)
+    transaction_oracle.c unattended.c vacuums.c vault.c voters.c wide_client.c workers.c)
 target_include_directories(quorate-sim PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(quorate-sim PRIVATE _GNU_SOURCE)
 target_link_libraries(quorate-sim PRIVATE quorate_group quorate_judges quorate_node quorate_warnings PkgConfig::RAFT
@@ -54,6 +54,8 @@ if(NOT QUORATE_SANITIZE)
         set_tests_properties(sim_seeds_from_${first} PROPERTIES LABELS sim COST 500)
         quorate_short(sim_seeds_from_${first})
     endforeach()
+    add_test(NAME sim_unattended COMMAND quorate-sim --unattended --first 1 --seeds 3 --jobs 1)
+    set_tests_properties(sim_unattended PROPERTIES LABELS sim)
     quorate_nightly_test(sim_kept_seeds ${CMAKE_CURRENT_SOURCE_DIR}/kept_seeds $<TARGET_FILE:quorate-sim>)
     if(QUORATE_MUTANTS)
         add_test(NAME sim_finds_a_mutant COMMAND quorate-sim --first 1 --seeds 20 --stop --jobs 1 --no-long-writes --no-deferred)

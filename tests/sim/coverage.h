@@ -57,6 +57,11 @@
     X(REMOVED_ALONE, "removed member taken away before it learned of it")                                    \
     X(CORE_LIVE, "progress of a healthy majority beside lasting faults")                                     \
     X(DEATH_SURVIVED, "progress after a death during a change of members")                                   \
+    X(VOTE_OF_SILENT, "vote of a silent voter taken by a standby")                                           \
+    X(VOTE_AT_STOP, "vote handed over at a stop")                                                            \
+    X(VOTE_ON_REQUEST, "vote handed over on request")                                                        \
+    X(VOTE_FOR_ZONE, "vote moved to another zone")                                                           \
+    X(REJOINED, "initial member took a new id after a lost disk")                                            \
     X(BACKED_UP, "image carried into a directory of backups")                                                \
     X(RESTORED, "cluster made of a backup")                                                                  \
     X(BACKED_UP_BY_NODE, "backup made by a node")                                                            \

@@ -30,6 +30,7 @@ static void print_options(FILE *to, uint64_t seed, const struct life_limits *lim
         {limits->long_writes, "long-writes"},
         {limits->no_long_writes, "no-long-writes"},
         {limits->no_deferred, "no-deferred"},
+        {limits->unattended, "unattended"},
     };
     const char *comma = " --only-acts ";
 

@@ -23,6 +23,7 @@
 #include "tests/sim/stream_clients.h"
 #include "tests/sim/survey.h"
 #include "tests/sim/thread_waits.h"
+#include "tests/sim/unattended.h"
 #include "tests/sim/vacuums.h"
 #include "tests/sim/vault.h"
 #include "tests/sim/wide_client.h"
@@ -30,6 +31,7 @@
 
 enum {
     EPISODE_MAX_US = 600 * 1000 * 1000,
+    UNATTENDED_IN = 16, /* one of so many seeds also has a cluster without an operator */
     RESTLESS_US = 4 * 1000 * 1000,
     HEAL_US = 60 * 1000 * 1000,   /* within which everything must be in order again, but for snapshots */
     INSTRUCTIONS_MAX = 500000,    /* of a command: one without an end takes some milliseconds here */
@@ -397,7 +399,8 @@ static void apply_limits(struct swarm *s, const struct life_limits *limits)
     }
 }
 
-void life_run(uint64_t seed, const struct life_limits *limits, bool story, struct life_result *ret_result)
+static void run_attended(uint64_t seed, const struct life_limits *limits, bool story,
+                         struct life_result *ret_result)
 {
     struct life *life = calloc(1, sizeof *life);
     if (life == NULL) {
@@ -491,4 +494,15 @@ void life_run(uint64_t seed, const struct life_limits *limits, bool story, struc
     slow_statements_end();
     thread_waits_end();
     free(life);
+}
+
+void life_run(uint64_t seed, const struct life_limits *limits, bool story, struct life_result *ret_result)
+{
+    *ret_result = (struct life_result){.seed = seed};
+    if (!limits->unattended) {
+        run_attended(seed, limits, story, ret_result);
+    }
+    if (limits->unattended || (seed % UNATTENDED_IN == 0 && ret_result->failure[0] == 0)) {
+        unattended_run(seed, story, ret_result);
+    }
 }

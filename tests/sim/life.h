@@ -18,6 +18,7 @@ struct life_limits {
     bool transactions, no_transactions;
     bool long_writes, no_long_writes, no_deferred;
     bool leases, no_leases;
+    bool unattended; /* only the run of unattended.h, whatever the seed says */
     struct nemesis_only only;
 };
 

@@ -56,7 +56,7 @@ void newcomer_again(struct group_node *node)
     }
 }
 
-void newcomer_start(struct group_node *node, uint64_t replaces)
+static void prepare(struct group_node *node, uint64_t replaces)
 {
     struct newcomer *newcomer = calloc(1, sizeof *newcomer);
 
@@ -66,13 +66,26 @@ void newcomer_start(struct group_node *node, uint64_t replaces)
     node->newcomer = newcomer;
     node->lives++;
     node->founder = node->moved = false;
-    snprintf(node->address, sizeof node->address, "%s-%u:7000", sim_node_name(node->machine), node->lives);
     newcomer->ask =
         (struct join_ask){.replaces = replaces, .incarnation = sim_random(node->group->sim, 1, UINT64_MAX)};
     snprintf(newcomer->ask.address, sizeof newcomer->ask.address, "%s", node->address);
     join_ask_set_command_version(&newcomer->ask, COMMAND_VERSION_MAX);
     snprintf(newcomer->ask.cluster_name, sizeof newcomer->ask.cluster_name, "%s", GROUP_NAME);
     cluster_semantics(false, node->group->instructions_max, newcomer->ask.semantics);
+}
+
+void newcomer_rejoin(struct group_node *node)
+{
+    prepare(node, 0);
+    join_ask_set_rejoins(&node->newcomer->ask);
+    newcomer_again(node);
+}
+
+void newcomer_start(struct group_node *node, uint64_t replaces)
+{
+    snprintf(node->address, sizeof node->address, "%s-%u:7000", sim_node_name(node->machine),
+             node->lives + 1);
+    prepare(node, replaces);
     group_say(node->group, "%s asks to be let in, in place of node %" PRIu64, sim_node_name(node->machine),
               replaces);
     newcomer_again(node);

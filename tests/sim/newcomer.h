@@ -17,6 +17,8 @@ struct newcomer {
 /* Starts a machine that is off, and has an empty disk; REPLACES: a member that is to go first, 0: nobody. It
  * gets an address that nobody had before. group->watch.joined tells the end. */
 void newcomer_start(struct group_node *node, uint64_t replaces);
+/* As newcomer_start(), but with its old address and lost-disk = rejoin. */
+void newcomer_rejoin(struct group_node *node);
 /* After a crash: the same node asks again. */
 void newcomer_again(struct group_node *node);
 /* Its machine has lost its process, or its directory is a node's. */

@@ -12,7 +12,8 @@
  *   --nodes 3|5, --clients N, --until MS (the faults end then), --without KIND (of faults; again and again),
  *   --only-acts N,N,... (of the nemesis; none), --large (database), --encrypted, --plain,
  *   --settled, --restless (operator), --transactions, --no-transactions (clients with streams),
- *   --long-writes, --no-long-writes, --no-deferred, --leases, --no-leases.
+ *   --long-writes, --no-long-writes, --no-deferred, --leases, --no-leases,
+ *   --unattended (only a cluster that looks after its members).
  * The last line is `seeds N, simulated H h, speed xS, violations V`; exit 1 if there was a violation.
  * Each failure is also stored in a file (failures.h). */
 #include <getopt.h>
@@ -149,7 +150,7 @@ static int usage(void)
             "                   [--large] [--encrypted | --plain] [--settled | --restless]\n"
             "                   [--transactions | --no-transactions] [--long-writes | --no-long-writes]\n"
             "                   [--leases | --no-leases]\n"
-            "                   [--no-deferred]\n");
+            "                   [--no-deferred] [--unattended]\n");
     return 2;
 }
 
@@ -186,6 +187,7 @@ static bool take_option(struct session *s, int option, const char *text)
     case 'Z': s->limits.no_leases = true; return true;
     case 'W': s->limits.long_writes = true; return true;
     case 'X': s->limits.no_long_writes = true; return true;
+    case 'U': s->limits.unattended = true; return true;
     case 'D': s->limits.no_deferred = true; return true;
     case 'k': s->limits.nodes = (unsigned)number; return number >= 1 && number <= GROUP_MAX;
     case 'c': s->limits.clients = (unsigned)number; return number >= 1 && number <= CLIENTS_MAX;
@@ -199,21 +201,37 @@ static bool take_option(struct session *s, int option, const char *text)
 static bool take_options(struct session *s, int argc, char **argv)
 {
     static const struct option options[] = {
-        {"seed", required_argument, NULL, 's'},    {"seeds", required_argument, NULL, 'n'},
-        {"first", required_argument, NULL, 'f'},   {"seconds", required_argument, NULL, 't'},
-        {"hours", required_argument, NULL, 'h'},   {"jobs", required_argument, NULL, 'j'},
-        {"trace", no_argument, NULL, 'v'},         {"shrink", no_argument, NULL, 'r'},
-        {"twice", no_argument, NULL, '2'},         {"stop", no_argument, NULL, 'p'},
-        {"coverage", no_argument, NULL, 'g'},      {"complete", no_argument, NULL, 'e'},
-        {"encrypted", no_argument, NULL, 'E'},     {"plain", no_argument, NULL, 'P'},
-        {"large", no_argument, NULL, 'L'},         {"settled", no_argument, NULL, 'S'},
-        {"restless", no_argument, NULL, 'R'},      {"nodes", required_argument, NULL, 'k'},
-        {"clients", required_argument, NULL, 'c'}, {"until", required_argument, NULL, 'u'},
-        {"without", required_argument, NULL, 'w'}, {"only-acts", required_argument, NULL, 'o'},
-        {"transactions", no_argument, NULL, 'T'},  {"no-transactions", no_argument, NULL, 'N'},
-        {"leases", no_argument, NULL, 'Y'},        {"no-leases", no_argument, NULL, 'Z'},
-        {"long-writes", no_argument, NULL, 'W'},   {"no-long-writes", no_argument, NULL, 'X'},
-        {"no-deferred", no_argument, NULL, 'D'},   {NULL, 0, NULL, 0},
+        {"seed", required_argument, NULL, 's'},
+        {"seeds", required_argument, NULL, 'n'},
+        {"first", required_argument, NULL, 'f'},
+        {"seconds", required_argument, NULL, 't'},
+        {"hours", required_argument, NULL, 'h'},
+        {"jobs", required_argument, NULL, 'j'},
+        {"trace", no_argument, NULL, 'v'},
+        {"shrink", no_argument, NULL, 'r'},
+        {"twice", no_argument, NULL, '2'},
+        {"stop", no_argument, NULL, 'p'},
+        {"coverage", no_argument, NULL, 'g'},
+        {"complete", no_argument, NULL, 'e'},
+        {"encrypted", no_argument, NULL, 'E'},
+        {"plain", no_argument, NULL, 'P'},
+        {"large", no_argument, NULL, 'L'},
+        {"settled", no_argument, NULL, 'S'},
+        {"restless", no_argument, NULL, 'R'},
+        {"nodes", required_argument, NULL, 'k'},
+        {"clients", required_argument, NULL, 'c'},
+        {"until", required_argument, NULL, 'u'},
+        {"without", required_argument, NULL, 'w'},
+        {"only-acts", required_argument, NULL, 'o'},
+        {"transactions", no_argument, NULL, 'T'},
+        {"no-transactions", no_argument, NULL, 'N'},
+        {"leases", no_argument, NULL, 'Y'},
+        {"no-leases", no_argument, NULL, 'Z'},
+        {"long-writes", no_argument, NULL, 'W'},
+        {"no-long-writes", no_argument, NULL, 'X'},
+        {"no-deferred", no_argument, NULL, 'D'},
+        {"unattended", no_argument, NULL, 'U'},
+        {NULL, 0, NULL, 0},
     };
     int c;
     while ((c = getopt_long(argc, argv, "", options, NULL)) != -1) {

@@ -3,8 +3,8 @@
  * Members are written down as text: "1Va 2Va! 3Sv+ 4Oa~ 9Or": id; role Voter, Standby or Out; wanted: auto,
  * voter, standby, leaving, removed; then ! does not answer, ~ is not close behind, + has caught up, * of the
  * first list (the others came with entry 100 + id), # its content is wrong, % its disk is slow, $ is full,
- * ^ hangs, < applies late, = its match is 0. Member ID is at "hID:1", its incarnation is 1000 + ID, its match
- * 1000 * ID. */
+ * ^ hangs, < applies late, = its match is 0, ? is gone, _ is steady, > yields, . stops, & is the preferred
+ * leader, A to C its zone. Member ID is at "hID:1", its incarnation is 1000 + ID, its match 1000 * ID. */
 #include "cluster/membership/policy.h"
 
 #include <inttypes.h>
@@ -32,6 +32,17 @@ static void flag(struct policy_member *m, char c)
     case '^': m->unfit = UNFIT_DISK_HANGS; break;
     case '<': m->unfit |= FITNESS_LAGS; break;
     case '=': m->match = 0; break;
+    case '?':
+        m->answers = false;
+        m->is_gone = true;
+        break;
+    case '_': m->is_steady = true; break;
+    case '>': m->yields = true; break;
+    case '.': m->stops = true; break;
+    case '&': m->is_preferred = true; break;
+    case 'A': m->zone = "a"; break;
+    case 'B': m->zone = "b"; break;
+    case 'C': m->zone = "c"; break;
     default: fail_msg("flag %c", c);
     }
 }
@@ -531,7 +542,8 @@ TEST_CASE(a_standby_is_promoted_and_a_voter_demoted)
 {
     expect("1Va* 2Va* 3Va* 4Sa", OF(PROMOTE, 4), "voter 4 h4:1");
     expect("1Va* 2Va* 3Va* 4Ss", OF(PROMOTE, 4), "voter 4 h4:1");
-    expect(three, OF(PROMOTE, 3), "as it is @0");
+    expect(three, OF(PROMOTE, 3), "voter 3 h3:1"); /* it is pinned */
+    expect("1Va* 2Va* 3Vv", OF(PROMOTE, 3), "as it is @103");
     expect("1Va* 2Va* 3Vs", OF(PROMOTE, 3), "voter 3 h3:1");
     expect("1Va* 2Ss", OF(PROMOTE, 2), "conflict: a cluster of two voters stops");
     expect("1Va* 2Ss 3Sa", OF(PROMOTE, 2), "voter 2 h2:1");
@@ -729,4 +741,104 @@ TEST_CASE(late_applying_counts_more_than_the_log_and_less_than_the_disk)
 {
     expect_next_leader(1, "1Va 2Va 3Va<", 2);
     expect_next_leader(1, "1Va 2Va< 3Va$", 2);
+}
+
+/* ---- votes that move by themselves ---- */
+
+TEST_CASE(a_standby_takes_the_vote_of_a_voter_that_is_gone)
+{
+    expect_next("1Va 2Va 3Va! 4Sa+", "rest");
+    expect_next("1Va 2Va 3Va? 4Sa", "catch up 4");
+    expect_next("1Va 2Va 3Va? 4Sa+", "demote 3");
+    expect_next("1Va 2Va 3Sa? 4Sa+", "promote 4");
+    expect_next("1Va_ 2Va_ 3Sa_+ 4Va_", "rest");
+}
+
+TEST_CASE(a_voter_that_is_gone_stays_without_a_healthy_standby)
+{
+    static const char *const standbys[] = {"", "4Ss+", "4Sa+!", "4Sa+~", "4Sa+#", "4Sa+$", "4Sa+<", "4Sa+."};
+    char members[64];
+
+    for (size_t i = 0; i < sizeof standbys / sizeof standbys[0]; i++) {
+        snprintf(members, sizeof members, "1Va 2Va 3Va? %s", standbys[i]);
+        expect_next(members, "rest");
+    }
+}
+
+TEST_CASE(a_pinned_voter_keeps_its_vote_until_it_is_unpinned)
+{
+    expect_next(
+        "1Va 2Va 3Vv? 4Sa+",
+        "rest: node 3 does not answer, and its vote is pinned: quorate member auto 3 lets node 4 take it");
+    expect_next("1Va 2Va 3Vv> 4Sa+", "rest");
+    expect("1Va 2Va 3Vv", OF(AUTO, 3), "auto 3 h3:1");
+    expect(three, OF(AUTO, 3), "as it is @0");
+    expect("1Va 2Va 3Vl", OF(AUTO, 3), "conflict: node 3 is leaving");
+}
+
+TEST_CASE(no_voter_is_demoted_while_another_silent_one_would_block_the_promotion)
+{
+    struct scene c;
+
+    init(&c, "1Va 2Va 3Va 4Va! 5Va? 6Sa+");
+    c.view.target = 5;
+    assert_string_equal(next_step(&c), "rest");
+    c.members[3].is_gone = true;
+    assert_string_equal(next_step(&c), "demote 5");
+}
+
+TEST_CASE(voters_beyond_the_target_keep_their_number_unless_it_is_even)
+{
+    expect_next("1Va 2Va 3Va 4Va?", "demote 4");
+    expect_next("1Va 2Va 3Va 4Va 5Va?", "rest");
+    expect_next("1Va 2Va 3Va 4Va 5Va? 6Sa+", "promote 6");
+    expect_next("1Va 2Va 3Va 4Va 5Va? 6Va", "demote 5");
+    expect_next("1Va 2Va 3Va 4Va? 5Va? 6Sa+", "rest");
+    expect_next("1Va 2Va 3Va 4Va 5Va>", "rest");
+}
+
+TEST_CASE(a_voter_that_yields_is_demoted_after_a_standby_votes)
+{
+    expect_next("1Va 2Va 3Va>", "rest");
+    expect_next("1Va 2Va 3Va> 4Sa+", "promote 4");
+    expect_next("1Va 2Va 3Va> 4Va", "demote 3");
+    expect_next("1Va 2Va! 3Va> 4Sa+", "rest");
+    expect_next_leader(1, "1Va 2Va 3Va>", 2);
+    expect_next_leader(1, "1Va 2Va 3Va.", 2);
+}
+
+TEST_CASE(no_vote_moves_at_a_stop_beside_another_stop)
+{
+    expect_next("1Va 2Va 3Va>. 4Sa+", "promote 4");
+    expect_next("1Va 2Va. 3Va>. 4Sa+", "rest");
+    expect_next("1Va 2Va 3Va>. 4Sa+ 5Sa!", "rest");
+    expect_next("1Va 2Va 3Va>. 4Sa+ 5Sa?", "promote 4");
+    expect_next("1Va 2Va 3Va> 4Sa+ 5Sa!", "promote 4");
+}
+
+TEST_CASE(votes_move_to_a_steady_standby_in_a_zone_with_fewer_voters)
+{
+    expect_next("1Va_A 2Va_A 3Va_B 4Sa+C", "rest");
+    expect_next("1Va_A 2Va_A 3Va_B 4Sa_+C", "promote 4");
+    expect_next("1Va_A 2Va_A 3Va_B 4Va_C", "demote 2");
+    expect_next("1Va_A 2Vv_A 3Va_B 4Va_C", "hand over 4");
+    expect_next("1Va_A 2Va_A 3Va_B 4Sa_+B", "rest");
+    expect_next("1Va_A 2Va_A 3Va_B 4Sa_+", "rest");
+    expect_next("1Vv_A 2Vv_A 3Va_B 4Sa_+C", "rest");
+    expect_next("1Va_ 2Va_ 3Va_ 4Va_", "rest");
+    expect_next("1VaA 2VaB 4Sa+A 5Sa+C", "promote 5");
+}
+
+TEST_CASE(the_preferred_leader_gets_a_vote_back)
+{
+    expect_next("1Va_ 2Va_ 3Va_ 4Sa_+&", "promote 4");
+    expect_next("1Va_ 2Va_ 3Va_ 4Va_&", "demote 3");
+    expect_next("1Va_ 2Va_ 3Vv_ 4Va_&", "rest");
+    expect_next("1Va_ 2Va_ 3Va_ 4Ss_+&", "rest");
+}
+
+TEST_CASE(a_machine_that_replaces_its_own_member_keeps_a_pinned_role)
+{
+    expect("1Va 2Va 3Va 4Ss!", JOIN_FOR(4, 0, "h4:1"), "leaving 4 h4:1 and admit 5/77 standby h4:1");
+    expect("1Va 2Va 3Va 4Ss!", JOIN_FOR(4, 0, "e:1"), "leaving 4 h4:1 and admit 5/77 auto e:1");
 }

@@ -42,6 +42,7 @@ static const struct {
     {"join", "POST /v1/cluster/members"},
     {"remove", "DELETE /v1/cluster/members/{id}, DELETE /remove"},
     {"join remove", "POST /v1/cluster/members/{id}/promote, POST /v1/cluster/members/{id}/demote, "
+                    "POST /v1/cluster/members/{id}/auto, POST /v1/cluster/members/{id}/handover, "
                     "POST /v1/cluster/members/{id}/move, POST /v1/cluster/members/{id}/replace"},
     {"leader-ops", "GET /leader, POST /leader, POST /v1/cluster/transfer, DELETE /v1/writes/{id}"},
     {"ui", "GET /ui/account, GET /licenses"},

@@ -153,6 +153,10 @@ API_TEST(each_change_has_its_path)
     assert_int_equal(w->replica.changed.timeout_ms, 2000);
     assert_int_equal(post(w, "/v1/cluster/members/4/demote", "{}").status, 202);
     expect_change(w, REPLICA_DEMOTE, 4, 0, "");
+    assert_int_equal(post(w, "/v1/cluster/members/4/auto", "").status, 202);
+    expect_change(w, REPLICA_AUTO, 4, 0, "");
+    assert_int_equal(post(w, "/v1/cluster/members/4/handover", "").status, 202);
+    expect_change(w, REPLICA_HANDOVER, 4, 0, "");
     assert_int_equal(post(w, "/v1/cluster/members/2/move", "{\"address\":\"[::1]:9\"}").status, 202);
     expect_change(w, REPLICA_MOVE, 2, 0, "[::1]:9");
     assert_int_equal(post(w, "/v1/cluster/members/3/replace", "{\"with\":5}").status, 202);

@@ -31,6 +31,10 @@ STARTED_TEST(a_new_member_stands_by)
     assert_int_equal(embedded_number(n, "SELECT count(*) FROM quorate_members WHERE id = 4"), 1);
     expect_ok(n, change(n, QUORATE_MEMBER_ADD, 4, 0, nowhere(), 0)); /* it is so already */
     expect_ok(n, change(n, QUORATE_MEMBER_DEMOTE, 4, 0, NULL, WAIT_MS));
+    assert_int_equal(embedded_number(n, "SELECT state FROM quorate_members WHERE id = 4"), 3);
+    expect_ok(n, change(n, QUORATE_MEMBER_AUTO, 4, 0, NULL, 0));
+    assert_int_equal(embedded_number(n, "SELECT state FROM quorate_members WHERE id = 4"), 1);
+    expect_ok(n, change(n, QUORATE_MEMBER_DEMOTE, 4, 0, NULL, WAIT_MS));
     expect_ok(n, change(n, QUORATE_MEMBER_MOVE, 4, 0, moved, WAIT_MS));
     snprintf(sql, sizeof sql, "SELECT count(*) FROM quorate_members WHERE address = '%s'", moved);
     assert_int_equal(embedded_number(n, sql), 1);
@@ -88,4 +92,5 @@ STARTED_TEST(a_sole_member_hands_leadership_to_nobody)
 {
     assert_int_not_equal(quorate_transfer(n->node, 0, &n->e), 0);
     assert_int_not_equal(quorate_transfer(n->node, 9, &n->e), 0);
+    expect_error(n, quorate_handover(n->node, WAIT_MS, &n->e), QUORATE_NOT_FOUND, "no other voter");
 }
