@@ -45,6 +45,7 @@ static const char *const names[REASONS_PUBLIC] = {
     [REASON_FOREIGN_KEY] = "foreign_key",
     [REASON_WRONG_TYPE] = "wrong_type",
     [REASON_CONSTRAINT] = "constraint",
+    [REASON_DEPOSED] = "deposed",
 };
 
 static bool is_public(int reason)

@@ -49,6 +49,7 @@ enum error_reason {
     REASON_FOREIGN_KEY,
     REASON_WRONG_TYPE,
     REASON_CONSTRAINT,
+    REASON_DEPOSED,
     REASONS_PUBLIC,
 
     /* Internal reasons. Users get a more general one from error_reason(). */

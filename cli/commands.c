@@ -59,12 +59,25 @@ int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, str
     return 0;
 }
 
+uint64_t command_leader_term(const struct args *a)
+{
+    return args_knows(a, "leader-term") && args_given(a, "leader-term")
+               ? (uint64_t)args_number(a, "leader-term")
+               : 0;
+}
+
+int command_check_fencing(const struct args *a, struct endpoints *endpoints, struct error *e)
+{
+    return command_leader_term(a) != 0 ? client_keep_fencing_nodes(endpoints, e) : 0;
+}
+
 int command_client(const struct args *a, struct client **ret_client, struct error *e)
 {
     struct endpoints list;
 
     TRY(command_endpoints(a, &list, e));
     TRY(client_new(&list, (uint64_t)args_number(a, "timeout"), ret_client, e));
+    (*ret_client)->leader_term = command_leader_term(a);
     (*ret_client)->reporter = progress_request_reporter();
     if (!args_given(a, "timeout")) {
         (*ret_client)->hasty = (*ret_client)->patient = true;

@@ -198,7 +198,7 @@ static int wait_for_signal(struct quorate *node, const sigset_t *signals, bool h
         if (signal_number > 0) {
             return signal_number;
         }
-        if (watchdog_every_ms > 0 && call_status(node, &status, NULL, &e) == 0) {
+        if (watchdog_every_ms > 0 && call_status(node, &status, &e) == 0) {
             notify("WATCHDOG=1");
         }
         if (*is_late && call_wait_ready(node, READY_LOOK_MS, &e) == 0) {
@@ -237,7 +237,7 @@ static void share_freed_memory(void)
 
 int main(int argc, char **argv)
 {
-    struct node_hooks hooks = {.log.ended = on_ended, .exits = true};
+    struct node_hooks hooks = {.log.ended = on_ended, .exits = true, .outlasts_exclusion = true};
     struct options options;
     struct quorate *node;
     struct error e;

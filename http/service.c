@@ -19,6 +19,7 @@
 #include "http/api/unsupported.h"
 #include "http/data/blob_api.h"
 #include "http/data/subscribers.h"
+#include "http/status/status_wait.h"
 #include "http/transfer/spool.h"
 #include "stores/waiting.h"
 
@@ -65,6 +66,7 @@ static int init_api(struct api *api, const struct api_config *config, struct err
     api->holders = 1;
     api->started_ms = env_now_ms(config->env);
     api->started_wall_ms = env_wall_ms(config->env);
+    api->status_version.number = api->started_wall_ms;
     api_find_address(api);
     TRY(spool_open(api, e));
     api->waiting = waiting_new(config->env, config->replica, config->waiting_max, config->metrics);
@@ -103,6 +105,7 @@ void service_stop(struct api *api)
 {
     waiting_stop(api->waiting);
     subscribers_stop(api);
+    status_wait_stop(api);
 }
 
 void service_free(struct api *api)

@@ -1,7 +1,6 @@
 #include "library/call.h"
 
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -324,7 +323,9 @@ static int run(struct quorate *node, struct buf *command, enum read_level level,
     if (c->call.is_patient && !only_index && only_checks(command)) {
         call_prolong(&c->call, UINT64_MAX);
     }
-    submission_init(s, node, command, level, call_timeout_ms(node), c->call.is_patient);
+    submission_init(
+        s, node, command, level, call_timeout_ms(node),
+        (struct requester){.leader_term = call_limits()->leader_term, .is_patient = c->call.is_patient});
     s->request.only_index = only_index;
     s->request.takes_result = wanted == WANTS_INDEX_OR_RESULT;
     s->cancel = &c->call.left;
@@ -723,44 +724,33 @@ int call_rotate_key(struct quorate *node, uint64_t wait_ms, struct error *e)
 struct status_call {
     struct call call;
     struct node_status status;
-    bool wants_conditions;
-    json_t *conditions;
 };
+
+void call_read_status(struct quorate *node, struct node_status *ret_status)
+{
+    replica_status(node_replica(node), &ret_status->replica);
+    ret_status->long_write_count = replica_long_writes(node_replica(node), ret_status->long_writes);
+    ret_status->start = *node_start_figures(node);
+}
 
 static void status_enter(struct loop_queue_item *visit)
 {
     struct status_call *c = CONTAINER_OF(visit, struct status_call, call.visit);
 
-    replica_status(node_replica(c->call.node), &c->status.replica);
-    c->status.long_write_count = replica_long_writes(node_replica(c->call.node), c->status.long_writes);
-    c->status.start = *node_start_figures(c->call.node);
-    c->conditions = c->wants_conditions ? node_conditions(c->call.node) : NULL;
+    call_read_status(c->call.node, &c->status);
     call_end(&c->call);
 }
 
-static void status_close(struct call *call)
-{
-    json_decref(CONTAINER_OF(call, struct status_call, call)->conditions);
-}
-
-int call_status(struct quorate *node, struct node_status *ret_status, json_t **ret_conditions,
-                struct error *e)
+int call_status(struct quorate *node, struct node_status *ret_status, struct error *e)
 {
     struct status_call *c = call_new(sizeof *c, node, status_enter, call_timeout_ms(node), e);
 
     if (c == NULL) {
         return Q_NOMEM;
     }
-    c->call.close = status_close;
-    c->wants_conditions = ret_conditions != NULL;
     int rv = call_wait(&c->call, e);
     if (rv == 0) {
         *ret_status = c->status;
-    }
-    if (rv == 0 && ret_conditions != NULL) {
-        /* The list changes its owner, so that two threads never share it. */
-        *ret_conditions = c->conditions;
-        c->conditions = NULL;
     }
     call_release(&c->call);
     return rv;

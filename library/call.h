@@ -154,9 +154,9 @@ struct node_status {
     unsigned long_write_count;
 };
 
-/* Copies the node's status to RET_STATUS. RET_CONDITIONS, unless NULL, gets node_conditions(), which the
- * caller releases. Errors: Q_CLOSED. */
-[[nodiscard]] int call_status(struct quorate *node, struct node_status *ret_status,
-                              struct json_t **ret_conditions, struct error *e);
+/* Copies the node's status to RET_STATUS. Errors: Q_CLOSED. */
+[[nodiscard]] int call_status(struct quorate *node, struct node_status *ret_status, struct error *e);
+/* The same on the loop. */
+void call_read_status(struct quorate *node, struct node_status *ret_status);
 
 #endif

@@ -74,6 +74,7 @@ void call_options_read(const struct quorate_call_options *options, struct call_l
         memcpy(&known, options, options->size < sizeof known ? options->size : sizeof known);
         set_time(ret_limits, known.timeout_ms, known.cancel);
         ret_limits->wait_ms = capped_ms(known.wait_ms);
+        ret_limits->leader_term = known.leader_term;
     }
 }
 

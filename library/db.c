@@ -8,6 +8,7 @@
 
 #include "base/shorten.h"
 #include "cluster/attempts/stream_request_body.h"
+#include "library/call_options.h"
 #include "library/descriptions.h"
 #include "library/library.h"
 #include "library/repeat.h"
@@ -624,7 +625,28 @@ int quorate_db_limit(struct quorate_db *db, uint64_t timeout_ms, const volatile 
         return QUORATE_DB_MISUSE;
     }
     int state = enter(db);
-    db->limits = (struct call_limits){.timeout_ms = timeout_ms, .cancel = cancel};
+    db->limits.timeout_ms = timeout_ms;
+    db->limits.cancel = cancel;
+    return leave(db, state, QUORATE_DB_OK);
+}
+
+int quorate_db_options(struct quorate_db *db, const struct quorate_call_options *options)
+{
+    struct call_limits limits;
+
+    if (db == NULL) {
+        return QUORATE_DB_MISUSE;
+    }
+    call_options_read(options, &limits);
+    if (limits.invalid != NULL || limits.key[0] != '\0') {
+        return db_refuse(db, QUORATE_DB_MISUSE, "%s",
+                         limits.invalid != NULL
+                             ? limits.invalid
+                             : "a connection takes no idempotency key: after an unknown outcome, repeat the "
+                               "statement");
+    }
+    int state = enter(db);
+    db->limits = limits;
     return leave(db, state, QUORATE_DB_OK);
 }
 

@@ -110,7 +110,7 @@ static int add_backup(struct backup_job *job, struct error *e)
 
     TRY(backup_open(run->place->env, run->place->dir, BACKUP_CREATE, &run->backup, e));
     TRY(call_snapshot(job, take_enter, NULL, e));
-    TRY(call_status(job->node, &status, NULL, e));
+    TRY(call_status(job->node, &status, e));
     TRY(backup_run_begin(run, status.replica.commit, e));
     while (!run->is_done) {
         TRY(call_snapshot(job, touch_enter, NULL, e));
@@ -135,7 +135,7 @@ static int write_backup(void *ctx, struct env *files, struct error *e)
 
     TRY(encryption_check_backups(options, Q_DENIED, e));
     TRY(owner_env_check_first_backup(job->dir, e));
-    TRY(call_status(job->node, &status, NULL, e));
+    TRY(call_status(job->node, &status, e));
     TRY(backup_place_open(&config, BACKUP_CREATE, &job->run.place, e));
     int rv = add_backup(job, e);
     if (job->snapshot.is_damaged) { /* so that the next backup gets another snapshot */

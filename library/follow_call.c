@@ -133,7 +133,8 @@ static void attempt(struct follow_call *c, uint64_t timeout_ms)
     }
     submission_close(&c->submission);
     c->submission = (struct submission){.cancel = call_cancel_flag(&c->call), .ended = on_answered};
-    submission_init(&c->submission, c->call.node, &command, READ_LINEARIZABLE, timeout_ms, false);
+    submission_init(&c->submission, c->call.node, &command, READ_LINEARIZABLE, timeout_ms,
+                    (struct requester){});
     c->submission.request.format = parse_page;
     submission_begin(&c->submission);
 }

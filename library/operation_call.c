@@ -25,7 +25,7 @@ struct operation_call {
     struct call call;
     operation_parser *parse;
     enum read_level level;
-    uint64_t timeout_ms;
+    uint64_t timeout_ms, leader_term;
     bool may_write;
     struct submission submission; /* the running step, or the last one */
     struct steps_of_work *work;   /* NULL if the command is the only step */
@@ -48,7 +48,8 @@ static void prepare_step(struct operation_call *c, struct buf *command, enum rea
 {
     submission_close(&c->submission);
     c->submission = (struct submission){.ended = on_answered};
-    submission_init(&c->submission, c->call.node, command, level, c->timeout_ms, c->call.is_patient);
+    submission_init(&c->submission, c->call.node, command, level, c->timeout_ms,
+                    (struct requester){.leader_term = c->leader_term, .is_patient = c->call.is_patient});
 }
 
 /* Appends the call of the companion: the same statement, with ".ready" after the name. */
@@ -336,6 +337,7 @@ int operation_call_new(struct quorate *node, struct operation *op, struct call *
     c->parse = op->parse;
     c->level = op->level;
     c->timeout_ms = call_timeout_ms(node);
+    c->leader_term = call_limits()->leader_term;
     if (plan_work(c, op, &op->error) != 0 ||
         submission_prepare(&op->command, call_limits(), &op->error) != 0) {
         call_discard(&c->call);

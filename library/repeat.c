@@ -20,6 +20,7 @@ void repeat_begin(struct repeat *r, const struct quorate *node, const struct cal
     *call_limits() =
         (struct call_limits){.timeout_ms = limits->timeout_ms,
                              .cancel = limits->cancel,
+                             .leader_term = limits->leader_term,
                              .invalid = limits->invalid,
                              .is_rest_of_default = limits->timeout_ms == 0 || limits->is_rest_of_default,
                              .in_callback = r->before.in_callback};

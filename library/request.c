@@ -1,5 +1,6 @@
 /* quorate_request() of quorate.h: writes the request in HTTP, and runs it on the node's server as a direct
  * request (http/server/direct.h). */
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -76,7 +77,12 @@ static int put_head(struct buf *b, const char *method, const char *target, const
                          "invalid target: must begin with /, and be percent-encoded, such as "
                          "/db/query?q=SELECT%%201");
     }
-    buf_printf(b, "%s %s HTTP/1.0\r\n", method, target);
+    buf_printf(b, "%s %s", method, target);
+    if (limits->leader_term != 0) {
+        buf_printf(b, "%cleader_term=%" PRIu64, strchr(target, '?') != nullptr ? '&' : '?',
+                   limits->leader_term);
+    }
+    buf_put_text(b, " HTTP/1.0\r\n");
     if (limits->key[0] != '\0') {
         if (strpbrk(limits->key, "\r\n") != nullptr) {
             return error_set(e, Q_INVALID, "invalid idempotency key: a header cannot have a line break");

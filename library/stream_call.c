@@ -74,7 +74,8 @@ static enum loan_end run_borrowed(struct quorate *node, struct stream *stream,
     int before;
 
     if (!may_borrow(order) || order->loan->loan == NULL || order->loan->process != getpid() ||
-        steps->failed != Q_OK || call_check(&ignored) != 0 || call_is_cancelled()) {
+        steps->failed != Q_OK || call_check(&ignored) != 0 || call_is_cancelled() ||
+        (call_limits()->leader_term != 0 && call_limits()->leader_term != stream->term)) {
         return LOAN_DECLINED;
     }
     const struct loan_request request = {.stream = stream,
@@ -232,6 +233,7 @@ struct call *stream_call_make(struct quorate *node, const struct stream *stream,
                               const struct stream_call_order *order, struct error *e)
 {
     struct stream_call *c = stream_call_new(node, order->steps, e);
+    uint64_t term = call_limits()->leader_term != 0 ? call_limits()->leader_term : order->leader_term;
 
     if (c == NULL) {
         return NULL;
@@ -244,12 +246,13 @@ struct call *stream_call_make(struct quorate *node, const struct stream *stream,
         call_prolong(&c->call, UINT64_MAX);
     }
     c->spill.put = order->spills ? put_rows : NULL;
-    c->request = (struct stream_request){.body = {.stream = *stream,
-                                                  .level = order->level,
-                                                  .timeout_ms = call_timeout_ms(node),
-                                                  .requester = {.is_patient = c->call.is_patient}},
-                                         .done = stream_call_done,
-                                         .abandoned = stream_call_is_left};
+    c->request = (struct stream_request){
+        .body = {.stream = *stream,
+                 .level = order->level,
+                 .timeout_ms = call_timeout_ms(node),
+                 .requester = {.leader_term = term, .is_patient = c->call.is_patient}},
+        .done = stream_call_done,
+        .abandoned = stream_call_is_left};
     return &c->call;
 }
 

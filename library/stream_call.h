@@ -22,6 +22,7 @@ void stream_loan_close(struct stream_loan *loan);
 struct stream_call_order {
     const struct steps *steps; /* the encoded statements to run; the call copies them */
     enum read_level level;     /* the consistency level of reads outside of a transaction */
+    uint64_t leader_term;      /* applies unless the call demands a term itself; 0: any */
     bool changes;              /* true if the SQL request may commit a write to the database */
     bool follows_unknown;      /* true if it is a retry, and an earlier attempt had an unknown outcome */
     /* True if the rows of a large read go to a temporary file instead of memory. Writing a batch of rows may

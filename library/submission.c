@@ -72,7 +72,7 @@ static void on_answer(struct replica_request *request, const struct replica_answ
 }
 
 void submission_init(struct submission *s, struct quorate *node, struct buf *command, enum read_level level,
-                     uint64_t timeout_ms, bool is_patient)
+                     uint64_t timeout_ms, struct requester requester)
 {
     s->node = node;
     s->command = *command;
@@ -81,8 +81,8 @@ void submission_init(struct submission *s, struct quorate *node, struct buf *com
     s->request.len = s->command.len;
     s->request.level = level;
     s->request.timeout_ms = timeout_ms != 0 ? timeout_ms : node_request_timeout_ms(node);
-    s->request.requester.is_patient = is_patient;
-    s->request.sql_timeout_ms = is_patient ? 0 : s->request.timeout_ms;
+    s->request.requester = requester;
+    s->request.sql_timeout_ms = requester.is_patient ? 0 : s->request.timeout_ms;
     s->request.done = on_answer;
     s->request.abandoned = is_cancelled;
 }

@@ -29,10 +29,9 @@ struct submission {
 
 /* Adds the idempotency key of LIMITS to COMMAND. Errors: Q_INVALID for bad LIMITS; Q_TOO_BIG, Q_NOMEM. */
 [[nodiscard]] int submission_prepare(struct buf *command, const struct call_limits *limits, struct error *e);
-/* Initializes S, which takes the bytes of COMMAND. If TIMEOUT_MS is 0, the option request-timeout applies. If
- * IS_PATIENT is true, the time in which the command's own write runs does not count towards the timeout. */
+/* Initializes S, which takes the bytes of COMMAND. If TIMEOUT_MS is 0, the option request-timeout applies. */
 void submission_init(struct submission *s, struct quorate *node, struct buf *command, enum read_level level,
-                     uint64_t timeout_ms, bool is_patient);
+                     uint64_t timeout_ms, struct requester requester);
 /* Submits the command to the replica. If the program has already cancelled it, calls the completion callback
  * s->ended before returning. Loop only. */
 void submission_begin(struct submission *s);

@@ -23,6 +23,7 @@ struct quorate_transaction {
     struct quorate *node; /* The transaction holds a reference to the node (node_hold()). */
     struct stream stream;
     struct stream_loan loan;
+    uint64_t leader_term; /* demanded at its begin; 0: any */
     enum quorate_transaction_state state;
     int sqlite_code; /* SQLite's result code of the last call */
     atomic_uint holders;    /* the program, and a queued call until its callback has returned */
@@ -44,8 +45,11 @@ static struct steps no_steps(void)
 static struct stream_call_order order_of(struct quorate_transaction *t, const struct steps *steps,
                                          bool commits)
 {
-    return (struct stream_call_order){
-        .steps = steps, .level = READ_LINEARIZABLE, .changes = commits, .loan = &t->loan};
+    return (struct stream_call_order){.steps = steps,
+                                      .level = READ_LINEARIZABLE,
+                                      .leader_term = t->leader_term,
+                                      .changes = commits,
+                                      .loan = &t->loan};
 }
 
 /* Sends the encoded statements STEPS as one request, and waits. Errors: those of stream_call_run(). */
@@ -165,6 +169,7 @@ static struct quorate_transaction *put_begin(struct quorate *node, unsigned flag
     node_hold(node);
     t->node = node;
     atomic_init(&t->holders, 1);
+    t->leader_term = call_limits()->leader_term;
     randombytes_buf(t->stream.id, sizeof t->stream.id);
     if ((flags & QUORATE_FOREIGN_KEYS_ON) != 0) {
         t->stream.settings.flags = STREAM_FOREIGN_KEYS_ON;

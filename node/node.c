@@ -51,6 +51,7 @@
 #include "node/report/node_metrics.h"
 #include "node/report/version.h"
 #include "node/watch/directory_watch.h"
+#include "node/watch/exclusion_watch.h"
 #include "node/watch/lost_files.h"
 #include "node/watch/process_watch.h"
 #include "node/watch/stamp.h"
@@ -96,6 +97,7 @@ struct quorate {
     struct metric_history metric_history;
     struct lost_files lost_files;
     struct directory_watch directory_watch;
+    struct exclusion_watch exclusion_watch;
     struct leader_latency leader_latency;
     struct events *events; /* the history of recent important log lines, for operators (events.h) */
     struct env_timer *tick, *failure_timer;
@@ -191,7 +193,9 @@ void node_explain(const struct quorate *node, struct error *e)
                   node->why.text);
     } else if (node->ended && was.code == Q_CLOSED) {
         error_set(e, Q_CLOSED, "this node has stopped: %s", node->why.text);
-        error_because(e, QUORATE_NODE_FAILED, 0);
+        error_because(e, node->why.reason == QUORATE_REMOVED ? QUORATE_REMOVED : QUORATE_NODE_FAILED, 0);
+    } else if (was.code == Q_NO_LEADER && node->replica != NULL) {
+        exclusion_watch_explain(node->replica, e);
     }
 }
 
@@ -372,6 +376,11 @@ static bool can_read_metrics(const struct quorate *node)
 json_t *node_conditions(struct quorate *node)
 {
     return can_read_metrics(node) ? status_api_conditions(node->api) : NULL;
+}
+
+uint64_t node_status_version(struct quorate *node)
+{
+    return can_read_metrics(node) ? status_api_version(node->api) : 0;
 }
 
 static void node_report(void *ctx, uint64_t after, struct buf *to)
@@ -649,6 +658,9 @@ static void on_tick(void *ctx)
         lost_files_tick(&node->lost_files);
         metric_history_tick(&node->metric_history, &node->metrics, env_wall_ms(env));
         leader_latency_tick(&node->leader_latency, &node->metric_history, node->replica, env_wall_ms(env));
+    }
+    if (can_read_metrics(node) && !node->hooks.outlasts_exclusion) {
+        exclusion_watch_tick(&node->exclusion_watch, node->replica);
     }
     node_credentials_tick(&node->credentials);
     process_watch_tick(&node->watch, &env_uv_disk(node->env)->descriptors, node->settings.replica.dir,

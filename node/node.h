@@ -19,6 +19,9 @@ struct node_hooks {
     /* True if the callback for fatal errors (log.ended) exits the process, so that a failed node can skip its
      * own shutdown. */
     bool exits;
+    /* True if a node that the cluster excludes (replica_is_excluded()) keeps running, to tell its clients and
+     * its operator so. Otherwise it ends as after a fatal error. */
+    bool outlasts_exclusion;
     int cancel_fd; /* joining a cluster is cancelled when this descriptor becomes readable; -1: none */
 };
 
@@ -72,6 +75,8 @@ struct encryption *node_encryption(struct quorate *node);
 const struct start_figures *node_start_figures(struct quorate *node);
 /* As status_api_conditions(); NULL while the node starts or stops. Loop only. */
 struct json_t *node_conditions(struct quorate *node);
+/* As status_api_version(); 0 while the node starts or stops. Loop only. */
+uint64_t node_status_version(struct quorate *node);
 /* If E was caused by the failure of the node, adds the cause of that failure to E. Call it only on the event
  * loop's thread. */
 void node_explain(const struct quorate *node, struct error *e);

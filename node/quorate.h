@@ -89,7 +89,7 @@ enum quorate_reason {
     QUORATE_KEY_REUSED = 34,        /* another request used this idempotency key; number: its log index */
     QUORATE_ALREADY_DONE = 35,      /* the write already ran; its result is gone; number: its log index */
     QUORATE_STALE_READ = 36,        /* the node's data is older than the read allows */
-    QUORATE_OLD_MEMBER = 37,        /* only from nodes of 0.6.0: a member runs an older release */
+    QUORATE_OLD_MEMBER = 37,        /* a member runs an older release, which lacks what the request needs */
     QUORATE_ROLLED_BACK = 38,       /* the open transaction was rolled back: run it again */
     QUORATE_SYNTAX = 39,            /* the statement is not valid SQL */
     QUORATE_NO_SUCH_TABLE = 40,     /* the statement names a table that does not exist */
@@ -102,7 +102,8 @@ enum quorate_reason {
     QUORATE_CHECK = 47,             /* a CHECK constraint failed */
     QUORATE_FOREIGN_KEY = 48,       /* a FOREIGN KEY constraint failed */
     QUORATE_WRONG_TYPE = 49,        /* a value does not fit a column of a STRICT table, or a rowid */
-    QUORATE_CONSTRAINT = 50         /* another constraint failed */
+    QUORATE_CONSTRAINT = 50,        /* another constraint failed */
+    QUORATE_DEPOSED = 51            /* the write demands a leader term that is not the current one */
 };
 
 struct quorate_error {
@@ -118,10 +119,11 @@ enum quorate_library_reason {
     QUORATE_IN_CALLBACK = 66, /* INVALID: a callback of a queue made a blocking call */
     /* SQL: the statement exceeds a limit of time, memory or disk space; the text says which. */
     QUORATE_LIMIT_EXCEEDED = 67,
-    QUORATE_NODE_FAILED = 68, /* CLOSED: the node has stopped after a fatal error */
-    QUORATE_FORKED = 69,      /* CLOSED: the node belongs to the parent of this process */
-    QUORATE_STEP_EDITED = 70, /* CONFLICT: a step of quorate_migrate() has changed; number: the step */
-    QUORATE_NEWER_SCHEMA = 71 /* MISMATCH: more steps have run than the program has; number: how many */
+    QUORATE_NODE_FAILED = 68,  /* CLOSED: the node has stopped after a fatal error */
+    QUORATE_FORKED = 69,       /* CLOSED: the node belongs to the parent of this process */
+    QUORATE_STEP_EDITED = 70,  /* CONFLICT: a step of quorate_migrate() has changed; number: the step */
+    QUORATE_NEWER_SCHEMA = 71, /* MISMATCH: more steps have run than the program has; number: how many */
+    QUORATE_REMOVED = 72       /* CLOSED: the cluster has removed the node, or refuses it for good */
 };
 
 /* Returns why a call failed, like SQLite's extended codes: an enum quorate_reason or quorate_library_reason,
@@ -193,6 +195,8 @@ void quorate_options_on_log(struct quorate_options *options, void (*log)(void *c
 /* Sets a callback for fatal errors. A node ends by itself when its disk fails, or when the file system or a
  * limit of the process refuses a write. It then writes nothing more to the disk, its calls fail with
  * QUORATE_CLOSED and the cause, and ENDED is called once, on a thread of the node. The process keeps running.
+ * A node also ends, with the reason QUORATE_REMOVED, within a second after it learns that it was removed, or
+ * that the members refuse its empty directory; and again at each start with that directory.
  * You must still call quorate_stop(), and may do so in ENDED. Set it before quorate_start(). See also
  * quorate_wait_end(). */
 void quorate_options_on_end(struct quorate_options *options,
@@ -319,10 +323,20 @@ struct quorate_status {
     uint64_t preferred_leader; /* the option preferred-leader; 0: none */
     /* On the leader: why the preferred node does not lead yet. Otherwise "". */
     const char *preferred_leader_waits;
+    /* Grows when state, leader, term, readiness, members or conditions change; never 0. It belongs to this
+     * node, and cannot be compared with that of another. */
+    uint64_t version;
 };
 
 /* Returns a copy of the status, including its strings and members. It works without a leader. */
 int quorate_get_status(struct quorate *node, struct quorate_status **ret_status, struct quorate_error *error);
+/* Waits until the version of the status differs from AFTER, and returns the status; with 0, at once. Losing
+ * the leader is a change, too. A status between two calls may be missed, but each leadership has its own
+ * term. This node leads if leader equals id; pass that term as leader_term (struct quorate_call_options) to
+ * the writes that only the leader may make. QUORATE_TIMEOUT: nothing has changed within TIMEOUT_MS, or the
+ * call was cancelled. QUORATE_CLOSED: the node stops or has ended. */
+int quorate_wait_status(struct quorate *node, uint64_t after, uint64_t timeout_ms,
+                        struct quorate_status **ret_status, struct quorate_error *error);
 /* Frees STATUS, which may be NULL. */
 void quorate_status_free(struct quorate_status *status);
 
@@ -604,9 +618,16 @@ struct quorate_call_options {
      * a wait on a node that has lost its leader. It is for quorate_call_with(), quorate_submit_call(), and
      * SQL that is one CALL; other SQL, keys and transactions refuse it with QUORATE_INVALID. */
     uint64_t wait_ms;
+    /* Fencing: the write commits in this leader term, or not at all. Pass the term of a status in which this
+     * node leads. In any other term the call fails with QUORATE_CONFLICT (QUORATE_DEPOSED), and a retry does
+     * not help. But a retry with the idempotency key of a write that has committed returns the first result,
+     * whatever its term. The term of quorate_begin_with() applies to all calls of the transaction; that of
+     * quorate_blob_create() to all writes of the blob. Reads outside of transactions ignore the term, and so
+     * do calls that administer the cluster. QUORATE_MISMATCH: the leader runs release 0.6.0. */
+    uint64_t leader_term;
 };
 
-/* These work like the functions without _with, but take the timeout, cancel flag and idempotency key from
+/* These work like the functions without _with, but take their limits and idempotency key from
  * OPTIONS (NULL: the defaults). They neither use nor change the settings of the calling thread, and keep no
  * pointer to OPTIONS or its key. QUORATE_INVALID: OPTIONS has a wrong size or key. */
 int quorate_execute_with(struct quorate *node, const struct quorate_call_options *options, const char *sql,
@@ -663,8 +684,8 @@ struct quorate_response {
  * TARGET is the percent-encoded path with its query. HEADERS has "Name: value" for each header, and then
  * NULL; it may be NULL. The request has all permissions, whatever its header Authorization says, so check a
  * request of your own clients before you pass it on. The idempotency key of OPTIONS (NULL: the defaults)
- * becomes the header Idempotency-Key. Without a timeout in OPTIONS only the route's own limits apply, such as
- * the parameters timeout and wait.
+ * becomes the header Idempotency-Key, and their term the parameter leader_term. Without a timeout in OPTIONS
+ * only the route's own limits apply, such as the parameters timeout and wait.
  *
  * Returns 0 if there is a response, also one with an error status; free it with quorate_response_free(). The
  * whole response is in memory. So an event stream gets the status 400, and a body that exceeds the option
@@ -828,6 +849,17 @@ int quorate_submit_member_change(struct quorate_queue *queue, const struct quora
                                  const struct quorate_member_change *change, uint64_t wait_ms,
                                  quorate_callback *done, void *ctx, struct quorate_error *error);
 
+/* On success, ERROR is NULL, and you must free STATUS with quorate_status_free(). Otherwise STATUS is NULL.
+ */
+typedef void quorate_status_callback(void *ctx, struct quorate_status *status,
+                                     const struct quorate_error *error);
+/* Like quorate_wait_status(), but has no timeout unless OPTIONS set one. To keep watching, submit it again
+ * in DONE, with the version of the new status. Cancel it or stop the node before quorate_queue_free(), which
+ * waits for it. In an ordered queue, it delays the calls behind it. */
+int quorate_submit_watch(struct quorate_queue *queue, const struct quorate_call_options *options,
+                         uint64_t after, quorate_status_callback *done, void *ctx,
+                         struct quorate_error *error);
+
 /* ---- Connections and statements, as in sqlite3.h ----
  *
  * quorate_NAME() has the arguments and results of sqlite3_NAME(); quorate_sqlite3.h gives them SQLite's
@@ -917,6 +949,10 @@ int quorate_db_level(struct quorate_db *db, enum quorate_level level);
 /* Sets a timeout and a cancel flag for each statement of this connection, like quorate_limit_calls(). By
  * default TIMEOUT_MS is 0 (the option request-timeout applies), and CANCEL is NULL. */
 int quorate_db_limit(struct quorate_db *db, uint64_t timeout_ms, const volatile int *cancel);
+/* Sets the options of this connection's following statements, and replaces all earlier ones; NULL restores
+ * the defaults. OPTIONS are copied. A statement that their leader_term refuses fails, and quorate_db_error()
+ * then has the reason QUORATE_DEPOSED. QUORATE_DB_MISUSE: OPTIONS are invalid, or have an idempotency key. */
+int quorate_db_options(struct quorate_db *db, const struct quorate_call_options *options);
 /* Sets the timeout of each statement to MS, but not below the option request-timeout, because this timeout
  * limits the whole statement and not only the wait for a lock. */
 int quorate_busy_timeout(struct quorate_db *db, int ms);

@@ -79,6 +79,7 @@ struct batcher {
     uint64_t allowed_ms[BATCH_COMMANDS_MAX];
     uint64_t pending_index, pending_term; /* of the last entry that the next one can run behind */
     uint64_t unchained_index;
+    uint64_t filtered_term; /* in which the queue was last checked for refused commands */
     uint32_t count_max;  /* of the next batch, after one that was too large as a whole */
     bool has_taken_back; /* true if commands have returned to the queue since the last poll */
     struct {
@@ -118,9 +119,13 @@ static void enqueue(struct batcher *b, struct list *next, struct batcher_command
     b->queued_bytes += command->len;
 }
 
-/* True if COMMAND is refused now; E gets the reason. With COMMAND NULL: true if some commands may be. */
+/* True if COMMAND is refused now; E gets the reason. With COMMAND NULL: true if the owner may refuse some. */
 static bool is_refused(const struct batcher *b, const struct batcher_command *command, struct error *e)
 {
+    if (command != NULL && command->term != 0 && command->term != b->raft->term) {
+        error_set(e, Q_NOT_LEADER, "this node does not lead term %" PRIu64, command->term);
+        return true;
+    }
     return b->conditions.may_refuse && command != &b->header.command &&
            b->config.refuses(b->config.ctx, NULL, e) != 0 &&
            b->config.refuses(b->config.ctx, command, e) != 0;
@@ -562,6 +567,7 @@ static void take_commands(struct batcher *b, struct batcher_batch *sent)
         struct batcher_command *command = sent->commands[i] = first_queued(b);
         uint64_t time_ms = command->time_ms > 0 ? command->time_ms : BATCHER_TIME_MS;
 
+        assert(command->term == 0 || command->term == sent->term);
         dequeue(b, command);
         command->batch = sent;
         command->position = i;
@@ -843,8 +849,10 @@ uint64_t batcher_poll(struct batcher *b)
     }
     if (!b->raft->leads) {
         fail_queue(b, Q_NOT_LEADER, "this node does not lead any more");
-    } else if (!list_empty(&b->queue) && (b->has_taken_back || is_refused(b, NULL, &e))) {
+    } else if (!list_empty(&b->queue) &&
+               (b->has_taken_back || b->filtered_term != b->raft->term || is_refused(b, NULL, &e))) {
         b->has_taken_back = false;
+        b->filtered_term = b->raft->term;
         filter_queue(b, NULL);
     }
     while (!list_empty(&b->queue) && b->raft->leads && gathers_until(b) == 0 && head_is_ready(b) &&

@@ -53,6 +53,7 @@ struct batcher_command {
     const uint8_t *bytes; /* kept until DONE */
     size_t len;
     void (*done)(struct batcher_command *, const struct batcher_answer *); /* never inside batcher_push() */
+    uint64_t term;        /* it gets Q_NOT_LEADER unless its entry has this term; 0: any */
     uint64_t time_ms;     /* the limit of its speculative run; 0: BATCHER_TIME_MS */
     uint64_t allowed_ms;  /* for batcher_allowed_ms() */
     bool saves;           /* true if it needs an entry of its own with BATCH_SAVES */

@@ -34,6 +34,9 @@ static int open_transfer(const struct args *a, const char *file, struct endpoint
 {
     buf_init(target, TARGET_MAX);
     percent_add(target, "/v1/blobs/", a->words[0]);
+    if (command_leader_term(a) != 0) {
+        buf_printf(target, "?leader_term=%" PRIu64, command_leader_term(a));
+    }
     buf_put_u8(target, 0);
     *ret_config = (struct transfer_config){
         .reporter = progress_request_reporter(),
@@ -49,6 +52,7 @@ static const struct args_option put_options[] = {
     COMMAND_QUIET,
     {"type", ARGS_TEXT, "TYPE", "application/octet-stream", 0, 0, "the Content-Type that readers get"},
     COMMAND_KEY,
+    COMMAND_LEADER_TERM,
     {"if-sha256", ARGS_TEXT, "HEX", .help = "only if the blob has this SHA-256"},
     {"if-absent", .help = "only if there is no such blob"},
     {"if-exists", .help = "only if there is such a blob"},
@@ -116,6 +120,7 @@ static int blob_put(const struct args *a, struct error *e)
         error_set(e, Q_INVALID, "--type must be one short line, such as image/png");
         return OUTCOME_USAGE;
     }
+    TRY(command_check_fencing(a, &endpoints, e));
     FILE *from = is_input ? stdin : fopen(path, "rbe");
     if (from == NULL) {
         return error_errno(e, errno, "%s", path);
@@ -168,6 +173,7 @@ static const struct args_option get_options[] = {COMMAND_QUIET};
 static const struct args_option delete_options[] = {
     COMMAND_QUIET,
     COMMAND_KEY,
+    COMMAND_LEADER_TERM,
     {"if-sha256", ARGS_TEXT, "HEX", .help = "only if the blob has this SHA-256"},
     {"if-exists", .help = "only if there is such a blob"},
 };

@@ -19,6 +19,7 @@ static const struct args_option call_options[] = {
      "if the call returns nothing, wait up to this long for a result"},
     {"dry-run", .help = "print the result, but change nothing"},
     COMMAND_KEY,
+    COMMAND_LEADER_TERM,
 };
 
 /* Adds WORD, which is NAME=TEXT or NAME:=JSON, to PARAMETERS. */

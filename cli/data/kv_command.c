@@ -118,11 +118,13 @@ static int get(const struct args *a, struct client *client, struct error *e)
 
 #define VALUE_OPTIONS                                                                                        \
     COMMAND_QUIET, {"file", ARGS_TEXT, "FILE", .help = "read the value from this file"},                     \
-        {"ttl", ARGS_TEXT, "DURATION", .help = "the key expires after this time, such as 7d"}, COMMAND_KEY
+        {"ttl", ARGS_TEXT, "DURATION", .help = "the key expires after this time, such as 7d"}, COMMAND_KEY,  \
+        COMMAND_LEADER_TERM
 
 static const struct args_option put_options[] = {VALUE_OPTIONS, CONDITIONS};
 static const struct args_option add_options[] = {VALUE_OPTIONS};
-static const struct args_option delete_options[] = {COMMAND_QUIET, COMMAND_KEY, CONDITIONS};
+static const struct args_option delete_options[] = {COMMAND_QUIET, COMMAND_KEY, COMMAND_LEADER_TERM,
+                                                    CONDITIONS};
 
 /* Reads the value into TO: from word AT of the command, standard input ("-") or --file. */
 static int read_value(const struct args *a, unsigned at, struct buf *to, struct error *e)
@@ -228,6 +230,7 @@ static int write_value(const struct args *a, struct client *client, struct error
 
 static const struct args_option touch_options[] = {
     COMMAND_QUIET,
+    COMMAND_LEADER_TERM,
     {"ttl", ARGS_TEXT, "DURATION",
      .help = "the key expires after this time from now, such as 30m (required)"},
     {"if-version", ARGS_NUMBER, "N", NULL, 1, INT64_MAX, "only if the key has this version"},

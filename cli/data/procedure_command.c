@@ -120,7 +120,7 @@ static int change(const struct args *a, struct client *client, struct client_req
      .help = "only if it still has this etag, as procedure show --json prints it"},                          \
         {"if-exists", .help = "only if there is such a procedure"}
 
-static const struct args_option delete_options[] = {CONDITION_OPTIONS};
+static const struct args_option delete_options[] = {COMMAND_LEADER_TERM, CONDITION_OPTIONS};
 
 static int delete_procedure(const struct args *a, struct client *client, struct error *e)
 {
@@ -140,6 +140,7 @@ static int delete_procedure(const struct args *a, struct client *client, struct 
 static const struct args_option put_options[] = {
     COMMAND_QUIET,
     TEXT_READER_OPTION,
+    COMMAND_LEADER_TERM,
     {"parameters", ARGS_TEXT, "LIST",
      .help = "parameters with defaults, such as \"from, to, amount=1\"; \"\": all parameters in the SQL are "
              "required (default: as in the file, or unchanged)"},

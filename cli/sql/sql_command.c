@@ -34,6 +34,7 @@ static const struct args_option options[] = {
     {"dry-run", .help = "print the result, but change nothing"},
     {"timer", .help = "print how long each statement took"},
     COMMAND_KEY,
+    COMMAND_LEADER_TERM,
 };
 
 /* True if the user probably forgot to quote a statement: there are several words, none with a space. */

@@ -223,6 +223,10 @@ static int dot_import(struct sql_session *s, const struct words *w, struct error
         return error_set(e, Q_INVALID,
                          ".import would change the database: leave it out, or leave out --dry-run");
     }
+    if (s->client->leader_term != 0) {
+        return error_set(e, Q_INVALID,
+                         ".import cannot demand a term: leave it out, or leave out --leader-term");
+    }
     for (unsigned i = 0; i + 2 < w->count; i++) {
         const char *word = w->word[i].text, *format = NULL;
         for (unsigned k = 0; k < sizeof formats / sizeof formats[0]; k++) {

@@ -23,6 +23,9 @@ enum outcome {
     {"idempotency-key", ARGS_TEXT, "KEY",                                                                    \
      .help = "execute only once, however often this KEY is used within an hour"}
 
+#define COMMAND_LEADER_TERM                                                                                  \
+    {"leader-term", ARGS_NUMBER, "TERM", NULL, 1, INT64_MAX, "write only in this leader term, or fail"}
+
 #define COMMAND_OPTIONS(table) .options = (table), .option_count = sizeof(table) / sizeof(table)[0]
 
 struct client;
@@ -77,6 +80,11 @@ extern const struct command sql_commands[], kv_commands[], kv_list_commands[], b
 [[nodiscard]] int command_client(const struct args *a, struct client **ret_client, struct error *e);
 /* Returns the endpoints that command_client() would use. Errors: as endpoints_add(). */
 [[nodiscard]] int command_endpoints(const struct args *a, struct endpoints *ret_endpoints, struct error *e);
+
+/* Returns the value of --leader-term, or 0. */
+uint64_t command_leader_term(const struct args *a);
+/* With --leader-term, calls client_keep_fencing_nodes(). Call it before the first write. */
+[[nodiscard]] int command_check_fencing(const struct args *a, struct endpoints *endpoints, struct error *e);
 
 /* Checks the values of --level and --idempotency-key, in commands that have them, and warns of options
  * that have no effect beside others. Errors: Q_INVALID. */

@@ -405,7 +405,7 @@ static CURLcode perform(struct client *c, const struct client_request *request, 
 /* Returns the target of REQUEST, with the node's time limits as parameters. The caller frees it. */
 static char *make_target(const struct client *c, const struct client_request *request, uint64_t timeout_ms)
 {
-    enum { PARAMETERS_MAX = 128, SHARE = 20 };
+    enum { PARAMETERS_MAX = 192, SHARE = 20 };
     size_t max = strlen(request->target) + PARAMETERS_MAX;
     uint64_t node_ms = timeout_ms - timeout_ms / SHARE;
     char *url = memory_or_end(malloc(max));
@@ -414,9 +414,13 @@ static char *make_target(const struct client *c, const struct client_request *re
     if (request->wait_ms > 0) {
         n += snprintf(url + n, max - (size_t)n, "&wait=%" PRIu64 "ms", request->wait_ms);
     }
+    if (c->leader_term != 0 && strcmp(request->method, "GET") != 0) {
+        n += snprintf(url + n, max - (size_t)n, "%cleader_term=%" PRIu64,
+                      strchr(url, '?') != NULL ? '&' : '?', c->leader_term);
+    }
     if (request->policy != CLIENT_PROBE && !request->own_time) {
         n += snprintf(url + n, max - (size_t)n, "%c%stimeout=%" PRIu64 "ms",
-                      strchr(request->target, '?') != NULL ? '&' : '?',
+                      strchr(url, '?') != NULL ? '&' : '?',
                       is_patient_statement(c, request) ? "patient&" : "", node_ms);
         if (node_ms > NODE_DEFAULT_MS) {
             snprintf(url + n, max - (size_t)n, "&linearizable_timeout=%" PRIu64 "ms", node_ms);
@@ -749,6 +753,40 @@ static int check_node(struct client *c, const struct client_request *request, co
     }
     client_response_close(&response);
     return rv;
+}
+
+/* A node that knows the parameter refuses the term 0, even on a route that needs no permission. */
+int client_keep_fencing_nodes(struct endpoints *endpoints, struct error *e)
+{
+    enum { FENCING_PROBE_MS = 2000 };
+    struct client *c;
+    unsigned kept = 0;
+    int rv = 0;
+
+    TRY(client_new(endpoints, FENCING_PROBE_MS, &c, e));
+    for (unsigned i = 0; rv == 0 && i < c->endpoints.count; i++) {
+        const char *url = c->endpoints.url[i];
+        const struct client_request probe = {
+            .method = "GET", .target = "/v3?leader_term=0", .policy = CLIENT_PROBE, .endpoint = url};
+        struct client_response response;
+
+        if (client_call(c, &probe, &response, e) != 0) {
+            continue;
+        }
+        if (response.status == 400) {
+            memcpy(endpoints->url[kept++], url, ENDPOINT_MAX);
+        } else if (response.status == 200) {
+            rv =
+                error_set(e, Q_MISMATCH, "%s would ignore the leader term: upgrade it, or leave it out", url);
+            error_because(e, REASON_OLD_MEMBER, 0);
+        } else {
+            error_set(e, Q_NO_LEADER, "%s responds with status %d", url, response.status);
+        }
+        client_response_close(&response);
+    }
+    client_free(c);
+    endpoints->count = kept;
+    return rv != 0 || kept > 0 ? rv : (int)(e->code = Q_NO_LEADER);
 }
 
 void client_draw_key(char key[CLIENT_KEY_MAX])

@@ -33,6 +33,8 @@ struct client {
      * search for a node and each wait for rows. One marked `statement` may take as long as a node reports it
      * as running. */
     bool patient;
+    /* Optional. Each write demands this leader term; see client_keep_fencing_nodes(). */
+    uint64_t leader_term;
     /* Optional. It is told about a long wait for a statement, the work of a node, and a large download. */
     struct reporter *reporter;
     /* The error reason code (header X-Quorate-Reason) of the last response. Callers only read it. */
@@ -154,6 +156,10 @@ FILE *client_response_file(struct client_response *response);
 /* Refuses a node for work that could do silent harm if it is too old. RELEASE is "version" in the status of
  * the node at ENDPOINT, or "". Errors: Q_MISMATCH, with the way out, if that is before 0.6.0. */
 [[nodiscard]] int client_check_release(const char *endpoint, const char *release, struct error *e);
+
+/* Keeps only those of ENDPOINTS that respond, and checks that they obey the parameter leader_term, which
+ * release 0.6.0 ignores. Errors: Q_MISMATCH if one does not; Q_NO_LEADER if none responds; Q_NOMEM. */
+[[nodiscard]] int client_keep_fencing_nodes(struct endpoints *endpoints, struct error *e);
 
 /* Generates a random idempotency key. */
 void client_draw_key(char key[CLIENT_KEY_MAX]);

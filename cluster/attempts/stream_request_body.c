@@ -10,7 +10,8 @@ void stream_request_body_put(struct buf *b, const struct stream_request_body *bo
     buf_put_u32(b, body->rights.bits);
     buf_put_blob(b, body->rights.calls.p, cursor_left(&body->rights.calls));
     buf_put_blob(b, body->sender.p, cursor_left(&body->sender));
-    bool has_requester = body->requester.is_patient || cursor_left(&body->requester.account) > 0;
+    bool has_requester = body->requester.is_patient || body->requester.leader_term != 0 ||
+                         cursor_left(&body->requester.account) > 0;
     buf_put_u8(b, (uint8_t)(body->level + (has_requester ? HAS_REQUESTER : 0)));
     buf_put_u64(b, body->timeout_ms);
     if (has_requester) {

@@ -236,6 +236,28 @@ bool operator_log_waits_to_begin(void *ctx, struct error *ret_why)
     return true;
 }
 
+/* That a directory is superseded counts only if a member has said so since the start. Otherwise the node
+ * could never learn that all others are new as well, and begin an empty cluster with them. */
+bool operator_log_explain_exclusion(const struct context *c, struct error *ret_why)
+{
+    const struct bootstrap *b = &c->admission->bootstrap;
+    struct error advice;
+
+    if (c->raft->removed) {
+        error_set(ret_why, Q_CLOSED,
+                  "node %" PRIu64 " was removed from the cluster: delete %s, and the machine can join again "
+                  "as a new member",
+                  c->id, c->config->dir);
+        return true;
+    }
+    if (!admission_is_superseded(c->admission) || b->by == 0 || !c->membership->id_holder.asked) {
+        return false;
+    }
+    explain_superseded(c, b, &advice);
+    error_set(ret_why, Q_CLOSED, "%s", advice.text + strlen("leader not found: "));
+    return true;
+}
+
 static enum bootstrap_reason bootstrap_reason_of(const struct context *c)
 {
     if (!c->admission->bootstrap.waits && c->admission->copy.is_suspect) {

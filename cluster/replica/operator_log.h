@@ -30,6 +30,8 @@ struct bootstrap_log {
 
 /* Implements waits_to_begin of struct context, which is CTX. */
 bool operator_log_waits_to_begin(void *ctx, struct error *ret_why);
+/* Implements replica_is_excluded(). */
+bool operator_log_explain_exclusion(const struct context *c, struct error *ret_why);
 /* Logs why this node waits: after a second, then once a minute, and when the reason changes. Call it at each
  * tick. */
 void operator_log_bootstrap(struct bootstrap_log *l, struct context *c);

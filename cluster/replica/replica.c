@@ -38,6 +38,16 @@ void replica_on_fatal(void *ctx, const struct error *why)
     }
 }
 
+void replica_end(struct replica *r, const struct error *why)
+{
+    replica_on_fatal(r, why);
+}
+
+bool replica_is_excluded(struct replica *r, struct error *ret_why)
+{
+    return operator_log_explain_exclusion(&r->context, ret_why);
+}
+
 /* ---- the parts of features ---- */
 
 static struct replica_part *part_of(struct list *link)
@@ -162,22 +172,6 @@ void replica_on_consensus_send(void *ctx, uint64_t to, const uint8_t *bytes, siz
     context_send(ctx, to, PEERS_URGENT, FRAME_CONSENSUS, bytes, n);
 }
 
-void replica_on_changed(void *ctx)
-{
-    struct replica *r = replica_of(ctx);
-    if (r->context.dead) {
-        return;
-    }
-    operator_log_role(&r->role_log, &r->context);
-    replica_update_writes(r);
-    applier_pace(r->context.applier, r->context.raft->role == CONSENSUS_FOLLOWER ? FOLLOWER_PACE_US : 0);
-    applier_poll(r->context.applier);
-    EACH_PART(r, changed);
-    write_lock_poll(&r->write_lock);
-    trials_poll(r->context.trials);
-    batcher_poll(r->context.batcher);
-}
-
 /* Completes the waits that have reached their index or their deadline. If STOPPED, it completes all waits. */
 static void complete_waits(struct replica *r, bool stopped)
 {
@@ -197,6 +191,27 @@ static void complete_waits(struct replica *r, bool stopped)
         } else {
             list_push(&r->waits, link);
         }
+    }
+}
+
+void replica_on_changed(void *ctx)
+{
+    struct replica *r = replica_of(ctx);
+    if (r->context.dead) {
+        return;
+    }
+    bool has_other_leader =
+        r->role_log.term != r->context.raft->term || r->role_log.leader != r->context.raft->leader;
+    operator_log_role(&r->role_log, &r->context);
+    replica_update_writes(r);
+    applier_pace(r->context.applier, r->context.raft->role == CONSENSUS_FOLLOWER ? FOLLOWER_PACE_US : 0);
+    applier_poll(r->context.applier);
+    EACH_PART(r, changed);
+    write_lock_poll(&r->write_lock);
+    trials_poll(r->context.trials);
+    batcher_poll(r->context.batcher);
+    if (has_other_leader) {
+        complete_waits(r, false);
     }
 }
 

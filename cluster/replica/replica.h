@@ -59,6 +59,11 @@ void replica_stop(struct replica *r, void (*stopped)(void *ctx));
  * if they may have been done, and may be called again for later requests. Call replica_free() when the env
  * has no more work in progress. */
 void replica_abandon(struct replica *r);
+/* True if the other members have shown that this node cannot serve again: they have removed it, or they
+ * remember data that its new directory lacks. RET_WHY then gets Q_CLOSED, the cause and the remedy. */
+bool replica_is_excluded(struct replica *r, struct error *ret_why);
+/* Ends the replica as a fatal error does, and calls FATAL with WHY. */
+void replica_end(struct replica *r, const struct error *why);
 /* R may be NULL. After a simulated crash there is no replica_stop(), and pending requests get no callback. */
 void replica_free(struct replica *r);
 
@@ -134,7 +139,8 @@ void replica_read_tables(struct replica *r, const uint8_t *command, size_t n,
 /* As touched_since(). */
 bool replica_touched(const struct replica *r, const struct touched_tables *tables, uint64_t index);
 
-/* A wait until this node has applied INDEX. REACHED is called once; errors: Q_TIMEOUT, Q_CLOSED. */
+/* A wait until this node has applied INDEX. REACHED is called once; errors: Q_TIMEOUT, Q_CLOSED. A wait for
+ * index 0 ends at the next tick, applied entry, or change of term or leader. */
 struct replica_wait {
     uint64_t index, deadline_ms;
     void (*reached)(struct replica_wait *, const struct error *failed);

@@ -136,7 +136,8 @@ static void on_run(struct replica_request *request, const struct replica_answer 
     struct replica_answer kept = *answer;
     bool done = check_step(l, answer);
 
-    answer_whole(l, &kept);
+    /* The last step has no idempotency key. The whole command is routed again, so that its key counts. */
+    answer_whole(l, kept.error.reason == REASON_DEPOSED ? NULL : &kept);
     if (done) {
         large_end(l);
     } else {

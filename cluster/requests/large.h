@@ -16,8 +16,8 @@ enum {
 
 /* Sends WHOLE's command in parts of at most PART_BYTES. WHOLE's other fields, such as the timeout, apply to
  * each part, so the write continues as long as it makes progress. DONE is called once with the answer for
- * WHOLE, never inside this function. The write is in LARGES until it has ended. Errors: Q_NOMEM; nothing was
- * sent, and DONE is not called. */
+ * WHOLE, never inside this function; with NULL if the last step was deposed (leader_term.h). The write is in
+ * LARGES until it has ended. Errors: Q_NOMEM; nothing was sent, and DONE is not called. */
 [[nodiscard]] int large_send(struct list *larges, const struct request_sender *by,
                              struct replica_request *whole, size_t part_bytes,
                              void (*done)(struct replica_request *whole, const struct replica_answer *answer),

@@ -48,7 +48,8 @@ struct replica_answer {
  *
  * A read that would wait in CATCHING_UP for long is sent to the leader, and returns to ASKING.
  *
- * A write that is too large for one log entry is IN_PARTS (large.h). Each part is a request of its own.
+ * A write that is too large for one log entry is IN_PARTS (large.h). Each part is a request of its own. So is
+ * the lookup for a write that demands another term (leader_term.h).
  *
  * WRITING, ASKING, SEEKING and CATCHING_UP end at the deadline. FORWARDED ends a moment later, so that the
  * leader can report whether the write had begun. CLASSIFY and READING end when the reader thread returns;

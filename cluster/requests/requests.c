@@ -11,6 +11,7 @@
 #include "cluster/directory/members.h"
 #include "cluster/disk/capacity.h"
 #include "cluster/requests/large.h"
+#include "cluster/requests/leader_term.h"
 #include "cluster/requests/long_entries.h"
 #include "cluster/requests/split.h"
 #include "raft_glue/applier.h"
@@ -732,7 +733,11 @@ static void on_forward_done(struct rpc_call *call, const struct rpc_reply *answe
 static void on_parts_done(struct replica_request *q, const struct replica_answer *answer)
 {
     assert(q->phase == REQUEST_IN_PARTS);
-    end_write(q, &answer->error, answer->result, answer->len, answer->index, answer->served_by);
+    if (answer == NULL) {
+        route(q);
+    } else {
+        end_write(q, &answer->error, answer->result, answer->len, answer->index, answer->served_by);
+    }
 }
 
 /* The maximum size of one command in a log entry, if that is below LIMIT. */
@@ -834,6 +839,14 @@ static void route_write(struct replica_request *q)
     uint64_t leader = rs->context->raft->leader;
     struct error e;
 
+    q->requester.leader_term = q->only_reads ? 0 : q->requester.leader_term;
+    if (leader_term_differs(rs->context, &q->requester)) {
+        q->phase = REQUEST_IN_PARTS;
+        if (leader_term_resolve(&rs->lookups, &rs->sender, q, on_parts_done, &e) != 0) {
+            finish_error(q, &e);
+        }
+        return;
+    }
     if ((q->decoded.flags & COMMAND_DRY) != 0 && is_large(q)) {
         finish_code(q, Q_TOO_BIG, "this request is too large for a dry run: nothing was done");
         return;
@@ -862,7 +875,7 @@ static void route_write(struct replica_request *q)
     if (rv == 0) {
         return;
     }
-    if (rv != Q_NOT_LEADER) {
+    if (rv != Q_NOT_LEADER || leader_term_check_leader(rs->context, &q->requester, leader, &e) != 0) {
         finish_error(q, &e);
     } else if (leader == 0 || leader == rs->context->id) {
         wait_for_leader(q);
@@ -1205,6 +1218,7 @@ int requests_open(struct requests *rs, struct error *e)
     list_init(&rs->answered);
     list_init(&rs->large);
     list_init(&rs->splits);
+    list_init(&rs->lookups);
     rs->sender = (struct request_sender){.context = rs->context, .submit = submit_part};
     memcpy(rs->counters, counter_table, sizeof counter_table);
     rs->soon = env_timer_new(rs->context->env, on_soon, rs);
@@ -1229,6 +1243,7 @@ void requests_close(struct requests *rs)
     drop_results(&rs->answered);
     large_forget(&rs->large);
     split_forget(&rs->splits);
+    leader_term_forget(&rs->lookups);
     env_timer_free(rs->context->env, rs->soon);
 }
 

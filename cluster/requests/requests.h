@@ -48,6 +48,7 @@ struct requests {
     struct list seeking;     /* requests that wait for a leader */
     struct list large;       /* writes that are sent in parts (large.h) */
     struct list splits;      /* long requests that are sent one part at a time (split.h) */
+    struct list lookups;     /* writes that demand another term (leader_term.h) */
     struct request_sender sender;
     struct list answered; /* ended requests whose DONE the timer will call */
     struct env_timer *soon;

@@ -656,6 +656,7 @@ int trials_push(struct trials *t, struct trials_command *c, const struct command
     c->writing = (struct batcher_command){.bytes = c->bytes,
                                           .len = c->len,
                                           .done = on_written,
+                                          .term = c->requester.leader_term,
                                           .is_chained = c->is_chained,
                                           .wanted_commands = c->wanted_commands};
     plan_first_run(t, c, decoded);

@@ -321,6 +321,8 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     } else if (answer->replay != REPLAY_NONE) {
         attempt_conflict(a, answer->replay, &e);
         runner_finish(r, &e);
+    } else if (e.reason == REASON_DEPOSED) {
+        take_refusal(r, &e); /* its key was looked up, so no earlier try was done */
     } else if (r->unknown && e.code == Q_SQL && attempt_may_skip(a)) {
         a->may_have_written = true;
         r->unknown = false;

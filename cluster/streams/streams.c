@@ -7,6 +7,7 @@
 #include "cluster/context/command_version.h"
 #include "cluster/context/fitness.h"
 #include "cluster/disk/drain.h"
+#include "cluster/requests/leader_term.h"
 #include "cluster/requests/requests.h"
 #include "cluster/streams/runner.h"
 #include "cluster/streams/stream_server.h"
@@ -240,7 +241,8 @@ static void send_to_leader(struct routed_request *q, uint64_t leader)
 
     buf_clear(&q->bytes);
     stream_request_body_put(&q->bytes, &q->request->body);
-    if (buf_check(&q->bytes, "a request with an open transaction", &e)) {
+    if (buf_check(&q->bytes, "a request with an open transaction", &e) ||
+        leader_term_check_leader(c, &q->request->body.requester, leader, &e)) {
         streams_fail(q, &e);
         return;
     }

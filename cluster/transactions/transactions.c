@@ -1,5 +1,6 @@
 #include "cluster/transactions/transactions.h"
 
+#include "cluster/requests/leader_term.h"
 #include "cluster/requests/requests.h"
 #include "cluster/transactions/concurrent.h"
 #include "cluster/transactions/deferred.h"
@@ -28,6 +29,11 @@ static const struct metric counter_table[TXN_COUNTERS] = {
 };
 
 /* ---- requests ---- */
+
+static bool is_deposed(const struct transaction_part *part)
+{
+    return leader_term_differs(part->attempt.context, &part->attempt.body->requester);
+}
 
 /* True if this node has applied all entries that were committed before its term, and would serve a read. */
 static bool may_begin_unconfirmed(const struct transaction_part *part)
@@ -71,7 +77,7 @@ static void fail_unknown(struct transaction_part *part)
     struct transactions *ts = part->owner;
     struct stream *stream = &part->attempt.run.stream;
 
-    stream_fail(stream, failure_of(ts, stream));
+    stream_fail(stream, is_deposed(part) ? STREAM_DEPOSED : failure_of(ts, stream));
     if (stream->failure == STREAM_OTHER_LEADER) {
         reruns_expect(&ts->reruns, ts->context, stream->id);
     }
@@ -96,6 +102,9 @@ static void on_recalled(struct attempt *a, const struct cursor *result, const st
                                              "longer keeps the responses of that time: query the data"));
     } else if (a->run.stream.phase == STREAM_OPEN) {
         fail_unknown(part);
+    } else if (is_deposed(part)) {
+        leader_term_refuse(a->context, &a->body->requester, &e);
+        txn_begin_refuse(part, &e);
     } else {
         txn_begin(part, true);
     }
@@ -185,7 +194,7 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
     } else if (t != NULL && (t->state == TXN_COMMITTING || (t->waits_for_ids && t->end == OPEN_COMMITS))) {
         error_set(&e, Q_BUSY, "an earlier request of this stream commits its transaction: try again");
         part->done(part, &e);
-    } else if (is_next(t, stream)) {
+    } else if (is_next(t, stream) && !is_deposed(part)) {
         txn_run_request(t, part);
     } else {
         if (t != NULL) {
@@ -203,7 +212,7 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
             attempt_recall(a, part->key_step, on_recalled);
         } else if (open) {
             fail_unknown(part);
-        } else if (may_begin_unconfirmed(part)) {
+        } else if (may_begin_unconfirmed(part) && !is_deposed(part)) {
             txn_begin(part, false);
         } else {
             attempt_confirm(a, on_recalled);

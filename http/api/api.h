@@ -10,6 +10,7 @@
 #include "cluster/replica/replica.h"
 #include "http/access/origin.h"
 #include "http/conditions/condition_watch.h"
+#include "http/status/status_version.h"
 
 struct accounts;
 struct login;
@@ -101,6 +102,7 @@ struct api {
     struct login *login;     /* checks clients' credentials; NULL if the node runs without accounts */
     struct metric metrics[API_METRICS];
     struct condition_watch conditions;
+    struct status_version status_version;
     /* overflow.c uses the following fields to keep large answers in files. */
     char dir[REPLICA_DIR_MAX];  /* path of the node's data directory */
     _Atomic uint64_t overflows; /* a counter that gives each temporary file a unique name */

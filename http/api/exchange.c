@@ -164,7 +164,7 @@ int exchange_read_level(const struct exchange *x, enum read_level *ret_level, st
 int exchange_read_wait(struct exchange *x, struct error *e)
 {
     const char *wait = http_param(x->http, "wait");
-    int64_t ns;
+    uint64_t us;
 
     if (wait == NULL || *wait == '\0') {
         return 0;
@@ -173,10 +173,8 @@ int exchange_read_wait(struct exchange *x, struct error *e)
     if (x->style == EXCHANGE_SQL && (strcmp(wait, "true") == 0 || strcmp(wait, "false") == 0)) {
         return 0;
     }
-    if (!params_parse_duration(wait, &ns) || ns <= 0 || ns / 1000000000 > EXCHANGE_WAIT_MAX_S) {
-        return error_set(e, Q_INVALID, "wait must be a duration such as 30s, and at most 1h");
-    }
-    x->wait_until_us = env_now_us(x->api->config.env) + (uint64_t)ns / 1000;
+    TRY(params_wait_us(x->http, &us, e));
+    x->wait_until_us = env_now_us(x->api->config.env) + us;
     return 0;
 }
 
@@ -272,7 +270,7 @@ void exchange_refuse(struct exchange *x, const struct error *why)
         if (why->code == Q_UNKNOWN) {
             js_put_string(&x->json, "outcome", "unknown");
         }
-        exchange_respond(x, x->style == EXCHANGE_JSON ? refusal_status(why->code) : 200);
+        exchange_respond(x, x->style == EXCHANGE_JSON ? refusal_status_of_write(why) : 200);
     } else if (why->code == Q_TIMEOUT && x->queued) {
         refuse_text(x->http, 408, ERROR_OF(Q_TIMEOUT, "queue wait timeout"));
     } else {
@@ -618,6 +616,7 @@ struct requester exchange_requester(const struct api *api, const struct http_req
     const char *name = account != NULL && account->name != NULL ? account->name : "";
 
     return (struct requester){.account = cursor_of(name, strlen(name)),
+                              .leader_term = params_leader_term(r),
                               .is_patient = params_patient(r, api->config.is_patient)};
 }
 

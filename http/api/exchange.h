@@ -23,7 +23,6 @@
 enum {
     EXCHANGE_MAGIC = 0x43414c31,
     EXCHANGE_LINEARIZABLE_TIMEOUT_MS = 10000,
-    EXCHANGE_WAIT_MAX_S = 3600,
 };
 
 /* The form in which the client gets an error of the replica. */
@@ -144,8 +143,8 @@ bool exchange_refuse_if_mismatch(struct exchange *x, const char *tag);
 /* Sets the consistency level of X's read, which is initially READ_LINEARIZABLE. For a linearizable read, it
  * also applies the query parameter linearizable_timeout. */
 void exchange_set_level(struct exchange *x, enum read_level level);
-/* Describes R's client for the leader: its account name, and whether its timeout excludes the time in which
- * its write runs. The name is valid until R's permissions are next checked. */
+/* Describes R's client for the leader: its account name, the term that it demands, and whether its timeout
+ * excludes the time in which its write runs. The name is valid until R's permissions are next checked. */
 struct requester exchange_requester(const struct api *api, const struct http_request *r);
 /* Writes the client and the route of R for the audit log. Returns the length, or 0 if auditing is off. */
 size_t exchange_name_sender(struct api *api, const struct http_request *r,

@@ -120,6 +120,7 @@ int params_check(const struct http_request *r, struct error *e)
     static const char *const durations[] = {"timeout", "freshness", "db_timeout", "linearizable_timeout"};
     static const char *const integers[] = {"retries", "trailing_logs"};
     const char *text = http_query_error(r);
+    uint64_t term;
     int64_t ns;
 
     if (text != NULL) {
@@ -143,6 +144,7 @@ int params_check(const struct http_request *r, struct error *e)
             return error_set(e, Q_INVALID, "%s is not a valid integer", integers[i]);
         }
     }
+    TRY(params_number(r, "leader_term", 1, INT64_MAX, 0, &term, e));
     text = http_param(r, "q");
     if (text != NULL && *text == '\0') {
         return error_set(e, Q_INVALID, "query parameter not set");
@@ -211,5 +213,25 @@ int params_number(const struct http_request *r, const char *name, uint64_t low, 
     if (!word_number(text, low, high, ret_v)) {
         return error_set(e, Q_INVALID, "%s must be a number from %" PRIu64 " to %" PRIu64, name, low, high);
     }
+    return 0;
+}
+
+uint64_t params_leader_term(const struct http_request *r)
+{
+    uint64_t term;
+
+    return params_number(r, "leader_term", 1, INT64_MAX, 0, &term, NULL) == 0 ? term : 0;
+}
+
+int params_wait_us(const struct http_request *r, uint64_t *ret_us, struct error *e)
+{
+    const char *wait = http_param(r, "wait");
+    int64_t ns = 0;
+
+    if (wait != NULL && *wait != '\0' &&
+        (!params_parse_duration(wait, &ns) || ns <= 0 || ns / 1000000000 > PARAMS_WAIT_MAX_S)) {
+        return error_set(e, Q_INVALID, "wait must be a duration such as 30s, and at most 1h");
+    }
+    *ret_us = ((uint64_t)ns + 999) / 1000;
     return 0;
 }

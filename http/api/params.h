@@ -24,6 +24,14 @@ uint64_t params_duration_ms(const struct http_request *r, const char *name, uint
 /* As params_duration_ms(), in microseconds. */
 uint64_t params_duration_us(const struct http_request *r, const char *name, uint64_t otherwise);
 
+/* Returns the parameter leader_term (cluster/requests/leader_term.h), or 0. R must have passed
+ * params_check(). */
+uint64_t params_leader_term(const struct http_request *r);
+
+enum { PARAMS_WAIT_MAX_S = 3600 };
+/* Reads the duration of a long poll from the parameter `wait`; 0 if that has no value. Errors: Q_INVALID. */
+[[nodiscard]] int params_wait_us(const struct http_request *r, uint64_t *ret_us, struct error *e);
+
 enum { PARAMS_CHANGE_MS_MIN = 1000 };
 /* Returns the query parameter `timeout` of the modifying request R. The result is at least
  * PARAMS_CHANGE_MS_MIN, because a change that times out while it runs has an unknown outcome. */

@@ -22,6 +22,11 @@ int refusal_status(enum error_code code)
     return statuses[code] != 0 ? statuses[code] : 500;
 }
 
+int refusal_status_of_write(const struct error *why)
+{
+    return error_reason(why) == REASON_DEPOSED ? 409 : refusal_status(why->code);
+}
+
 const struct error *refusal_without_leader(const struct error *why)
 {
     static const struct error plain = {.code = Q_NO_LEADER, .text = "leader not found"};

@@ -9,6 +9,8 @@
 
 /* Returns the HTTP status for the error CODE. */
 int refusal_status(enum error_code code);
+/* The same for the error of a write. A deposed one gets 409, so that no client tries another node. */
+int refusal_status_of_write(const struct error *why);
 /* Returns an error whose text begins with "leader not found", as rqlite's clients expect. That is the error
  * WHY if its text already does, and otherwise a static error with the code Q_NO_LEADER. */
 const struct error *refusal_without_leader(const struct error *why);

@@ -20,6 +20,7 @@ enum {
 #define OF_ALL     " timeout pretty"
 #define OF_READS   " level freshness freshness_strict linearizable_timeout"
 #define OF_WAITING " wait"
+#define OF_WRITES  " leader_term"
 #define OF_SQL                                                                                               \
     " dry_run patient transaction db_timeout timings associative blob_array text_strings exact packed "      \
     "raft_index atomic redirect" OF_ALL
@@ -44,7 +45,7 @@ static void on_root(UNUSED void *ctx, struct http_request *r)
  * parameters, body and answer. */
 static const struct http_route routes[] = {
     {"/db/execute", POST, RIGHT_EXECUTE, sql_api_execute, .help = "run statements that write",
-     "queue wait" OF_SQL, STATEMENTS "; as `text/plain` one SQL string", RESULTS, .prefix = true,
+     "queue wait" OF_WRITES OF_SQL, STATEMENTS "; as `text/plain` one SQL string", RESULTS, .prefix = true,
      .group = "SQL", .takes = HTTP_BODY_LARGE, .dry = true},
     {"/db/query", GET, RIGHT_QUERY, sql_api_query, .help = "run a statement that reads",
      "q export qualify_columns" OF_WAITING OF_READS OF_SQL, NULL, RESULTS, .prefix = true, .dry = true},
@@ -52,8 +53,8 @@ static const struct http_route routes[] = {
      "export qualify_columns" OF_WAITING OF_READS OF_SQL, STATEMENTS "; as `text/plain` one SQL string",
      RESULTS, .prefix = true, .takes = HTTP_BODY_LARGE, .dry = true},
     {"/db/request", POST, RIGHT_QUERY | RIGHT_EXECUTE, sql_api_request,
-     .help = "run statements that read or write", "export qualify_columns" OF_READS OF_SQL, STATEMENTS,
-     RESULTS, .prefix = true, .takes = HTTP_BODY_LARGE, .dry = true},
+     .help = "run statements that read or write", "export qualify_columns" OF_WRITES OF_READS OF_SQL,
+     STATEMENTS, RESULTS, .prefix = true, .takes = HTTP_BODY_LARGE, .dry = true},
     {"/db/sql", GET, RIGHT_QUERY, analyze_api_handle,
      .help = "show a statement as it would be logged, without running it", "q timings pretty", NULL,
      "`{\"results\":[{\"original\":SQL,\"rewritten\":SQL}]}`; `from_log` lists the functions, such as "
@@ -64,13 +65,13 @@ static const struct http_route routes[] = {
 
     {"/v3/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline,
      .help = "run requests on a stream of [Hrana](../use/hrana.md); writes also need `execute`",
-     "defaults patient timeout", "`{\"baton\":TEXT,\"requests\":[...]}`",
+     "defaults patient timeout" OF_WRITES, "`{\"baton\":TEXT,\"requests\":[...]}`",
      "`{\"baton\":TEXT,\"base_url\":null,\"results\":[...]}`", .group = "The protocol of libSQL",
      .takes = HTTP_BODY_LARGE},
     {"/v2/pipeline", POST, RIGHT_QUERY, hrana_api_pipeline, .help = "like `/v3/pipeline`, for Hrana 2",
-     "defaults patient timeout", "the same", "the same", .takes = HTTP_BODY_LARGE},
+     "defaults patient timeout" OF_WRITES, "the same", "the same", .takes = HTTP_BODY_LARGE},
     {"/v3/cursor", POST, RIGHT_QUERY, hrana_api_cursor, .help = "run a batch on a stream",
-     "defaults patient timeout", "`{\"baton\":TEXT,\"batch\":{\"steps\":[...]}}`",
+     "defaults patient timeout" OF_WRITES, "`{\"baton\":TEXT,\"batch\":{\"steps\":[...]}}`",
      "lines of JSON: the baton, then the beginning, the rows and the end of each step",
      .takes = HTTP_BODY_LARGE},
     {"/v3", GET, NEEDS_NOTHING, hrana_api_version, .help = "confirm support for Hrana 3", NULL, NULL, "text"},
@@ -79,7 +80,7 @@ static const struct http_route routes[] = {
      .help = "report that Protobuf is not supported", NULL, NULL, "404", .prefix = true},
 
     {"/v1/call/{name}", POST, NEEDS_CALL, call_api_call, .help = "run a procedure as one transaction",
-     "dry_run patient wait redirect" OF_READS OF_ALL,
+     "dry_run patient wait redirect" OF_WRITES OF_READS OF_ALL,
      "`{\"PARAMETER\":VALUE}`, or an array of these, for several calls in one transaction",
      "`{\"rows\":[{\"COLUMN\":VALUE}],\"index\":N}`; for an array, `results` has the `rows` of each call, "
      "and an error has the failed call's index (from 0) in `element`. Errors: 404 `not_found`, 409 "
@@ -94,21 +95,22 @@ static const struct http_route routes[] = {
      "the fields of `GET /v1/procedures`, and `body`; your own procedures also have `etag` and the header "
      "`ETag`"},
     {"/v1/procedures/{name}", PUT, RIGHT_PROCEDURE, deploy_api_handle,
-     .help = "create or replace a procedure", "parameters every at cron dry_run redirect" OF_ALL,
+     .help = "create or replace a procedure", "parameters every at cron dry_run redirect" OF_WRITES OF_ALL,
      "its SQL statements, which use parameters as `:name`",
      "`{\"rows\":[],\"changed\":1,\"result\":\"added\",\"etag\":TEXT,\"version\":N,\"index\":N}`, and "
      "`every` `at` `cron` `next_at`; 412 if `If-Match` or `If-None-Match: *` does not hold",
      .dry = true},
     {"/v1/procedures", POST, RIGHT_PROCEDURE, deploy_api_handle,
      .help = "create or replace [several procedures](../use/deploying.md) atomically",
-     "dry_run redirect" OF_ALL,
+     "dry_run redirect" OF_WRITES OF_ALL,
      "`[{\"name\":NAME,\"body\":SQL}]`; each may have `parameters`, `every`, `at` or `cron`, and `etag` or "
      "`exists`",
      "`procedures` with `name` `result` `etag` `version` `every` `at` `cron` `next_at`; an error has the "
      "failed procedure's index (from 0) in `element`",
      .takes = HTTP_BODY_LARGE, .dry = true},
     {"/v1/procedures/{name}", DELETE, RIGHT_PROCEDURE, deploy_api_handle, .help = "delete a procedure",
-     "redirect" OF_ALL, NULL, "`{\"rows\":[],\"changed\":1,\"index\":N}`; `changed` is 0 if there was none"},
+     "redirect" OF_WRITES OF_ALL, NULL,
+     "`{\"rows\":[],\"changed\":1,\"index\":N}`; `changed` is 0 if there was none"},
     {"/v1/rules", GET, RIGHT_PRIVACY, call_api_rules, .help = "list the [retention rules](../PRIVACY.md)",
      "redirect" OF_ALL, NULL,
      "`rows` with `name` `source` `time` `unit` `after` `subject` `changes` `confirmed` `ran_at` "
@@ -119,7 +121,7 @@ static const struct http_route routes[] = {
      "up to three sample rows that it would change, each with `rows` (the number of such rows) and `of` (the "
      "table's row count)"},
     {"/v1/rules/{name}", PUT, RIGHT_PRIVACY, call_api_rule, .help = "create or change a rule; idempotent",
-     "redirect" OF_ALL,
+     "redirect" OF_WRITES OF_ALL,
      "`{\"source\":TABLE,\"time\":COLUMN,\"unit\":\"s\",\"after\":\"30d\"}`, where `unit` may also be `ms` "
      "or `iso`. `subject` is the column that identifies a person, and `every` the interval. The rule deletes "
      "rows, unless it has `changes`: "
@@ -128,10 +130,11 @@ static const struct http_route routes[] = {
      "one row with `name`, [`result`](../PRIVACY.md#set-rules-at-each-start), `confirmed`, `every` and "
      "`warning`; 400 or 422 if the rule does not fit the table"},
     {"/v1/rules/{name}", POST, RIGHT_PRIVACY, call_api_rule,
-     .help = "confirm a rule, so that the leader applies it at its interval", "redirect" OF_ALL, NULL,
-     "`{\"rows\":[],\"changed\":1,\"index\":N}`"},
-    {"/v1/rules/{name}", DELETE, RIGHT_PRIVACY, call_api_rule, .help = "delete a rule", "redirect" OF_ALL,
-     NULL, "`{\"rows\":[{\"name\":NAME}],\"index\":N}`; no row if there was none"},
+     .help = "confirm a rule, so that the leader applies it at its interval", "redirect" OF_WRITES OF_ALL,
+     NULL, "`{\"rows\":[],\"changed\":1,\"index\":N}`"},
+    {"/v1/rules/{name}", DELETE, RIGHT_PRIVACY, call_api_rule, .help = "delete a rule",
+     "redirect" OF_WRITES OF_ALL, NULL,
+     "`{\"rows\":[{\"name\":NAME}],\"index\":N}`; no row if there was none"},
     {"/v1/changes/{table}", GET, RIGHT_QUERY, call_api_changes, .events = true,
      .help = "read the changes of a table, in the order of the writes, since `changes.enable` was called",
      "from group max wait redirect" OF_READS OF_ALL, NULL,
@@ -142,7 +145,7 @@ static const struct http_route routes[] = {
     {"/v1/forget", POST, RIGHT_PRIVACY, forget_api_forget,
      .help = "erase one subject: apply every rule with a `subject` to its rows and recorded "
              "changes; idempotent. Files of `quorate run` are not covered, and cause a `warning`",
-     "redirect" OF_ALL,
+     "redirect" OF_WRITES OF_ALL,
      "`{\"subject\":TEXT}`, or a number. `\"dry_run\":true` only counts the rows. `\"answers\":true` also "
      "removes its copies from indexes, changes, the audit and stored responses, as step 1 of a "
      "[purge](retention.md#a-purge-over-http); `\"checked_indexes\":[TABLE]` is then its "
@@ -180,21 +183,21 @@ static const struct http_route routes[] = {
      "when it expires",
      .group = "Keys and values"},
     {"/v1/kv/{namespace}/{key}", PUT, RIGHT_EXECUTE, kv_api_handle, .help = "set the value of a key",
-     "ttl redirect" OF_ALL, "the value", "`{\"version\":N,\"index\":N}`", .takes = HTTP_BODY_LARGE},
+     "ttl redirect" OF_WRITES OF_ALL, "the value", "`{\"version\":N,\"index\":N}`", .takes = HTTP_BODY_LARGE},
     {"/v1/kv/{namespace}/{key}", PATCH, RIGHT_EXECUTE, kv_api_handle,
-     .help = "change fields of a JSON value, or create the key", "ttl redirect" OF_ALL,
+     .help = "change fields of a JSON value, or create the key", "ttl redirect" OF_WRITES OF_ALL,
      "a JSON merge patch, with `Content-Type: application/merge-patch+json`; or none, to renew only the time "
      "to live",
      "`{\"version\":N,\"index\":N}`; 409 if the value is not JSON; 415 for another content type",
      .takes = HTTP_BODY_LARGE},
     {"/v1/kv/{namespace}/{key}", POST, RIGHT_EXECUTE, kv_api_handle,
-     .help = "renew the time to live of a key, and get its value", "ttl redirect" OF_ALL, NULL,
+     .help = "renew the time to live of a key, and get its value", "ttl redirect" OF_WRITES OF_ALL, NULL,
      "as for GET; 405 without `ttl`, or with a body", .takes = HTTP_BODY_LARGE},
     {"/v1/kv/{namespace}/{key}", DELETE, RIGHT_EXECUTE, kv_api_handle, .help = "delete a key",
-     "redirect" OF_ALL, NULL, "`{\"version\":0,\"deleted\":BOOL,\"index\":N}`"},
+     "redirect" OF_WRITES OF_ALL, NULL, "`{\"version\":0,\"deleted\":BOOL,\"index\":N}`"},
     {"/v1/kv/{namespace}", POST, RIGHT_EXECUTE, kv_api_handle,
-     .help = "store a value with its SHA-256 as the key; idempotent", "ttl redirect" OF_ALL, "the value",
-     "`{\"key\":ID,\"version\":N,\"index\":N}`", .takes = HTTP_BODY_LARGE},
+     .help = "store a value with its SHA-256 as the key; idempotent", "ttl redirect" OF_WRITES OF_ALL,
+     "the value", "`{\"key\":ID,\"version\":N,\"index\":N}`", .takes = HTTP_BODY_LARGE},
     {"/v1/kv/{namespace}", GET, RIGHT_QUERY, kv_api_handle,
      .help = "list the keys of a namespace, sorted by their bytes",
      "prefix after after_base64 limit values count redirect" OF_WAITING OF_READS OF_ALL, NULL,
@@ -209,10 +212,10 @@ static const struct http_route routes[] = {
      "that part",
      .group = "Blobs"},
     {"/v1/blobs/{name}", PUT, RIGHT_EXECUTE, blob_api_handle,
-     .help = "store a blob of up to 1 GiB atomically", "timeout pretty", "its bytes",
+     .help = "store a blob of up to 1 GiB atomically", "timeout pretty" OF_WRITES, "its bytes",
      "`{\"size\":N,\"sha256\":HEX,\"index\":N}`", .takes = HTTP_BODY_BLOB},
-    {"/v1/blobs/{name}", DELETE, RIGHT_EXECUTE, blob_api_handle, .help = "delete a blob", "redirect" OF_ALL,
-     NULL, "`{\"deleted\":BOOL,\"index\":N}`"},
+    {"/v1/blobs/{name}", DELETE, RIGHT_EXECUTE, blob_api_handle, .help = "delete a blob",
+     "redirect" OF_WRITES OF_ALL, NULL, "`{\"deleted\":BOOL,\"index\":N}`"},
     {"/v1/blobs", GET, RIGHT_QUERY, blob_api_list, .help = "list the blobs, sorted by their names",
      "prefix after limit redirect" OF_WAITING OF_READS OF_ALL, NULL,
      "`{\"blobs\":[{\"name\":NAME,\"size\":N,\"sha256\":HEX,\"type\":TYPE,\"at\":MS}],"
@@ -224,7 +227,8 @@ static const struct http_route routes[] = {
      "`ok`; with the header `Quorate-Find-Attempt` also [`running` or "
      "`lost`](../use/failover.md#silent-connections)"},
     {"/status", GET, RIGHT_STATUS, status_api_status, .help = "show the state of the node and the cluster",
-     "key pretty", NULL, "JSON; its field `quorate` has what `quorate status` shows", .prefix = true},
+     "after wait key pretty", NULL, "JSON; its field `quorate` has what `quorate status` shows",
+     .prefix = true},
     {"/v1/events", GET, RIGHT_STATUS, status_api_events,
      .help = "list the recent [events](../run/monitoring.md#events) of the node", "after pretty", NULL,
      "`{\"node\":ID,\"events\":[...]}`"},
@@ -304,11 +308,11 @@ static const struct http_route routes[] = {
      .group = "The whole database"},
     {"/db/load", POST, RIGHT_LOAD, load_api_load,
      .help = "replace the database with an SQLite file, or run SQL as one transaction",
-     "replace_all replace_files patient timeout", "the file",
+     "replace_all replace_files patient timeout" OF_WRITES, "the file",
      "`{\"results\":[]}`; 503 if another load is running", .prefix = true, .takes = HTTP_BODY_FILE},
     {"/boot", POST, RIGHT_LOAD, load_api_boot,
      .help = "replace the database of a one-node cluster with an SQLite file",
-     "replace_all replace_files patient timeout", "the file", "", .takes = HTTP_BODY_FILE},
+     "replace_all replace_files patient timeout" OF_WRITES, "the file", "", .takes = HTTP_BODY_FILE},
     {"/v1/verify", POST, RIGHT_SNAPSHOT, verify_api_handle,
      .help = "check the node's data against its digest, or resolve a dispute", "content pretty", NULL,
      "`{\"node\":N,\"index\":N,\"ok\":BOOL,\"differing\":TABLES}`; also `verdict` if data and digest differ"},
@@ -358,7 +362,8 @@ static const struct http_route routes[] = {
 };
 
 static const struct route_parameter parameters[] = {
-    {"after", "list only keys that sort after this one; `/v1/events`: only events with a higher `id`"},
+    {"after", "list only keys that sort after this one; `/v1/events`: only events with a higher `id`; "
+              "`/status`: the `quorate.status_version` that the client knows"},
     {"after_base64", "like `after`, with the key in base64"},
     {"all", "show removed members, too"},
     {"associative", "rows are objects, by column name"},
@@ -395,6 +400,8 @@ static const struct route_parameter parameters[] = {
      "interval between keep-alive comments in an event stream, from `100ms` to `1h`. Default: `15s`"},
     {"key", "only this part of the response, such as `store.leader`"},
     {"leader", "return 503 unless this node is the leader"},
+    {"leader_term",
+     "the write commits in this [leader term](../use/leadership.md), or fails with the reason `deposed`"},
     {"level", "[read level](../DURABILITY.md#read-levels): `linearizable` (the default, also `auto`), "
               "`none`, `weak` or "
               "`strong`"},
@@ -440,7 +447,8 @@ static const struct route_parameter parameters[] = {
     {"versions", "all versions of the procedure that are kept, without `body`"},
     {"wait", "a write responds only when the change is complete. A read with `If-None-Match` waits up to "
              "this long (at most `1h`) for a different result, and then returns 304. Without that header, "
-             "`/v1/call/` waits until the call returns something. `/v1/follow/` waits for a change"},
+             "`/v1/call/` waits until the call returns something. `/v1/follow/` waits for a change, and "
+             "`/status` for a version other than `after`"},
     {"writer", "the id of the process whose lease ends"},
 };
 

@@ -8,13 +8,14 @@
 #include "http/api/params.h"
 #include "http/api/path_form.h"
 #include "http/api/routes.h"
+#include "storage/command/rights.h"
 
 enum { NAME_BYTES = 40 };
 
 /* Clients add these to any request. A route that ignores one still does what the client has asked for. */
 static const char harmless[] = "timeout patient pretty redirect level freshness freshness_strict "
                                "linearizable_timeout db_timeout wait export timings raft_index transaction "
-                               "associative dry_run dry-run retries trailing_logs";
+                               "associative leader_term dry_run dry-run retries trailing_logs";
 
 /* True if NAME is one of the WORDS, which are separated by blanks. */
 static bool has_word(const char *words, const char *name)
@@ -74,6 +75,12 @@ static bool has_etags(const struct http_route *route)
     return word_matches_any(route->path, WORD_LIST("/v1/kv/*", "/v1/blobs/*", "/v1/procedures*"));
 }
 
+/* A route that only reads may ignore the term. */
+static bool obeys_leader_term(const struct http_route *route)
+{
+    return has_word(route->query, "leader_term") || route->needs == RIGHT_QUERY;
+}
+
 int unsupported_check(struct http_request *r, struct error *e)
 {
     const struct http_route *route = http_route_of(r);
@@ -82,6 +89,9 @@ int unsupported_check(struct http_request *r, struct error *e)
 
     if (writes && params_dry_run(r) && (route == NULL || !route->dry)) {
         return error_set(e, Q_INVALID, "dry_run is for SQL and procedures: nothing was done");
+    }
+    if (writes && params_leader_term(r) != 0 && route != NULL && !obeys_leader_term(route)) {
+        return error_set(e, Q_INVALID, "leader_term is for writes of data: remove it; nothing was done");
     }
     if (route == NULL || route->query == NULL || (writes && (route->methods & 1U << http_method(r)) == 0)) {
         return 0;

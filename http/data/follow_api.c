@@ -356,7 +356,7 @@ static int read_duration(const struct http_request *r, const char *name, int64_t
     int64_t ns;
 
     if (text != NULL && (!params_parse_duration(text, &ns) || ns / 1000000 < least_ms ||
-                         ns / 1000000 > EXCHANGE_WAIT_MAX_S * INT64_C(1000))) {
+                         ns / 1000000 > PARAMS_WAIT_MAX_S * INT64_C(1000))) {
         return error_set(e, Q_INVALID, "%s must be a duration such as 30s, from %" PRId64 "ms to 1h", name,
                          least_ms);
     }

@@ -358,6 +358,7 @@ static json_t *find_conditions(struct api *api, const struct replica_status *sta
     js_end_object(&j);
     json_t *list = condition_watch_look(&api->conditions, &facts);
     buf_close(&facts);
+    status_version_note(&api->status_version, status, list, env_now_ms(api->config.env));
     return list;
 }
 
@@ -369,12 +370,31 @@ json_t *status_api_conditions(struct api *api)
     return find_conditions(api, &status);
 }
 
+uint64_t status_api_version(struct api *api)
+{
+    uint64_t now = env_now_ms(api->config.env);
+    struct replica_status status;
+    struct replica_role role;
+
+    replica_role(api->config.replica, &role);
+    switch (status_version_need(&api->status_version, &role, now)) {
+    case STATUS_NEEDS_NOTHING: break;
+    case STATUS_NEEDS_REPLICA:
+        replica_status(api->config.replica, &status);
+        status_version_note(&api->status_version, &status, NULL, now);
+        break;
+    case STATUS_NEEDS_CONDITIONS: json_decref(status_api_conditions(api)); break;
+    }
+    return api->status_version.number;
+}
+
 static void put_quorate(struct json *j, struct api *api, const struct replica_status *status)
 {
     json_t *conditions = find_conditions(api, status);
 
     js_put_object(j, "quorate");
     put_facts(j, api, status);
+    js_put_unsigned(j, "status_version", api->status_version.number);
     put_long_writes(j, api);
     put_slow(j, api);
     put_conflicts(j, api);
@@ -511,9 +531,8 @@ static void status_api_respond(struct http_request *r, struct buf *body)
     http_respond(r, 200, API_JSON, body);
 }
 
-void status_api_status(void *ctx, struct http_request *r)
+void status_api_respond_status(struct api *api, struct http_request *r)
 {
-    struct api *api = ctx;
     struct replica_status status;
     struct buf body;
     struct json j;

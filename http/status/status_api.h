@@ -17,5 +17,10 @@ void status_api_report(struct api *api, uint64_t after, struct buf *to);
 /* Returns a new list of this node's conditions (conditions.h), or NULL without memory. Call it every few
  * seconds, so that the node knows since when it has each. */
 json_t *status_api_conditions(struct api *api);
+/* Responds to R with the document of /status. */
+void status_api_respond_status(struct api *api, struct http_request *r);
+/* Returns the current version of the status (status_version.h). It is cheap enough for each call of a
+ * replica_wait() for index 0, which is how a client waits for a change. */
+uint64_t status_api_version(struct api *api);
 
 #endif

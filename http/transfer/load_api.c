@@ -177,6 +177,7 @@ static void send_slot(struct slot *s)
         /* Even the commands that begin or abort a load may take long, because they delete the rows of an
          * unfinished load. */
         .requester = {.account = exchange_requester(r->x.api, r->x.http).account,
+                      .leader_term = r->phase != PHASE_ABORT ? params_leader_term(r->x.http) : 0,
                       .is_patient = r->patience_ms <= LOAD_API_FINISH_MS},
         .command = s->command.data,
         .len = s->command.len,
@@ -325,7 +326,7 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     if (answer->error.code != Q_OK && r->unsure) {
         fail_unknown(r);
     } else if (answer->error.code != Q_OK) {
-        load_api_fail(r, answer->error.code, answer->error.text);
+        r->failed = r->failed.code == Q_OK ? answer->error : r->failed;
     } else {
         read_result(r, answer);
     }
@@ -550,7 +551,7 @@ static void free_load(struct load *r)
 
 static void load_api_refuse(struct load *r, const struct error *why)
 {
-    refuse_text(r->x.http, refusal_status(why->code), why);
+    refuse_text(r->x.http, refusal_status_of_write(why), why);
     free_load(r);
 }
 

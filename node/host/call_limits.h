@@ -14,6 +14,7 @@ struct call_limits {
     uint64_t timeout_ms;        /* the timeout of each call; 0: use the option request-timeout */
     const volatile int *cancel; /* a call ends soon after this flag is set; NULL: no flag */
     uint64_t wait_ms;           /* how long a call of a procedure waits for work */
+    uint64_t leader_term;       /* the only term in which a write may commit; 0: any */
     /* The idempotency key for this thread's next write; "" if there is none. */
     char key[IDEMPOTENCY_KEY_MAX + 1];
     /* Why the program's call options are invalid, or NULL if they are valid. A command with invalid options

@@ -10,21 +10,22 @@ enum { NUMBER_AT = ERROR_TEXT_MAX - 8, REASON_AT = NUMBER_AT - 1 };
 
 static_assert(sizeof((struct quorate_error *)NULL)->text == ERROR_TEXT_MAX, "the text has the room");
 static_assert((int)QUORATE_CONDITION_FAILED == REASON_CONDITION_FAILED, "one number for each reason");
-static_assert((int)QUORATE_CONSTRAINT == REASON_CONSTRAINT, "one number for each reason");
-static_assert((int)QUORATE_CANCELLED >= REASONS_PUBLIC && (int)QUORATE_NEWER_SCHEMA < REASON_ERRNO,
+static_assert((int)QUORATE_DEPOSED == REASON_DEPOSED, "one number for each reason");
+static_assert((int)QUORATE_CANCELLED >= REASONS_PUBLIC && (int)QUORATE_REMOVED < REASON_ERRNO,
               "the reasons of the library have numbers of their own");
 
 static bool is_of_library(int reason)
 {
-    return reason >= QUORATE_CANCELLED && reason <= QUORATE_NEWER_SCHEMA;
+    return reason >= QUORATE_CANCELLED && reason <= QUORATE_REMOVED;
 }
 
 const char *public_error_name(int reason)
 {
-    static const char *const names[] = {"cancelled",   "queue_full", "in_callback", "limit_exceeded",
-                                        "node_failed", "forked",     "step_edited", "newer_schema"};
+    static const char *const names[] = {"cancelled",      "queue_full",   "in_callback",
+                                        "limit_exceeded", "node_failed",  "forked",
+                                        "step_edited",    "newer_schema", "removed"};
 
-    static_assert(sizeof names / sizeof names[0] == QUORATE_NEWER_SCHEMA - QUORATE_CANCELLED + 1,
+    static_assert(sizeof names / sizeof names[0] == QUORATE_REMOVED - QUORATE_CANCELLED + 1,
                   "each has a name");
     return is_of_library(reason) ? names[reason - QUORATE_CANCELLED] : error_name(reason);
 }

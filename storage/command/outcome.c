@@ -67,6 +67,9 @@ int outcome_error(const struct outcome *outcome, struct error *e)
     if (e != NULL && e->reason == 0) {
         error_because(e, reason_of_code(outcome->code), 0);
     }
+    if (e != NULL && e->reason == REASON_DEPOSED) {
+        rv = e->code = Q_CONFLICT;
+    }
     return rv;
 }
 

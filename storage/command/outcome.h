@@ -34,7 +34,8 @@ void outcome_put(struct buf *b, const struct outcome *outcome);
 /* Returns false at the end, or if the bytes are invalid; C is then bad. */
 bool outcome_next(struct cursor *c, struct outcome *ret_outcome);
 
-/* Returns the failure of OUTCOME as Q_SQL. The reason comes from its message, or else from its code. */
+/* Returns the failure of OUTCOME as Q_SQL, or as Q_CONFLICT with REASON_DEPOSED. The reason comes from its
+ * message, or else from its code. */
 int outcome_error(const struct outcome *outcome, struct error *e);
 /* True if it has failed with SQLITE_ERROR, as a statement does that names a missing table. */
 bool outcome_is_plain_error(const struct outcome *outcome);

@@ -43,6 +43,7 @@ enum stream_failure : uint8_t {
     STREAM_ORPHANED,     /* its predecessor has failed */
     /* Of all kinds, from COMMAND_VERSION_7 on. */
     STREAM_ROLLED_BACK, /* by one of its statements, and the client is one of libSQL */
+    STREAM_DEPOSED,     /* the request demands another leader term */
     STREAM_FAILURES
 };
 

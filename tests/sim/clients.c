@@ -16,6 +16,7 @@ enum {
     AGAIN_US = 300000, /* until something refused is asked again, at most */
     NOT_RECORDED = -1,
     RUNAWAY_ONE_OF = 200,
+    FENCED_FROM_AMOUNT = 7, /* a third of the writes demand a leader term */
 };
 
 struct client {
@@ -27,6 +28,7 @@ struct client {
     bool again; /* the operation was refused and will be asked once more */
     struct rng rng;
     uint64_t versions[HISTORY_KEYS]; /* last seen, for CAS */
+    uint64_t term;                   /* of the node that has responded last */
     unsigned number;
 };
 
@@ -125,6 +127,25 @@ static void note_error(const struct client *client, struct op *op, enum error_co
     }
 }
 
+/* A client keeps the term that it knows until it is deposed, as a leader does that has not noticed. */
+static void note_term(struct client *client, struct op *op, const struct replica_answer *answer)
+{
+    struct coverage *coverage = client->all->config.coverage;
+    struct peek at;
+
+    peek(client->node->replica, &at);
+    op->deposed = answer->error.reason == REASON_DEPOSED;
+    if (op->deposed) {
+        coverage_path(coverage, PATH_DEPOSED);
+    } else if (answer->replay == REPLAY_ANSWER && op->term != 0 && op->term < at.term) {
+        coverage_path(coverage, PATH_REPLAYED_DEPOSED);
+    }
+    if (op->deposed && op->term == 0) {
+        group_fail(client->all->config.group, "a %s that demands no term was deposed", op_name(op->kind));
+    }
+    client->term = op->deposed || client->term == 0 ? at.term : client->term;
+}
+
 static void ended(struct replica_request *request, const struct replica_answer *answer)
 {
     static const char *const words[] = {"unknown", "done", "not done: the condition does not hold",
@@ -151,10 +172,11 @@ static void ended(struct replica_request *request, const struct replica_answer *
     } else {
         note_error(client, op, answer->error.code);
     }
+    note_term(client, op, answer);
     client->node = NULL;
     tell(client, op, words[op->outcome]);
     sim_note(all->config.group->sim, op->index * 8 + op->outcome);
-    client->again = (op->outcome == OP_NOTHING || (op->outcome == OP_UNKNOWN && op->keyed)) &&
+    client->again = (op->outcome == OP_NOTHING || (op->outcome == OP_UNKNOWN && op->keyed)) && !op->deposed &&
                     op->tries < TRIES_MAX && !all->stopped && rng_between(&client->rng, 0, 1) == 0;
     if (client->again) {
         act_after(client, rng_between(&client->rng, 1, AGAIN_US));
@@ -173,6 +195,7 @@ static void ask(struct client *client, struct group_node *node, enum read_level 
         .len = client->command.len,
         .level = level,
         .timeout_ms = REQUEST_MS,
+        .requester.leader_term = op_of(client) != NULL ? op_of(client)->term : 0,
         .done = ended,
     };
     replica_submit(node->replica, &client->request);
@@ -196,6 +219,7 @@ static void choose(struct client *client, struct op *op)
     }
     op->calls = op->kind == OP_TRANSFER && op->amount % 2 == 1;
     op->keyed = op_is_write(op) && op->kind != OP_RUNAWAY && op->amount % 3 != 0;
+    op->term = op_is_write(op) && op->amount >= FENCED_FROM_AMOUNT ? client->term : 0;
     op->key = op->kind == OP_APPEND || op->kind == OP_LIST ? op->key % HISTORY_LISTS : op->key;
     op->expected = op->kind == OP_CAS ? client->versions[op->key] : 0;
 }

@@ -24,6 +24,8 @@
     X(LEASE_OUTVOTED, "read lease held while a later term had a candidate")                                  \
     X(RETRIED, "refused operation tried again and done")                                                     \
     X(REPLAYED, "write of unknown outcome tried again with its key, and already done")                       \
+    X(DEPOSED, "write refused because its leader term was over")                                             \
+    X(REPLAYED_DEPOSED, "retry got its first result after its leader term was over")                         \
     X(VERSION_RAISED, "command version raised after an upgrade")                                             \
     X(WENT_BACK, "upgraded node went back before the command version rose")                                  \
     X(COMPACTED, "log compacted")                                                                            \

@@ -49,6 +49,8 @@ struct op {
     uint64_t value;    /* unique to the operation; of a write */
     uint32_t command;  /* CRC32C of the command's bytes */
     bool current;      /* a read that must not be stale */
+    uint64_t term;     /* the leader term that a write demands; 0: none */
+    bool deposed;      /* its last try was refused because of that term */
     unsigned tries;
     uint64_t start_us, end_us;
     enum op_outcome outcome;

@@ -128,6 +128,12 @@ static bool play_write(struct oracle *o, uint64_t value, struct cursor command, 
     if (op == NULL || op->command != crc32c(0, command.p, cursor_left(&command))) {
         return say(o, "entry %" PRIu64 " holds a command that no client gave", index);
     }
+    uint64_t term = ledger_committed(o->ledger, index)->term;
+    if (op->term != 0 && op->term != term) {
+        return say(
+            o, "the %s of %" PRIu64 " demands term %" PRIu64 ", but is in entry %" PRIu64 " of term %" PRIu64,
+            op_name(op->kind), value, op->term, index, term);
+    }
     if (o->took[value - 1] && op->keyed) {
         return true;
     }
@@ -145,6 +151,10 @@ static bool play_write(struct oracle *o, uint64_t value, struct cursor command, 
     bool right = play(o, op, index);
     /* A compare-and-set whose condition does not hold does nothing, and leaves nothing under its key. */
     o->took[value - 1] = !op_is_put(op) || o->model.keys[op->key].value == op->value;
+    if (right && op->deposed && o->took[value - 1]) {
+        return say(o, "the %s of %" PRIu64 " was deposed, but has committed at %" PRIu64, op_name(op->kind),
+                   value, index);
+    }
     return right;
 }
 

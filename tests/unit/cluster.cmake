@@ -29,7 +29,7 @@ foreach(test bootstrap copy deadlines disk_error dispute divergence fitness job_
     quorate_test(cluster_${test}_test LABEL unit
         SOURCES cluster/${test}_test.c cluster/cluster.c LINKS quorate_group storage_kit)
 endforeach()
-foreach(test chain lease listing loans preference streams)
+foreach(test chain leader_term lease listing loans preference streams)
     quorate_test(cluster_${test}_test LABEL unit
         SOURCES cluster/${test}_test.c cluster/streamer.c cluster/cluster.c LINKS quorate_group storage_kit)
 endforeach()

@@ -43,7 +43,8 @@ void prepare_request(struct streamer *s, const char *sql)
     s->request = (struct stream_request){.body = {.stream = s->stream,
                                                   .steps = cursor_of(s->steps, steps.bytes.len),
                                                   .level = READ_LINEARIZABLE,
-                                                  .timeout_ms = s->request.body.timeout_ms},
+                                                  .timeout_ms = s->request.body.timeout_ms,
+                                                  .requester = s->request.body.requester},
                                          .done = answered};
     buf_close(&steps.bytes);
 }

@@ -1,6 +1,7 @@
 /* A node that is started with the option join becomes a member of a cluster that is there, all inside one
  * process. */
 #include <arpa/inet.h>
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -201,4 +202,91 @@ SCENE_TEST(a_member_that_is_removed_is_out_when_the_call_returns)
     expect_ok(&s->first, quorate_member_change(s->first.node, &out, READY_MS, &s->first.e));
     embedded_stop(&s->second);
     embedded_execute(&s->first, "CREATE TABLE t (a)"); /* it decides alone again */
+}
+
+static void on_end(void *ctx, const struct quorate_error *reason)
+{
+    atomic_store((atomic_int *)ctx, quorate_reason(reason));
+}
+
+/* Waits for the end of N, and stops it. The stop waits for the callback. */
+static void expect_excluded(struct embedded *n, atomic_int *reason, const char *text)
+{
+    expect_ok(n, quorate_wait_end(n->node, READY_MS, &n->e));
+    expect_error(n, quorate_execute(n->node, "SELECT 1", NULL, 0, NULL, &n->e), QUORATE_CLOSED, text);
+    assert_int_equal(quorate_reason(&n->e), QUORATE_REMOVED);
+    embedded_stop(n);
+    assert_int_equal(atomic_exchange(reason, 0), QUORATE_REMOVED);
+}
+
+SCENE_TEST(a_node_that_removes_itself_ends_and_so_does_its_next_start)
+{
+    const struct quorate_member_change out = {.verb = QUORATE_MEMBER_REMOVE, .id = 2};
+    struct embedded *n = &s->second;
+    static atomic_int reason;
+
+    embedded_start(&s->first);
+    let_grow(s);
+    quorate_options_on_end(n->options, on_end, &reason);
+    embedded_start(n);
+    expect_ok(n, quorate_member_change(n->node, &out, READY_MS, &n->e));
+    expect_error(n, quorate_execute(n->node, "SELECT 1", NULL, 0, NULL, &n->e), QUORATE_CLOSED,
+                 "was removed");
+    expect_excluded(n, &reason, "was removed");
+
+    expect_ok(n, quorate_start(n->options, &n->node, &n->e));
+    expect_excluded(n, &reason, "was removed");
+}
+
+/* Starts both nodes as the founders of one cluster. */
+static void found_together(struct scene *s)
+{
+    char members[80];
+
+    snprintf(members, sizeof members, "1=%s,2=%s", s->address[0], s->address[1]);
+    embedded_set(&s->first, "members", members);
+    embedded_set(&s->second, "members", members);
+    embedded_set(&s->second, "join", "");
+    embedded_set(&s->second, "id", "2");
+    expect_ok(&s->first, quorate_start(s->first.options, &s->first.node, &s->first.e));
+    embedded_start(&s->second);
+    embedded_execute(&s->second, "CREATE TABLE t (a)");
+}
+
+SCENE_TEST(the_loss_of_the_leader_is_an_event)
+{
+    struct embedded *n = &s->second;
+    uint64_t version = 0, leader = 1;
+
+    found_together(s);
+    embedded_stop(&s->first);
+
+    while (leader != 0) {
+        struct quorate_status *status;
+
+        expect_ok(n, quorate_wait_status(n->node, version, READY_MS, &status, &n->e));
+        assert_true(status->version > version);
+        version = status->version;
+        leader = status->leader;
+        quorate_status_free(status);
+    }
+}
+
+SCENE_TEST(a_founder_with_an_empty_directory_ends_only_while_a_member_refuses_it)
+{
+    struct embedded *n = &s->second;
+    static atomic_int reason;
+    char empty[sizeof n->scratch.dir + 8];
+
+    found_together(s);
+    embedded_stop(n);
+    snprintf(empty, sizeof empty, "%s/empty", n->scratch.dir);
+    embedded_set(n, "dir", empty);
+    quorate_options_on_end(n->options, on_end, &reason);
+    expect_ok(n, quorate_start(n->options, &n->node, &n->e));
+    expect_excluded(n, &reason, "remembers data of node 2");
+
+    embedded_stop(&s->first);
+    expect_ok(n, quorate_start(n->options, &n->node, &n->e));
+    assert_int_equal(quorate_wait_end(n->node, 1200, &n->e), QUORATE_TIMEOUT);
 }

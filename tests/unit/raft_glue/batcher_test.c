@@ -624,6 +624,21 @@ BATCHER_TEST(an_entry_of_another_term_in_its_place_means_not_done)
     expect(s, 1, Q_NOT_LEADER, NULL);
 }
 
+BATCHER_TEST(a_command_that_demands_a_term_gets_into_no_entry_of_the_next)
+{
+    struct error e;
+
+    submit(s, 1);
+    apply(s, 1, 2, 1);
+    s->callers[1].command.term = s->callers[3].command.term = 2;
+    push_some(s, 2);
+    lead_again(s); /* no poll has seen this node as a follower */
+
+    expect(s, 1, Q_NOT_LEADER, NULL);
+    assert_int_equal(batch_at(s, 2).commands, 1);
+    assert_int_equal(push(s, 3, &e), Q_NOT_LEADER);
+}
+
 BATCHER_TEST(an_entry_that_was_passed_over_is_unknown)
 {
     submit(s, 1);
