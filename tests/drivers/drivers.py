@@ -35,6 +35,7 @@ DRIVERS = {
     "asyncio": Driver("awaited.py", ("many", "batch", "other"), (*LOSSES, *OUTAGES, "cancel", "cancel_early"), survives_elections=True),
     "libsql": Driver("libsql.mjs", ("batch",), (*LOSSES, *OUTAGES, "cancel"), has_connection=False),
     "c": Driver("c_library.py", ("many", "other"), ("kill_running", "no_majority", "cancel_waiting", "cancel_early")),
+    "embedded": Driver("dbapi.py", ("many", "batch", "other"), ("kill_running", "no_majority"), survives_elections=True),
     "run": Driver("dbapi.py", ("many", "tune"), (*LOSSES, *OUTAGES), keeps_failures=False, survives_elections=True, needs_reconnect=True),
 }
 

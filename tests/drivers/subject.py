@@ -102,7 +102,7 @@ class UnchangedProgram(Subject):
 
 
 class EmbeddedNode(Subject):
-    """The C library. The interpreter takes the place of node 3, so it has no connection to a node that could lose an answer."""
+    """The C library, alone or below the Python package. The interpreter takes the place of node 3, so it has no connection to a node that could lose an answer."""
 
     def start(self) -> Interpreter:
         self.own, config, library = self.nodes[2], self.nodes.directory / "node.conf", self.nodes.programs.parent / "lib/libquorate.so"
@@ -110,7 +110,8 @@ class EmbeddedNode(Subject):
         (secret := self.nodes.directory / "secret").touch(mode=0o600)
         secret.write_text(SECRET)
         config.write_text("".join(f"{argument.removeprefix('--')}\n" for argument in [*self.own.arguments, f"secret-file={secret}"]))
-        interpreter = self.run([], {"library": str(library), "config": str(config)}, sanitizer_for(library) | self.own.environment, self.own.log)
+        environment = sanitizer_for(library) | self.own.environment | {"PYTHONPATH": str(clients_folder(self.nodes.directory) / "python")}
+        interpreter = self.run([], {"library": str(library), "config": str(config)}, environment, self.own.log)
         self.own.child = interpreter.process
         self.own.connection.close()
         self.own.wait_ready()
@@ -137,4 +138,4 @@ class EmbeddedNode(Subject):
 
 
 def new_subject(nodes: Majority, first: Step, cleanup: contextlib.ExitStack) -> Subject:
-    return {"run": UnchangedProgram, "c": EmbeddedNode}.get(first.option("driver"), Subject)(nodes, first, cleanup)
+    return {"run": UnchangedProgram, "c": EmbeddedNode, "embedded": EmbeddedNode}.get(first.option("driver"), Subject)(nodes, first, cleanup)

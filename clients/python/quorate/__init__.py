@@ -16,6 +16,7 @@ from .client.keys import Entry
 from .client.sql import Result
 from .connection import LEGACY_TRANSACTION_CONTROL, Connection, connect
 from .cursor import Cursor, Row
+from .embedded import Node, Status, embed
 from .errors import ClientError, OutcomeUnknown, is_conflict
 
 __version__ = "0.6.0"
@@ -33,8 +34,8 @@ globals().update({name: value for name, value in vars(sqlite3).items() if name.s
 
 __all__ = [
     "LEGACY_TRANSACTION_CONTROL", "PARSE_COLNAMES", "PARSE_DECLTYPES", "Binary", "Client", "ClientError", "Connection", "Cursor", "DataError", "DatabaseError",
-    "Date", "DateFromTicks", "Entry", "Error", "IntegrityError", "InterfaceError", "InternalError", "NotSupportedError", "OperationalError",
-    "OutcomeUnknown", "PrepareProtocol", "ProgrammingError", "Result", "Row", "Subscription", "Time", "TimeFromTicks", "Timestamp", "TimestampFromTicks", "Warning",
-    "adapters", "apilevel", "complete_statement", "connect", "converters", "dbapi2",
+    "Date", "DateFromTicks", "Entry", "Error", "IntegrityError", "InterfaceError", "InternalError", "Node", "NotSupportedError", "OperationalError",
+    "OutcomeUnknown", "PrepareProtocol", "ProgrammingError", "Result", "Row", "Status", "Subscription", "Time", "TimeFromTicks", "Timestamp", "TimestampFromTicks", "Warning",
+    "adapters", "apilevel", "complete_statement", "connect", "converters", "dbapi2", "embed",
     "is_conflict", "paramstyle", "register_adapter", "register_converter", "sqlite_version", "sqlite_version_info", "threadsafety",
 ]

@@ -25,6 +25,8 @@ class Endpoint(NamedTuple):
     path: str  # before /v3, for a proxy
     tls: ssl.SSLContext | None
     authorization: str | None
+    is_embedded: bool = False  # HOST names a node of embed()
+    leader_term: int = 0
 
     @property
     def authority(self) -> str:
@@ -32,6 +34,8 @@ class Endpoint(NamedTuple):
 
     def __repr__(self) -> str:
         """Without the credentials."""
+        if self.is_embedded:
+            return f"embedded://{self.host}"
         return f"{'https' if self.tls else 'http'}://{self.authority}{self.path}"
 
 
@@ -56,6 +60,10 @@ def _is_loopback(host: str) -> bool:
 
 
 def _split_one(text: str) -> urllib.parse.SplitResult:
+    if re.fullmatch(r"embedded://[0-9a-f]+(\?leader_term=[1-9][0-9]*)?", text):
+        return urllib.parse.urlsplit(text)
+    if text.startswith("embedded:"):
+        raise misuse(f'invalid endpoint "{text}": must be the url of a node of embed(), and a leader_term must be above 0')
     try:
         url = urllib.parse.urlsplit(text if "://" in text else f"http://{text}")
         has_address = url.hostname and url.hostname.encode("idna") and (url.port or "://" in text)
@@ -108,4 +116,5 @@ def resolve(endpoints: str | Sequence[str] | None, *, user: str | None, password
     authorization = _authorization(user, password, token) or next(in_urls, None) or _authorization(_variable("USER"), password, _variable("TOKEN"))
     files = (ca_cert or _variable("CA_CERT"), cert or _variable("CERT"), cert_key or _variable("CERT_KEY"))
     return tuple(Endpoint(url.hostname or "", url.port or (443 if url.scheme == "https" else 80), url.path.rstrip("/"),
-                          _tls(*files) if url.scheme == "https" else None, authorization) for url in urls)
+                          _tls(*files) if url.scheme == "https" else None, authorization, url.scheme == "embedded", int(url.query.partition("=")[2] or 0))
+                 for url in urls)

@@ -52,6 +52,8 @@ class QuorateDialect(SQLiteDialect_pysqlite):
             options[name] = _OPTIONS[name](texts[-1])
         if url.database:
             raise exc.ArgumentError(f'a cluster has one database: remove "/{url.database}" from the URL')
+        if url.drivername.endswith("embedded"):
+            return [f"embedded://{url.host}"], options
         return [[f"{scheme}://{_with_port(host, url.port or DEFAULT_PORT)}" for host in hosts] or None], options
 
     def on_connect(self) -> Any:
@@ -97,7 +99,7 @@ def _with_port(host: str, port: int) -> str:
 
 
 # For a package that is only on PYTHONPATH. An installed one has entry points.
-for _name in ("quorate", "quorate.http", "quorate.https", "sqlite.quorate", "sqlite.quorate_https"):
+for _name in ("quorate", "quorate.http", "quorate.https", "quorate.embedded", "sqlite.quorate", "sqlite.quorate_https"):
     registry.register(_name, __name__, "QuorateDialect")
-for _name in ("quorate.aio", "quorate.aio_https", "sqlite.aioquorate", "sqlite.aioquorate_https"):
+for _name in ("quorate.aio", "quorate.aio_https", "quorate.aio_embedded", "sqlite.aioquorate", "sqlite.aioquorate_https"):
     registry.register(_name, "quorate.sqlalchemy_aio", "QuorateAsyncDialect")

@@ -10,6 +10,7 @@ import threading
 import time
 from typing import NamedTuple
 
+from .direct import DirectConnection, FinalFailure
 from .endpoints import Endpoint
 from .http import Answer, HttpConnection
 
@@ -81,6 +82,10 @@ class RequestFailed(Exception):
         self.code, self.may_have_run, self.answer = code, may_have_run, answer
 
 
+def _open(endpoint: Endpoint, connect_seconds: float, silence_seconds: float) -> HttpConnection | DirectConnection:
+    return DirectConnection(endpoint, silence_seconds) if endpoint.is_embedded else HttpConnection(endpoint, connect_seconds, silence_seconds)
+
+
 def _is_avoided(endpoint: Endpoint) -> bool:
     return time.monotonic() < _avoided_until.get(endpoint, 0)
 
@@ -115,7 +120,7 @@ class Transport:
         self._timeout = timeout or _DEFAULT_SECONDS
         self._is_patient = timeout is None
         self._current = _preferred.get(endpoints, 0)
-        self._http: HttpConnection | None = None
+        self._http: HttpConnection | DirectConnection | None = None
         self._worth_waiting = reached  # false while all endpoints may be wrong ones
         self._deadline = 0.0
         self._unwanted: threading.Event | None = None
@@ -153,6 +158,8 @@ class Transport:
             try:
                 self._http = self._http or self._connect(_CONNECT_SECONDS * 2 ** min(rounds, 3), self._deadline)
                 answer = self._exchange(self._http, request, attempt)
+            except FinalFailure as failure:
+                raise RequestFailed(failure.code, str(failure), may_have_run or failure.may_have_run) from None
             except OSError as failure:
                 may_have_run |= self._http is not None
                 self._worth_waiting |= isinstance(failure, (socket.timeout, _ConnectionSilent))
@@ -194,7 +201,7 @@ class Transport:
 
     def post_once(self, body: bytes) -> None:
         """Sends a request that may get lost. The new connection is free of the remains of another request."""
-        with contextlib.suppress(OSError), contextlib.closing(HttpConnection(self._endpoints[self._current], _SILENCE_SECONDS, _SILENCE_SECONDS)) as http:
+        with contextlib.suppress(OSError), contextlib.closing(_open(self._endpoints[self._current], _SILENCE_SECONDS, _SILENCE_SECONDS)) as http:
             http.request("POST", "/v3/pipeline", "Content-Type: application/json\r\n", body, lambda: False)
 
     def _deadline_after(self, attempt: _Attempt) -> float:
@@ -224,11 +231,11 @@ class Transport:
                 self._current = _preferred[self._endpoints] = index
                 return
 
-    def _connect(self, seconds: float, deadline: float) -> HttpConnection:
+    def _connect(self, seconds: float, deadline: float) -> HttpConnection | DirectConnection:
         left = max(deadline - time.monotonic(), 0.01)
-        return HttpConnection(self._endpoints[self._current], min(seconds, left), min(_SILENCE_SECONDS, self._timeout))
+        return _open(self._endpoints[self._current], min(seconds, left), min(_SILENCE_SECONDS, self._timeout))
 
-    def _exchange(self, http: HttpConnection, request: Request, attempt: _Attempt) -> Answer:
+    def _exchange(self, http: HttpConnection | DirectConnection, request: Request, attempt: _Attempt) -> Answer:
         """A repeated request waits only for the rest of its time."""
         left = self._deadline - time.monotonic()
         node_seconds = min(left, self._timeout) * _NODE_SHARE
@@ -260,7 +267,7 @@ class Transport:
         if self._unwanted and self._unwanted.is_set():
             raise Unwanted
 
-    def _keep_waiting(self, http: HttpConnection, attempt: _Attempt, is_patient: bool) -> bool:
+    def _keep_waiting(self, http: HttpConnection | DirectConnection, attempt: _Attempt, is_patient: bool) -> bool:
         """A long statement, a node that hangs and a connection that loses its bytes are all silent. A question on a second connection tells them apart."""
         self._check_wanted()
         deadline = self._deadline_after(attempt)

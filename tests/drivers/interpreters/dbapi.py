@@ -100,4 +100,5 @@ if __name__ == "__main__":
     else:
         import quorate
         signal.signal(signal.SIGINT, signal.default_int_handler)  # A shell starts background jobs with SIGINT ignored.
-        serve(lambda: quorate.connect(SETTINGS["endpoints"], **OPTIONS))
+        endpoints = SETTINGS.get("endpoints") or quorate.embed(library_path=SETTINGS["library"], config=SETTINGS["config"]).url
+        serve(lambda: quorate.connect(endpoints, **OPTIONS))
