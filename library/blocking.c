@@ -5,6 +5,7 @@
 
 #include "library/library.h"
 #include "library/operation_call.h"
+#include "library/trace.h"
 #include "storage/stores/kv.h"
 
 /* As run_operation(), for an operation that may take several steps. */
@@ -37,13 +38,16 @@ static int run_for_result(struct quorate *node, struct operation *op, struct quo
                           struct quorate_error *error)
 {
     struct quorate_result *r;
+    struct trace trace;
     int rv = library_result_new(&r, &op->error);
 
+    trace_begin(&trace, node, op->procedure != NULL ? op->procedure : op->sql, call_limits());
+    trace.is_procedure = op->procedure != NULL;
     if (rv == 0) {
         rv = run_operation(node, op, r);
     }
     buf_close(&op->command);
-    return library_report(error, library_result_give(r, rv, ret_result), &op->error);
+    return trace_report(&trace, error, library_result_give(r, rv, ret_result), &op->error);
 }
 
 static int copy_value(struct quorate_value value, void **ret_value, size_t *ret_len, struct error *e)
@@ -187,5 +191,9 @@ int quorate_kv_namespaces(struct quorate *node, enum quorate_level level, struct
                           struct quorate_error *error)
 {
     HOLD_NODE_UNTIL_RETURN(node);
-    return quorate_query(node, level, kv_namespaces_sql, NULL, 0, ret_result, error);
+    struct operation op;
+
+    operation_query(&op, level, kv_namespaces_sql, NULL, 0);
+    op.sql = NULL; /* not the program's */
+    return run_for_result(node, &op, ret_result, error);
 }

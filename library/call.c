@@ -105,6 +105,7 @@ void call_release(struct call *call)
         if (call->close != NULL) {
             call->close(call);
         }
+        free(call->queued.trace);
         free(call);
     }
 }

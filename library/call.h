@@ -27,6 +27,7 @@ struct call_queued {
     void (*enter)(struct loop_queue_item *);
     void (*ended)(struct call *), (*finish)(struct call *);
     call_callback *done;
+    struct trace *trace; /* owned; NULL if the call is not traced. Set it before queue_push() */
     void *ctx;
 };
 

@@ -39,6 +39,17 @@ static bool set_key(struct call_limits *limits, const char *key)
     return fits || key == NULL;
 }
 
+static void set_tag(struct call_limits *limits, const char *tag)
+{
+    size_t n = tag != NULL ? strlen(tag) : 0;
+
+    if (n > CALL_TAG_MAX) {
+        limits->invalid = "invalid tag: it may have 127 bytes";
+    } else if (n > 0) {
+        memcpy(limits->tag, tag, n + 1);
+    }
+}
+
 void quorate_limit_calls(uint64_t timeout_ms, const volatile int *cancel)
 {
     set_time(call_limits(), timeout_ms, cancel);
@@ -73,6 +84,7 @@ void call_options_read(const struct quorate_call_options *options, struct call_l
 
         memcpy(&known, options, options->size < sizeof known ? options->size : sizeof known);
         set_time(ret_limits, known.timeout_ms, known.cancel);
+        set_tag(ret_limits, known.tag);
         ret_limits->wait_ms = capped_ms(known.wait_ms);
         ret_limits->leader_term = known.leader_term;
     }

@@ -132,12 +132,19 @@ int db_refuse(struct quorate_db *db, enum quorate_db_code code, const char *form
     return set_error_locked(db, (int)code, &e);
 }
 
-char *db_copy_message(struct quorate_db *db)
+struct quorate_error db_copy_error(struct quorate_db *db)
 {
     pthread_mutex_lock(&db->lock);
-    char *text = strdup(db->error.text);
+    struct quorate_error error = db->error;
     pthread_mutex_unlock(&db->lock);
-    return text;
+    return error;
+}
+
+char *db_copy_message(struct quorate_db *db)
+{
+    struct quorate_error error = db_copy_error(db);
+
+    return strdup(error.text);
 }
 
 /* ---- sending requests; the caller holds the connection's lock ---- */

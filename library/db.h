@@ -29,6 +29,8 @@ int db_fail(struct quorate_db *db, const struct error *e);
 int db_fail_sql(struct quorate_db *db, int code, const char *text);
 int db_refuse(struct quorate_db *db, enum quorate_db_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Returns a copy of the last error. */
+struct quorate_error db_copy_error(struct quorate_db *db);
 /* Returns a copy of the last error's text. The caller frees it with free(). */
 char *db_copy_message(struct quorate_db *db);
 

@@ -151,6 +151,8 @@ uint64_t quorate_reason_number(const struct quorate_error *error)
 struct quorate_options {
     struct options options;
     struct log_lines_config log;
+    quorate_trace_callback *traced;
+    void *traced_ctx;
 };
 
 struct quorate_options *quorate_options_new(void)
@@ -250,10 +252,17 @@ void quorate_options_on_end(struct quorate_options *options,
     options->log.ended_ctx = ctx;
 }
 
+void quorate_options_on_trace(struct quorate_options *options, quorate_trace_callback *traced, void *ctx)
+{
+    options->traced = traced;
+    options->traced_ctx = ctx;
+}
+
 int quorate_start(const struct quorate_options *options, struct quorate **ret_node,
                   struct quorate_error *error)
 {
-    const struct node_hooks hooks = {.log = options->log, .cancel_fd = -1};
+    const struct node_hooks hooks = {
+        .log = options->log, .traced = options->traced, .traced_ctx = options->traced_ctx, .cancel_fd = -1};
     struct error e;
     int rv = call_check(&e);
 

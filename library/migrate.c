@@ -7,6 +7,7 @@
 #include "library/library.h"
 #include "library/operation.h"
 #include "library/repeat.h"
+#include "library/trace.h"
 #include "storage/command/transaction_control.h"
 #include "stores/call_sql.h"
 
@@ -99,7 +100,9 @@ static int apply_step(const struct migration *m, size_t i, struct error *e)
     const struct value row[] = {call_sql_number(i + 1), call_sql_text(m->steps[i])};
     struct quorate_result r = {.rows = 0};
     struct operation op;
+    struct trace trace;
 
+    trace_begin(&trace, m->node, m->steps[i], &m->limits);
     operation_begin_script(&op, 3);
     call_sql_put_statement(&op.command,
                            "CREATE TABLE IF NOT EXISTS schema_steps (step INTEGER PRIMARY KEY, "
@@ -108,7 +111,7 @@ static int apply_step(const struct migration *m, size_t i, struct error *e)
     call_sql_put_statement(&op.command, "INSERT INTO schema_steps VALUES (?, ?, now_ms())", row, 2);
     call_sql_put_statement(&op.command, m->steps[i], NULL, 0);
     operation_end_script(&op);
-    int rv = run_with_retries(m, &op, &r, e);
+    int rv = trace_report(&trace, NULL, run_with_retries(m, &op, &r, e), e);
 
     library_result_close(&r);
     return rv != 0 ? error_wrap(e, "step %zu", i + 1) : 0;

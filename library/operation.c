@@ -20,7 +20,7 @@ static int operation_init(struct operation *op, enum quorate_level level, operat
     buf_init(&op->command, OPERATION_COMMAND_MAX);
     op->level = (enum read_level)level;
     op->parse = parse;
-    op->procedure = NULL;
+    op->procedure = op->sql = NULL;
     op->error.code = Q_OK;
     return (unsigned)level <= QUORATE_STRONG
                ? 0
@@ -121,6 +121,7 @@ void operation_execute(struct operation *op, const char *sql, const struct quora
                        size_t count)
 {
     operation_init(op, QUORATE_STRONG, parse_sql);
+    op->sql = sql;
     put_sql(op, true, sql, parameters, count);
 }
 
@@ -141,6 +142,7 @@ void operation_query(struct operation *op, enum quorate_level level, const char 
     if (operation_init(op, level, parse_sql) == 0) {
         put_sql(op, false, sql, parameters, count);
     }
+    op->sql = sql;
 }
 
 /* ---- procedures ---- */

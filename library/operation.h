@@ -17,6 +17,7 @@ struct operation {
     enum read_level level;
     operation_parser *parse;
     const char *procedure; /* the name that operation_call() got, borrowed; otherwise NULL */
+    const char *sql;       /* the SQL of the program, borrowed; otherwise NULL */
     struct error error;
 };
 

@@ -19,6 +19,7 @@
 #include "library/call_options.h"
 #include "library/library.h"
 #include "library/operation_call.h"
+#include "library/trace.h"
 
 enum { CAPACITY_DEFAULT = 4096, CAPACITY_MAX = 65536 };
 
@@ -195,6 +196,7 @@ void queue_call_back(struct call *call, int rv, struct quorate_result *result)
     struct quorate_error error;
 
     library_report(&error, library_result_give(result, rv, &result), &call->error);
+    trace_end(call->queued.trace, rv != 0 ? &error : NULL);
     ((quorate_callback *)call->queued.done)(call->queued.ctx, result, rv != 0 ? &error : NULL);
 }
 
@@ -424,6 +426,7 @@ int queue_push(struct quorate_queue *q, struct call *call, void (*finish)(struct
                                         .ended = on_call_ended,
                                         .finish = finish,
                                         .done = done,
+                                        .trace = call->queued.trace,
                                         .ctx = ctx};
     call->visit.enter = on_call_entered;
     call_release(call); /* No caller waits for it. The queue takes over the loop's reference. */
@@ -487,6 +490,10 @@ static int push_operation(struct quorate_queue *q, struct operation *op, quorate
     TRY(queue_check(q, done != NULL, &op->error));
     TRY((int)op->error.code);
     TRY(operation_call_new(q->node, op, &call));
+    call->queued.trace = trace_new(q->node, op->procedure != NULL ? op->procedure : op->sql);
+    if (call->queued.trace != NULL) {
+        call->queued.trace->is_procedure = op->procedure != NULL;
+    }
     return queue_push(q, call, finish_operation, (call_callback *)done, ctx, &op->error);
 }
 

@@ -77,10 +77,15 @@ static int put_head(struct buf *b, const char *method, const char *target, const
                          "invalid target: must begin with /, and be percent-encoded, such as "
                          "/db/query?q=SELECT%%201");
     }
+    char separator = strchr(target, '?') != nullptr ? '&' : '?';
+
     buf_printf(b, "%s %s", method, target);
     if (limits->leader_term != 0) {
-        buf_printf(b, "%cleader_term=%" PRIu64, strchr(target, '?') != nullptr ? '&' : '?',
-                   limits->leader_term);
+        buf_printf(b, "%cleader_term=%" PRIu64, separator, limits->leader_term);
+        separator = '&';
+    }
+    if (limits->wait_ms != 0) {
+        buf_printf(b, "%cwait=%" PRIu64 "ms", separator, limits->wait_ms);
     }
     buf_put_text(b, " HTTP/1.0\r\n");
     if (limits->key[0] != '\0') {
@@ -221,7 +226,8 @@ static void request_release(struct request_call *c)
 static int run(struct quorate *node, struct buf *request, bool changes,
                struct quorate_response **ret_response, struct error *e)
 {
-    uint64_t timeout_ms = call_limits()->timeout_ms;
+    uint64_t timeout_ms =
+        call_limits()->timeout_ms != 0 ? call_limits()->timeout_ms + call_limits()->wait_ms : 0;
     struct request_call *c =
         call_new(sizeof *c, node, on_enter, timeout_ms != 0 ? timeout_ms : UINT64_MAX, e);
 

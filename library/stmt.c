@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "library/trace.h"
 #include "storage/command/outcome.h"
 #include "storage/command/steps.h"
 #include "storage/statement/sql_text.h"
@@ -22,8 +23,28 @@ struct quorate_stmt {
     struct rows rows;
     struct open_read *rest; /* the rows that follow ROWS, or NULL */
     struct stmt_seen seen;
+    struct trace trace; /* of the current run */
     char sql[];
 };
+
+static void begin_trace(struct quorate_stmt *s)
+{
+    if (trace_is_on(quorate_db_node(s->db))) {
+        const struct call_limits limits = db_limits(s->db);
+
+        trace_begin(&s->trace, quorate_db_node(s->db), s->sql, &limits);
+    }
+}
+
+/* Reports the run of S, once. If RV is not 0, it has failed with the last error of the connection. */
+static void end_trace(struct quorate_stmt *s, int rv)
+{
+    if (s->trace.node != NULL) {
+        const struct quorate_error error = db_copy_error(s->db);
+
+        trace_end(&s->trace, rv != 0 ? &error : NULL);
+    }
+}
 
 static struct steps no_steps(void)
 {
@@ -205,6 +226,7 @@ static int begin_run(struct quorate_stmt *s)
     struct stream_reply reply;
 
     quorate_reset(s);
+    begin_trace(s);
     add_step(s, &steps, cursor_of(NULL, 0));
     int rv = db_run(s->db, &steps, s->kind, &reply);
     struct cursor outcomes = outcomes_of(&reply);
@@ -255,6 +277,7 @@ int stmt_run(struct quorate_stmt *s)
     } else {
         s->state = READY;
     }
+    end_trace(s, rv);
     return rv;
 }
 
@@ -284,6 +307,9 @@ int quorate_step(struct quorate_stmt *s)
     }
     s->state = s->rows.has_row ? STEPPED : ENDED;
     s->failed = rv;
+    if (rv != 0 || s->state == ENDED) {
+        end_trace(s, rv);
+    }
     if (rv != 0) {
         return rv;
     }
@@ -309,6 +335,7 @@ int quorate_reset(struct quorate_stmt *s)
     rows_drop(&s->rows);
     s->state = READY;
     s->failed = 0;
+    end_trace(s, 0);
     return rv;
 }
 
@@ -380,6 +407,9 @@ static int run_together(struct quorate_stmt *const *stmts, int count)
     struct stream_reply reply;
     struct outcome begin;
 
+    for (int i = 0; i < count; i++) {
+        begin_trace(stmts[i]);
+    }
     add_batch(&steps, stmts, count);
     int rv = db_run(stmts[0]->db, &steps, STEP_READ, &reply);
     struct cursor outcomes = outcomes_of(&reply);
@@ -387,6 +417,9 @@ static int run_together(struct quorate_stmt *const *stmts, int count)
     outcome_next(&outcomes, &begin);
     for (int i = 0; rv == 0 && i < count; i++) {
         rv = take_outcome(stmts[i], &reply, &outcomes);
+    }
+    for (int i = 0; i < count; i++) {
+        end_trace(stmts[i], rv);
     }
     stream_reply_close(&reply);
     buf_close(&steps.bytes);

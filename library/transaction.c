@@ -12,6 +12,7 @@
 #include "library/library.h"
 #include "library/queue.h"
 #include "library/stream_call.h"
+#include "library/trace.h"
 #include "storage/command/steps.h"
 #include "storage/command/unknown_outcome.h"
 #include "storage/statement/sql_text.h"
@@ -197,12 +198,15 @@ int quorate_begin(struct quorate *node, unsigned flags, struct quorate_transacti
 {
     HOLD_NODE_UNTIL_RETURN(node);
     struct steps steps = no_steps();
+    struct trace trace;
     struct error e;
+
+    trace_begin(&trace, node, begin_sql(flags), call_limits());
     struct quorate_transaction *t = call_check(&e) == 0 ? put_begin(node, flags, &steps, &e) : NULL;
 
     *ret_transaction = t != NULL ? conclude_begin(t, send_steps(t, &steps, false, &e), &e) : NULL;
     buf_close(&steps.bytes);
-    return *ret_transaction != NULL ? 0 : library_report(error, (int)e.code, &e);
+    return trace_report(&trace, error, *ret_transaction != NULL ? 0 : (int)e.code, &e);
 }
 
 /* ---- statements ---- */
@@ -292,7 +296,10 @@ int quorate_transaction_execute(struct quorate_transaction *t, const char *sql,
                                 struct quorate_result **ret_result, struct quorate_error *error)
 {
     struct steps steps = no_steps();
+    struct trace trace;
     struct error e;
+
+    trace_begin(&trace, t->node, sql, call_limits());
     int rv = call_check(&e);
 
     if (ret_result != NULL) {
@@ -305,7 +312,7 @@ int quorate_transaction_execute(struct quorate_transaction *t, const char *sql,
         rv = conclude_execute(t, send_steps(t, &steps, false, &e), ret_result, &e);
     }
     buf_close(&steps.bytes);
-    return library_report(error, rv, &e);
+    return trace_report(&trace, error, rv, &e);
 }
 
 /* ---- commit and rollback ---- */
@@ -360,7 +367,10 @@ static int conclude_commit(struct quorate_transaction *t, struct reply reply, st
 int quorate_commit(struct quorate_transaction *t, struct quorate_error *error)
 {
     struct steps steps = no_steps();
+    struct trace trace;
     struct error e;
+
+    trace_begin(&trace, t->node, "COMMIT", call_limits());
     int rv = call_check(&e);
 
     if (rv == 0) {
@@ -370,7 +380,7 @@ int quorate_commit(struct quorate_transaction *t, struct quorate_error *error)
         rv = conclude_commit(t, send_steps(t, &steps, true, &e), &e);
     }
     buf_close(&steps.bytes);
-    return library_report(error, rv, &e);
+    return trace_report(&trace, error, rv, &e);
 }
 
 /* Rolls the transaction back on the leader, unless it has ended. */
@@ -401,7 +411,10 @@ static void conclude_rollback(struct quorate_transaction *t)
 
 int quorate_rollback(struct quorate_transaction *t, struct quorate_error *error)
 {
+    struct trace trace;
     struct error e;
+
+    trace_begin(&trace, t->node, "ROLLBACK", call_limits());
     int rv = call_check(&e);
 
     if (rv == 0) {
@@ -411,7 +424,7 @@ int quorate_rollback(struct quorate_transaction *t, struct quorate_error *error)
         close_stream(t);
         conclude_rollback(t);
     }
-    return library_report(error, rv, &e);
+    return trace_report(&trace, error, rv, &e);
 }
 
 void quorate_transaction_free(struct quorate_transaction *t)
@@ -471,6 +484,7 @@ static void finish_begin(struct call *call)
     struct quorate_error error;
 
     library_report(&error, t == NULL, &call->error);
+    trace_end(call->queued.trace, t == NULL ? &error : NULL);
     atomic_store(&held->is_pending, false);
     ((quorate_transaction_callback *)call->queued.done)(call->queued.ctx, t, t == NULL ? &error : NULL);
     quorate_transaction_free(held);
@@ -522,14 +536,16 @@ static struct call *new_request(struct quorate_transaction *t, const struct step
     return stream_call_make(t->node, &t->stream, &order, e);
 }
 
-/* Submits CALL for T. CALL is NULL if making it has failed with E. */
+/* Submits CALL, which runs SQL, for T. CALL is NULL if making it has failed with E. */
 static int push(struct quorate_queue *queue, struct quorate_transaction *t, struct call *call,
-                void (*finish)(struct call *), call_callback *done, void *ctx, struct error *e)
+                const char *sql, void (*finish)(struct call *), call_callback *done, void *ctx,
+                struct error *e)
 {
     if (call == NULL) {
         return (int)e->code;
     }
     call->subject = t;
+    call->queued.trace = trace_new(t->node, sql);
     atomic_fetch_add(&t->holders, 1);
     atomic_store(&t->is_pending, true);
     int rv = queue_push(queue, call, finish, done, ctx, e);
@@ -558,7 +574,7 @@ int quorate_submit_begin(struct quorate_queue *queue, const struct quorate_call_
     struct error e;
     struct quorate_transaction *t =
         check_submit(queue, node, done != NULL, &e) == 0 ? put_begin(node, flags, &steps, &e) : NULL;
-    int rv = t != NULL ? push(queue, t, new_request(t, &steps, false, &e), finish_begin,
+    int rv = t != NULL ? push(queue, t, new_request(t, &steps, false, &e), begin_sql(flags), finish_begin,
                               (call_callback *)done, ctx, &e)
                        : (int)e.code;
 
@@ -583,8 +599,8 @@ int quorate_submit_transaction_execute(struct quorate_queue *queue, struct quora
         rv = put_execute(t, sql, parameters, count, &steps, &e);
     }
     if (rv == 0) {
-        rv =
-            push(queue, t, new_request(t, &steps, false, &e), finish_execute, (call_callback *)done, ctx, &e);
+        rv = push(queue, t, new_request(t, &steps, false, &e), sql, finish_execute, (call_callback *)done,
+                  ctx, &e);
     }
     buf_close(&steps.bytes);
     return library_report(error, rv, &e);
@@ -606,7 +622,7 @@ int quorate_submit_commit(struct quorate_queue *queue, struct quorate_transactio
         struct call *call = t->state != QUORATE_TRANSACTION_COMMITTED ? new_request(t, &steps, true, &e)
                                                                       : new_empty_call(t, &e);
 
-        rv = push(queue, t, call, finish_commit, (call_callback *)done, ctx, &e);
+        rv = push(queue, t, call, "COMMIT", finish_commit, (call_callback *)done, ctx, &e);
     }
     buf_close(&steps.bytes);
     return library_report(error, rv, &e);
@@ -627,7 +643,7 @@ int quorate_submit_rollback(struct quorate_queue *queue, struct quorate_transact
                                 ? stream_call_make_rollback(t->node, &t->stream, &e)
                                 : new_empty_call(t, &e);
 
-        rv = push(queue, t, call, finish_rollback, (call_callback *)done, ctx, &e);
+        rv = push(queue, t, call, "ROLLBACK", finish_rollback, (call_callback *)done, ctx, &e);
     }
     return library_report(error, rv, &e);
 }

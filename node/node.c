@@ -1267,6 +1267,11 @@ struct waiting *node_waiting(struct quorate *node)
     return node->api->waiting;
 }
 
+const struct node_hooks *node_hooks(const struct quorate *node)
+{
+    return &node->hooks;
+}
+
 struct encryption *node_encryption(struct quorate *node)
 {
     return node->encryption;

@@ -6,6 +6,7 @@
 #include "cluster/replica/replica.h"
 #include "env/loop_queue.h"
 #include "node/options/options.h"
+#include "node/quorate.h"
 #include "node/report/last_start.h"
 #include "node/report/log_lines.h"
 
@@ -22,6 +23,8 @@ struct node_hooks {
     /* True if a node that the cluster excludes (replica_is_excluded()) keeps running, to tell its clients and
      * its operator so. Otherwise it ends as after a fatal error. */
     bool outlasts_exclusion;
+    quorate_trace_callback *traced; /* for library/trace.h; may be NULL */
+    void *traced_ctx;
     int cancel_fd; /* joining a cluster is cancelled when this descriptor becomes readable; -1: none */
 };
 
@@ -61,10 +64,11 @@ bool node_is_patient(const struct quorate *node);
 bool node_run_on_loop(struct quorate *node, struct loop_queue_item *visit, struct error *e);
 /* Returns what runs reads on the calling thread. Any thread. */
 struct caller_reads *node_caller_reads(struct quorate *node);
-/* These return the node's set of temporary files and its options, which the node owns. Any thread that has a
- * reference to the node may call them. */
+/* These return the node's set of temporary files, its options and its hooks, which the node owns. Any thread
+ * that has a reference to the node may call them. */
 struct caller_files *node_caller_files(struct quorate *node);
 const struct options *node_options(const struct quorate *node);
+const struct node_hooks *node_hooks(const struct quorate *node);
 /* Returns the node's replica. Call it only on the event loop's thread. */
 struct replica *node_replica(struct quorate *node);
 /* Returns the requests that wait for a change (stores/waiting.h). Loop only. */

@@ -202,6 +202,24 @@ void quorate_options_on_log(struct quorate_options *options, void (*log)(void *c
 void quorate_options_on_end(struct quorate_options *options,
                             void (*ended)(void *ctx, const struct quorate_error *reason), void *ctx);
 
+/* A statement that has ended. It is valid only during the callback. Later versions may add fields. */
+struct quorate_trace {
+    const char *sql; /* as the program wrote it, without bound values; "CALL name" for quorate_call() */
+    const char *tag; /* that of struct quorate_call_options, or "" */
+    uint64_t duration_us;
+    const struct quorate_error *error; /* NULL on success */
+};
+typedef void quorate_trace_callback(void *ctx, const struct quorate_trace *trace);
+/* Reports each SQL call of this program to TRACED: blocking and queued calls, the begin, statements and end
+ * of a transaction, steps of a migration, and each run of a prepared statement. Such a run lasts from its
+ * first step to its last row, error or reset; a queued call lasts until its callback. Keys, blobs, HTTP
+ * clients and quorate_request() are not reported.
+ *
+ * TRACED runs on the thread of the call or of its callback, so several threads may be in it. It must not use
+ * the statement or transaction, and blocking calls fail in it. CTX must stay valid until the last statement
+ * and queue is freed. Set it before quorate_start(). */
+void quorate_options_on_trace(struct quorate_options *options, quorate_trace_callback *traced, void *ctx);
+
 struct quorate;
 
 /* Starts a node: opens the directory, listens, and joins the cluster. Returns when the node runs, even if
@@ -625,6 +643,8 @@ struct quorate_call_options {
      * quorate_blob_create() to all writes of the blob. Reads outside of transactions ignore the term, and so
      * do calls that administer the cluster. QUORATE_MISMATCH: the leader runs release 0.6.0. */
     uint64_t leader_term;
+    /* Up to 127 bytes for quorate_options_on_trace(), such as the id of a request. It is copied. */
+    const char *tag;
 };
 
 /* These work like the functions without _with, but take their limits and idempotency key from
@@ -684,8 +704,8 @@ struct quorate_response {
  * TARGET is the percent-encoded path with its query. HEADERS has "Name: value" for each header, and then
  * NULL; it may be NULL. The request has all permissions, whatever its header Authorization says, so check a
  * request of your own clients before you pass it on. The idempotency key of OPTIONS (NULL: the defaults)
- * becomes the header Idempotency-Key, and their term the parameter leader_term. Without a timeout in OPTIONS
- * only the route's own limits apply, such as the parameters timeout and wait.
+ * becomes the header Idempotency-Key; leader_term and wait_ms become the parameters leader_term and wait.
+ * Without a timeout in OPTIONS only the route's own limits apply, such as the parameter timeout.
  *
  * Returns 0 if there is a response, also one with an error status; free it with quorate_response_free(). The
  * whole response is in memory. So an event stream gets the status 400, and a body that exceeds the option

@@ -9,6 +9,8 @@
 #include "env/clock.h"
 #include "storage/command/command.h"
 
+enum { CALL_TAG_MAX = 127 };
+
 /* The timeout and cancel flag of one thread's calls, and the idempotency key of its next write. */
 struct call_limits {
     uint64_t timeout_ms;        /* the timeout of each call; 0: use the option request-timeout */
@@ -17,6 +19,7 @@ struct call_limits {
     uint64_t leader_term;       /* the only term in which a write may commit; 0: any */
     /* The idempotency key for this thread's next write; "" if there is none. */
     char key[IDEMPOTENCY_KEY_MAX + 1];
+    char tag[CALL_TAG_MAX + 1]; /* for the traces of its statements */
     /* Why the program's call options are invalid, or NULL if they are valid. A command with invalid options
      * fails at once with Q_INVALID and this text. */
     const char *invalid;

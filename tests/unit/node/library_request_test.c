@@ -174,10 +174,12 @@ struct poller {
 static void *poll_log(void *arg)
 {
     struct poller *p = arg;
-    const struct quorate_call_options options = {.size = sizeof options, .cancel = &p->cancel};
+    const struct quorate_call_options options = {
+        .size = sizeof options, .cancel = &p->cancel, .wait_ms = 300 * 1000};
     struct quorate_response *own;
 
-    p->rv = quorate_request(p->node, &options, "GET", LONG_POLL, nullptr, nullptr, 0, &own, &p->e);
+    p->rv =
+        quorate_request(p->node, &options, "GET", "/v1/follow/logs/quiet", nullptr, nullptr, 0, &own, &p->e);
     p->status = own != nullptr ? own->status : 0;
     quorate_response_free(own);
     return nullptr;
