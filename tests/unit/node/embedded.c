@@ -1,5 +1,8 @@
 #include "tests/unit/node/embedded.h"
+
 #include "tests/lib/nowhere.h"
+#include <arpa/inet.h>
+#include <sys/socket.h>
 
 enum { READY_MS = 120000 };
 
@@ -67,6 +70,20 @@ void expect_start_refused(struct embedded *n, enum quorate_code code, const char
 
     expect_error(n, quorate_start(n->options, &node, &n->e), code, text);
     assert_null(node);
+}
+
+int embedded_reserve_port(char address[32])
+{
+    struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t n = sizeof a;
+    int one = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    assert_true(fd >= 0);
+    assert_int_equal(bind(fd, (const struct sockaddr *)&a, sizeof a), 0);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&a, &n), 0);
+    snprintf(address, 32, "127.0.0.1:%u", ntohs(a.sin_port));
+    return fd;
 }
 
 void embedded_set(struct embedded *n, const char *name, const char *value)

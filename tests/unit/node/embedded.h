@@ -22,6 +22,8 @@ void embedded_close(struct embedded *n);
 #define LIBRARY_TEST(name) TEST_CASE_OPENED(name, struct embedded, n, embedded_open(n), embedded_close(n))
 #define STARTED_TEST(name)                                                                                   \
     TEST_CASE_OPENED(name, struct embedded, n, (embedded_open(n), embedded_start(n)), embedded_close(n))
+/* Returns a socket. ADDRESS gets a port of loopback that is nobody else's for as long as that is open. */
+int embedded_reserve_port(char address[32]);
 void embedded_set(struct embedded *n, const char *name, const char *value);
 /* Starts, and waits until it is ready; fails the test if it does not. */
 void embedded_start(struct embedded *n);

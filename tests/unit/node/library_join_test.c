@@ -1,9 +1,7 @@
 /* A node that is started with the option join becomes a member of a cluster that is there, all inside one
  * process. */
-#include <arpa/inet.h>
 #include <stdatomic.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "tests/unit/node/embedded.h"
@@ -15,21 +13,6 @@ struct scene {
     int reserved[2];
     char address[2][32];
 };
-
-/* A port of loopback that is nobody else's for as long as the socket is open. */
-static int reserve(char address[32])
-{
-    struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t n = sizeof a;
-    int one = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-    assert_true(fd >= 0);
-    assert_int_equal(bind(fd, (const struct sockaddr *)&a, sizeof a), 0);
-    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&a, &n), 0);
-    snprintf(address, 32, "127.0.0.1:%u", ntohs(a.sin_port));
-    return fd;
-}
 
 /* The second node is to join the first, whatever it was told before. */
 static void is_to_join(struct scene *s)
@@ -52,7 +35,7 @@ static void open_scene(struct scene *s)
     char members[64];
 
     for (unsigned i = 0; i < 2; i++) {
-        s->reserved[i] = reserve(s->address[i]);
+        s->reserved[i] = embedded_reserve_port(s->address[i]);
     }
     embedded_open(&s->first);
     snprintf(members, sizeof members, "1=%s", s->address[0]);
