@@ -7,6 +7,7 @@
 #include "cluster/context/command_version.h"
 #include "cluster/directory/members.h"
 #include "cluster/membership/membership.h"
+#include "cluster/membership/rejoin.h"
 #include "cluster/transport/peer.h"
 #include "storage/engine/store.h"
 
@@ -251,6 +252,9 @@ bool operator_log_explain_exclusion(const struct context *c, struct error *ret_w
         return true;
     }
     if (!admission_is_superseded(c->admission) || b->by == 0 || !c->membership->id_holder.asked) {
+        return false;
+    }
+    if (rejoin_is_possible(c) && !c->membership->id_holder.runs) {
         return false;
     }
     explain_superseded(c, b, &advice);

@@ -56,6 +56,7 @@ NEWCOMERS_TEST(two_lost_disks_of_three_begin_no_cluster)
     assert_null(cluster_leader());
     assert_int_equal(machine_id(machine(1)), 1);
     assert_int_equal(machine_id(machine(2)), 2);
+    assert_false(replica_is_excluded(machine(1)->replica, &(struct error){.code = Q_OK}));
     assert_says(status_of(machine(1)).waits, "as soon as a majority of the other voters runs");
 }
 
