@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "storage/command/value_read.h"
+
 enum { ALIGNMENT = 8 /* each value is aligned, because programs cast blobs to arrays of numbers */ };
 
 static bool get_piece(struct result_spill *spill, uint64_t at, size_t n, struct cursor *ret_bytes)
@@ -147,7 +149,7 @@ static int read_row(struct rows *r, struct cursor *c, struct error *e)
     size_t bytes = 1;
 
     for (uint32_t i = 0; i < r->columns; i++) {
-        r->column[i].value = value_get(c);
+        value_read(c, &r->column[i].value);
         bytes += room_for(&r->column[i].value);
     }
     TRY(result_check(c, e));
@@ -159,9 +161,10 @@ static int read_row(struct rows *r, struct cursor *c, struct error *e)
         size_t n = cursor_left(&v->bytes), room = room_for(v);
 
         if (room > 0) {
-            memcpy(to, cursor_bytes(&v->bytes, n), n);
+            memcpy(to, v->bytes.p, n);
             to[n] = 0;
-            v->bytes = cursor_of(to, n);
+            v->bytes.p = to;
+            v->bytes.end = to + n;
             to += room;
         }
     }

@@ -37,11 +37,12 @@ const char *quorate_column_decltype(struct quorate_stmt *s, int column)
     return c != NULL && c->declared[0] != '\0' ? c->declared : NULL;
 }
 
-static const struct value *value_of(struct quorate_stmt *s, int column)
+static inline const struct value *value_of(struct quorate_stmt *s, int column)
 {
     static const struct value null = {.type = VALUE_NULL};
+    const struct rows *r = s != NULL ? stmt_rows(s) : NULL;
 
-    return column >= 0 && column < quorate_data_count(s) ? &stmt_rows(s)->column[column].value : &null;
+    return r != NULL && r->has_row && (uint32_t)column < r->columns ? &r->column[column].value : &null;
 }
 
 int quorate_column_type(struct quorate_stmt *s, int column)
@@ -135,7 +136,9 @@ static struct cursor bytes_of(struct quorate_stmt *s, int column)
 
 const unsigned char *quorate_column_text(struct quorate_stmt *s, int column)
 {
-    return bytes_of(s, column).p;
+    const struct value *v = value_of(s, column);
+
+    return v->type == VALUE_TEXT ? v->bytes.p : bytes_of(s, column).p;
 }
 
 const void *quorate_column_blob(struct quorate_stmt *s, int column)

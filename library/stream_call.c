@@ -1,7 +1,6 @@
 #include "library/stream_call.h"
 
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/stack.h"
@@ -42,15 +41,6 @@ void stream_loan_close(struct stream_loan *loan)
 static bool may_borrow(const struct stream_call_order *order)
 {
     return order->loan != NULL && stack_left() >= EXPANSION_STACK_BYTES;
-}
-
-/* A transaction may write a temporary file. At this limit, SIGXFSZ would end the process, unless the thread
- * blocks it, as those of the node do. */
-static bool files_have_size_limit(void)
-{
-    struct rlimit limit;
-
-    return getrlimit(RLIMIT_FSIZE, &limit) != 0 || limit.rlim_cur != RLIM_INFINITY;
 }
 
 static int report_interruption(struct error *e)
@@ -189,7 +179,7 @@ static void stream_call_done(struct stream_request *request, const struct stream
                                             cursor_left(&answer->outcomes), answer->index)) {
         error_set(&c->call.error, c->call.changes ? Q_UNKNOWN : Q_NOMEM, "out of memory for the result");
     }
-    if (answered && c->borrows && c->stream.phase == STREAM_OPEN && !files_have_size_limit()) {
+    if (answered && c->borrows && c->stream.phase == STREAM_OPEN && !call_limits_file_size()) {
         c->loan = replica_lend_transaction(node_replica(c->call.node), &c->stream);
     }
     if (!c->has_spilled || call_is_left(&c->call)) {

@@ -5,6 +5,8 @@
 #include "storage/command/steps.h"
 #include "storage/execute/stream_run.h"
 
+enum { FRAME_BYTES = 64 }; /* about what a command has besides its statement */
+
 /* The stream's own rules decide about all other steps (stream_run.h). */
 static bool find_read(const struct stream *stream, const struct steps *steps, struct step *ret_step)
 {
@@ -34,6 +36,7 @@ static bool take_result(const struct call_result *result, struct call_result *re
         return false;
     }
     answer.outcome.autocommit = true;
+    buf_reserve(&outcomes, result->len);
     outcome_put(&outcomes, &answer.outcome);
     if (outcomes.failed != Q_OK) {
         buf_close(&outcomes);
@@ -57,6 +60,7 @@ int stream_read_run(struct quorate *node, const struct stream *stream, const str
         return CALL_DECLINED;
     }
     settings.flags |= step.options == STEP_DESCRIBES ? STREAM_DESCRIBES : 0;
+    buf_reserve(&command, cursor_left(&step.bytes) + FRAME_BYTES);
     command_put_sql(&command, COMMAND_SQL_QUERY, 0, 1);
     buf_put_bytes(&command, step.bytes.p, cursor_left(&step.bytes));
     command_add_stream(&command, &settings);

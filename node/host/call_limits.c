@@ -1,5 +1,7 @@
 #include "node/host/call_limits.h"
 
+#include <sys/resource.h>
+
 static thread_local struct call_limits limits;
 
 struct call_limits *call_limits(void)
@@ -10,6 +12,13 @@ struct call_limits *call_limits(void)
 bool call_is_cancelled(void)
 {
     return limits.cancel != NULL && __atomic_load_n(limits.cancel, __ATOMIC_ACQUIRE) != 0;
+}
+
+bool call_limits_file_size(void)
+{
+    struct rlimit limit;
+
+    return getrlimit(RLIMIT_FSIZE, &limit) != 0 || limit.rlim_cur != RLIM_INFINITY;
 }
 
 struct timespec call_next_wakeup(uint64_t deadline_ms)

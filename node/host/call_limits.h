@@ -38,6 +38,9 @@ enum { CALL_LOOK_MS = 20 /* interval between two checks of the cancel flag */ };
 /* Returns the limits of the calling thread, which the caller may change. */
 struct call_limits *call_limits(void);
 bool call_is_cancelled(void);
+/* True if the process has a limit on the size of files. SQL must then stay off the program's threads: it may
+ * write a temporary file, and only the node's threads block SIGXFSZ. */
+bool call_limits_file_size(void);
 /* Returns the monotonic time for the next pthread_cond_timedwait(): DEADLINE_MS, but at most CALL_LOOK_MS
  * from now if the thread has a cancel flag. */
 struct timespec call_next_wakeup(uint64_t deadline_ms);

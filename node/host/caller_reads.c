@@ -1,7 +1,5 @@
 #include "node/host/caller_reads.h"
 
-#include <sys/resource.h>
-
 #include "base/stack.h"
 #include "cluster/replica/replica_status.h"
 #include "env/thread_state.h"
@@ -56,19 +54,10 @@ static void set_replica(struct caller_reads *r, struct replica *replica)
     gate_unlock(&r->gate);
 }
 
-/* A read may write a temporary file. Beyond the limit, that raises SIGXFSZ, which only the node's threads
- * block. */
-static bool limits_file_size(void)
-{
-    struct rlimit limit;
-
-    return getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
-}
-
 void caller_reads_begin(struct caller_reads *r, uv_loop_t *loop, struct replica *replica)
 {
     assert(r->replica == NULL);
-    if (!limits_file_size()) {
+    if (!call_limits_file_size()) {
         uv_prepare_init(loop, &r->before_wait);
         uv_prepare_start(&r->before_wait, on_before_wait);
         set_replica(r, replica);

@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include "base/utf8.h"
+#include "storage/command/value_read.h"
 
 enum { FLAGS_AT = 2, KEY_BYTES = 1 + 2 * COMMAND_HASH_BYTES, RIGHTS_TAIL_BYTES = 6 };
 
@@ -11,43 +12,48 @@ enum { FLAGS_AT = 2, KEY_BYTES = 1 + 2 * COMMAND_HASH_BYTES, RIGHTS_TAIL_BYTES =
 enum { MORE_FLAGS_SHIFT = 54 };
 constexpr uint64_t TOTAL_CHANGES_MASK = UINT64_MAX >> 2;
 
+/* Appends TYPE, and returns the place of N further bytes, or NULL. */
+static uint8_t *put_typed(struct buf *b, enum value_type type, size_t n)
+{
+    uint8_t *to = buf_reserve(b, 1 + n);
+
+    if (to == NULL) {
+        return NULL;
+    }
+    *to = type;
+    b->len += 1 + n;
+    return to + 1;
+}
+
 void value_put(struct buf *b, const struct value *v)
 {
-    uint64_t bits;
+    uint64_t bits = (uint64_t)v->integer;
+    uint8_t *to;
 
-    buf_put_u8(b, v->type);
-    switch (v->type) {
-    case VALUE_NULL: break;
-    case VALUE_INTEGER: buf_put_u64(b, (uint64_t)v->integer); break;
-    case VALUE_REAL:
+    if (v->type == VALUE_REAL) {
         memcpy(&bits, &v->real, sizeof bits);
-        buf_put_u64(b, bits);
-        break;
-    case VALUE_TEXT:
-    case VALUE_BLOB: buf_put_blob(b, v->bytes.p, cursor_left(&v->bytes)); break;
+    }
+    if (v->type == VALUE_TEXT || v->type == VALUE_BLOB) {
+        size_t n = cursor_left(&v->bytes);
+
+        if (n > UINT32_MAX - 1 - sizeof(uint32_t)) {
+            b->failed = Q_TOO_BIG;
+        } else if ((to = put_typed(b, v->type, sizeof(uint32_t) + n)) != NULL) {
+            put_le32(to, (uint32_t)n);
+            memcpy(to + sizeof(uint32_t), n > 0 ? v->bytes.p : to, n);
+        }
+    } else if (v->type == VALUE_NULL) {
+        put_typed(b, v->type, 0);
+    } else if ((to = put_typed(b, v->type, sizeof bits)) != NULL) {
+        put_le64(to, bits);
     }
 }
 
 struct value value_get(struct cursor *c)
 {
-    struct value v = {.type = VALUE_NULL};
-    uint8_t type = cursor_u8(c);
-    uint64_t bits;
+    struct value v;
 
-    switch (type) {
-    case VALUE_NULL: break;
-    case VALUE_INTEGER: v.integer = (int64_t)cursor_u64(c); break;
-    case VALUE_REAL:
-        bits = cursor_u64(c);
-        memcpy(&v.real, &bits, sizeof bits);
-        break;
-    case VALUE_TEXT:
-    case VALUE_BLOB: v.bytes = cursor_blob(c); break;
-    default: c->bad = true;
-    }
-    if (!c->bad) {
-        v.type = type;
-    }
+    value_read(c, &v);
     return v;
 }
 

@@ -14,8 +14,9 @@ enum {
     CALLER_READERS = 8,
     OPEN_QUERIES_MAX = CALLER_READERS / 2,
     CALLER_WAIT_MS = 5,
-    RUNS_MAX = 4,                            /* runs of one long query that is stopped again and again */
-    CONNECTION_BYTES = 256 * 1024,           /* of a private connection, without its schema */
+    SMALL_RESULT_BYTES = 512,      /* allocated at once, because each growth costs as much as a column */
+    RUNS_MAX = 4,                  /* runs of one long query that is stopped again and again */
+    CONNECTION_BYTES = 256 * 1024, /* of a private connection, without its schema */
     UNKNOWN_SCHEMA_BYTES = 16 * 1024 * 1024, /* assumed until a new schema is measured */
 };
 
@@ -221,6 +222,7 @@ int readers_run_for_caller(struct readers *r, struct caller_query *query, struct
         return error_set(e, Q_BUSY, "reads are paused");
     }
     memory_claim_begin(&q.claim, MEMORY_LARGE);
+    buf_reserve(&q.answer, SMALL_RESULT_BYTES);
     int rv = run_query(r, &q, e);
     memory_claim_end(&q.claim);
     query->open = q.open != NULL ? keep_open(r, &q) : NULL;
@@ -248,6 +250,7 @@ int readers_more_rows(struct open_query *q, struct sql_rows *rows, bool (*has_le
     rows->bytes.max = q->readers->config->result_max;
     reading_continue(&q->reading);
     memory_claim_begin(&claim, MEMORY_LARGE);
+    buf_reserve(&rows->bytes, rows->batch_bytes + 1);
     int rv = reader_pool_more_rows(q->sql, &q->reading, rows, e);
     if (rv == 0) {
         rv = buf_check(&rows->bytes, "the result", e);

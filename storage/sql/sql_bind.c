@@ -28,22 +28,24 @@ int sql_bind_value(sqlite3_stmt *statement, int at, const struct value *v)
 
 bool sql_bind_column(sqlite3_stmt *row, int i, struct value *ret_value)
 {
-    int type = sqlite3_column_type(row, i);
+    sqlite3_value *v = sqlite3_column_value(row, i); /* no connection has a mutex that it would need */
+    int type = sqlite3_value_type(v);
 
     *ret_value = (struct value){.type = VALUE_NULL};
     if (type == SQLITE_INTEGER) {
         ret_value->type = VALUE_INTEGER;
-        ret_value->integer = sqlite3_column_int64(row, i);
+        ret_value->integer = sqlite3_value_int64(v);
     } else if (type == SQLITE_FLOAT) {
         ret_value->type = VALUE_REAL;
-        ret_value->real = sqlite3_column_double(row, i);
+        ret_value->real = sqlite3_value_double(v);
     } else if (type != SQLITE_NULL) {
         ret_value->type = type == SQLITE_TEXT ? VALUE_TEXT : VALUE_BLOB;
-        const void *p = sqlite3_column_blob(row, i);
-        int n = sqlite3_column_bytes(row, i);
+        const void *p = sqlite3_value_blob(v);
+        int n = sqlite3_value_bytes(v);
 
         ret_value->bytes = cursor_of(p, (size_t)n);
-        return p != NULL || sqlite3_errcode(sqlite3_db_handle(row)) != SQLITE_NOMEM;
+        /* A value that has found no memory becomes NULL. */
+        return p != NULL || sqlite3_column_type(row, i) != SQLITE_NULL;
     }
     return true;
 }
