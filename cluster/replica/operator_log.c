@@ -251,7 +251,8 @@ bool operator_log_explain_exclusion(const struct context *c, struct error *ret_w
                   c->id, c->config->dir);
         return true;
     }
-    if (!admission_is_superseded(c->admission) || b->by == 0 || !c->membership->id_holder.asked) {
+    if (!admission_is_superseded(c->admission) || b->by == 0 || !c->membership->id_holder.asked ||
+        rejoin_is_possible(c)) {
         return false;
     }
     if (rejoin_is_possible(c) && !c->membership->id_holder.runs) {

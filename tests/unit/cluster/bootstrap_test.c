@@ -159,6 +159,28 @@ TEST_CASE(a_machine_that_lost_its_disk_is_told_what_it_needs_to_come_back)
     cluster_tear_down(state);
 }
 
+static bool excluded(unsigned i)
+{
+    struct error why;
+
+    return replica_is_excluded(cluster.nodes[i].replica, &why);
+}
+
+TEST_CASE(an_empty_directory_is_excluded_only_when_a_member_says_so_in_this_run)
+{
+    start(7, 3);
+    put();
+    lose_disk(&cluster.nodes[1]);
+    group_boot(&cluster.nodes[1]);
+    CLUSTER_UNTIL(excluded(1));
+    cluster_kill();
+    group_boot(&cluster.nodes[1]);
+    cluster_run_ms(4 * WAIT_MS);
+    assert_true(superseded(1));
+    assert_false(excluded(1));
+    cluster_tear_down(state);
+}
+
 /* The operator begins anew on all machines, one after the other. */
 TEST_CASE(all_disks_that_are_empty_are_a_new_cluster)
 {

@@ -58,6 +58,7 @@ NEWCOMERS_TEST(two_lost_disks_of_three_begin_no_cluster)
     assert_int_equal(machine_id(machine(2)), 2);
     assert_false(replica_is_excluded(machine(1)->replica, &(struct error){.code = Q_OK}));
     assert_says(status_of(machine(1)).waits, "as soon as a majority of the other voters runs");
+    assert_false(replica_is_excluded(machine(1)->replica, &(struct error){}));
 }
 
 NEWCOMERS_TEST(a_first_member_that_has_rejoined_still_keeps_the_cluster_from_growing)

@@ -255,7 +255,7 @@ SCENE_TEST(the_loss_of_the_leader_is_an_event)
     }
 }
 
-SCENE_TEST(a_founder_with_an_empty_directory_ends_only_while_a_member_refuses_it)
+SCENE_TEST(a_founder_with_an_empty_directory_ends_when_a_member_refuses_it)
 {
     struct embedded *n = &s->second;
     static atomic_int reason;
@@ -268,8 +268,4 @@ SCENE_TEST(a_founder_with_an_empty_directory_ends_only_while_a_member_refuses_it
     quorate_options_on_end(n->options, on_end, &reason);
     expect_ok(n, quorate_start(n->options, &n->node, &n->e));
     expect_excluded(n, &reason, "remembers data of node 2");
-
-    embedded_stop(&s->first);
-    expect_ok(n, quorate_start(n->options, &n->node, &n->e));
-    assert_int_equal(quorate_wait_end(n->node, 1200, &n->e), QUORATE_TIMEOUT);
 }
