@@ -35,15 +35,25 @@ bool text_is_one_of(struct cursor text, const char *words)
     return false;
 }
 
+/* True if the LEN bytes of PART are in TEXT at a place that has the byte FIRST. */
+static bool holds_from(struct cursor text, int first, const char *part, size_t len)
+{
+    const uint8_t *end = text.end - (len - 1);
+
+    for (const uint8_t *at = text.p; (at = memchr(at, first, (size_t)(end - at))) != NULL; at++) {
+        if (has_same_letters(at, part, len)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool text_holds(struct cursor text, const char *part)
 {
-    size_t n = cursor_left(&text), len = strlen(part), at = 0;
+    size_t len = strlen(part);
 
-    while (at + len <= n &&
-           ((text.p[at] | CASE_BIT) != (part[0] | CASE_BIT) || !has_same_letters(text.p + at, part, len))) {
-        at++;
-    }
-    return at + len <= n;
+    return len == 0 || (len <= cursor_left(&text) && (holds_from(text, part[0], part, len) ||
+                                                      holds_from(text, part[0] ^ CASE_BIT, part, len)));
 }
 
 size_t text_line_ends(const void *from, const void *to)

@@ -154,6 +154,9 @@ struct table_use table_use_bound(const struct store_names *names, struct cursor 
     struct table_use use;
 
     table_use_init(&use);
+    if (names->count == 0 && (cursor_left(&sql) == 0 || memchr(at, '_', cursor_left(&sql)) == NULL)) {
+        return use; /* see add_own_name() */
+    }
     for (struct token t; token_read(&at, (const char *)sql.end, TOKEN_AS_SQLITE, &t);) {
         if (t.kind != TOKEN_OTHER) {
             const struct token word = token_unquoted(t);

@@ -46,6 +46,7 @@ struct digest {
     bool skips_rows;   /* digest_skip_rows() */
     bool settings;     /* FTS5 settings were written, and digest_settle() has not handled that yet */
     bool had_settings; /* digest_settle() has handled some since digest_take_settings() */
+    bool had_virtual;  /* some schema that it has followed had a virtual table */
     bool ends_alter;   /* within digest_end_alter() */
     bool missed_rows;  /* the hook has shown a row of an unknown table since digest_begin_alter() */
     bool has_layouts;  /* digest_use_layouts() was called, at LAYOUTS_VERSION of the schema */
@@ -531,12 +532,14 @@ static int read_schema(struct digest *d, sqlite3_stmt *rows, const struct saved 
         if (type == NULL || name == NULL || table == NULL) {
             return error_set(e, Q_CORRUPT, "a row of the schema has no type or name");
         }
+        bool is_table = strcmp(type, "table") == 0, has_pages = sqlite3_column_int64(rows, 4) > 0;
+        d->had_virtual = d->had_virtual || (is_table && !has_pages);
         if (!is_counted(table)) {
             continue;
         }
         digest_sum hash = digest_schema_hash(type, name, table, sql);
         sum += hash;
-        if (strcmp(type, "table") == 0 && sqlite3_column_int64(rows, 4) > 0) {
+        if (is_table && has_pages) {
             rv = follow_table(d, name, sql, hash, sqlite3_column_int64(rows, 4), saved, e);
         }
         if (!stores_has_name(table)) {
@@ -710,24 +713,6 @@ void digest_free(struct digest *d)
         d->magic = 0;
         free(d);
     }
-}
-
-int digest_settle(struct digest *d, struct error *e)
-{
-    TRY(statement_keep(d->db, "SAVEPOINT quorate_settle", &d->settle, e));
-    TRY(statement_keep(d->db, "RELEASE quorate_settle", &d->settled, e));
-    int rc = statement_run(d->settle);
-    if (rc == SQLITE_OK) {
-        rc = statement_run(d->settled);
-    }
-    if (rc == SQLITE_OK && d->settings &&
-        (d->blind || command_version_has(d->status.command_version, ABILITY_SETTLED_STATEMENTS))) {
-        rc = sqlite3_exec(d->db, "CREATE VIEW quorate_settings AS SELECT 1; DROP VIEW quorate_settings", NULL,
-                          NULL, NULL);
-        d->settings = rc != SQLITE_OK;
-        d->had_settings = true;
-    }
-    return rc == SQLITE_OK ? digest_follow(d, e) : sql_error(d->db, rc, "settling the digest", e);
 }
 
 bool digest_take_settings(struct digest *d)
@@ -934,6 +919,14 @@ int digest_follow_rows(struct digest *d, struct error *e)
     return scan_stale(d, e);
 }
 
+/* Scans the tables whose changes the hook has not shown. */
+static int scan_unseen(struct digest *d, struct error *e)
+{
+    TRY(scan_stale(d, e));
+    struct digest_table *sequence = digest_find(d, "sqlite_sequence");
+    return sequence != NULL ? scan_changed(d, sequence, e) : Q_OK;
+}
+
 int digest_follow(struct digest *d, struct error *e)
 {
     int64_t version;
@@ -943,9 +936,33 @@ int digest_follow(struct digest *d, struct error *e)
     if (version != d->status.schema_version) {
         TRY(follow_schema(d, version, &(struct saved){.tables = NULL}, e));
     }
-    TRY(scan_stale(d, e));
-    struct digest_table *sequence = digest_find(d, "sqlite_sequence");
-    return sequence != NULL ? scan_changed(d, sequence, e) : Q_OK;
+    return scan_unseen(d, e);
+}
+
+int digest_settle(struct digest *d, struct error *e)
+{
+    int64_t version = 0;
+
+    /* Only a virtual table holds rows back. A failure to read the version occurs again below. */
+    if (!d->had_virtual && !d->settings && statement_integer(d->version_of, &version, e) == 0 &&
+        version == d->status.schema_version) {
+        TRY(settle_rows(d, e));
+        return scan_unseen(d, e);
+    }
+    TRY(statement_keep(d->db, "SAVEPOINT quorate_settle", &d->settle, e));
+    TRY(statement_keep(d->db, "RELEASE quorate_settle", &d->settled, e));
+    int rc = statement_run(d->settle);
+    if (rc == SQLITE_OK) {
+        rc = statement_run(d->settled);
+    }
+    if (rc == SQLITE_OK && d->settings &&
+        (d->blind || command_version_has(d->status.command_version, ABILITY_SETTLED_STATEMENTS))) {
+        rc = sqlite3_exec(d->db, "CREATE VIEW quorate_settings AS SELECT 1; DROP VIEW quorate_settings", NULL,
+                          NULL, NULL);
+        d->settings = rc != SQLITE_OK;
+        d->had_settings = true;
+    }
+    return rc == SQLITE_OK ? digest_follow(d, e) : sql_error(d->db, rc, "settling the digest", e);
 }
 
 int digest_begin_alter(struct digest *d, struct error *e)

@@ -126,6 +126,14 @@ static const struct named *find_last(const struct named *key, const struct named
     return count > 0 ? &all[count - 1] : NULL;
 }
 
+static bool has_names(sqlite3_stmt *statement, int wanted)
+{
+    while (wanted > 0 && sqlite3_bind_parameter_name(statement, wanted) == NULL) {
+        wanted--;
+    }
+    return wanted > 0;
+}
+
 /* Asks SQLite for the name of each parameter. The reverse lookup would compare the name with all parameters
  * of the statement, once for each sigil. */
 static int bind_named(const struct sql_bind *b, sqlite3_stmt *statement, int wanted, bool *bound)
@@ -182,11 +190,12 @@ int sql_bind(struct sql_bind *b, sqlite3_stmt *statement, int *ret_wanted, int *
         return SQLITE_OK;
     }
     /* Parameters count from 1; 0 stands for names that the statement does not have. */
-    bool *bound = calloc((size_t)wanted + 1, sizeof *bound);
+    bool few[FEW_PARAMETERS + 1] = {};
+    bool *bound = wanted <= FEW_PARAMETERS ? few : calloc((size_t)wanted + 1, sizeof *bound);
     if (bound == NULL) {
         return SQLITE_NOMEM;
     }
-    int rc = bind_named(b, statement, wanted, bound);
+    int rc = has_names(statement, wanted) ? bind_named(b, statement, wanted, bound) : SQLITE_OK;
     for (int i = 1; i <= wanted && rc == SQLITE_OK; i++) {
         struct value v;
 
@@ -203,7 +212,9 @@ int sql_bind(struct sql_bind *b, sqlite3_stmt *statement, int *ret_wanted, int *
             *ret_got += bound[i];
         }
     }
-    free(bound);
+    if (bound != few) {
+        free(bound);
+    }
     return rc;
 }
 

@@ -123,8 +123,38 @@ static enum verb verb_of(const struct token *t)
     return VERB_OTHER;
 }
 
+/* Returns VERB_OTHER unless the very first bytes are one of the usual verbs and a blank or a line break. */
+static enum verb leading_verb(struct sql_text text)
+{
+    enum { LETTERS = 6 };
+    static const struct {
+        char word[sizeof(uint64_t)];
+        enum verb verb;
+    } usual[] = {
+        {"select", VERB_SELECT}, {"insert", VERB_INSERT}, {"update", VERB_UPDATE}, {"delete", VERB_DELETE}};
+
+    if (text.end - text.at < (ptrdiff_t)sizeof(uint64_t) ||
+        (text.at[LETTERS] != ' ' && text.at[LETTERS] != '\n')) {
+        return VERB_OTHER;
+    }
+    uint64_t lower =
+        (get_le64((const uint8_t *)text.at) | UINT64_C(0x202020202020)) & UINT64_C(0xffffffffffff);
+    for (size_t i = 0; i < sizeof usual / sizeof usual[0]; i++) {
+        if (lower == get_le64((const uint8_t *)usual[i].word)) {
+            return usual[i].verb;
+        }
+    }
+    return VERB_OTHER;
+}
+
+/* Each run of a statement asks for its verb about ten times, so the usual ones need no tokenizer. */
 enum verb sql_text_verb(struct sql_text text)
 {
+    enum verb leading = leading_verb(text);
+
+    if (leading != VERB_OTHER) {
+        return leading;
+    }
     struct words w = first_statement(text);
     enum verb verb = verb_of(&w.next);
 

@@ -150,6 +150,7 @@ void open_transaction_free(struct open_transaction *t)
         return;
     }
     workspace_close(&t->workspace);
+    private_run_close(&t->limits);
     open_transaction_release_ids(t);
     rw_set_close(&t->ids.rw_set);
     statement_log_close(&t->log);
@@ -987,7 +988,7 @@ enum open_transaction_end open_transaction_run(struct open_transaction *t, struc
     }
     atomic_store(&t->workspace.lease.policy, (int)(will_write ? policy_before_lock(t) : policy_of(t)));
     private_lease_leave(&t->workspace.lease);
-    private_run_close(&t->limits);
+    private_run_rest(&t->limits);
     return end;
 }
 

@@ -7,12 +7,18 @@
 
 enum {
     ITEM_HEADER_BYTES = 9, /* of a result's item: its kind, and the time that it took */
-    SPILL_SHARE = 8,       /* changed pages spill to a file beyond 1/SPILL_SHARE of the memory limit */
+    RESULT_KEPT_BYTES = 1024,
+    SPILL_SHARE = 8, /* changed pages spill to a file beyond 1/SPILL_SHARE of the memory limit */
 };
 
 void private_run_close(struct private_run *r)
 {
     buf_close(&r->result);
+}
+
+void private_run_rest(struct private_run *r)
+{
+    buf_clear_keeping(&r->result, RESULT_KEPT_BYTES);
 }
 
 void private_run_stop(struct private_run *r, enum stream_failure failure)

@@ -51,6 +51,8 @@ struct private_run {
 
 /* Frees the last result. */
 void private_run_close(struct private_run *r);
+/* The same, but keeps a small buffer for the next one. */
+void private_run_rest(struct private_run *r);
 /* Interrupts the running statement, and lets no further one run. Only the first FAILURE is recorded. */
 void private_run_stop(struct private_run *r, enum stream_failure failure);
 static inline bool private_run_is_stopped(const struct private_run *r)

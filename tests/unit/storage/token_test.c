@@ -1,4 +1,5 @@
 /* What SQL text holds, word by word. */
+#include "storage/statement/sql_text.h"
 #include "storage/statement/token.h"
 
 #include "storage/statement/sql_values.h"
@@ -67,4 +68,34 @@ TEST_CASE(a_text_is_found_also_if_it_begins_with_no_letter)
 {
     assert_true(text_holds(cursor_of("PRAGMA QUICK_CHECK", 18), "_check"));
     assert_false(text_holds(cursor_of("PRAGMA QUICK CHECK", 18), "_check"));
+}
+
+TEST_CASE(a_text_is_found_in_either_case_up_to_the_last_byte)
+{
+    assert_true(text_holds(cursor_of("e E eXplain", 11), "explain"));
+    assert_true(text_holds(cursor_of("e E EXPLAIN", 11), "explain"));
+    assert_false(text_holds(cursor_of("e E explain", 10), "explain"));
+    assert_false(text_holds(cursor_of(NULL, 0), "explain"));
+}
+
+TEST_CASE(a_verb_is_a_whole_word_in_any_case)
+{
+    static const struct {
+        const char *sql;
+        enum verb verb;
+    } cases[] = {{"sElEcT 1, 2", VERB_SELECT},
+                 {"INSERT\nINTO t", VERB_INSERT},
+                 {"update t", VERB_UPDATE},
+                 {"DELETE FROM t", VERB_DELETE},
+                 {"select(1)", VERB_SELECT},
+                 {"select", VERB_SELECT},
+                 {"selects 1", VERB_OTHER},
+                 {"delete_me 1", VERB_OTHER},
+                 {"\x13"
+                  "elect 1",
+                  VERB_OTHER}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        assert_int_equal(sql_text_verb(sql_text_whole(cases[i].sql)), cases[i].verb);
+    }
 }
