@@ -23,15 +23,16 @@ int loop_queue_open(struct loop_queue *d, uv_loop_t *loop, struct error *e)
     d->wake.data = d;
     d->closed = false;
     list_init(&d->visits);
+    pthread_mutex_init(&d->sending, NULL);
     pthread_mutex_init(&d->lock, NULL);
     return 0;
 }
 
 void loop_queue_close(struct loop_queue *d, uv_close_cb closed)
 {
-    pthread_mutex_lock(&d->lock);
+    pthread_mutex_lock(&d->sending);
     d->closed = true;
-    pthread_mutex_unlock(&d->lock);
+    pthread_mutex_unlock(&d->sending);
     on_wake(&d->wake);
     uv_close((uv_handle_t *)&d->wake, closed);
 }
@@ -39,18 +40,22 @@ void loop_queue_close(struct loop_queue *d, uv_close_cb closed)
 void loop_queue_destroy(struct loop_queue *d)
 {
     pthread_mutex_destroy(&d->lock);
+    pthread_mutex_destroy(&d->sending);
 }
 
+/* The loop often runs before uv_async_send() has returned, so it must not need a lock that is held then. */
 bool loop_queue_push(struct loop_queue *d, struct loop_queue_item *visit)
 {
     bool open;
 
-    pthread_mutex_lock(&d->lock);
+    pthread_mutex_lock(&d->sending);
     open = !d->closed;
     if (open) {
+        pthread_mutex_lock(&d->lock);
         list_push(&d->visits, &visit->link);
+        pthread_mutex_unlock(&d->lock);
         uv_async_send(&d->wake);
     }
-    pthread_mutex_unlock(&d->lock);
+    pthread_mutex_unlock(&d->sending);
     return open;
 }

@@ -18,7 +18,8 @@ struct loop_queue_item {
 
 struct loop_queue {
     uv_async_t wake;
-    pthread_mutex_t lock;
+    pthread_mutex_t sending; /* held to use WAKE, or to set CLOSED; taken before LOCK */
+    pthread_mutex_t lock;    /* guards VISITS */
     struct list visits;
     bool closed;
 };

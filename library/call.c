@@ -125,8 +125,8 @@ void call_end(struct call *call)
     }
     pthread_mutex_lock(&call->lock);
     call->done = true;
-    pthread_cond_signal(&call->over);
     pthread_mutex_unlock(&call->lock);
+    pthread_cond_signal(&call->over); /* under the lock, the caller would wake only to wait for that */
     call_release(call);
 }
 

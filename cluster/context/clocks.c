@@ -71,9 +71,10 @@ static unsigned read_connected_clocks(const struct clocks *k, struct clock_readi
 
     for (unsigned i = 0; i < PEERS_MAX; i++) {
         const struct member_clock *m = &k->members[i];
-        int64_t since_ms = running_ms(k) - m->heard_ms;
 
         if (is_other_voter(k, i) && peers_connected(k->context->peers, k->slots.id[i])) {
+            int64_t since_ms = running_ms(k) - m->heard_ms;
+
             ret_clocks[n++] = (struct clock_reading){
                 m->ms + (since_ms < REPORT_LATE_MS ? since_ms : REPORT_LATE_MS), m->has_fallen};
         }
