@@ -27,7 +27,7 @@ struct quorate_db {
 
     pthread_mutex_t lock; /* This lock guards the fields below, and is held during a request. */
     struct stream stream;
-    struct stream_loan loan;
+    struct loan *loan; /* see struct stream_call_order */
     enum read_level level;
     struct call_limits limits;
     uint64_t index; /* the highest Raft log index that this connection has seen in an answer */
@@ -284,13 +284,13 @@ static int check_request(const struct quorate_db *db, const struct steps *steps,
 static int run(struct quorate_db *db, const struct steps *steps, enum step_kind kind,
                struct stream_reply *ret_reply)
 {
-    const struct stream_call_order order = {.steps = steps,
-                                            .level = db->level,
-                                            .changes = may_write(db, kind),
-                                            .follows_unknown =
-                                                db->unknown && hash_of(steps) == db->unknown_hash,
-                                            .spills = step_is_statement(kind),
-                                            .loan = &db->loan};
+    const struct stream_call_order order = {
+        .steps = steps,
+        .level = db->level,
+        .changes = may_write(db, kind),
+        .follows_unknown = db->unknown && hash_of(steps) == db->unknown_hash,
+        .spills = step_is_statement(kind) && kind != STEP_WRITE && db->stream.phase != STREAM_OPEN,
+        .loan = &db->loan};
     struct error e;
 
     if (check_request(db, steps, &e) != 0) {
@@ -560,7 +560,7 @@ void db_release(struct quorate_db *db)
         if (db->node != NULL) {
             node_release(db->node);
         }
-        stream_loan_close(&db->loan);
+        loan_release(db->loan);
         descriptions_clear(&db->descriptions);
         pthread_mutex_destroy(&db->lock);
         free(db);

@@ -9,7 +9,7 @@
 #include "storage/statement/sql_values.h"
 
 /* A request has room for a value of 64 MiB, and 1 MiB for everything else. */
-enum { STEPS_BYTES_MAX = 65 * 1024 * 1024 };
+enum { STEPS_BYTES_MAX = 65 * 1024 * 1024, STEPS_BYTES_USUAL = 512 };
 
 struct quorate_stmt {
     struct quorate_db *db; /* The statement holds a reference to its connection (db_hold()). */
@@ -227,6 +227,7 @@ static int begin_run(struct quorate_stmt *s)
 
     quorate_reset(s);
     begin_trace(s);
+    (void)buf_reserve(&steps.bytes, STEPS_BYTES_USUAL); /* a failure sticks to the buffer */
     add_step(s, &steps, cursor_of(NULL, 0));
     int rv = db_run(s->db, &steps, s->kind, &reply);
     struct cursor outcomes = outcomes_of(&reply);

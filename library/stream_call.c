@@ -1,16 +1,14 @@
 #include "library/stream_call.h"
 
 #include <stdlib.h>
-#include <unistd.h>
 
-#include "base/stack.h"
 #include "cluster/streams/streams.h"
 #include "env/thread_state.h"
+#include "node/host/caller_reads.h"
 #include "storage/command/check_statement.h"
 #include "storage/command/result_spill.h"
 #include "storage/command/steps.h"
 #include "storage/command/unknown_outcome.h"
-#include "storage/sql/expansion.h"
 
 enum { ROLLBACK_MS = 1000 };
 
@@ -30,17 +28,9 @@ struct stream_call {
 
 /* ---- statements on the calling thread ---- */
 
-void stream_loan_close(struct stream_loan *loan)
+static bool may_borrow(struct quorate *node, const struct stream_call_order *order)
 {
-    if (loan->loan != NULL && loan->process == getpid()) {
-        loan_release(loan->loan);
-    }
-    loan->loan = NULL;
-}
-
-static bool may_borrow(const struct stream_call_order *order)
-{
-    return order->loan != NULL && stack_left() >= EXPANSION_STACK_BYTES;
+    return order->loan != NULL && caller_reads_may_run(node_caller_reads(node), COMMAND_SQL_QUERY);
 }
 
 static int report_interruption(struct error *e)
@@ -63,8 +53,8 @@ static enum loan_end run_borrowed(struct quorate *node, struct stream *stream,
     uint64_t index;
     int before;
 
-    if (!may_borrow(order) || order->loan->loan == NULL || order->loan->process != getpid() ||
-        steps->failed != Q_OK || call_check(&ignored) != 0 || call_is_cancelled() ||
+    if (!may_borrow(node, order) || *order->loan == NULL || steps->failed != Q_OK ||
+        call_check(&ignored) != 0 ||
         (call_limits()->leader_term != 0 && call_limits()->leader_term != stream->term)) {
         return LOAN_DECLINED;
     }
@@ -75,7 +65,7 @@ static enum loan_end run_borrowed(struct quorate *node, struct stream *stream,
                                          .cancel = call_limits()->cancel};
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     thread_state_enter(&state);
-    enum loan_end end = loan_run(order->loan->loan, &request, &outcomes, &index);
+    enum loan_end end = loan_run(*order->loan, &request, &outcomes, &index);
     thread_state_leave(&state);
     pthread_setcancelstate(before, NULL);
     if (end == LOAN_ANSWERED) {
@@ -228,7 +218,7 @@ struct call *stream_call_make(struct quorate *node, const struct stream *stream,
     if (c == NULL) {
         return NULL;
     }
-    c->borrows = may_borrow(order) && options_number(node_options(node), OPTION_caller_reads) != 0;
+    c->borrows = may_borrow(node, order);
     c->follows_unknown = order->follows_unknown;
     c->call.changes = order->changes;
     c->call.is_patient = call_is_patient(node);
@@ -274,7 +264,7 @@ static int run_on_loop(struct quorate *node, struct stream *stream, const struct
         rv = stream_call_take_reply(call, stream, ret_reply, e);
     }
     if (rv == 0 && c->loan != NULL) {
-        *order->loan = (struct stream_loan){.loan = c->loan, .process = getpid()};
+        *order->loan = c->loan;
         c->loan = NULL;
     }
     call_release(&c->call);
@@ -290,7 +280,8 @@ int stream_call_run(struct quorate *node, struct stream *stream, const struct st
         return 0;
     }
     if (order->loan != NULL) {
-        stream_loan_close(order->loan);
+        loan_release(*order->loan);
+        *order->loan = NULL;
     }
     return end == LOAN_INTERRUPTED ? report_interruption(e) : run_on_loop(node, stream, order, ret_reply, e);
 }

@@ -11,14 +11,6 @@
 #include "node/host/open_reads.h"
 #include "storage/command/stream.h"
 
-/* The loan of a session. Its owner zeroes it, and calls stream_loan_close() at the end. */
-struct stream_loan {
-    struct loan *loan; /* NULL if it has none */
-    pid_t process;     /* a child of fork() must not use the loan */
-};
-
-void stream_loan_close(struct stream_loan *loan);
-
 struct stream_call_order {
     const struct steps *steps; /* the encoded statements to run; the call copies them */
     enum read_level level;     /* the consistency level of reads outside of a transaction */
@@ -28,7 +20,9 @@ struct stream_call_order {
     /* True if the rows of a large read go to a temporary file instead of memory. Writing a batch of rows may
      * restart the call's timeout. */
     bool spills;
-    struct stream_loan *loan; /* that of the session; NULL if no statement should run on this thread */
+    /* Where the session keeps its loan, which is NULL at first; its owner calls loan_release() at the end.
+     * With NULL, no statement runs on this thread. */
+    struct loan **loan;
 };
 
 struct stream_reply {

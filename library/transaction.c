@@ -23,7 +23,7 @@ enum { CODE_BUSY = 5 /* SQLite's result code SQLITE_BUSY */ };
 struct quorate_transaction {
     struct quorate *node; /* The transaction holds a reference to the node (node_hold()). */
     struct stream stream;
-    struct stream_loan loan;
+    struct loan *loan;    /* see struct stream_call_order */
     uint64_t leader_term; /* demanded at its begin; 0: any */
     enum quorate_transaction_state state;
     int sqlite_code; /* SQLite's result code of the last call */
@@ -437,7 +437,7 @@ void quorate_transaction_free(struct quorate_transaction *t)
         stream_skip_request(&t->stream);
     }
     close_stream(t);
-    stream_loan_close(&t->loan);
+    loan_release(t->loan);
     node_release(t->node);
     free(t);
 }
@@ -531,7 +531,8 @@ static struct call *new_request(struct quorate_transaction *t, const struct step
     struct stream_call_order order = order_of(t, steps, commits);
 
     /* A queued statement never runs on the caller's thread. */
-    stream_loan_close(&t->loan);
+    loan_release(t->loan);
+    t->loan = NULL;
     order.loan = NULL;
     return stream_call_make(t->node, &t->stream, &order, e);
 }
