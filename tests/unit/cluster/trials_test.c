@@ -42,6 +42,7 @@ struct write {
     unsigned answers;
     struct error said;
     size_t result_len;
+    uint64_t leader_term;
     bool dry, keyed, is_patient, runs_commit, lacks_calls;
 };
 
@@ -359,13 +360,14 @@ static int push(unsigned i, const char *sql)
         command_add_key(&w->bytes, "test", "key", 3, false);
     }
     assert_int_equal(command_decode(w->bytes.data, w->bytes.len, &w->decoded, &e), 0);
-    w->command = (struct trials_command){.bytes = w->bytes.data,
-                                         .len = w->bytes.len,
-                                         .deadline_ms = scene.now_us / 1000 + 10000,
-                                         .runs_commit = w->runs_commit,
-                                         .ran.lacks_calls = w->lacks_calls,
-                                         .requester.is_patient = w->is_patient,
-                                         .done = done};
+    w->command =
+        (struct trials_command){.bytes = w->bytes.data,
+                                .len = w->bytes.len,
+                                .deadline_ms = scene.now_us / 1000 + 10000,
+                                .runs_commit = w->runs_commit,
+                                .ran.lacks_calls = w->lacks_calls,
+                                .requester = {.leader_term = w->leader_term, .is_patient = w->is_patient},
+                                .done = done};
     return trials_push(scene.trials, &w->command, &w->decoded, &e);
 }
 
@@ -433,6 +435,15 @@ TEST_CASE_WITH(a_write_runs_speculatively_without_a_trial, set_up, tear_down)
     assert_int_equal(scene.write[0].answers, 1);
     assert_int_equal(scene.write[0].said.code, Q_OK);
     assert_int_equal(scene.store.tries, 0);
+}
+
+TEST_CASE_WITH(the_batcher_learns_the_term_that_a_write_demands, set_up, tear_down)
+{
+    scene.write[0].leader_term = 7;
+
+    assert_int_equal(push(0, "UPDATE t SET a = 1"), 0);
+
+    assert_int_equal(last_pushed()->term, 7);
 }
 
 TEST_CASE_WITH(a_write_whose_data_may_keep_the_write_lock_beyond_its_limit_is_listed, set_up, tear_down)
