@@ -13,6 +13,7 @@
 #include "library/library.h"
 #include "library/repeat.h"
 #include "library/stream_read.h"
+#include "library/stream_work.h"
 #include "node/host/public_error.h"
 #include "storage/command/unknown_outcome.h"
 #include "storage/execute/stream_run.h"
@@ -28,6 +29,7 @@ struct quorate_db {
     pthread_mutex_t lock; /* This lock guards the fields below, and is held during a request. */
     struct stream stream;
     struct loan *loan; /* see struct stream_call_order */
+    struct stream_idle idle;
     enum read_level level;
     struct call_limits limits;
     uint64_t index; /* the highest Raft log index that this connection has seen in an answer */
@@ -341,6 +343,34 @@ static int run_statement(struct quorate_db *db, const struct steps *steps, enum 
     return rv;
 }
 
+/* Like run_statement(), but a CALL outside of a transaction may wait for work. The retry of a statement with
+ * an unknown outcome must reach the log, so it does not. */
+static int run_or_wait(struct quorate_db *db, const struct steps *steps, enum step_kind kind,
+                       struct stream_reply *ret_reply)
+{
+    struct stream_work work;
+    struct error e;
+
+    if (kind != STEP_CALL || db->stream.phase != STREAM_AUTOCOMMIT || db->unknown ||
+        !stream_work_init(&work, &db->idle, steps, db->limits.wait_ms)) {
+        return run_statement(db, steps, kind, ret_reply);
+    }
+    for (;;) {
+        if (stream_work_await(&work, db->node, &db->limits, db->index, ret_reply, &e) != 0) {
+            return set_error(db, code_of(&e), &e);
+        }
+        if (ret_reply->outcomes.bytes != NULL) {
+            return check_outcomes(db, ret_reply);
+        }
+        int rv = run_statement(db, steps, kind, ret_reply);
+
+        if (!stream_work_continues(&work, ret_reply, rv != 0 ? db->error.text : NULL)) {
+            return rv;
+        }
+        stream_reply_close(ret_reply);
+    }
+}
+
 /* Gets the columns and parameters of a statement, outside of any transaction. It does not use up the
  * connection's next sequence number, which the retry of an unanswered request may need. */
 static int describe_at(struct quorate_db *db, const struct steps *steps, enum read_level level,
@@ -457,7 +487,7 @@ int db_run(struct quorate_db *db, const struct steps *steps, enum step_kind kind
         db->own_schema = db->stream.phase == STREAM_OPEN && (db->own_schema || changes_schema(steps));
         rv = kind == STEP_ROLLBACK && db->stream.phase != STREAM_AUTOCOMMIT
                  ? roll_back(db)
-                 : run_statement(db, steps, kind, ret_reply);
+                 : run_or_wait(db, steps, kind, ret_reply);
     }
     return leave(db, state, rv);
 }

@@ -10,6 +10,7 @@
 #include "storage/statement/sql_text.h"
 #include "storage/stores/kv.h"
 #include "stores/call_sql.h"
+#include "stores/work_wait.h"
 
 /* A command has room for a value of 64 MiB, and 1 MiB for everything else. */
 enum { OPERATION_COMMAND_MAX = 65 * 1024 * 1024 };
@@ -21,6 +22,7 @@ static int operation_init(struct operation *op, enum quorate_level level, operat
     op->level = (enum read_level)level;
     op->parse = parse;
     op->procedure = op->sql = NULL;
+    op->may_idle = false;
     op->error.code = Q_OK;
     return (unsigned)level <= QUORATE_STRONG
                ? 0
@@ -190,6 +192,7 @@ void operation_call(struct operation *op, const char *procedure, const char *par
 
     operation_init(op, QUORATE_LINEARIZABLE, parse_call);
     op->procedure = procedure;
+    op->may_idle = procedure != NULL && work_wait_can_idle(procedure, strlen(procedure));
     if (procedure == NULL) {
         error_set(&op->error, Q_INVALID, "there is no name of a procedure");
     } else if (call_compute(stack_for_json(c.parameters), put_procedure_call, &c, &op->error) == 0) {

@@ -18,6 +18,7 @@ struct operation {
     operation_parser *parse;
     const char *procedure; /* the name that operation_call() got, borrowed; otherwise NULL */
     const char *sql;       /* the SQL of the program, borrowed; otherwise NULL */
+    bool may_idle;         /* true if it is worth checking whether an empty call can do without a log entry */
     struct error error;
 };
 

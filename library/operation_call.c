@@ -1,10 +1,10 @@
 #include "library/operation_call.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 
-#include "storage/stores/call_statement.h"
 #include "storage/stores/stores.h"
 #include "stores/call_sql.h"
 #include "stores/work_wait.h"
@@ -18,6 +18,9 @@ struct steps_of_work {
     uint64_t wait_ms;
     struct waiting_request waiting;
     bool has_cancel_flag;
+    /* For operation_call_await(): the call ends without a result in place of each WORK_CALL. */
+    bool yields;
+    unsigned calls;
     struct replica_wait poll; /* checks the cancel flag during WORK_SLEEP, at each tick and applied entry */
 };
 
@@ -92,11 +95,22 @@ static void begin_step(struct operation_call *c)
     submission_begin(&c->submission);
 }
 
+static void yield(struct operation_call *c)
+{
+    free(c->submission.result.bytes);
+    c->submission.result.bytes = NULL;
+    end_call(c);
+}
+
 static void submit_step(struct operation_call *c)
 {
     const struct work_wait *wait = &c->work->wait;
     struct buf command = {.max = SIZE_MAX};
 
+    if (wait->step == WORK_CALL && c->work->yields) {
+        yield(c);
+        return;
+    }
     if (work_wait_asks(wait)) {
         put_companion(c->work, &command);
     } else {
@@ -194,12 +208,26 @@ static bool has_rows(const struct call_result *raw, struct error *failed)
     return found;
 }
 
+static void run_step(struct operation_call *c)
+{
+    switch (c->work->wait.step) {
+    case WORK_RESPOND: end_call(c); break;
+    case WORK_SLEEP: begin_sleep(c); break;
+    default: submit_step(c); break;
+    }
+}
+
 static void on_answered(struct submission *s)
 {
     struct operation_call *c = CONTAINER_OF(s, struct operation_call, submission);
     struct error failed;
     bool found = false;
 
+    if (c->work != NULL && c->work->yields && error_is_retryable_if_idempotent(&s->error) &&
+        !call_is_left(&c->call)) {
+        yield(c); /* The caller's own call waits for a leader. */
+        return;
+    }
     if (s->error.code != Q_OK) {
         c->call.error = s->error;
     }
@@ -216,11 +244,7 @@ static void on_answered(struct submission *s)
         found = has_rows(&s->result, &failed);
     }
     work_wait_next(wait, &failed, found);
-    switch (wait->step) {
-    case WORK_RESPOND: end_call(c); break;
-    case WORK_SLEEP: begin_sleep(c); break;
-    default: submit_step(c); break;
-    }
+    run_step(c);
 }
 
 static void operation_call_enter(struct loop_queue_item *visit)
@@ -237,8 +261,12 @@ static void operation_call_enter(struct loop_queue_item *visit)
         work->wait.until_us = env_now_us(waiting_env(work->wait.all)) + work->wait_ms * 1000;
     }
     work->waiting.until_us = work->wait.until_us;
-    work_wait_begin(&work->wait);
-    submit_step(c);
+    if (work->yields) {
+        work_wait_resume(&work->wait, work->calls);
+    } else {
+        work_wait_begin(&work->wait);
+    }
+    run_step(c);
 }
 
 /* ---- on the caller's thread ---- */
@@ -254,23 +282,28 @@ static void operation_call_close(struct call *call)
     }
 }
 
+bool operation_call_read(struct cursor sql, struct call_statement *ret_call)
+{
+    struct sql_text script = sql_text_in(sql), first, second;
+
+    return sql_text_is(script, VERB_CALL) && sql_text_next(&script, &first) &&
+           !sql_text_next(&script, &second) && call_statement_read(first, ret_call);
+}
+
 /* True if COMMAND is one CALL and nothing else. RET_NAME then gets the procedure's name, borrowed from
  * COMMAND, and RET_NAME_END the offset of its end in the SQL. */
 static bool is_one_call(const struct buf *command, struct cursor *ret_name, size_t *ret_name_end)
 {
     struct call_statement call;
     struct command decoded;
-    struct sql_text first, second;
 
     if (command->failed != Q_OK || command_decode(command->data, command->len, &decoded, NULL) != 0 ||
         !command_is_sql(decoded.op) || decoded.statements != 1) {
         return false;
     }
     const struct cursor sql = command_statement(&decoded.statement).sql;
-    struct sql_text script = sql_text_in(sql);
 
-    if (!sql_text_next(&script, &first) || sql_text_next(&script, &second) ||
-        !call_statement_read(first, &call) || call.explains) {
+    if (!operation_call_read(sql, &call)) {
         return false;
     }
     *ret_name = cursor_of(call.name, call.name_len);
@@ -282,11 +315,10 @@ static bool is_one_call(const struct buf *command, struct cursor *ret_name, size
 static int plan_work(struct operation_call *c, const struct operation *op, struct error *e)
 {
     const struct call_limits *limits = call_limits();
-    const bool can_idle = op->procedure != NULL && work_wait_can_idle(op->procedure, strlen(op->procedure));
     struct cursor name;
     size_t name_end;
 
-    if (limits->wait_ms == 0 && (!can_idle || limits->key[0] != '\0')) {
+    if (limits->wait_ms == 0 && (!op->may_idle || limits->key[0] != '\0')) {
         return 0;
     }
     TRY(buf_check(&op->command, "the command", e));
@@ -303,14 +335,17 @@ static int plan_work(struct operation_call *c, const struct operation *op, struc
     const uint64_t same = XXH3_64bits(op->command.data, op->command.len);
     const bool idles = limits->key[0] == '\0' && work_wait_can_idle((const char *)name.p, cursor_left(&name));
 
-    *c->work = (struct steps_of_work){
-        .owner = c,
-        .wait.idle_hash = idles ? same : 0,
-        .name_end = name_end,
-        .wait_ms = limits->wait_ms,
-        .waiting = {.same = same, .wakes = WORK_WAKES, .has_no_connection = true, .woken = on_woken},
-        .has_cancel_flag = limits->cancel != NULL,
-        .poll.reached = on_poll};
+    *c->work = (struct steps_of_work){.owner = c,
+                                      .wait.idle_hash = idles ? same : 0,
+                                      .name_end = name_end,
+                                      .wait_ms = limits->wait_ms,
+                                      .waiting = {.same = same,
+                                                  .wakes = WORK_WAKES,
+                                                  .tables.any = true,
+                                                  .has_no_connection = true,
+                                                  .woken = on_woken},
+                                      .has_cancel_flag = limits->cancel != NULL,
+                                      .poll.reached = on_poll};
     list_init(&c->work->poll.link);
     return 0;
 }
@@ -362,4 +397,29 @@ int operation_call_result(struct call *call, struct quorate_result *r, struct er
     r->raw = c->submission.result;
     c->submission.result.bytes = NULL;
     return c->parse(r, e);
+}
+
+int operation_call_await(struct quorate *node, struct buf *command, unsigned calls, uint64_t index,
+                         struct call_result *ret_result, struct error *e)
+{
+    struct operation op = {.command = *command, .level = READ_LINEARIZABLE, .may_idle = true};
+    struct call *call;
+    int rv = operation_call_new(node, &op, &call);
+
+    *command = op.command;
+    if (rv != 0) {
+        return error_copy(e, &op.error);
+    }
+    struct operation_call *c = CONTAINER_OF(call, struct operation_call, call);
+
+    assert(c->work != NULL);
+    c->work->yields = true;
+    c->work->calls = calls;
+    c->submission.result.index = index;
+    if ((rv = call_wait(call, e)) == 0) {
+        *ret_result = c->submission.result;
+        c->submission.result.bytes = NULL;
+    }
+    call_release(call);
+    return rv;
 }

@@ -634,7 +634,8 @@ struct quorate_call_options {
      * announces. The call ends with the first result that has rows; at the end of the wait with no rows, or
      * with QUORATE_CONFLICT. The timeout applies to each attempt, and not to the wait. QUORATE_NO_LEADER ends
      * a wait on a node that has lost its leader. It is for quorate_call_with(), quorate_submit_call(), and
-     * SQL that is one CALL; other SQL, keys and transactions refuse it with QUORATE_INVALID. */
+     * SQL that is one CALL; other SQL, keys and transactions refuse it with QUORATE_INVALID. A connection
+     * applies it to each CALL outside of a transaction, and ignores it otherwise. */
     uint64_t wait_ms;
     /* Fencing: the write commits in this leader term, or not at all. Pass the term of a status in which this
      * node leads. In any other term the call fails with QUORATE_CONFLICT (QUORATE_DEPOSED), and a retry does

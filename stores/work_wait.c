@@ -60,18 +60,16 @@ static enum work_step sleep_for(struct work_wait *w, uint64_t ms)
     return WORK_SLEEP;
 }
 
-/* True for a conflict, which may be temporary: for example, another worker still has the lease on a task. It
- * counts as an empty result. */
-static bool can_pass(const struct error *failed)
+bool work_wait_is_empty(const struct error *failed, bool has_rows)
 {
     const struct call_refusal *refusal = call_sql_refusal(failed);
 
-    return refusal != NULL && refusal->code == Q_CONFLICT;
+    return failed->code == Q_OK ? !has_rows : refusal != NULL && refusal->code == Q_CONFLICT;
 }
 
 static enum work_step after_procedure(struct work_wait *w, const struct error *failed, bool has_rows)
 {
-    bool is_empty = failed->code == Q_OK ? !has_rows : can_pass(failed);
+    bool is_empty = work_wait_is_empty(failed, has_rows);
 
     if (w->step == WORK_DRY_RUN && !is_empty) {
         return WORK_CALL;
@@ -103,4 +101,14 @@ void work_wait_next(struct work_wait *w, const struct error *failed, bool has_ro
 {
     assert(w->step != WORK_SLEEP && w->step != WORK_RESPOND);
     w->step = work_wait_asks(w) ? after_companion(w, failed) : after_procedure(w, failed, has_rows);
+}
+
+void work_wait_resume(struct work_wait *w, unsigned calls)
+{
+    w->step = WORK_CALL;
+    w->was_promised = calls > 1;
+    work_wait_next(w, &(struct error){.code = Q_OK}, false);
+    if (calls == 0 || w->step == WORK_RESPOND) {
+        work_wait_begin(w);
+    }
 }

@@ -61,9 +61,15 @@ void work_wait_read_ready(struct work_wait *w, const uint8_t *result, size_t n, 
 /* These choose the step: the first one, and the one after WORK_SLEEP. */
 void work_wait_begin(struct work_wait *w);
 void work_wait_wake(struct work_wait *w);
+/* Replaces work_wait_begin() for an owner that makes each WORK_CALL elsewhere, and has made CALLS empty ones.
+ * If CALLS is 0, it knows that an earlier, identical call was empty. */
+void work_wait_resume(struct work_wait *w, unsigned calls);
 /* Chooses the step after one that has got a result. FAILED is the error of its statement, from
  * statement_error(), or has the code Q_OK. HAS_ROWS is true if the procedure has returned a row, or only
  * writes. */
 void work_wait_next(struct work_wait *w, const struct error *failed, bool has_rows);
+/* True if such a result has no work. A conflict counts, because it may be temporary: for example, another
+ * worker still has the lease on a task. Any thread. */
+bool work_wait_is_empty(const struct error *failed, bool has_rows);
 
 #endif

@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "library/call.h"
 #include "stores/waiting.h"
 #include "tests/lib/nowhere.h"
 #include "tests/unit/node/embedded.h"
@@ -40,6 +41,33 @@ int wrapped_begin(struct waiting *w, struct waiting_request *r, struct error *e)
 
     sleeps++;
     return rv;
+}
+
+/* While this is true, the loop cancels the call that it gets, and then hangs. */
+static atomic_bool holds_next_write;
+
+void real_submit(struct replica *r, struct replica_request *q) __asm__("__real_replica_submit");
+void wrapped_submit(struct replica *r, struct replica_request *q) __asm__("__wrap_replica_submit");
+
+void wrapped_submit(struct replica *r, struct replica_request *q)
+{
+    real_submit(r, q);
+    while (holds_next_write && q->abandoned != NULL) {
+        __atomic_store_n(&cancel, 1, __ATOMIC_RELEASE);
+        usleep(1000);
+    }
+}
+
+/* The number of times that this thread has waited for the loop. */
+static thread_local unsigned blocks;
+
+int real_wait(struct call *call, struct error *e) __asm__("__real_call_wait");
+int wrapped_wait(struct call *call, struct error *e) __asm__("__wrap_call_wait");
+
+int wrapped_wait(struct call *call, struct error *e)
+{
+    blocks++;
+    return real_wait(call, e);
 }
 
 static void await_sleeps(unsigned count)
@@ -233,6 +261,16 @@ LOOP_TEST(an_idle_worker_writes_no_log_entry_and_misses_no_work)
     assert_int_equal(quorate_result_rows(n->result), 1);
 }
 
+LOOP_TEST(an_idle_worker_learns_that_its_term_is_over)
+{
+    const struct quorate_call_options other_term = {.size = sizeof other_term, .leader_term = 1000};
+    expect_ok(n, call(n, NULL, "queue.take", MAIL));
+
+    submit_take(n, &other_term, 0);
+
+    expect_ending(n, 0, QUORATE_DEPOSED);
+}
+
 LOOP_TEST(the_retry_of_a_take_gets_its_message_although_the_queue_is_idle)
 {
     const struct quorate_call_options keyed = {.size = sizeof keyed, .idempotency_key = "k"};
@@ -282,6 +320,71 @@ LOOP_TEST(a_wait_is_refused_where_nothing_can_wait)
     expect_error(n, call(n, &waits, "queue.take", "{\"queue\":\"mail\",\"visible\":0}"), QUORATE_INVALID,
                  "visible");
     assert_int_equal(quorate_queue_pending(queue), 0);
+}
+
+/* Runs SQL on a connection, and returns the number of its rows. */
+static int count_rows(struct quorate_db *db, const char *sql)
+{
+    struct quorate_stmt *stmt;
+    int rows = 0, rv;
+
+    assert_int_equal(quorate_prepare(db, sql, -1, &stmt, NULL), 0);
+    quorate_bind_text(stmt, 1, "mail", -1, QUORATE_STATIC);
+    while ((rv = quorate_step(stmt)) == QUORATE_DB_ROW) {
+        rows++;
+    }
+    if (rv == QUORATE_DB_DONE) {
+        assert_string_equal(quorate_column_name(stmt, 2), "body");
+    }
+    quorate_finalize(stmt);
+    return rv == QUORATE_DB_DONE ? rows : -rv;
+}
+
+static void *put_for_the_sleeper(void *node)
+{
+    await_sleeps(1);
+    quorate_execute(node, "CALL queue.put('mail', 1)", NULL, 0, NULL, NULL);
+    return NULL;
+}
+
+LOOP_TEST(a_connection_waits_for_work_and_writes_nothing_while_it_is_idle)
+{
+    const struct quorate_call_options briefly = {.size = sizeof briefly, .wait_ms = 20};
+    const char *const take = "CALL queue.take(?)", *const claim = "CALL task.claim(?, 'second')";
+    struct quorate_db *db;
+    pthread_t thread;
+    uint64_t index = 0;
+    embedded_execute(n, "CALL task.claim('mail', 'first', '1h')");
+    quorate_db_open(n->node, &db);
+
+    for (unsigned round = 0; round < 3; round++) {
+        quorate_db_options(db, round == 1 ? &briefly : NULL);
+        assert_int_equal(count_rows(db, take), 0);
+        assert_int_equal(count_rows(db, claim), -QUORATE_DB_ERROR);
+        assert_says(quorate_errmsg(db), "held by first");
+        index = round == 0 ? log_index(n) : index;
+    }
+    assert_int_equal(log_index(n), index);
+
+    sleeps = 0;
+    quorate_db_options(db, &waits);
+    assert_int_equal(pthread_create(&thread, NULL, put_for_the_sleeper, n->node), 0);
+    assert_int_equal(count_rows(db, take), 1);
+    pthread_join(thread, NULL);
+    assert_int_equal(pthread_create(&thread, NULL, cancel_the_second_sleeper, NULL), 0);
+    assert_int_equal(count_rows(db, take), -QUORATE_DB_INTERRUPT);
+    pthread_join(thread, NULL);
+    quorate_db_close(db);
+}
+
+LOOP_TEST(a_cancelled_call_of_a_procedure_that_writes_has_an_unknown_outcome)
+{
+    embedded_execute(n, "CALL queue.put('mail', 1)");
+    holds_next_write = true;
+
+    assert_int_equal(call(n, &cancellable, "queue.take", MAIL), QUORATE_UNKNOWN);
+
+    holds_next_write = false;
 }
 
 /* ---- following changes ---- */
@@ -442,8 +545,9 @@ static void free_transaction(void *ctx, struct quorate_result *result, const str
     note(ctx, result, error);
 }
 
-LOOP_TEST(a_transaction_that_is_freed_in_a_callback_or_during_a_call_is_rolled_back)
+LOOP_TEST(a_transaction_that_is_freed_in_a_callback_or_during_a_call_is_rolled_back_without_blocking)
 {
+    blocks = 0;
     begin(n);
     expect_done(n,
                 quorate_submit_transaction_execute(queue, transaction, NULL, "INSERT INTO t VALUES (1, 1)",
@@ -455,6 +559,7 @@ LOOP_TEST(a_transaction_that_is_freed_in_a_callback_or_during_a_call_is_rolled_b
     transaction = NULL;
     expect_ending(n, 0, QUORATE_OK);
 
+    assert_int_equal(blocks, 0);
     embedded_execute(n, "INSERT INTO t VALUES (1, 1)");
 }
 
