@@ -3,9 +3,9 @@
  *
  *       .-- no leader: the next tick --.
  *       v                              |
- *     READING -------------------------+--> ended: a change, an error, or the time is over
+ *     reading -------------------------+--> ended: a change, an error, or the time is over
  *       ^                              |
- *       '-- the table has changed -- WATCHING
+ *       '-- the table has changed -- watching
  *
  * Threads: any but the loop. */
 #ifndef QUORATE_LIBRARY_FOLLOW_CALL_H

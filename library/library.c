@@ -6,8 +6,6 @@
 
 #include "cluster/membership/changes.h"
 #include "cluster/vacuum/vacuum.h"
-#include "env/address.h"
-#include "library/queue.h"
 #include "node/host/public_error.h"
 #include "node/node.h"
 #include "node/report/version.h"
@@ -69,9 +67,7 @@ int library_report(struct quorate_error *to, int rv, const struct error *e)
     return rv;
 }
 
-/* Like library_report(), but first rewrites command-line flags in the error's text: "--dir" becomes "option
- * dir". */
-static int report_with_options(struct quorate_error *to, int rv, struct error *e)
+int library_report_with_options(struct quorate_error *to, int rv, struct error *e)
 {
     if (rv != 0) {
         public_error_name_options(e->text);
@@ -271,7 +267,7 @@ int quorate_start(const struct quorate_options *options, struct quorate **ret_no
         extension_copy_expect_host();
         rv = node_start(&options->options, &hooks, ret_node, &e);
     }
-    return report_with_options(error, rv, &e);
+    return library_report_with_options(error, rv, &e);
 }
 
 void quorate_stop(struct quorate *node)
@@ -313,78 +309,6 @@ int quorate_http_port(struct quorate *node)
     return node != NULL ? node_http_port(node) : 0;
 }
 
-/* Validates CHANGE, and converts it to a struct replica_change. */
-static int read_change(const struct quorate_member_change *change, struct replica_change *ret,
-                       struct error *e)
-{
-    bool needs_address = change->verb == QUORATE_MEMBER_ADD || change->verb == QUORATE_MEMBER_MOVE;
-    const char *address = change->address != NULL ? change->address : "";
-
-    if ((unsigned)change->verb > QUORATE_MEMBER_AUTO) {
-        return error_set(e, Q_INVALID, "unknown member action %d", (int)change->verb);
-    }
-    if (change->id == 0 || change->id > INT64_MAX) {
-        return error_set(e, Q_INVALID, "invalid member id %llu: must be between 1 and 9223372036854775807",
-                         (unsigned long long)change->id);
-    }
-    if (!needs_address && address[0] != 0) {
-        return error_set(e, Q_INVALID, "this member action takes no address");
-    }
-    if (strlen(address) > PEERS_ADDRESS_MAX) {
-        return error_set(e, Q_TOO_BIG, "the address is longer than %d bytes", PEERS_ADDRESS_MAX);
-    }
-    if (change->verb == QUORATE_MEMBER_REPLACE ? change->with == change->id : change->with != 0) {
-        return error_set(e, Q_INVALID, "member %llu cannot be the one that takes a place here",
-                         (unsigned long long)change->with);
-    }
-    *ret = (struct replica_change){
-        .verb = (enum replica_verb)change->verb, .id = change->id, .with = change->with};
-    memcpy(ret->address, address, strlen(address) + 1);
-    return needs_address ? address_dialable(address, e) : 0;
-}
-
-int quorate_member_change(struct quorate *node, const struct quorate_member_change *change, uint64_t wait_ms,
-                          struct quorate_error *error)
-{
-    HOLD_NODE_UNTIL_RETURN(node);
-    struct replica_change asked;
-    struct error e;
-    int rv = read_change(change, &asked, &e);
-
-    if (rv == 0) {
-        rv = call_change(node, &asked, wait_ms, &e);
-    }
-    return report_with_options(error, rv, &e);
-}
-
-static void finish_member_change(struct call *call)
-{
-    public_error_name_options(call->error.text);
-    queue_call_back(call, (int)call->error.code, NULL);
-}
-
-static int submit_member_change(struct quorate_queue *queue, const struct quorate_member_change *change,
-                                uint64_t wait_ms, quorate_callback *done, void *ctx, struct error *e)
-{
-    struct replica_change asked;
-
-    TRY(queue_check(queue, done != NULL, e));
-    TRY(read_change(change, &asked, e));
-    struct call *call = call_change_new(queue_node(queue), &asked, wait_ms, e);
-    return call != NULL ? queue_push(queue, call, finish_member_change, (call_callback *)done, ctx, e)
-                        : Q_NOMEM;
-}
-
-int quorate_submit_member_change(struct quorate_queue *queue, const struct quorate_call_options *options,
-                                 const struct quorate_member_change *change, uint64_t wait_ms,
-                                 quorate_callback *done, void *ctx, struct quorate_error *error)
-{
-    QUEUE_OPTIONS_UNTIL_RETURN(options);
-    struct error e;
-
-    return report_with_options(error, submit_member_change(queue, change, wait_ms, done, ctx, &e), &e);
-}
-
 int quorate_transfer(struct quorate *node, uint64_t to, struct quorate_error *error)
 {
     HOLD_NODE_UNTIL_RETURN(node);
@@ -398,7 +322,7 @@ int quorate_handover(struct quorate *node, uint64_t wait_ms, struct quorate_erro
     struct error e;
     int rv = call_change(node, &(struct replica_change){.verb = REPLICA_HANDOVER}, wait_ms, &e);
 
-    return report_with_options(error, rv, &e);
+    return library_report_with_options(error, rv, &e);
 }
 
 int quorate_end_write(struct quorate *node, uint64_t id, struct quorate_error *error)

@@ -163,7 +163,6 @@ static int migrate(const struct migration *m, struct error *e)
 static int migrate_within(struct quorate *node, const struct call_limits *limits, const char *const *steps,
                           size_t count, struct quorate_error *error)
 {
-    HOLD_NODE_UNTIL_RETURN(node);
     const struct migration m = {.node = node, .limits = *limits, .steps = steps, .count = count};
     struct error e;
 
@@ -172,12 +171,14 @@ static int migrate_within(struct quorate *node, const struct call_limits *limits
 
 int quorate_migrate(struct quorate *node, const char *const *steps, size_t count, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     return migrate_within(node, call_limits(), steps, count, error);
 }
 
 int quorate_migrate_with(struct quorate *node, const struct quorate_call_options *options,
                          const char *const *steps, size_t count, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     struct call_limits limits;
 
     call_options_read(options, &limits);

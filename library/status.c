@@ -139,7 +139,9 @@ static void watch_check(struct watch_call *c)
         c->told->version = node_status_version(node); /* the conditions may have raised it */
     } else if (clock_ms() >= c->deadline_ms) {
         error_set(&c->call.error, Q_TIMEOUT, "the status has not changed");
-    } else if (!call_cancel_early(&c->call)) {
+    } else if (call_ends_wait(&c->call)) {
+        submission_explain_cancel(&c->call.error);
+    } else {
         replica_wait(node_replica(node), &c->wait);
         return;
     }

@@ -782,7 +782,7 @@ enum quorate_queue_flags {
 typedef void quorate_callback(void *ctx, struct quorate_result *result, const struct quorate_error *error);
 
 /* Creates a queue. FLAGS is 0, or a combination of enum quorate_queue_flags. CAPACITY limits the pending
- * calls: at most 65536; 0 selects 4096. A pending call needs 3 KiB and a copy of its arguments. A node may
+ * calls: at most 65536; 0 selects 4096. A pending call needs 5 KiB and a copy of its arguments. A node may
  * have many queues, and many threads may submit to one queue. */
 int quorate_queue_new(struct quorate *node, unsigned flags, size_t capacity, struct quorate_queue **ret_queue,
                       struct quorate_error *error);
@@ -875,8 +875,7 @@ int quorate_submit_member_change(struct quorate_queue *queue, const struct quora
 typedef void quorate_status_callback(void *ctx, struct quorate_status *status,
                                      const struct quorate_error *error);
 /* Like quorate_wait_status(), but has no timeout unless OPTIONS set one. To keep watching, submit it again
- * in DONE, with the version of the new status. Cancel it or stop the node before quorate_queue_free(), which
- * waits for it. In an ordered queue, it delays the calls behind it. */
+ * in DONE, with the version of the new status. In an ordered queue, it delays the calls behind it. */
 int quorate_submit_watch(struct quorate_queue *queue, const struct quorate_call_options *options,
                          uint64_t after, quorate_status_callback *done, void *ctx,
                          struct quorate_error *error);

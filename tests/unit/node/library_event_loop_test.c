@@ -54,7 +54,7 @@ void wrapped_submit(struct replica *r, struct replica_request *q)
     real_submit(r, q);
     while (holds_next_write && q->abandoned != NULL) {
         __atomic_store_n(&cancel, 1, __ATOMIC_RELEASE);
-        usleep(1000);
+        clock_pause(1);
     }
 }
 
@@ -74,7 +74,7 @@ static void await_sleeps(unsigned count)
 {
     for (unsigned ms = 0; sleeps < count; ms++) {
         assert_true(ms < WAIT_MS);
-        usleep(1000);
+        clock_pause(1);
     }
 }
 
@@ -642,12 +642,25 @@ static void submit_waits(struct embedded *n)
     await_sleeps(1);
 }
 
+/* Keeps watching the status until that fails. */
+static void watch_again(void *ctx, struct quorate_status *status, const struct quorate_error *error)
+{
+    if (error != NULL || quorate_submit_watch(queue, NULL, status->version, watch_again, ctx, NULL) != 0) {
+        note(ctx, NULL, error);
+    }
+    quorate_status_free(status);
+}
+
 LOOP_TEST(freeing_a_queue_cancels_the_calls_that_only_wait)
 {
+    struct quorate_status *status;
     submit_waits(n);
+    expect_ok(n, quorate_get_status(n->node, &status, &n->e));
+    watch_again(&endings[2], status, NULL);
 
     new_queue(n, 0, 0);
 
+    assert_int_equal(endings[2].callbacks, 1);
     expect_ending(n, 0, QUORATE_CANCELLED);
     expect_ending(n, 1, QUORATE_CANCELLED);
 }
