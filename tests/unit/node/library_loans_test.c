@@ -5,6 +5,7 @@
 #include <semaphore.h>
 #include <sqlite3.h>
 #include <stdatomic.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "node/node.h"
@@ -264,7 +265,25 @@ LOAN_TEST(a_stop_ends_a_running_statement)
     expect_only_the_next_write(n);
 }
 
-/* ---- three nodes ---- */
+LOAN_TEST(a_fatal_error_ends_a_running_statement)
+{
+    static const char value[200 * 1000];
+    struct rlimit before;
+    struct caller c;
+
+    start_endless_write(n, &c);
+    getrlimit(RLIMIT_FSIZE, &before);
+    setrlimit(RLIMIT_FSIZE, &(struct rlimit){.rlim_cur = sizeof value, .rlim_max = before.rlim_max});
+    for (unsigned i = 0;
+         i < LOOKS_MAX && quorate_kv_put(n->node, "ns", "k", 1, value, sizeof value, 0, NULL, NULL) == 0;
+         i++) {
+    }
+    setrlimit(RLIMIT_FSIZE, &before);
+
+    expect_failure(&c, QUORATE_CLOSED, "has stopped");
+}
+
+/* ---- transactions without a pause ---- */
 
 enum { ROWS_AT_ONCE = 20, TRANSFERS = 2, COMMITS_BETWEEN = 3, NUMBERS_EACH = 1000000 };
 
@@ -311,6 +330,16 @@ static void *write_until_over(void *writer)
         write_transaction(w, number);
     }
     return NULL;
+}
+
+static void expect_whole(struct embedded *n, int committed, int unknown)
+{
+    int64_t numbers = embedded_number(n, "SELECT count(DISTINCT x) FROM t");
+
+    assert_in_range(numbers, committed, committed + unknown);
+    assert_int_equal(embedded_number(n, "SELECT max(n) FROM (SELECT count(*) AS n FROM t GROUP BY x)"),
+                     ROWS_AT_ONCE);
+    assert_int_equal(embedded_number(n, "SELECT count(*) FROM t"), numbers * ROWS_AT_ONCE);
 }
 
 static void open_three(void)
@@ -370,10 +399,37 @@ static struct writer *await_commits(struct embedded *asked)
     return at_leader;
 }
 
+static void forget_writers(void)
+{
+    memset(writers, 0, sizeof writers);
+    at_leader = NULL;
+    is_over = false;
+}
+
+TEST_CASE(transactions_stay_whole_through_a_vacuum)
+{
+    struct embedded *n = &writers[0].n;
+
+    forget_writers();
+    start(n, "transaction-turn", "30s");
+    start_thread(&writers[0].thread, LARGE_STACK, write_until_over, &writers[0]);
+    await_commits(n);
+
+    int rv = quorate_vacuum(n->node, READY_MS, &n->result, NULL);
+    await_commits(n);
+    is_over = true;
+    pthread_join(writers[0].thread, NULL);
+
+    assert_int_equal(rv, 0);
+    expect_whole(n, writers[0].committed, writers[0].unknown);
+    embedded_close(n);
+}
+
 TEST_CASE(transactions_stay_whole_through_timeouts_transfers_and_a_stop_of_the_leader)
 {
     int committed = 0, unknown = 0;
 
+    forget_writers();
     open_three();
     embedded_execute(&writers[0].n, TABLE);
     for (int i = 0; i < NODES; i++) {
@@ -395,11 +451,7 @@ TEST_CASE(transactions_stay_whole_through_timeouts_transfers_and_a_stop_of_the_l
         committed += writers[i].committed;
         unknown += writers[i].unknown;
     }
-    int64_t numbers = embedded_number(left, "SELECT count(DISTINCT x) FROM t");
-    assert_in_range(numbers, committed, committed + unknown);
-    assert_int_equal(embedded_number(left, "SELECT max(n) FROM (SELECT count(*) AS n FROM t GROUP BY x)"),
-                     ROWS_AT_ONCE);
-    assert_int_equal(embedded_number(left, "SELECT count(*) FROM t"), numbers * ROWS_AT_ONCE);
+    expect_whole(left, committed, unknown);
     for (int i = 0; i < NODES; i++) {
         struct quorate *node = writers[i].n.node;
 
