@@ -1,6 +1,7 @@
 /* quorate_request(): the routes of the HTTP API, inside the program. */
 #include <pthread.h>
 
+#include "env/clock.h"
 #include "tests/unit/node/embedded.h"
 
 #define LONG_POLL "/v1/follow/logs/quiet?wait=5m"
@@ -49,7 +50,7 @@ static void await_subscribers(struct embedded *n, int count)
         if (strstr(response->body, line) != nullptr) {
             return;
         }
-        usleep(10 * 1000);
+        clock_pause(10);
     }
     fail_msg("never had %d subscribers", count);
 }
