@@ -13,10 +13,10 @@ from typing import Any
 
 from draw.sql import PLANTED
 from kit.process import WAIT_SECONDS, within
+from kit.silence import open_files
 from script import Step
 
 from .judge import compare, require
-from .majority import open_files
 from .outages import end_outage, listed
 from .plain import Connection, Plain, connect
 from .stores import put

@@ -6,12 +6,12 @@ import contextlib
 import functools
 
 from kit import Node
+from kit.silence import Silence
 from script import Step
 
 from .cluster import db_results
 from .embedded import is_embedded, try_reads
 from .judge import compare, require
-from .majority import Silence
 from .plain import Result
 from .world import World, verb
 

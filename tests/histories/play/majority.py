@@ -3,63 +3,15 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import socket
-import threading
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 from kit import Node, Nodes
-from kit.faults import Link
+from kit.silence import Silence, SilentLink
 
 FAULTY_SECONDS = 5  # for the status of a faulty leader, whose loop may stop at any time
-
-
-def open_files(node: Node) -> set[str]:
-    files = set()
-    for path in Path(f"/proc/{child.pid}/fd").glob("*") if (child := node.child) else ():
-        with contextlib.suppress(OSError):
-            files.add(os.readlink(path))
-    return files
-
-
-def has_dialled(node: Node, accepted: socket.socket) -> bool:
-    """True if the other end of a connection belongs to the node's process."""
-    ports = [f"{address[1]:04X}" for address in (accepted.getpeername(), accepted.getsockname())]
-    rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
-    return not open_files(node).isdisjoint(f"socket:[{row[9]}]" for row in rows if [row[1][-4:], row[2][-4:]] == ports)
-
-
-class Silence:
-    """Until it is over, nothing arrives on the connections `to` a node, or on those `from` it. The other direction works."""
-
-    def __init__(self, node: Node, direction: str) -> None:
-        self.node, self.direction, self.over = node, direction, threading.Event()
-
-
-class SilentLink(Link):
-    """The address at which the other nodes reach NODE."""
-
-    def __init__(self, nodes: Majority, node: Node) -> None:
-        self.nodes, self.node = nodes, node
-        self.own = threading.local()  # of the thread of one connection
-        super().__init__(node.peer_port)
-
-    def accept(self) -> None:
-        with contextlib.suppress(OSError):  # The history is over.
-            super().accept()
-
-    def carry(self, source: socket.socket, target: socket.socket, spoiled: bool) -> None:
-        self.own.source, self.own.passed = source, None
-        super().carry(source, target, spoiled)
-
-    def spoil(self, data: bytearray) -> bytearray:
-        if (silence := self.nodes.silence) and silence is not self.own.passed:
-            if silence.node is self.node if silence.direction == "to" else has_dialled(silence.node, self.own.source):
-                silence.over.wait()
-            self.own.passed = silence
-        return data
 
 
 def leads(status: dict[str, Any]) -> bool:
@@ -91,9 +43,7 @@ class Majority(Nodes):
                                          "ASAN_OPTIONS": node.environment.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
 
     def add_link(self, node: Node) -> None:
-        self.links.append(link := SilentLink(self, node))
-        node.arguments += [f"--listen={node.peer}", f"--advertise={link.address}"]
-        node.peer = link.address
+        self.links.append(SilentLink(node, lambda: self.silence))
 
     def list_members(self) -> None:
         """Gives each member the options with which today's members would begin a cluster."""
