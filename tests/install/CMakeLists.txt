@@ -1,10 +1,7 @@
 add_test(NAME install_example
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_example ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${CMAKE_C_COMPILER} "${QUORATE_SANITIZE}")
 set_tests_properties(install_example PROPERTIES LABELS api)
-foreach(compiler go rustc)
-    quorate_nightly_test(install_example_${compiler}
-        ${CMAKE_CURRENT_SOURCE_DIR}/other_language ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${compiler})
-endforeach()
+quorate_nightly_test(install_example_rustc ${CMAKE_CURRENT_SOURCE_DIR}/rust_example ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
 add_test(NAME install_ported_example
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ported_example ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/include $<TARGET_FILE_DIR:libquorate>
         ${CMAKE_C_COMPILER} "${QUORATE_SANITIZE}")

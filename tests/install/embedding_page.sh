@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # embedding_page.sh CHECKOUT: functions for the tests that take their commands from docs/use/embedding.md.
 embedding_checkout=$1
+# A test may choose another page of docs/use, and a script of sed for its blocks.
+page=embedding page_edits=''
 
 # blocks HEADING LANGUAGE: the blocks of this language below that heading. It fails if there is none.
 blocks() {
@@ -8,7 +10,7 @@ blocks() {
         /^```/ { inside = here && $0 == fence; next }
         inside { print; found = 1; next }
         sub(/^#+ /, "") { here = $0 == heading }
-        END { exit !found }' "$embedding_checkout/docs/use/embedding.md"
+        END { exit !found }' <(sed "$page_edits" "$embedding_checkout/docs/use/$page.md")
 }
 
 # install_library BUILD: installs what libquorate-dev and libquorate0 have into ./prefix, and lets compilers and programs find

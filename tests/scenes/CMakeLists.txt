@@ -31,8 +31,13 @@ foreach(moment "while it runs" "during a vacuum" "during the install" "after a k
     set_tests_properties(scene_directory_${part} PROPERTIES TIMEOUT 3600)
 endforeach()
 set_tests_properties(scene_directory scene_concurrent_commits scene_deferred scene_side_by_side PROPERTIES COST 700) # they take longest, and begin first
-quorate_short(scene_crash scene_grow_sample)
+quorate_short(scene_crash scene_grow_sample scene_scheduler)
 
 add_executable(change_rows change_rows.c)
 target_compile_definitions(change_rows PRIVATE _GNU_SOURCE)
 target_link_libraries(change_rows PRIVATE storage_kit quorate_warnings)
+
+add_executable(scheduler ${PROJECT_SOURCE_DIR}/examples/scheduler/scheduler.c)
+target_link_libraries(scheduler PRIVATE libquorate quorate_warnings)
+quorate_nightly_test(scene_scheduler_long
+    ${CMAKE_CURRENT_SOURCE_DIR}/play $<TARGET_FILE_DIR:quorate> ${CMAKE_CURRENT_SOURCE_DIR}/nightly/scheduler.py "in c")

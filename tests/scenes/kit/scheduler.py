@@ -1,0 +1,188 @@
+"""Runs the programs of examples/scheduler as the nodes of a scene, deposes their leaders, and checks what they have fired and written.
+
+A trigger of the test records each write that commits, in order, even one that changes nothing. The check reads that with Python's SQLite."""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import itertools
+import os
+import sqlite3
+import subprocess
+from collections.abc import Callable
+from pathlib import Path
+
+from .nodes import SECRET, Node, Nodes
+from .silence import Silence, SilentLink
+
+FAULTS = ("kill", "pause", "partition", "transfer")
+TICK_MS = 100
+NEVER_AGAIN_MS = 10**10
+
+
+class Instance:
+    """The scheduler of NODE. Its standard output is a small pipe, so a job with a long name lasts until the scene has read that name."""
+
+    def __init__(self, node: Node, program: Path) -> None:
+        self.node, self.printed = node, b""
+        output = node.dir.with_suffix(".out")
+        os.mkfifo(output)
+        self.pipe = os.open(output, os.O_RDWR | os.O_NONBLOCK)
+        self.pipe_bytes = fcntl.fcntl(self.pipe, fcntl.F_SETPIPE_SZ, 4096)
+        options = [word.removeprefix("--") for word in node.arguments if not word.startswith("--members=")]
+        members = ",".join(f"{other.number}={other.peer}" for other in node.nodes)
+        node.configuration.touch(0o600)
+        node.configuration.write_text("\n".join([*options, f"members={members}", f"secret={SECRET}", ""]))
+        node.program, node.arguments = Path("/bin/sh"), ["-c", 'exec "$0" "$1" >"$2"', str(program), str(node.configuration), str(output)]
+
+    def read(self) -> bytes:
+        with contextlib.suppress(BlockingIOError):
+            self.printed += (part := os.read(self.pipe, self.pipe_bytes))
+            return part
+        return b""
+
+    def failures(self) -> int:
+        return self.node.output().count("scheduler: ")
+
+
+class Schedulers:
+    def __init__(self, nodes: Nodes, program: Path) -> None:
+        self.nodes = nodes
+        self.silence: Silence | None = None
+        for node in nodes:
+            SilentLink(node, lambda: self.silence)
+        self.instances = [Instance(node, program) for node in nodes]
+        self.held: Instance | None = None  # it is inside a job, because nothing reads its output
+        self.jobs: dict[str, tuple[int, int]] = {}  # of the scene: the first due time and the interval
+        self.forbidden: set[tuple[str, int]] = set()  # each job that a node has finished only after it was deposed, with that node
+        nodes.start()
+        self.wait(lambda: nodes[0].query("SELECT 1 FROM sqlite_schema WHERE name = 'runs'") and nodes[0].query("SELECT 1 FROM runs"))
+        nodes[0].execute("CREATE TABLE writes (job, due, node, term)",
+                         "CREATE TRIGGER record BEFORE INSERT ON runs BEGIN INSERT INTO writes VALUES (new.job, new.due, new.node, new.term); END")
+
+    def wait(self, condition: Callable[[], object]) -> None:
+        def holds() -> object:
+            for instance in self.instances:
+                while instance is not self.held and instance.read():
+                    pass
+            return condition()
+
+        self.nodes.wait(holds)
+
+    def add_job(self, at: Node, name: str, every_ms: int, delay_ms: int = 0) -> None:
+        due = at.query("SELECT now_ms()")[0][0] + delay_ms
+        at.execute(f"INSERT INTO jobs VALUES ('{name}', {every_ms}, {due})")
+        self.jobs[name] = due, every_ms
+
+    def hold_leader(self, name: str) -> str:
+        """Adds a job, and waits until an instance is inside it. Returns its whole name."""
+        beginning = f"fired {name}".encode()
+        name += "." * 4 * self.instances[0].pipe_bytes
+        self.add_job(self.nodes[0], name, NEVER_AGAIN_MS)
+
+        def has_begun(instance: Instance) -> bool:
+            self.held = instance
+            return bool(instance.read()) and beginning in instance.printed
+
+        self.nodes.wait(lambda: any(map(has_begun, self.instances)))
+        return name
+
+    def depose(self, fault: str, old: Node, successor_wrote: str) -> None:
+        """Waits until another node has made a write that meets the condition SUCCESSOR_WROTE."""
+        other = self.nodes.other(old)
+        last = other.query("SELECT ifnull(max(rowid), 0) FROM writes")[0][0]
+        if fault == "kill":
+            old.kill()
+        elif fault == "pause":
+            old.pause()
+        elif fault == "partition":
+            self.silence = Silence(old, "both")
+
+        def is_deposed() -> object:
+            if fault == "transfer" and old.status()["state"] == "leader":
+                old.ask("POST", "/v1/cluster/transfer?wait&timeout=5s", {"to": other.number})
+            return other.query(f"SELECT 1 FROM writes WHERE rowid > {last} AND node != {old.number} AND {successor_wrote}", "none")
+
+        self.wait(is_deposed)
+
+    def heal(self, old: Node) -> None:
+        if old.paused:
+            old.resume()
+        if self.silence:
+            self.silence.over.set()
+        self.nodes.start()
+
+    def change_during_a_job(self, fault: str, number: int) -> None:
+        """The deposed leader finishes its job after its successor has done the same one, and tries to record it."""
+        job = self.hold_leader(f"slow{number}.")
+        assert (held := self.held)
+        failures = held.failures()
+        self.depose(fault, held.node, f"job = '{job}'")
+        self.forbidden.add((job, held.node.number))
+        if fault == "kill":
+            held.read()
+            held.printed += b"\n"  # Its last line is incomplete.
+        self.heal(held.node)
+        self.held = None
+        if fault != "kill":
+            self.wait(lambda: held.failures() > failures or held.node.query(f"SELECT 1 FROM writes WHERE job = '{job}' AND node = {held.node.number}"))
+
+    def change_leaders(self, count: int) -> None:
+        """Each fault meets a leader that is inside a job, and then one that may be anywhere, such as in a write."""
+        self.add_job(self.nodes[0], "tick", TICK_MS)
+        for number, (during_a_job, fault) in zip(range(count), itertools.cycle(itertools.product((True, False), FAULTS))):
+            if during_a_job:
+                self.change_during_a_job(fault, number)
+            else:
+                self.depose(fault, old := self.nodes.leader(), "TRUE")
+                self.heal(old)
+
+    def check(self) -> None:
+        now = self.nodes[0].query("SELECT now_ms()")[0][0]
+        self.wait(lambda: not self.nodes[0].query(f"SELECT 1 FROM jobs WHERE due <= {now}"))
+        self.nodes[0].execute("DELETE FROM jobs")
+        self.nodes.shell("quorate dump dump.sqlite")
+        self.wait(lambda: True)  # reads the rest of the output
+        with contextlib.closing(sqlite3.connect(self.nodes.directory / "dump.sqlite")) as copy:
+            writes = copy.execute("SELECT job, node, term FROM writes ORDER BY rowid").fetchall()
+            runs = copy.execute("SELECT job, due FROM runs ORDER BY due").fetchall()
+
+        late = [(job.rstrip("."), node) for job, node, _ in writes if (job, node) in self.forbidden]
+        assert not late, "a write of a deposed leader has committed"
+        leaders = [leader for leader, _ in itertools.groupby((node, term) for _, node, term in writes)]
+        assert len(leaders) == len(set(leaders)), "a leader's write has committed after that of its successor"
+        for name, (first, every_ms) in self.jobs.items():
+            times = [due for job, due in runs if job == name]
+            assert times == list(range(first, max([now, *times]) + 1, every_ms)), f"{name:.10} has not run once for each of its times"
+        printed = {line for instance in self.instances for line in instance.printed.decode().splitlines()}
+        assert all(f"fired {job} {due}" in printed for job, due in runs), "a job was recorded, but not fired"
+
+
+def survive_leader_changes(nodes: Nodes, program: Path, count: int) -> None:
+    schedulers = Schedulers(nodes, program)
+    schedulers.change_leaders(count)
+    schedulers.check()
+
+
+def wait_without_writes(nodes: Nodes, program: Path) -> None:
+    """A job is added while the schedulers have none, and is due a second later. Unless there is an election, the log gains only it and its run."""
+    schedulers = Schedulers(nodes, program)
+    nodes[0].execute("DELETE FROM jobs")
+    schedulers.add_job(nodes[0], "first", NEVER_AGAIN_MS)
+    schedulers.wait(lambda: nodes[0].query("SELECT 1 FROM runs WHERE job = 'first'"))
+    before = nodes[0].status()
+
+    schedulers.add_job(nodes.follower(), "later", NEVER_AGAIN_MS, delay_ms=1000)
+    schedulers.wait(lambda: nodes[0].query("SELECT 1 FROM runs WHERE job = 'later'"))
+
+    after = nodes[0].status()
+    assert after["applied"] - before["applied"] == 2 or after["term"] != before["term"]
+    schedulers.check()
+
+
+def build_in_go(nodes: Nodes) -> Path:
+    """Builds the example in Go. The scene must run under tests/go/with_go."""
+    source = Path(__file__).resolve().parents[3] / "examples/scheduler/go"
+    subprocess.run(["go", "build", "-C", source, "-buildvcs=false", "-o", program := nodes.directory / "scheduler"], check=True)
+    return program
