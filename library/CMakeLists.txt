@@ -1,4 +1,4 @@
-quorate_folder(library LINKS quorate_node quorate_stores PRIVATE quorate_http PkgConfig::JANSSON PkgConfig::XXHASH)
+quorate_folder(library LINKS quorate_node quorate_stores PRIVATE PkgConfig::JANSSON PkgConfig::XXHASH)
 
 # What embedders link, as quorate::quorate: everything above in one library that shows only quorate.h.
 set(public ${PROJECT_BINARY_DIR}/include)
