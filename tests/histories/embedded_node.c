@@ -33,8 +33,8 @@ static void put_value(FILE *out, struct quorate_stmt *s, int column)
         const unsigned char *bytes = quorate_column_text(s, column);
 
         fputc(type == QUORATE_COLUMN_TEXT ? 't' : 'b', out);
-        for (int i = 0; i < quorate_column_bytes(s, column); i++) {
-            fprintf(out, "%02x", bytes[i]);
+        for (int i = 0, n = quorate_column_bytes(s, column); i < 2 * n; i++) {
+            putc_unlocked("0123456789abcdef"[i % 2 == 0 ? bytes[i / 2] >> 4 : bytes[i / 2] & 15], out);
         }
         fputc(' ', out);
     }
