@@ -19,7 +19,6 @@
 
 #include "base/metrics.h"
 #include "cluster/context/replica_config.h"
-#include "cluster/requests/request.h"
 #include "raft_glue/log/log_wipe.h"
 #include "storage/command/touched.h"
 
@@ -118,20 +117,8 @@ struct context *replica_context(struct replica *r);
  * level demands. A COMMAND_SQL_REQUEST whose statements all read counts as a read. */
 void replica_submit(struct replica *r, struct replica_request *request);
 
-/* Reads on threads of the host program bypass replica_submit(). Except for the first, any thread may call
- * these functions, until replica_free() begins. */
-
-/* Decides anew whether such reads may run. Call it before the loop waits for events. */
+/* Decides anew whether the reads of replica_reads.h may run. Call it before the loop waits for events. */
 void replica_permit_reads(struct replica *r);
-/* True if this node may answer from its database. */
-bool replica_may_read(struct replica *r);
-/* True if a read of LEVEL that has begun needs no confirmation: the database is current once it has
- * *RET_INDEX, which is applied. Counts the read. Otherwise, submit a request with only_index. */
-bool replica_is_current(struct replica *r, enum read_level level, uint64_t *ret_index);
-/* As readers_run_for_caller(), with a result that is not older than MIN_INDEX. Returns false after any error;
- * the caller then uses replica_submit(). */
-struct caller_query;
-bool replica_read_on_caller_thread(struct replica *r, struct caller_query *query, uint64_t min_index);
 
 /* As readers_find_tables(); on a reader thread. */
 void replica_read_tables(struct replica *r, const uint8_t *command, size_t n,

@@ -5,6 +5,7 @@
 
 #include <uv.h>
 
+#include "cluster/replica/replica_reads.h"
 #include "node/host/open_reads.h"
 
 /* All fields are private. */

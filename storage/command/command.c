@@ -4,7 +4,6 @@
 #include <xxhash.h>
 
 #include "base/utf8.h"
-#include "storage/command/value_read.h"
 
 enum { FLAGS_AT = 2, KEY_BYTES = 1 + 2 * COMMAND_HASH_BYTES, RIGHTS_TAIL_BYTES = 6 };
 
@@ -47,14 +46,6 @@ void value_put(struct buf *b, const struct value *v)
     } else if ((to = put_typed(b, v->type, sizeof bits)) != NULL) {
         put_le64(to, bits);
     }
-}
-
-struct value value_get(struct cursor *c)
-{
-    struct value v;
-
-    value_read(c, &v);
-    return v;
 }
 
 enum {

@@ -1,6 +1,7 @@
 /* The read lease in a whole cluster: when a leader may use it, and how long its successor waits. */
 #include "cluster/context/lease_setting.h"
 #include "cluster/replica/replica_impl.h"
+#include "cluster/replica/replica_reads.h"
 #include "tests/unit/cluster/streamer.h"
 
 enum { LEASE_MS = 150 };
