@@ -37,6 +37,8 @@ prints() {
 
 # section HEADING: runs its commands, up to the first that fails.
 section() {
-    local commands
-    commands=$(blocks "$1" sh) && eval "${commands//$'\n'/ && }"
+    local text commands command
+    text=$(blocks "$1" sh) || return
+    mapfile -t commands <<<"$text"
+    for command in "${commands[@]}"; do eval "$command" || return; done
 }

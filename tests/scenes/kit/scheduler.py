@@ -75,8 +75,8 @@ class Schedulers:
         at.execute(f"INSERT INTO jobs VALUES ('{name}', {every_ms}, {due})")
         self.jobs[name] = due, every_ms
 
-    def hold_leader(self, name: str) -> str:
-        """Adds a job, and waits until an instance is inside it. Returns its whole name."""
+    def hold_leader(self, name: str) -> tuple[Instance, str]:
+        """Adds a job, and waits until an instance is inside it. Returns that instance, and the whole name of the job."""
         beginning = f"fired {name}".encode()
         name += "." * 4 * self.instances[0].pipe_bytes
         self.add_job(self.nodes[0], name, NEVER_AGAIN_MS)
@@ -86,7 +86,8 @@ class Schedulers:
             return bool(instance.read()) and beginning in instance.printed
 
         self.nodes.wait(lambda: any(map(has_begun, self.instances)))
-        return name
+        assert self.held
+        return self.held, name
 
     def depose(self, fault: str, old: Node, successor_wrote: str) -> None:
         """Waits until another node has made a write that meets the condition SUCCESSOR_WROTE."""
@@ -115,8 +116,7 @@ class Schedulers:
 
     def change_during_a_job(self, fault: str, number: int) -> None:
         """The deposed leader finishes its job after its successor has done the same one, and tries to record it."""
-        job = self.hold_leader(f"slow{number}.")
-        assert (held := self.held)
+        held, job = self.hold_leader(f"slow{number}.")
         failures = held.failures()
         self.depose(fault, held.node, f"job = '{job}'")
         self.forbidden.add((job, held.node.number))
