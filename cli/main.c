@@ -171,9 +171,11 @@ static int run_command(const struct command *c, const struct args *a, struct err
     int rv;
 
     if (c->ask != NULL) {
-        rv = command_client(a, &client, e) == 0 ? command_check_fencing(a, &client->endpoints, e)
-                                                : OUTCOME_USAGE;
-        rv = rv == 0 ? c->ask(a, client, e) : rv;
+        if (command_client(a, &client, e) != 0) {
+            rv = OUTCOME_USAGE;
+        } else if ((rv = command_check_fencing(a, &client->endpoints, e)) == 0) {
+            rv = c->ask(a, client, e);
+        }
         /* If a node refused the whole request, give the error the reason code from the HTTP response. */
         if (rv == Q_IO && e->reason == 0 && client != NULL) {
             error_because(e, client->reason, 0);

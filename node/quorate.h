@@ -720,6 +720,7 @@ int quorate_request(struct quorate *node, const struct quorate_call_options *opt
 const char *quorate_response_header(const struct quorate_response *response, const char *name);
 /* Frees RESPONSE, which may be NULL. A response stays valid after quorate_stop(). */
 void quorate_response_free(struct quorate_response *response);
+
 /* Brings the schema up to date: runs those of the COUNT STEPS that have not run in this cluster, in order.
  * Call it at each start of each instance. A step is SQL without parameters, and runs as one transaction,
  * exactly once, however many instances call together. The table schema_steps records its number (from 1) and

@@ -255,9 +255,6 @@ bool operator_log_explain_exclusion(const struct context *c, struct error *ret_w
         rejoin_is_possible(c)) {
         return false;
     }
-    if (rejoin_is_possible(c) && !c->membership->id_holder.runs) {
-        return false;
-    }
     explain_superseded(c, b, &advice);
     error_set(ret_why, Q_CLOSED, "%s", advice.text + strlen("leader not found: "));
     return true;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "storage/command/statement_error.h"
+#include "storage/command/stream.h"
 
 struct lookup {
     struct list link; /* in the caller's list */
@@ -20,7 +21,7 @@ int leader_term_refuse(const struct context *c, const struct requester *requeste
 {
     assert(leader_term_differs(c, requester));
     error_set(e, Q_CONFLICT,
-              STATEMENT_ERROR_DEPOSED "%" PRIu64 " %s, the term is %" PRIu64 ": this write did nothing",
+              STREAM_DEPOSED_WORDS "%" PRIu64 " %s, the term is %" PRIu64 ": this write did nothing",
               requester->leader_term, requester->leader_term < c->raft->term ? "is over" : "has not begun",
               c->raft->term);
     error_because(e, REASON_DEPOSED, 0);

@@ -10,7 +10,7 @@
 #include "cluster/replica/replica.h"
 #include "http/access/origin.h"
 #include "http/conditions/condition_watch.h"
-#include "http/status/status_version.h"
+#include "http/conditions/status_version.h"
 
 struct accounts;
 struct login;

@@ -50,7 +50,7 @@ static const struct {
     {"not enough args", NULL, REASON_MISSING_PARAMETER},
     {"permission denied", NULL, Q_DENIED},
     {"query timeout", "", Q_TIMEOUT},
-    {STATEMENT_ERROR_DEPOSED, NULL, REASON_DEPOSED},
+    {STREAM_DEPOSED_WORDS, NULL, REASON_DEPOSED},
     {"the transaction was rolled back", NULL, REASON_ROLLED_BACK},
 };
 

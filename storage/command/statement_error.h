@@ -9,9 +9,6 @@
 #include "base/buf.h"
 #include "base/error.h"
 
-/* The first words of each refusal with REASON_DEPOSED. */
-#define STATEMENT_ERROR_DEPOSED "the demanded leader term "
-
 /* Sets E to Q_SQL, WORDS and their reason. A refusal by assert(..., 'conflict', ...) has the reason
  * Q_CONFLICT, and so on. Returns Q_SQL. */
 int statement_error(struct error *e, struct cursor words);

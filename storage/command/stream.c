@@ -3,7 +3,6 @@
 #include <sqlite3.h>
 
 #include "storage/command/instruction_limit.h"
-#include "storage/command/statement_error.h"
 
 /* A node of 0.6.0 may set the two bits above BEGINS_MASK, which are ignored. */
 enum { VERSION_PLAIN = 1, VERSION_WITH_MORE = 2, BEGINS_MASK = 63 };
@@ -97,7 +96,7 @@ const char *stream_failure_text(enum stream_failure failure)
         [STREAM_ROLLED_BACK] = ROLLED_BACK "an earlier statement has failed with ON CONFLICT ROLLBACK or "
                                            "RAISE(ROLLBACK): send ROLLBACK, and begin a new transaction",
         [STREAM_DEPOSED] =
-            STATEMENT_ERROR_DEPOSED "is not the current one, so the transaction was rolled back",
+            STREAM_DEPOSED_WORDS "is not the current one, so the transaction was rolled back",
     };
 #undef ROLLED_BACK
 

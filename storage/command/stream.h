@@ -47,6 +47,9 @@ enum stream_failure : uint8_t {
     STREAM_FAILURES
 };
 
+/* The first words of each refusal with REASON_DEPOSED. */
+#define STREAM_DEPOSED_WORDS "the demanded leader term "
+
 /* PRAGMA transactions: what a plain BEGIN or a SAVEPOINT opens. */
 enum stream_begins {
     STREAM_BEGINS_AS_CLUSTER,

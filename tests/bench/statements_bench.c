@@ -162,7 +162,7 @@ static void wait_until_idle(void)
 
     do {
         before = microseconds(CLOCK_PROCESS_CPUTIME_ID);
-        usleep((useconds_t)interval);
+        nanosleep(&(struct timespec){.tv_nsec = (long)(interval * 1e3)}, NULL);
     } while (microseconds(CLOCK_PROCESS_CPUTIME_ID) - before > interval * idle_share);
 }
 

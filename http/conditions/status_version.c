@@ -1,4 +1,4 @@
-#include "http/status/status_version.h"
+#include "http/conditions/status_version.h"
 
 #include <string.h>
 #include <xxhash.h>

@@ -5,8 +5,8 @@
  * node, does not pass for the current one.
  *
  * Threads: loop only. */
-#ifndef QUORATE_HTTP_STATUS_STATUS_VERSION_H
-#define QUORATE_HTTP_STATUS_STATUS_VERSION_H
+#ifndef QUORATE_HTTP_CONDITIONS_STATUS_VERSION_H
+#define QUORATE_HTTP_CONDITIONS_STATUS_VERSION_H
 
 #include <stdint.h>
 
