@@ -5,6 +5,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/cancel_flag.h"
 #include "base/saturating.h"
 #include "base/stack.h"
 #include "base/text.h"
@@ -41,7 +42,7 @@ const volatile int *call_cancel_flag(const struct call *call)
 
 bool call_is_left(const struct call *call)
 {
-    return __atomic_load_n(call_cancel_flag(call), __ATOMIC_ACQUIRE) != 0;
+    return cancel_flag_is_set(call_cancel_flag(call));
 }
 
 bool call_ends_wait(const struct call *call)

@@ -22,7 +22,7 @@ struct call;
 struct call_queued {
     struct quorate_queue *queue;
     struct list link;
-    const volatile int *cancel; /* the program's flag, or NULL */
+    const volatile int *cancel;    /* the program's flag, or NULL */
     const atomic_bool *is_closing; /* true once the program frees the queue */
     void (*enter)(struct loop_queue_item *);
     void (*ended)(struct call *), (*finish)(struct call *);

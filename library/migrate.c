@@ -3,6 +3,7 @@
  * outcome. */
 #include <string.h>
 
+#include "base/cancel_flag.h"
 #include "library/call_options.h"
 #include "library/library.h"
 #include "library/operation.h"
@@ -18,11 +19,6 @@ struct migration {
     size_t count;
 };
 
-static bool is_cancelled(const struct migration *m)
-{
-    return m->limits.cancel != NULL && __atomic_load_n(m->limits.cancel, __ATOMIC_ACQUIRE) != 0;
-}
-
 /* Runs OP with retries, and fills the zeroed R. Closes the command of OP. If the program has set no timeout,
  * the retries do not end: an instance may start long before a majority does, or wait for another instance's
  * long step. */
@@ -37,7 +33,7 @@ static int run_with_retries(const struct migration *m, struct operation *op, str
         buf_put_bytes(&copy, op->command.data, op->command.len);
         rv = repeat_command(m->node, &m->limits, &copy, op->level, &r->raw, e);
         again = rv != 0 && m->limits.timeout_ms == 0 && error_is_retryable_if_idempotent(e);
-        if (again && is_cancelled(m)) {
+        if (again && cancel_flag_is_set(m->limits.cancel)) {
             rv = rv == Q_UNKNOWN ? rv : submission_explain_cancel(e);
             break;
         }

@@ -20,8 +20,8 @@ struct stream_call {
     struct stream stream; /* the state of the SQL session after the request, as the answer reports it */
     struct stream_reply reply;
     bool has_spilled;
-    bool borrows;      /* true if the caller wants a loan of the transaction that is open afterwards */
-    struct loan *loan; /* a reference to that loan, or NULL */
+    bool borrows;         /* true if the caller wants a loan of the transaction that is open afterwards */
+    struct loan *loan;    /* a reference to that loan, or NULL */
     bool follows_unknown; /* as in struct stream_call_order */
     bool undoes_begin;    /* true once roll_back() has replaced the request */
 };

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cancel_flag.h"
+
 int submission_prepare(struct buf *command, const struct call_limits *limits, struct error *e)
 {
     if (limits->invalid != NULL) {
@@ -29,7 +31,7 @@ static bool is_cancelled(const struct replica_request *request)
 {
     const struct submission *s = CONTAINER_OF(request, struct submission, request);
 
-    return s->cancel != NULL && __atomic_load_n(s->cancel, __ATOMIC_ACQUIRE) != 0;
+    return cancel_flag_is_set(s->cancel);
 }
 
 int submission_explain_cancel(struct error *e)

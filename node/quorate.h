@@ -911,9 +911,9 @@ int quorate_submit_watch(struct quorate_queue *queue, const struct quorate_call_
  * transaction again from its BEGIN. The same applies after a plain BEGIN or a SAVEPOINT has failed to open a
  * transaction; there, repeating that BEGIN or SAVEPOINT also ends the failed state.
  *
- * Each statement of a transaction is a round trip to the leader, and counts with its SQL towards
- * transaction-bytes: 8 MiB are about 70,000 short INSERTs. For a large load, insert many rows with each
- * statement, and commit in parts.
+ * On a follower, each statement of a transaction is a round trip to the leader. Each write counts with its
+ * SQL towards transaction-bytes: 8 MiB are about 70,000 short INSERTs. For a large load, insert many rows
+ * with each statement, and commit in parts.
  *
  * Outside of a transaction, a statement waits for a new leader if necessary, and is applied only once.
  * QUORATE_DB_IOERR with quorate_db_error()->code == QUORATE_UNKNOWN means that the call timed out, and the

@@ -100,7 +100,7 @@ struct replica_config {
     bool (*would_bootstrap)(void *ctx);
     bool is_copy; /* true if the directory was copied, and so may lack votes and entries (copy_check.h) */
     void (*copy_checked)(void *ctx); /* called once, when a copy is known to lack nothing; may be NULL */
-    void (*rejoined)(void *ctx); /* called when replica_id() has changed (rejoin.h); may be NULL */
+    void (*rejoined)(void *ctx);     /* called when replica_id() has changed (rejoin.h); may be NULL */
     void *ctx;
 };
 

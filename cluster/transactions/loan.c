@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "base/cancel_flag.h"
 #include "base/saturating.h"
 
 /* After a larger jump of the clock, the loop must compare it with the majority's again (clocks.h). */
@@ -134,9 +135,7 @@ static bool is_unwanted(void *ctx)
     bool is_late = !(request->is_patient && loan->terms.has_lock) &&
                    env_now_ms(loan->terms.env) >= saturating_add(loan->progress.run_ms, request->timeout_ms);
 
-    loan->is_interrupted =
-        loan->is_interrupted || is_late ||
-        (request->cancel != NULL && __atomic_load_n(request->cancel, __ATOMIC_ACQUIRE) != 0);
+    loan->is_interrupted = loan->is_interrupted || is_late || cancel_flag_is_set(request->cancel);
     return loan->is_interrupted;
 }
 

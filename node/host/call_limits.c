@@ -2,6 +2,8 @@
 
 #include <sys/resource.h>
 
+#include "base/cancel_flag.h"
+
 static thread_local struct call_limits limits;
 
 struct call_limits *call_limits(void)
@@ -11,7 +13,7 @@ struct call_limits *call_limits(void)
 
 bool call_is_cancelled(void)
 {
-    return limits.cancel != NULL && __atomic_load_n(limits.cancel, __ATOMIC_ACQUIRE) != 0;
+    return cancel_flag_is_set(limits.cancel);
 }
 
 bool call_limits_file_size(void)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/cancel_flag.h"
 #include "base/stack.h"
 #include "env/env_thread.h"
 #include "env/thread_state.h"
@@ -34,11 +35,6 @@ struct open_read {
     struct error failed; /* follows ROWS */
 };
 
-static bool is_set(const volatile int *cancel)
-{
-    return cancel != NULL && __atomic_load_n(cancel, __ATOMIC_ACQUIRE) != 0;
-}
-
 static bool is_ending(const struct open_reads *all)
 {
     return atomic_load(&all->end_by_ms) != 0;
@@ -57,7 +53,7 @@ static bool has_left(void *ctx)
 {
     const struct open_read *r = ctx;
 
-    return atomic_load(&r->is_left) || is_set(r->cancel) ||
+    return atomic_load(&r->is_left) || cancel_flag_is_set(r->cancel) ||
            (is_ending(r->all) && clock_ms() >= atomic_load(&r->all->end_by_ms));
 }
 
@@ -88,7 +84,7 @@ static void explain_failure(struct open_read *r)
     if (r->failed.code == Q_TOO_BIG && r->file_failed.code != Q_OK) {
         r->failed = r->file_failed;
         error_wrap(&r->failed, CALLER_FILE_FAILED);
-    } else if (r->failed.code == Q_BUSY && is_set(r->cancel)) {
+    } else if (r->failed.code == Q_BUSY && cancel_flag_is_set(r->cancel)) {
         refuse_cancelled(&r->failed);
     } else if (r->failed.code == Q_BUSY && is_ending(r->all)) {
         error_set(&r->failed, Q_CLOSED, "this node has stopped");
@@ -255,7 +251,8 @@ static int take(struct open_read *r, bool reads, const volatile int *cancel)
         r->needs_thread = true;
         pthread_cond_signal(&all->work);
     }
-    while ((r->state == BUSY || (r->state == IDLE && reads && r->needs_thread)) && !is_set(cancel)) {
+    while ((r->state == BUSY || (r->state == IDLE && reads && r->needs_thread)) &&
+           !cancel_flag_is_set(cancel)) {
         thread_cond_wait_ms(&all->drained, &all->lock, CALL_LOOK_MS);
     }
     if (r->state == ENDED) {

@@ -161,8 +161,9 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(wal_max, "wal-max", OPTION_SIZE, "1G", 1 << 20, INT64_C(1) << 40,                                      \
       "WAL size at which long reads that block its reset are interrupted",                                   \
       "Raise it if `quorate_reads_ended_total` grows. See [long reads](limits.md#long-reads).")              \
-    X(caller_reads, "caller-reads", OPTION_FLAG, "true", 0, 1, "C library: run reads and the statements of transactions on the calling thread", \
-      "Turn it off only if a statement must time out while the disk hangs.")                                      \
+    X(caller_reads, "caller-reads", OPTION_FLAG, "true", 0, 1,                                               \
+      "C library: run reads and the statements of transactions on the calling thread",                       \
+      "Turn it off only if a statement must time out while the disk hangs.")                                 \
     X(adopt_sqlite, "adopt-sqlite", OPTION_FLAG, "false", 0, 1,                                              \
       "accept a database that another version of SQLite has written",                                        \
       "Set it only during an [upgrade](../run/upgrade.md#another-version-of-sqlite).")                       \

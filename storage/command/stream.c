@@ -95,8 +95,7 @@ const char *stream_failure_text(enum stream_failure failure)
             ROLLED_BACK "it ran behind another transaction whose COMMIT has failed: run it again",
         [STREAM_ROLLED_BACK] = ROLLED_BACK "an earlier statement has failed with ON CONFLICT ROLLBACK or "
                                            "RAISE(ROLLBACK): send ROLLBACK, and begin a new transaction",
-        [STREAM_DEPOSED] =
-            STREAM_DEPOSED_WORDS "is not the current one, so the transaction was rolled back",
+        [STREAM_DEPOSED] = STREAM_DEPOSED_WORDS "is not the current one, so the transaction was rolled back",
     };
 #undef ROLLED_BACK
 
