@@ -12,7 +12,7 @@
 static sqlite3 *db;
 static uint64_t entries;
 
-static void bind(sqlite3_stmt *statement, int at, const json_t *value)
+static void bind_json(sqlite3_stmt *statement, int at, const json_t *value)
 {
     if (json_is_string(value)) {
         sqlite3_bind_text64(statement, at, json_string_value(value), json_string_length(value),
@@ -64,7 +64,7 @@ static int run_statement(const json_t *item, json_t *results, struct error *e)
         sqlite3_finalize(statement);
     }
     for (size_t i = 1; rc == SQLITE_OK && json_is_array(item) && i < json_array_size(item); i++) {
-        bind(statement, (int)i, json_array_get(item, i));
+        bind_json(statement, (int)i, json_array_get(item, i));
     }
     while (rc == SQLITE_OK && sqlite3_step(statement) == SQLITE_ROW) {
         json_array_append_new(rows, row_of(statement));
