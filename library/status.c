@@ -219,6 +219,7 @@ int quorate_wait_status(struct quorate *node, uint64_t after, uint64_t timeout_m
 
 int quorate_get_status(struct quorate *node, struct quorate_status **ret_status, struct quorate_error *error)
 {
+    HOLD_NODE_UNTIL_RETURN(node);
     return quorate_wait_status(node, 0, 0, ret_status, error);
 }
 

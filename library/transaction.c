@@ -26,7 +26,7 @@ struct quorate_transaction {
     struct loan *loan;    /* see struct stream_call_order */
     uint64_t leader_term; /* demanded at its begin; 0: any */
     enum quorate_transaction_state state;
-    int sqlite_code; /* SQLite's result code of the last call */
+    int sqlite_code;        /* SQLite's result code of the last call */
     atomic_uint holders;    /* the program, and a queued call until its callback has returned */
     atomic_bool is_pending; /* true from the submission of a queued call until its callback */
     bool lacks_values;      /* true if the last SQL had more parameters than values */

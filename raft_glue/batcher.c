@@ -80,8 +80,8 @@ struct batcher {
     uint64_t pending_index, pending_term; /* of the last entry that the next one can run behind */
     uint64_t unchained_index;
     uint64_t filtered_term; /* in which the queue was last checked for refused commands */
-    uint32_t count_max;  /* of the next batch, after one that was too large as a whole */
-    bool has_taken_back; /* true if commands have returned to the queue since the last poll */
+    uint32_t count_max;     /* of the next batch, after one that was too large as a whole */
+    bool has_taken_back;    /* true if commands have returned to the queue since the last poll */
     struct {
         struct batcher_command command;
         struct buf bytes;

@@ -53,9 +53,9 @@ struct member_fitness {
     bool lags;                 /* true if it applies committed entries late */
     uint64_t preferred_leader; /* the option of another member; 0: none */
     struct candidacy candidacy;
-    bool is_unsafe_guard; /* see cluster/membership/bootstrap_guard.h */
-    bool stops, yields;   /* see cluster/membership/departure.h */
-    bool moves_votes;     /* of another member: false if it runs 0.6.0, which ignores YIELDS */
+    bool is_unsafe_guard;            /* see cluster/membership/bootstrap_guard.h */
+    bool stops, yields;              /* see cluster/membership/departure.h */
+    bool moves_votes;                /* of another member: false if it runs 0.6.0, which ignores YIELDS */
     char zone[REPLICA_ZONE_MAX + 1]; /* the option of another member */
 };
 

@@ -65,7 +65,7 @@ struct replica_change {
      * Q_NOT_FOUND; Q_CONFLICT with the reason and the safe order; Q_BUSY the same for a joining node, which
      * may retry; Q_NO_LEADER, Q_TIMEOUT: nothing was done; Q_UNKNOWN; Q_CLOSED. */
     void (*done)(struct replica_change *, const struct error *failed);
-    uint64_t index;  /* of the entry that made the change; 0: the first member list */
+    uint64_t index; /* of the entry that made the change; 0: the first member list */
     /* The affected member; the new member for an addition or a replacement; 0 for a handover in which the
      * member keeps its role. */
     uint64_t member;

@@ -43,8 +43,8 @@ struct policy_member {
     bool close;       /* true if its log lacks at most the leader's last entries, and it needs no snapshot */
     bool caught_up;   /* true if consensus_catch_up() has finished */
     uint64_t match;
-    bool agrees;    /* true unless its content is known to be wrong */
-    unsigned unfit; /* why it should not lead: enum unfit_reason (cluster/context/fitness.h) */
+    bool agrees;             /* true unless its content is known to be wrong */
+    unsigned unfit;          /* why it should not lead: enum unfit_reason (cluster/context/fitness.h) */
     const char *zone;        /* borrowed; NULL or "": none, or unknown */
     bool is_gone, is_steady; /* see presence.h */
     bool stops, yields;      /* see departure.h */
@@ -110,7 +110,7 @@ struct policy_step {
     enum policy_step_kind kind;
     uint64_t id;
     const char *because; /* of a demotion that no operator has requested: a static word; else NULL */
-    char waits[256]; /* POLICY_NO_STEP: which change waits for what; "" if none does */
+    char waits[256];     /* POLICY_NO_STEP: which change waits for what; "" if none does */
 };
 
 /* For a leader that has committed an entry of its term and has no configuration change under way. */

@@ -19,17 +19,17 @@ struct replica_member {
     bool dials_here;               /* true if its connection to this node is open */
     enum member_role role;         /* in the newest configuration that this node knows */
     enum member_state wanted;
-    uint64_t changed;             /* index of the last change of WANTED or the address; 0: the first list */
-    bool caught_up;               /* on the leader: true if its log lacks only the newest entries */
-    bool disk_full;               /* as the member reported it */
-    bool has_announced;           /* true if it is another member, and PREFERRED_LEADER is known */
-    uint64_t preferred_leader;    /* its option; 0: none */
+    uint64_t changed;          /* index of the last change of WANTED or the address; 0: the first list */
+    bool caught_up;            /* on the leader: true if its log lacks only the newest entries */
+    bool disk_full;            /* as the member reported it */
+    bool has_announced;        /* true if it is another member, and PREFERRED_LEADER is known */
+    uint64_t preferred_leader; /* its option; 0: none */
     char zone[REPLICA_ZONE_MAX + 1]; /* as fitness_zone() */
-    char encryption[16];          /* of the connection to it: see peers_protection() */
-    char proof[16];               /* as above */
-    char refusal[ERROR_TEXT_MAX]; /* as above */
-    uint64_t match;               /* on the leader: the last index that is durable on the member; else 0 */
-    uint64_t last_heard_ms;       /* milliseconds ago; 0 for this node */
+    char encryption[16];             /* of the connection to it: see peers_protection() */
+    char proof[16];                  /* as above */
+    char refusal[ERROR_TEXT_MAX];    /* as above */
+    uint64_t match;                  /* on the leader: the last index that is durable on the member; else 0 */
+    uint64_t last_heard_ms;          /* milliseconds ago; 0 for this node */
 };
 
 /* In a dispute, other members have different content than this node, and no majority shows yet which is

@@ -27,7 +27,7 @@ struct line {
     size_t waiting;       /* bytes of responses that are ready, but not yet passed to the socket */
     uv_stream_t *stream;
     struct http_direct *direct; /* if set, it collects the response, and STREAM has no socket */
-    struct tls_stream *tls; /* encrypts the answers; NULL for plain HTTP */
+    struct tls_stream *tls;     /* encrypts the answers; NULL for plain HTTP */
     struct metric *sent_bytes;
     /* Called when an asynchronous write of an answer has completed, or FAILED. Not called after answer_cut(),
      * nor inside answer_flush(). */

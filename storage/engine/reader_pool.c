@@ -30,7 +30,7 @@ struct reader {
     struct sql sql;
     struct procedures procedures; /* used by SQL */
     struct kv kv;
-    struct cluster_zone zone; /* used by SQL */
+    struct cluster_zone zone;    /* used by SQL */
     struct kept_statements kept; /* used by SQL, in a pool for threads of the program */
     pthread_t last_user;         /* its processor has this connection's memory in its cache */
     struct reader *next_free;

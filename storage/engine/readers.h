@@ -21,8 +21,8 @@ struct readers {
     _Atomic uint64_t schema_bytes; /* of one connection's copy of the schema, as of readers_reclaim() */
 
     /* Private. */
-    _Atomic uint64_t sized_schema;             /* the schema version of SCHEMA_BYTES */
-    struct reader_pool *caller_pool;           /* for reads ON_CALLER_THREAD; NULL together with POOL */
+    _Atomic uint64_t sized_schema;   /* the schema version of SCHEMA_BYTES */
+    struct reader_pool *caller_pool; /* for reads ON_CALLER_THREAD; NULL together with POOL */
     atomic_uint open_queries;
 };
 
