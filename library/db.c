@@ -355,19 +355,25 @@ static int run_or_wait(struct quorate_db *db, const struct steps *steps, enum st
         !stream_work_init(&work, &db->idle, steps, db->limits.wait_ms)) {
         return run_statement(db, steps, kind, ret_reply);
     }
-    for (;;) {
-        if (stream_work_await(&work, db->node, &db->limits, db->index, ret_reply, &e) != 0) {
-            return set_error(db, code_of(&e), &e);
-        }
-        if (ret_reply->outcomes.bytes != NULL) {
-            return check_outcomes(db, ret_reply);
-        }
-        int rv = run_statement(db, steps, kind, ret_reply);
+    for (int rv = 0;;) {
+        struct stream_reply awaited = {.file = NULL};
+        int failed = stream_work_await(&work, db->node, &db->limits, db->index, &awaited, &e);
 
-        if (!stream_work_continues(&work, ret_reply, rv != 0 ? db->error.text : NULL)) {
+        if (failed == Q_NOT_FOUND && work.calls > 0) {
             return rv;
         }
         stream_reply_close(ret_reply);
+        if (failed != 0) {
+            return set_error(db, code_of(&e), &e);
+        }
+        if (awaited.outcomes.bytes != NULL) {
+            *ret_reply = awaited;
+            return check_outcomes(db, ret_reply);
+        }
+        rv = run_statement(db, steps, kind, ret_reply);
+        if (!stream_work_continues(&work, ret_reply, rv != 0 ? db->error.text : NULL)) {
+            return rv;
+        }
     }
 }
 

@@ -243,6 +243,11 @@ static void on_answered(struct submission *s)
     } else {
         found = has_rows(&s->result, &failed);
     }
+    if (c->work->yields && wait->step == WORK_ASK && work_wait_lacks_companion(wait, &failed)) {
+        error_set(&c->call.error, Q_NOT_FOUND, "the procedure has no companion");
+        end_call(c);
+        return;
+    }
     work_wait_next(wait, &failed, found);
     run_step(c);
 }
@@ -346,6 +351,7 @@ static int plan_work(struct operation_call *c, const struct operation *op, struc
                                                   .woken = on_woken},
                                       .has_cancel_flag = limits->cancel != NULL,
                                       .poll.reached = on_poll};
+    c->work->wait.has_companion = work_wait_has_built_in_companion((const char *)name.p, cursor_left(&name));
     list_init(&c->work->poll.link);
     return 0;
 }
@@ -413,7 +419,7 @@ int operation_call_await(struct quorate *node, struct buf *command, unsigned cal
     struct operation_call *c = CONTAINER_OF(call, struct operation_call, call);
 
     assert(c->work != NULL);
-    c->work->yields = true;
+    c->work->yields = c->work->wait.has_companion = true;
     c->work->calls = calls;
     c->submission.result.index = index;
     if ((rv = call_wait(call, e)) == 0) {

@@ -30,7 +30,8 @@ bool stream_work_init(struct stream_work *w, struct stream_idle *idle, const str
                       uint64_t wait_ms);
 /* Returns when a real call is worth making, and leaves the zeroed RET_REPLY alone; or with the final outcome
  * of the statement in RET_REPLY. INDEX is the log index that the connection has seen. Errors: those of
- * call_wait(); Q_NO_LEADER; Q_BUSY if too many calls wait. */
+ * call_wait(); Q_NO_LEADER; Q_BUSY if too many calls wait; Q_NOT_FOUND if the procedure cannot wait, so that
+ * the outcome of its last real call is final. */
 [[nodiscard]] int stream_work_await(const struct stream_work *w, struct quorate *node,
                                     const struct call_limits *limits, uint64_t index,
                                     struct stream_reply *ret_reply, struct error *e);

@@ -1,7 +1,11 @@
 #include "stores/work_wait.h"
 
 #include <assert.h>
+#include <stdio.h>
+#include <string.h>
 
+#include "storage/stores/procedures.h"
+#include "storage/stores/stores.h"
 #include "stores/call_sql.h"
 
 /* The pause after a call has found no work, although the companion had reported some. */
@@ -15,6 +19,15 @@ bool work_wait_can_idle(const char *name, size_t n)
     const struct cursor text = cursor_of(name, n);
 
     return cursor_is(&text, "queue.take") || cursor_is(&text, "log.take") || cursor_is(&text, "task.claim");
+}
+
+bool work_wait_has_built_in_companion(const char *name, size_t n)
+{
+    char companion[PROCEDURES_NAME_MAX + sizeof ".ready"];
+    struct stores_procedure found;
+
+    snprintf(companion, sizeof companion, "%.*s.ready", (int)n, name);
+    return stores_find(companion, strlen(companion), &found);
 }
 
 void work_wait_read_ready(struct work_wait *w, const uint8_t *result, size_t n, struct error *failed)
@@ -41,7 +54,12 @@ static bool has_time_left(const struct work_wait *w)
 
 void work_wait_begin(struct work_wait *w)
 {
-    w->step = w->idle_hash != 0 && waiting_is_idle(w->all, w->idle_hash) ? WORK_CONFIRM : WORK_CALL;
+    w->checks_companion = !w->has_companion && has_time_left(w);
+    if (w->checks_companion) {
+        w->step = WORK_ASK;
+    } else {
+        w->step = w->idle_hash != 0 && waiting_is_idle(w->all, w->idle_hash) ? WORK_CONFIRM : WORK_CALL;
+    }
 }
 
 void work_wait_wake(struct work_wait *w)
@@ -83,10 +101,30 @@ static enum work_step after_procedure(struct work_wait *w, const struct error *f
     return w->was_promised ? sleep_for(w, PAUSE_MS) : WORK_ASK;
 }
 
+bool work_wait_lacks_companion(const struct work_wait *w, const struct error *failed)
+{
+    const struct call_refusal *refusal = call_sql_refusal(failed);
+
+    return work_wait_asks(w) && refusal != NULL && refusal->code == Q_NOT_FOUND;
+}
+
+/* This node may not have applied the companion's creation yet, so only a linearizable read shows its lack. */
+static enum work_step after_check(struct work_wait *w, const struct error *failed)
+{
+    if (work_wait_lacks_companion(w, failed)) {
+        return w->step == WORK_ASK ? WORK_CONFIRM : WORK_RESPOND;
+    }
+    w->checks_companion = false;
+    return WORK_CALL;
+}
+
 static enum work_step after_companion(struct work_wait *w, const struct error *failed)
 {
     uint64_t wall_ms = env_wall_ms(waiting_env(w->all));
 
+    if (w->checks_companion) {
+        return after_check(w, failed);
+    }
     if (w->step == WORK_CONFIRM) {
         return failed->code != Q_OK || w->ready_ms <= wall_ms ? WORK_CALL : WORK_DRY_RUN;
     }

@@ -16,6 +16,9 @@
  * empty calls have no effect that a client relies on, and not with an idempotency key, whose stored result
  * only a CALL finds.
  *
+ * A call that would wait for a companion that is not built in first checks that it exists, with ASK. So a
+ * call that cannot wait is refused before its procedure has written anything.
+ *
  * Threads: loop only, unless a function says otherwise. */
 #ifndef QUORATE_STORES_WORK_WAIT_H
 #define QUORATE_STORES_WORK_WAIT_H
@@ -40,16 +43,20 @@ struct work_wait {
     uint64_t until_us; /* the call waits for work until then, in env_now_us() time; 0: not at all */
     /* A hash of the procedure and its arguments, if the call may do without a log entry; otherwise 0. */
     uint64_t idle_hash;
+    bool has_companion; /* true if that is known, or if the owner deals with a missing one */
 
     enum work_step step;
     uint64_t due_us; /* for WORK_SLEEP, as in struct waiting_request */
     /* Private. */
     uint64_t ready_ms; /* the companion's result, in Unix time; UINT64_MAX: none */
+    bool checks_companion; /* true until the companion is known to exist */
     bool was_promised; /* true if the companion has reported work for the running call */
 };
 
 /* True if the N bytes of NAME name a procedure whose empty calls need no log entry. Any thread. */
 bool work_wait_can_idle(const char *name, size_t n);
+/* True if the N bytes of NAME name a built-in procedure that has a companion. Any thread. */
+bool work_wait_has_built_in_companion(const char *name, size_t n);
 /* True if the step calls the companion. Any thread. */
 static inline bool work_wait_asks(const struct work_wait *w)
 {
@@ -57,6 +64,9 @@ static inline bool work_wait_asks(const struct work_wait *w)
 }
 /* Reads the N bytes of the companion's RESULT. Sets FAILED if its statement has failed. Any thread. */
 void work_wait_read_ready(struct work_wait *w, const uint8_t *result, size_t n, struct error *failed);
+
+/* True if the step has FAILED because there is no companion. */
+bool work_wait_lacks_companion(const struct work_wait *w, const struct error *failed);
 
 /* These choose the step: the first one, and the one after WORK_SLEEP. */
 void work_wait_begin(struct work_wait *w);

@@ -300,6 +300,8 @@ static void call_api_begin(struct call_exchange *c)
     struct http_request *r = c->x.http;
 
     c->wait.all = c->x.api->waiting;
+    c->wait.has_companion =
+        c->wait.until_us != 0 && work_wait_has_built_in_companion(c->name, strlen(c->name));
     if (work_wait_can_idle(c->name, strlen(c->name)) && http_header(r, "Idempotency-Key") == NULL &&
         !params_dry_run(r)) {
         size_t n;
