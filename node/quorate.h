@@ -634,8 +634,9 @@ struct quorate_call_options {
      * announces. The call ends with the first result that has rows; at the end of the wait with no rows, or
      * with QUORATE_CONFLICT. The timeout applies to each attempt, and not to the wait. QUORATE_NO_LEADER ends
      * a wait on a node that has lost its leader. It is for quorate_call_with(), quorate_submit_call(), and
-     * SQL that is one CALL; other SQL, keys and transactions refuse it with QUORATE_INVALID. A connection
-     * applies it to each CALL outside of a transaction, and ignores it otherwise. */
+     * SQL that is one CALL; other SQL, keys and transactions refuse it with QUORATE_INVALID. A procedure
+     * without NAME.ready does not run: QUORATE_NOT_FOUND. A connection applies the wait to each CALL that can
+     * wait, outside of a transaction, and ignores it otherwise. */
     uint64_t wait_ms;
     /* Fencing: the write commits in this leader term, or not at all. Pass the term of a status in which this
      * node leads. In any other term the call fails with QUORATE_CONFLICT (QUORATE_DEPOSED), and a retry does
@@ -1085,7 +1086,7 @@ int quorate_bind_blob(struct quorate_stmt *stmt, int index, const void *bytes, i
 int quorate_clear_bindings(struct quorate_stmt *stmt);
 int quorate_bind_parameter_count(struct quorate_stmt *stmt);
 /* These convert between the name and the index of an SQL parameter, and return 0 or NULL if there is no such
- * named parameter. A name includes its prefix, as in ":id". Parameters of a CALL have no names. */
+ * named parameter. A name includes its prefix, as in ":id". */
 int quorate_bind_parameter_index(struct quorate_stmt *stmt, const char *name);
 const char *quorate_bind_parameter_name(struct quorate_stmt *stmt, int index);
 

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/shorten.h"
 #include "storage/command/follow_rights.h"
@@ -328,6 +329,24 @@ static void put_column(struct buf *items, const char *name)
     buf_put_blob(items, "", 0);
 }
 
+static void put_parameters(struct buf *items, struct cursor sql, size_t count)
+{
+    struct cursor *names = calloc(count + 1, sizeof *names);
+
+    if (names == NULL) {
+        items->failed = Q_NOMEM;
+        return;
+    }
+    sql_values_names(sql, names, count);
+    result_put_rows(items, (uint32_t)count);
+    for (size_t i = 0; i < count; i++) {
+        buf_put_blob(items, names[i].p, cursor_left(&names[i]));
+        buf_put_blob(items, "", 0);
+    }
+    buf_put_u8(items, 0);
+    free(names);
+}
+
 /* Describes a step that SQLite does not compile. The columns of a CALL are not known before it runs. */
 static void describe(struct stream_run *run, const struct step *step)
 {
@@ -345,11 +364,7 @@ static void describe(struct stream_run *run, const struct step *step)
         put_column(&items, setting.name);
     }
     buf_put_u8(&items, 0);
-    result_put_rows(&items, (uint32_t)parameters);
-    for (size_t i = 0; i < parameters; i++) {
-        put_column(&items, "");
-    }
-    buf_put_u8(&items, 0);
+    put_parameters(&items, *sql, parameters);
     succeed_with(run, &items);
 }
 

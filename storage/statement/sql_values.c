@@ -44,7 +44,8 @@ static bool is_known(const struct parameters *p, struct cursor name)
     return false;
 }
 
-static void number_parameter(struct parameters *p, struct cursor name)
+/* Returns the number that NAME gets; 0 if it repeats an earlier name. */
+static size_t number_parameter(struct parameters *p, struct cursor name)
 {
     size_t number = 0;
 
@@ -54,9 +55,24 @@ static void number_parameter(struct parameters *p, struct cursor name)
     if (number > 0) {
         p->last = number > p->last ? number : p->last;
     } else if (*name.p == '?' || !is_known(p, name)) {
-        p->last++;
+        number = ++p->last;
         if (*name.p != '?' && p->names < SQL_VALUES_NAMES_MAX) {
             p->name[p->names++] = name;
+        }
+    }
+    return number;
+}
+
+void sql_values_names(struct cursor statement, struct cursor *names, size_t count)
+{
+    struct parameters p; /* large, so not zeroed */
+
+    p.names = p.last = 0;
+    for (struct sql_parameter next; sql_values_next_parameter(&statement, &next);) {
+        size_t number = number_parameter(&p, next.name);
+
+        if (number > 0 && number <= count && cursor_left(&next.name) > 1 && names[number - 1].p == NULL) {
+            names[number - 1] = next.name;
         }
     }
 }

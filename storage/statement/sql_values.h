@@ -16,6 +16,9 @@ bool sql_values_next_parameter(struct cursor *sql, struct sql_parameter *ret_par
  * count each time. */
 enum { SQL_VALUES_NAMES_MAX = 1000 };
 size_t sql_values_count(const char *sql, size_t n);
+/* Fills the COUNT zeroed NAMES as sqlite3_bind_parameter_name() would for one STATEMENT. They are borrowed.
+ */
+void sql_values_names(struct cursor statement, struct cursor *names, size_t count);
 /* True if the N bytes of SQL have a parameter such as $name('), after which a frozen check would miss words.
  */
 bool sql_values_has_hiding_parameter(const char *sql, size_t n);

@@ -377,6 +377,68 @@ LOOP_TEST(a_connection_waits_for_work_and_writes_nothing_while_it_is_idle)
     quorate_db_close(db);
 }
 
+static void deploy_without_companion(struct embedded *n)
+{
+    embedded_execute(n, "CREATE TABLE paid (x); CREATE TABLE alerts (x);"
+                        "CALL job.deploy('pay', 'INSERT INTO paid VALUES (1); SELECT * FROM alerts')");
+}
+
+static size_t count_payments(struct embedded *n)
+{
+    struct quorate_result *result;
+
+    assert_int_equal(
+        quorate_query(n->node, QUORATE_LINEARIZABLE, "SELECT x FROM paid", NULL, 0, &result, NULL), 0);
+    size_t rows = quorate_result_rows(result);
+    quorate_result_free(result);
+    return rows;
+}
+
+LOOP_TEST(a_wait_for_a_procedure_without_a_companion_is_refused_before_it_writes)
+{
+    struct quorate_error error;
+    deploy_without_companion(n);
+
+    assert_int_equal(quorate_call_with(n->node, &waits, "pay", NULL, NULL, &error), QUORATE_NOT_FOUND);
+
+    assert_says(error.text, "pay.ready");
+    assert_int_equal(count_payments(n), 0);
+}
+
+LOOP_TEST(a_connection_that_waits_gets_the_own_outcome_of_a_procedure_without_a_companion)
+{
+    struct quorate_db *db;
+    deploy_without_companion(n);
+    embedded_execute(n, "CALL queue.put('mail', 1)");
+    quorate_db_open(n->node, &db);
+    quorate_db_options(db, &waits);
+
+    assert_int_equal(quorate_exec(db, "CALL pay()", NULL, NULL, NULL), QUORATE_DB_OK);
+    assert_int_equal(quorate_exec(db, "CALL queue.ack((SELECT id FROM queue_messages), 5)", NULL, NULL, NULL),
+                     QUORATE_DB_ERROR);
+
+    assert_says(quorate_errmsg(db), "conflict");
+    assert_int_equal(count_payments(n), 1);
+    quorate_db_close(db);
+}
+
+LOOP_TEST(the_parameters_of_a_call_have_the_names_that_sqlite_would_give_them)
+{
+    struct quorate_stmt *stmt;
+    struct quorate_db *db;
+    quorate_db_open(n->node, &db);
+
+    assert_int_equal(quorate_prepare(db, "CALL queue.put($2, $1 || $2, ?, :delay)", -1, &stmt, NULL), 0);
+
+    assert_int_equal(quorate_bind_parameter_count(stmt), 4);
+    assert_string_equal(quorate_bind_parameter_name(stmt, 1), "$2");
+    assert_string_equal(quorate_bind_parameter_name(stmt, 2), "$1");
+    assert_null(quorate_bind_parameter_name(stmt, 3));
+    assert_int_equal(quorate_bind_parameter_index(stmt, ":delay"), 4);
+    quorate_finalize(stmt);
+    quorate_db_close(db);
+}
+
 LOOP_TEST(a_cancelled_call_of_a_procedure_that_writes_has_an_unknown_outcome)
 {
     embedded_execute(n, "CALL queue.put('mail', 1)");
