@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
 #include "storage/command/abilities.h"
 
@@ -131,6 +132,28 @@ void rejoin_tick(struct rejoin *r)
     } else if (env_now_ms(c->env) >= r->ask_at_ms) {
         ask_next(r);
     }
+}
+
+bool rejoin_awaits_vote(const struct context *c)
+{
+    const struct member *self = members_find_active(c->members, c->id);
+    unsigned voters = 0;
+
+    if (!c->config->rejoins || self == NULL || (self->state != MEMBER_AUTO && self->state != MEMBER_VOTER) ||
+        consensus_is_voter(c->consensus, c->id) || fitness_of(c->fitness, c->id) != 0) {
+        return false;
+    }
+    for (unsigned i = 0; i < members_count(c->members); i++) {
+        const struct member *m = members_at(c->members, i);
+
+        if (m->state != MEMBER_LEAVING && consensus_is_voter(c->consensus, m->id)) {
+            if (!peers_connected(c->peers, m->id)) {
+                return false; /* nobody gets a vote while a voter is silent */
+            }
+            voters++;
+        }
+    }
+    return voters > 1 && voters < c->config->voters;
 }
 
 void rejoin_close(struct rejoin *r)

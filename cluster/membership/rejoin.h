@@ -37,6 +37,10 @@ static inline bool rejoin_is_possible(const struct context *c)
     return c->config->rejoins && c->admission->bootstrap.waits;
 }
 
+/* True if the cluster is about to give this node a vote that it lacks. The node is not ready before, because
+ * an operator would then replace the next disk, while the cluster still needs it for a majority. */
+bool rejoin_awaits_vote(const struct context *c);
+
 void rejoin_tick(struct rejoin *r); /* about every 50 ms, also during a stop */
 static inline bool rejoin_idle(const struct rejoin *r)
 {

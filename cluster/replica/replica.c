@@ -336,10 +336,16 @@ static bool needs_all_peers(void *ctx)
 
 static void on_peer_met(void *ctx, uint64_t id, const struct meta_peer *reported)
 {
+    const struct context *c = &replica_of(ctx)->context;
     struct meta_peer peer = *reported;
 
+    /* A later member may never have heard of this node's id, so its silence about a lost disk proves nothing.
+     */
+    if (rejoin_is_possible(c) && !bootstrap_is_initial(&c->admission->bootstrap, id)) {
+        return;
+    }
     peer.id = id;
-    admission_record_peer(replica_of(ctx)->context.admission, &peer);
+    admission_record_peer(c->admission, &peer);
 }
 
 static void save_peer_state(struct replica *r)

@@ -160,7 +160,7 @@ void replica_status(struct replica *r, struct replica_status *ret_status)
     s->ready = s->leader != 0 && s->behind == NULL && at->term == s->term && !r->fence.raised &&
                !r->divergence.suspect && !r->context.stopping && !s->disk_hangs && !s->lacks_memory &&
                !command_version_is_too_old(&r->context) && (s->stuck.index == 0 || s->stuck.may_end) &&
-               strcmp(s->snapshot_transfer.role, "target") != 0;
+               strcmp(s->snapshot_transfer.role, "target") != 0 && !rejoin_awaits_vote(&r->context);
     s->term_changes = r->role_log.term_changes;
     s->leader_changes = r->role_log.leader_changes;
     s->fenced = r->fence.raised;

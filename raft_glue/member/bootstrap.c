@@ -38,6 +38,11 @@ static struct bootstrap_member *bootstrap_find(struct bootstrap *b, uint64_t id)
     return NULL;
 }
 
+bool bootstrap_is_initial(struct bootstrap *b, uint64_t id)
+{
+    return bootstrap_find(b, id) != NULL;
+}
+
 void bootstrap_connected(struct bootstrap *b, uint64_t id, bool is_new, bool superseded)
 {
     struct bootstrap_member *member = bootstrap_find(b, id);

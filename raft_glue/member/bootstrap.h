@@ -36,6 +36,8 @@ struct bootstrap {
 void bootstrap_begin(struct bootstrap *b, const struct raft_configuration *members, uint64_t self);
 /* True if the node must keep waiting. */
 bool bootstrap_poll(struct bootstrap *b);
+/* True if ID is one of the other members of the first configuration. */
+bool bootstrap_is_initial(struct bootstrap *b, uint64_t id);
 /* Records that member ID is connected, and whether it is new. */
 void bootstrap_connected(struct bootstrap *b, uint64_t id, bool is_new, bool superseded);
 /* Records that member BY remembers another directory of this node, which is therefore superseded. */

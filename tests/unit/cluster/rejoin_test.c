@@ -1,5 +1,6 @@
 /* The option lost-disk = rejoin, on a whole cluster. The simulator has the usual cases (unattended.h). */
 #include "cluster/replica/replica_status.h"
+#include "cluster/transport/transport.h"
 #include "tests/unit/cluster/newcomers.h"
 
 static void (*tune_newcomer)(struct group_node *, struct replica_config *);
@@ -45,6 +46,33 @@ NEWCOMERS_TEST(each_member_can_lose_its_disk_again_and_again)
     lose_disk(1);
     expect_members("6V 7V 8V");
     assert_int_equal(expect_all_keys(), 1);
+}
+
+NEWCOMERS_TEST(the_next_disk_may_be_replaced_as_soon_as_a_rejoined_node_is_ready)
+{
+    start();
+    for (unsigned number = 3; number >= 1; number--) {
+        lose_disk(number);
+        for (unsigned ms = 0; !status_of(machine(number)).ready; ms++) {
+            assert_true(ms < 60000);
+            cluster_run_ms(1);
+        }
+    }
+    expect_members("4V 5V 6V");
+    assert_int_equal(expect_all_keys(), 1);
+}
+
+NEWCOMERS_TEST(a_later_member_that_does_not_know_the_old_id_does_not_end_a_rejoin)
+{
+    start();
+    machine_kill(machine(2));
+    lose_disk(1);
+    const struct peers_self *self = &replica_context(machine(1)->replica)->peers->self;
+
+    self->met(self->ctx, 7, &(struct meta_peer){.incarnation = 7, .durable_index = 100});
+    cluster_run_ms(100);
+
+    assert_true(rejoin_is_possible(replica_context(machine(1)->replica)));
 }
 
 NEWCOMERS_TEST(two_lost_disks_of_three_begin_no_cluster)
