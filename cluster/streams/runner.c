@@ -321,13 +321,12 @@ static void on_answer(struct replica_request *request, const struct replica_answ
     } else if (answer->replay != REPLAY_NONE) {
         attempt_conflict(a, answer->replay, &e);
         runner_finish(r, &e);
-    } else if (e.reason == REASON_DEPOSED) {
-        take_refusal(r, &e); /* its key was looked up, so no earlier try was done */
     } else if (r->unknown && e.code == Q_SQL && attempt_may_skip(a)) {
         a->may_have_written = true;
         r->unknown = false;
         take_refusal(r, &e); /* it takes the write's key, and so finds out whether the first try was done */
-    } else if (r->unknown || !is_step_error(r, e.code)) {
+    } else if (e.reason != REASON_DEPOSED && (r->unknown || !is_step_error(r, e.code))) {
+        /* The key of a deposed write was looked up, so no earlier try of that was done. */
         a->may_have_written = a->may_have_written || r->unknown;
         runner_finish(r, &e);
     } else {

@@ -12,14 +12,11 @@
 enum { NODES_MAX = 3, READY_MS = 30000, TEXT_MAX = 100 };
 
 /* The functions that both libraries have, and those that start nodes. */
-#define SHARED(X)                                                                                            \
-    X(prepare)                                                                                               \
-    X(exec)                                                                                                  \
-    X(errmsg)                                                                                                \
-    X(step) X(reset) X(bind_int64) X(bind_text) X(bind_double) X(column_int64) X(column_text)                \
-        X(column_double)
-#define OF_NODES(X)                                                                                          \
-    X(options_new) X(options_set) X(options_on_log) X(start) X(wait_ready) X(get_status) X(db_open)
+// clang-format off
+#define SHARED(X) X(prepare) X(exec) X(errmsg) X(step) X(reset) X(bind_int64) X(bind_text) X(bind_double) \
+    X(column_int64) X(column_text) X(column_double)
+#define OF_NODES(X) X(options_new) X(options_set) X(options_on_log) X(start) X(wait_ready) X(get_status) X(db_open)
+// clang-format on
 #define DECLARE(name) typeof(quorate_##name) *name;
 #define LOAD(name)    *(void **)&call.name = load(library, #name);
 
