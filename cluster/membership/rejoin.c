@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
 #include "storage/command/abilities.h"
 
@@ -134,26 +133,14 @@ void rejoin_tick(struct rejoin *r)
     }
 }
 
+/* More voters than two survive the next lost disk. Only the Raft configuration is current while the node
+ * catches up. */
 bool rejoin_awaits_vote(const struct context *c)
 {
     const struct member *self = members_find_active(c->members, c->id);
-    unsigned voters = 0;
 
-    if (!c->config->rejoins || self == NULL || (self->state != MEMBER_AUTO && self->state != MEMBER_VOTER) ||
-        consensus_is_voter(c->consensus, c->id) || fitness_of(c->fitness, c->id) != 0) {
-        return false;
-    }
-    for (unsigned i = 0; i < members_count(c->members); i++) {
-        const struct member *m = members_at(c->members, i);
-
-        if (m->state != MEMBER_LEAVING && consensus_is_voter(c->consensus, m->id)) {
-            if (!peers_connected(c->peers, m->id)) {
-                return false; /* nobody gets a vote while a voter is silent */
-            }
-            voters++;
-        }
-    }
-    return voters > 1 && voters < c->config->voters;
+    return c->config->rejoins && consensus_other_voters(c->consensus) == 2 && c->config->voters > 2 &&
+           !consensus_is_voter(c->consensus, c->id) && (self == NULL || self->state != MEMBER_STANDBY);
 }
 
 void rejoin_close(struct rejoin *r)

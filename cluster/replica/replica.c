@@ -299,17 +299,6 @@ uint64_t replica_spare_bytes(void *ctx)
 }
 
 /* Returns the number of voters other than this node. */
-static unsigned other_voters(struct replica *r)
-{
-    struct consensus_member all[PEERS_MAX];
-    unsigned n = consensus_members(r->context.consensus, all, PEERS_MAX), others = 0;
-
-    for (unsigned i = 0; i < n; i++) {
-        others += all[i].role == CONSENSUS_VOTER && all[i].id != r->config.id;
-    }
-    return others;
-}
-
 /* ---- callbacks of the peer connections ---- */
 
 static int on_peer_admit(void *ctx, uint64_t id, uint64_t incarnation, struct error *e)
@@ -625,7 +614,8 @@ static void close_peers(struct replica *r)
 static void continue_stop(struct replica *r)
 {
     bool is_late = env_now_ms(r->config.env) >= r->stop_deadline_ms;
-    bool awaits_transfer = r->context.raft->role == CONSENSUS_LEADER && other_voters(r) > 0;
+    bool awaits_transfer =
+        r->context.raft->role == CONSENSUS_LEADER && consensus_other_voters(r->context.consensus) > 0;
 
     assert(r->context.stopping);
     if (r->peers_closing) {
@@ -683,7 +673,8 @@ void replica_stop(struct replica *r, void (*stopped)(void *ctx))
     refuse_new_work(r);
     /* This SQLite applies the committed entries, because the node may restart with another version. */
     applier_need(r->context.applier, r->context.raft->commit);
-    if (r->context.raft->leads && other_voters(r) > 0 && membership_transfer(&r->membership, 0, &e) != 0) {
+    if (r->context.raft->leads && consensus_other_voters(r->context.consensus) > 0 &&
+        membership_transfer(&r->membership, 0, &e) != 0) {
         replica_log(r, "transfer_failed error=\"%s\"", e.text);
     }
     env_timer_start(r->config.env, r->tick, 0); /* the timer is not running if the start failed */

@@ -1022,6 +1022,13 @@ bool consensus_is_voter(const struct consensus *c, uint64_t id)
     return c->driver != NULL && configuration_is_voter(driver_configuration(c->driver), id);
 }
 
+unsigned consensus_other_voters(const struct consensus *c)
+{
+    unsigned voters = c->driver != NULL ? configuration_voters(driver_configuration(c->driver)) : 0;
+
+    return voters - consensus_is_voter(c, c->config.id);
+}
+
 static uint64_t match_of(const struct consensus *c, uint64_t id)
 {
     return id == c->config.id ? log_durable(c->files.log) : driver_match(c->driver, id);

@@ -132,6 +132,8 @@ struct consensus_member {
 /* The newest configuration, committed or not: at most MAX of its members; returns how many. */
 unsigned consensus_members(const struct consensus *c, struct consensus_member *ret_members, unsigned max);
 bool consensus_is_voter(const struct consensus *c, uint64_t id);
+/* The number of its voters other than this member. */
+unsigned consensus_other_voters(const struct consensus *c);
 /* On the leader: begins the change. It is done when the status is settled again and consensus_members()
  * shows it. Errors (nothing done): Q_NOT_LEADER; Q_BUSY (not settled); Q_NOT_FOUND; Q_CONFLICT (nothing would
  * change); Q_INVALID (it would leave no voter, or a sole one that is not this leader); Q_TOO_BIG; Q_NOMEM. */

@@ -51,14 +51,16 @@ NEWCOMERS_TEST(each_member_can_lose_its_disk_again_and_again)
 NEWCOMERS_TEST(the_next_disk_may_be_replaced_as_soon_as_a_rejoined_node_is_ready)
 {
     start();
-    for (unsigned number = 3; number >= 1; number--) {
+    for (unsigned turn = 0; turn < 6; turn++) {
+        unsigned number = 3 - turn % 3;
+
         lose_disk(number);
         for (unsigned ms = 0; !status_of(machine(number)).ready; ms++) {
             assert_true(ms < 60000);
             cluster_run_ms(1);
         }
     }
-    expect_members("4V 5V 6V");
+    expect_members("7V 8V 9V");
     assert_int_equal(expect_all_keys(), 1);
 }
 
