@@ -23,6 +23,14 @@ link_crypt() {
         -Wl,--version-script=<(echo 'XCRYPT_2.0 { global: crypt_r; local: *; };') <<<'void arc4random_buf(void) { __builtin_trap(); }'
 }
 
+# link_expat FILE: Debian's static Expat as a shared library. Its shared one takes the salt of its hash tables from that function, too.
+link_expat() {
+    target_cc -shared -fPIC -s -o "$1" -x c - -x none -Wl,--whole-archive -l:libexpat.a -Wl,--no-whole-archive \
+        -Wl,-Bsymbolic,-z,defs,-z,relro,-z,now,-soname,"${1##*/}" -Wl,--version-script=<(echo '{ global: XML_*; local: *; };') <<<'
+        #include <unistd.h>
+        void arc4random_buf(void *bytes, size_t n) { if (getentropy(bytes, n) != 0) __builtin_trap(); }'
+}
+
 # needed_by FILE...: the names of the libraries that these files load directly, except those of glibc.
 needed_by() { patchelf --print-needed "$@" | awk '!/^(ld-linux.*|lib(c|m|resolv|dl|pthread|rt|util)\.so\.[0-9]+)$/'; }
 
@@ -34,7 +42,11 @@ bundle_library() {
     file=${SYSROOT:-}/usr/lib/$(multiarch)/$2
     [ -e "$file" ] || { echo "the archive needs $2, and there is no $file" >&2 && return 1; }
     package=$(owner "$file")
-    if [ "$2" = libcrypt.so.1 ]; then link_crypt "$copy"; else cp "$file" "$copy"; fi
+    case $2 in
+    libcrypt.so.1) link_crypt "$copy" ;;
+    libexpat.so.1) link_expat "$copy" ;;
+    *) cp "$file" "$copy" ;;
+    esac
     cp "${SYSROOT:-}/usr/share/doc/$package/copyright" "$1/share/licences/$package"
     dpkg-query -W -f="${copy##*/}"' ${Package} ${source:Package} ${source:Version}\n' "$package:${DEB_HOST_ARCH:-$(dpkg --print-architecture)}" >>"$1/share/licences/LIST"
     needed=$(needed_by "$copy")
