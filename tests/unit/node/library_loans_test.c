@@ -29,6 +29,7 @@ static void start(struct embedded *n, const char *option, const char *value)
     embedded_set(n, option, value);
     embedded_start(n);
     embedded_execute(n, TABLE);
+    embedded_forget(n);
 }
 
 #define TEST_WITH(name, option, value)                                                                       \
