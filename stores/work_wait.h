@@ -48,9 +48,9 @@ struct work_wait {
     enum work_step step;
     uint64_t due_us; /* for WORK_SLEEP, as in struct waiting_request */
     /* Private. */
-    uint64_t ready_ms; /* the companion's result, in Unix time; UINT64_MAX: none */
+    uint64_t ready_ms;     /* the companion's result, in Unix time; UINT64_MAX: none */
     bool checks_companion; /* true until the companion is known to exist */
-    bool was_promised; /* true if the companion has reported work for the running call */
+    bool was_promised;     /* true if the companion has reported work for the running call */
 };
 
 /* True if the N bytes of NAME name a procedure whose empty calls need no log entry. Any thread. */
