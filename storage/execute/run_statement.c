@@ -232,7 +232,7 @@ static int step_on(struct run *run, sqlite3_stmt *statement, int rc, bool rows, 
         if (rows && !put_row(b, statement)) {
             return error_set(e, Q_NOMEM, "out of memory for a row");
         }
-        /* A statement that was told to stop must go on to its failure: this row may be wrong. */
+        /* An interrupted statement does not stay open: this row may be wrong, and the next step fails. */
         if (s->batch_bytes > 0 && b->len >= s->batch_bytes && !sql_must_stop(s)) {
             s->open = statement;
             break;
