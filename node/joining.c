@@ -12,6 +12,7 @@
 #include "base/shorten.h"
 #include "base/whole_file.h"
 #include "cluster/directory/cluster_info.h"
+#include "cluster/replica/replica_status.h"
 #include "raft_glue/log/meta.h"
 #include "storage/command/abilities.h"
 
@@ -414,4 +415,24 @@ int joining_check(const struct joining_config *config, struct error *e)
     }
     free(k);
     return rv;
+}
+
+void joining_warn_if_replace_ignored(const struct settings *settings, struct replica *replica,
+                                     void (*log)(void *ctx, const char *line), void *ctx)
+{
+    uint64_t own = settings->replica.id, old = settings->replaces;
+    struct replica_status status;
+
+    if (settings->joins > 0 || old == 0) {
+        return;
+    }
+    replica_status(replica, &status);
+    for (unsigned i = 0; i < status.count; i++) {
+        if (status.members[i].id == old) {
+            log_line(log, ctx,
+                     "replace_ignored id=%" PRIu64 " why=\"node %" PRIu64
+                     " is a member already: quorate member replace %" PRIu64 " %" PRIu64 " puts it there\"",
+                     old, own, old, own);
+        }
+    }
 }

@@ -32,6 +32,7 @@
 #include "http/status/status_api.h"
 #include "node/credentials/encryption.h"
 #include "node/credentials/node_credentials.h"
+#include "node/faults.h"
 #include "node/feature_list.h"
 #include "node/host/call_limits.h"
 #include "node/host/caller_files.h"
@@ -115,6 +116,7 @@ struct quorate {
     struct accounts *accounts;
     struct backups *backups; /* the state of scheduled backups; NULL if there are none */
     struct node_credentials credentials;
+    struct faults faults;
     struct metrics metrics;
     struct node_metrics *own_metrics;
     struct bootstrap_options bootstrap_options;
@@ -345,27 +347,6 @@ static int join_cluster(struct quorate *node, struct error *e)
     return 0;
 }
 
-/* Warns if the option `replace` is ignored, because this node has joined already. Stays silent if the member
- * to replace is gone, so that the option may remain on the command line after it took effect. */
-static void warn_if_replace_ignored(struct quorate *node)
-{
-    uint64_t own = node->settings.replica.id, old = node->settings.replaces;
-    struct replica_status status;
-
-    if (node->settings.joins > 0 || old == 0) {
-        return;
-    }
-    replica_status(node->replica, &status);
-    for (unsigned i = 0; i < status.count; i++) {
-        if (status.members[i].id == old) {
-            say(node,
-                "replace_ignored id=%" PRIu64 " why=\"node %" PRIu64
-                " is a member already: quorate member replace %" PRIu64 " %" PRIu64 " puts it there\"",
-                old, own, old, own);
-        }
-    }
-}
-
 /* True if the metrics are safe to read. They are not while the node shuts down, because the registry still
  * lists metrics of modules that are already freed. */
 static bool can_read_metrics(const struct quorate *node)
@@ -486,7 +467,10 @@ static int open_replica(struct quorate *node, struct error *e)
     config.copy_checked = trust_directory;
     config.rejoined = on_rejoined;
     config.ctx = node;
+    node->faults = (struct faults){.env = node->env, .log = on_log, .ctx = node};
+    faults_open(&node->faults, &node->options, &config);
     int rv = replica_open(&config, &node->replica, e);
+    node->faults.replica = node->replica;
     if (config.is_copy) {
         stamp_keep_suspect(config.dir);
     } else if (rv == 0) {
@@ -496,7 +480,7 @@ static int open_replica(struct quorate *node, struct error *e)
     node->settings.replica.id = replica_id(node->replica);
     TRY(feature_list_attach(node->replica, settings->backup_role, e));
     TRY(node_credentials_check_id(&node->credentials, e));
-    warn_if_replace_ignored(node);
+    joining_warn_if_replace_ignored(settings, node->replica, on_log, node);
     return settings->joins > 0 ? incarnation_forget(config.env, config.dir, e) : 0;
 }
 
@@ -687,6 +671,7 @@ static void put_status(void *ctx, struct json *j)
         js_put_string(j, "missing_file", role.missing_file);
     }
     js_put_bool(j, "temporary", node->temporary != NULL);
+    js_put_bool(j, "test_faults", node->faults.is_enabled);
     start_figures_put_status(node_start_figures(node), j);
     if (node->backups != NULL) {
         backups_put_status(node->backups, j);
@@ -855,6 +840,9 @@ static int open_api(struct quorate *node, struct error *e)
         .put_metric_history = put_metric_history,
         .rotate_key = rotate_key,
         .drop_copies = drop_copies,
+        .inject_fault = faults_inject,
+        .put_faults = faults_put,
+        .faults = &node->faults,
         .ctx = node,
     };
 
@@ -1270,6 +1258,11 @@ struct waiting *node_waiting(struct quorate *node)
 const struct node_hooks *node_hooks(const struct quorate *node)
 {
     return &node->hooks;
+}
+
+struct faults *node_faults(struct quorate *node)
+{
+    return &node->faults;
 }
 
 struct encryption *node_encryption(struct quorate *node)

@@ -73,6 +73,8 @@ const struct node_hooks *node_hooks(const struct quorate *node);
 struct replica *node_replica(struct quorate *node);
 /* Returns the requests that wait for a change (stores/waiting.h). Loop only. */
 struct waiting *node_waiting(struct quorate *node);
+/* Returns the node's injected faults (faults.h). Loop only. */
+struct faults *node_faults(struct quorate *node);
 /* Returns the state of the node's encryption. Call it only on the event loop's thread. */
 struct encryption *node_encryption(struct quorate *node);
 /* Returns the node's startup statistics, which the node owns. Call it only on the event loop's thread. */

@@ -397,6 +397,10 @@ int quorate_handover(struct quorate *node, uint64_t wait_ms, struct quorate_erro
  * quorate_status. The write changes nothing, and its client gets an error. QUORATE_NOT_FOUND: there is no
  * such write. QUORATE_CONFLICT: it is already in the Raft log, and every node completes it. */
 int quorate_end_write(struct quorate *node, uint64_t id, struct quorate_error *error);
+/* For tests: injects a fault into this node, such as "cut 2", "lose-response", "crash" or "heal";
+ * docs/reference/faults.md lists them. It is in force when the call returns. QUORATE_DENIED: the node lacks
+ * the option test-faults. QUORATE_INVALID: the text is no fault. */
+int quorate_fault(struct quorate *node, const char *fault, struct quorate_error *error);
 /* Makes the nodes rewrite their database files without unused pages, one after the other, as `quorate vacuum`
  * does. Returns when all have finished. After WAIT_MS it fails with QUORATE_TIMEOUT; the vacuum continues,
  * and a repeated call waits for its end. The result has a row for each member, with the columns node,

@@ -518,6 +518,7 @@ int replica_start(struct replica *r, struct error *e)
         .elsewhere = r->config.elsewhere,
         .elsewhere_count = r->config.elsewhere_count,
         .needs_all = needs_all_peers,
+        .faults = r->config.link_faults,
         .version_frame_type = FRAME_COMMAND_VERSION,
         .received = replica_on_received,
         .arriving = on_frame_arriving,

@@ -7,6 +7,7 @@
 struct hello;
 struct join_ask;
 struct join_answer;
+struct link_faults;
 
 enum {
     PEERS_MAX = 64,
@@ -111,6 +112,7 @@ struct peers_config {
     const char (*elsewhere)[PEERS_ADDRESS_MAX + 1];
     unsigned elsewhere_count;
     bool (*needs_all)(void *ctx); /* may be NULL */
+    struct link_faults *faults;   /* kept; see faulty_link.h; may be NULL */
     uint8_t version_frame_type;   /* of the frame whose one byte announces a member's command version */
     void (*received)(void *ctx, uint64_t from, uint8_t type, const uint8_t *body, size_t n); /* borrowed */
     /* Optional. The bytes that have arrived from member FROM end inside a frame. */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/transport/faulty_link.h"
 #include "cluster/transport/join_message.h"
 
 enum { SESSION_MAGIC = 0x5e551000 };
@@ -28,7 +29,31 @@ static uint64_t idle_ms(const struct session *s)
 void session_send(struct session *s, uint8_t *bytes, size_t n)
 {
     transport_count(s->peers, TRANSPORT_BYTES_SENT, n);
-    env_send(s->peers->env, s->conn, bytes, n);
+    if (s->faulty != NULL) {
+        faulty_link_send(s->faulty, bytes, n);
+    } else {
+        env_send(s->peers->env, s->conn, bytes, n);
+    }
+}
+
+/* Tells the faulty link, if there is one, what has become known about the connection. */
+static void update_faulty_link(struct session *s)
+{
+    const struct handshake *h = &s->handshake;
+
+    if (s->faulty != NULL) {
+        s->faulty->conn = s->state != SESSION_CLOSING ? s->conn : NULL;
+        s->faulty->peer = h->role == HANDSHAKE_DIALLER ? h->wanted : h->other.id;
+        s->faulty->knows_peer = h->role == HANDSHAKE_DIALLER || h->other.id != 0 || h->guest;
+        s->faulty->is_established = s->was_ready;
+    }
+}
+
+/* True if a cut link may be why the handshake has not ended. TCP and TLS still connect on such a link, so
+ * both sides would otherwise report a refusal. */
+static bool may_be_cut(const struct session *s)
+{
+    return s->faulty != NULL && (s->unauthenticated == 0 || faulty_link_holds_bytes(s->faulty));
 }
 
 /* Reports a refusal. ID is the wanted or the claimed id of the other side; 0 if there is none. */
@@ -58,6 +83,7 @@ void session_close(struct session *s)
 {
     if (s->state != SESSION_NONE && s->state != SESSION_CLOSING) {
         s->state = SESSION_CLOSING;
+        update_faulty_link(s);
         env_timer_stop(s->peers->env, s->timer);
         env_conn_close(s->peers->env, s->conn);
     }
@@ -70,6 +96,8 @@ void session_drop(struct session *s)
         s->conn = NULL;
         env_timer_free(s->peers->env, s->timer);
         s->timer = NULL;
+        faulty_link_free(s->faulty);
+        s->faulty = NULL;
         frame_decoder_close(&s->decoder);
         s->magic = 0;
     }
@@ -143,6 +171,7 @@ static void on_handshake_frame(struct session *s, const struct frame *f)
     assert(s->state == SESSION_HANDSHAKE);
     buf_init(&out, HANDSHAKE_READ_MAX);
     int rv = handshake_receive(&s->handshake, f, &out, &e);
+    update_faulty_link(s);
     if (out.failed != Q_OK) {
         buf_close(&out);
     }
@@ -161,6 +190,7 @@ static void on_handshake_frame(struct session *s, const struct frame *f)
         if (s->handshake.state == HANDSHAKE_DONE) {
             s->state = SESSION_READY;
             s->was_ready = true;
+            update_faulty_link(s);
             s->last_byte_us = env_now_us(s->peers->env);
             s->decoder.max = frame_max(s);
             start_timer(s, idle_ms(s));
@@ -219,7 +249,7 @@ static bool within_limit(struct session *s, size_t n)
     return false;
 }
 
-static void on_received(void *owner, const uint8_t *bytes, size_t n)
+static void take_bytes(void *owner, const uint8_t *bytes, size_t n)
 {
     struct session *s = CAST(struct session, owner, SESSION_MAGIC);
     struct cursor in = cursor_of(bytes, n);
@@ -264,6 +294,22 @@ static void on_received(void *owner, const uint8_t *bytes, size_t n)
     }
 }
 
+static void on_received(void *owner, const uint8_t *bytes, size_t n)
+{
+    struct session *s = CAST(struct session, owner, SESSION_MAGIC);
+
+    if (s->faulty != NULL) {
+        faulty_link_receive(s->faulty, bytes, n);
+    } else {
+        take_bytes(s, bytes, n);
+    }
+}
+
+static void on_broken(void *owner)
+{
+    session_close(CAST(struct session, owner, SESSION_MAGIC));
+}
+
 static void on_drained(void *owner)
 {
     struct session *s = CAST(struct session, owner, SESSION_MAGIC);
@@ -283,7 +329,7 @@ static bool is_tls_failure(const struct session *s, const struct error *why)
  * nor is a program that only probes the port. */
 static bool ended_early(const struct session *s, const struct error *why)
 {
-    if (s->state == SESSION_CONNECTING) {
+    if (s->state == SESSION_CONNECTING || (s->state == SESSION_HANDSHAKE && may_be_cut(s))) {
         return is_tls_failure(s, why);
     }
     return s->state == SESSION_HANDSHAKE &&
@@ -329,7 +375,11 @@ static void on_timer(void *owner)
     case SESSION_LINGERING: session_close(s); break;
     case SESSION_HANDSHAKE:
         error_set(&e, Q_TIMEOUT, "the handshake was not done within %d ms", SESSION_HANDSHAKE_MS);
-        session_refuse(s, &e);
+        if (may_be_cut(s)) {
+            session_close(s);
+        } else {
+            session_refuse(s, &e);
+        }
         break;
     case SESSION_READY:
         until = s->last_byte_us + idle_ms(s) * 1000;
@@ -355,6 +405,15 @@ static int session_start(struct session *s, struct peers *peers, enum handshake_
     if (s->timer == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a timer");
     }
+    if (peers->config.faults != NULL) {
+        if ((s->faulty = faulty_link_new(peers->config.faults, peers->env)) == NULL) {
+            env_timer_free(peers->env, s->timer);
+            return error_set(e, Q_NOMEM, "out of memory for a connection");
+        }
+        s->faulty->received = take_bytes;
+        s->faulty->broken = on_broken;
+        s->faulty->owner = s;
+    }
     env_random(peers->env, nonce, sizeof nonce);
     handshake_init(&s->handshake, &peers->self, role, wanted, nonce);
     frame_decoder_init(&s->decoder, HANDSHAKE_READ_MAX);
@@ -371,10 +430,13 @@ int session_dial(struct session *s, struct peers *peers, uint64_t wanted, const 
     snprintf(s->address, sizeof s->address, "%s", address);
     s->conn = env_connect(peers->env, s->address, &conn_callbacks, s);
     if (s->conn == NULL) {
+        faulty_link_free(s->faulty);
+        s->faulty = NULL;
         env_timer_free(peers->env, s->timer);
         return error_set(e, Q_NOMEM, "out of memory for a connection");
     }
     s->state = SESSION_CONNECTING;
+    update_faulty_link(s);
     start_timer(s, SESSION_HANDSHAKE_MS);
     peers->sessions++;
     return 0;
@@ -392,6 +454,7 @@ int session_accept(struct session *s, struct peers *peers, struct env_conn *conn
     s->conn = conn;
     env_conn_peer(peers->env, conn, s->address, sizeof s->address);
     s->state = SESSION_HANDSHAKE;
+    update_faulty_link(s);
     env_conn_accept(peers->env, conn, &conn_callbacks, s);
     start_timer(s, SESSION_HANDSHAKE_MS);
     peers->sessions++;
@@ -432,5 +495,5 @@ void session_send_control(struct session *s, enum session_control type, struct b
 size_t session_unsent(const struct session *s)
 {
     assert(s->state == SESSION_READY);
-    return env_unsent(s->peers->env, s->conn);
+    return env_unsent(s->peers->env, s->conn) + (s->faulty != NULL ? faulty_link_unsent(s->faulty) : 0);
 }

@@ -67,6 +67,7 @@ struct session {
     bool searches; /* set by the owner after session_dial(): true if the address is only a guess */
     struct peers *peers;
     struct env_conn *conn;
+    struct faulty_link *faulty; /* NULL unless the node accepts faults */
     struct env_timer *timer;
     struct frame_decoder decoder;
     struct handshake handshake;

@@ -57,6 +57,10 @@ struct api_config {
     /* Starts deleting the extra copies of the database that the node has made, such as for a test restore.
      * Returns true if none is left. May be NULL. */
     bool (*drop_copies)(void *ctx);
+    /* The functions of node/faults.h, and their first argument. */
+    int (*inject_fault)(void *faults, const char *text, bool responds_first, struct error *e);
+    void (*put_faults)(void *faults, struct json *j);
+    void *faults;
     void *ctx; /* the context pointer for the callbacks of this configuration; see api_owner() */
     /* The origins of web pages that may use the node (origin.h); NULL allows only the node's own pages. The
      * string must outlive the api. */

@@ -340,6 +340,12 @@ static const struct http_route routes[] = {
              "`needs` is `nothing`",
      "index pretty", NULL, "`{\"needs\":WHAT}`: `entries`, `compaction`, `time` or `nothing`"},
 
+    {"/faults", POST, RIGHT_ALL, faults_api_inject, .help = "inject a [fault](faults.md) into this node",
+     "pretty", "`{\"fault\":TEXT}`", "as for `GET`; 403 without the option `test-faults`",
+     .group = "Faults, for tests"},
+    {"/faults", GET, RIGHT_ALL, faults_api_list, .help = "list the faults in force", "pretty", NULL,
+     "`{\"enabled\":BOOL,\"faults\":[{\"fault\":TEXT,\"hits\":N}]}`"},
+
     {"/v1/snapshots", POST, RIGHT_BACKUP, snapshot_api_collection,
      .help = "take a snapshot of the node's database, or reuse a recent one; it is kept for 10 minutes after "
              "its last use",

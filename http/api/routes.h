@@ -20,6 +20,7 @@ api_handler cluster_api_list, cluster_api_change, cluster_api_transfer, cluster_
     cluster_api_remove, members_api_nodes, members_api_leader, members_api_overview;
 api_handler dump_api_backup, load_api_load, load_api_boot, verify_api_handle, vacuum_api_handle,
     compact_api_snapshot, compact_api_reap, compact_api_wipe, key_api_rotate, writes_api_end;
+api_handler faults_api_list, faults_api_inject;
 api_handler snapshot_api_collection, snapshot_api_manifest, snapshot_api_chunk;
 
 /* Returns the routes for struct http_server_config, whose ctx must be the struct api. Each route names the

@@ -115,6 +115,13 @@ static int parse_number(const struct option_row *row, const char *value, int64_t
     return 0;
 }
 
+bool options_read_time(const char *text, int64_t *ret_ms)
+{
+    static const struct option_row any_time = {.name = "", .kind = OPTION_TIME, .max = INT64_MAX};
+
+    return parse_number(&any_time, text, ret_ms, NULL) == 0;
+}
+
 static bool read_flag(const char *value, int64_t *ret_number)
 {
     static const char *const words[] = {"false", "true", "no", "yes", "0", "1", "off", "on"};

@@ -25,6 +25,9 @@ enum option_kind { OPTION_TEXT, OPTION_NUMBER, OPTION_SIZE, OPTION_TIME, OPTION_
     X(temporary, "temporary", OPTION_FLAG, "false", 0, 1,                                                    \
       "for tests: a single node whose directory is deleted when it stops",                                   \
       "See [for your tests](../use/http.md#for-your-tests).")                                                \
+    X(test_faults, "test-faults", OPTION_FLAG, "false", 0, 1,                                                \
+      "for tests: accept faults that cut links, lose data and crash the node",                               \
+      "Never set it in production. See [faults](faults.md).")                                                \
     X(small, "small", OPTION_FLAG, "false", 0, 1,                                                            \
       "for small hosts: defaults that need less disk, memory and threads",                                   \
       "See [small hosts](../run/small-hosts.md).")                                                           \
@@ -299,6 +302,9 @@ void options_close(struct options *o);
  * that is neither a flag nor its value is Q_INVALID. */
 [[nodiscard]] int options_arguments(struct options *o, int argc, char **argv, bool *ret_help,
                                     bool *ret_version, struct error *e);
+
+/* Reads TEXT as the value of an option of the kind OPTION_TIME. Returns false if it is none. */
+bool options_read_time(const char *text, int64_t *ret_ms);
 
 /* A text option's value, never NULL. */
 const char *options_text(const struct options *o, enum option option);

@@ -18,6 +18,7 @@
 #include "http/api/routes.h"
 #include "http/conditions/conditions.h"
 #include "http/server/statuses.h"
+#include "node/fault_table.h"
 #include "node/options/options.h"
 #include "node/quorate.h"
 #include "node/report/log_events.h"
@@ -49,6 +50,18 @@ static json_t *daemon_options(void)
                            "name", row->name, "kind", kinds[row->kind], "value", options_value(row->kind),
                            "default", row->initial, "min", (json_int_t)row->min, "max", (json_int_t)row->max,
                            "help", row->help, "change", row->change)));
+    }
+    return all;
+}
+
+static json_t *faults(void)
+{
+    json_t *all = json_array();
+    char usage[FAULT_TEXT_MAX];
+
+    for (enum fault_kind i = 0; i < FAULT_KINDS; i++) {
+        fault_usage(i, usage);
+        json_array_append_new(all, MUST(json_pack("{s:s, s:s}", "usage", usage, "help", fault_row(i)->help)));
     }
     return all;
 }
@@ -320,11 +333,11 @@ int main(void)
 {
     unsigned common_count;
     const struct args_option *common = args_common_options(&common_count);
-    json_t *all = MUST(
-        json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "options", daemon_options(),
-                  "commands", commands(), "common", command_options(common, common_count), "routes", routes(),
-                  "permissions", permissions(), "parameters", parameters(), "statuses", statuses(), "codes",
-                  error_codes(), "events", events(), "conditions", conditions(), "metrics", MUST(metrics())));
+    json_t *all = MUST(json_pack(
+        "{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "options", daemon_options(), "faults",
+        faults(), "commands", commands(), "common", command_options(common, common_count), "routes", routes(),
+        "permissions", permissions(), "parameters", parameters(), "statuses", statuses(), "codes",
+        error_codes(), "events", events(), "conditions", conditions(), "metrics", MUST(metrics())));
     int rv = json_dumpf(all, stdout, JSON_INDENT(1));
 
     json_decref(all);
