@@ -131,6 +131,10 @@ class Node(Process):
         assert "error" not in result, result
         return list(result.get("values", []))
 
+    def fault(self, text: str) -> None:
+        """Injects a fault of docs/reference/faults.md. The node needs --test-faults=true."""
+        self.expect(200, "POST", "/faults", {"fault": text})
+
     def try_status(self) -> dict[str, Any]:
         """The part "quorate" of /status. Empty if the node does not answer."""
         answer = self.connection.ask("GET", "/status")

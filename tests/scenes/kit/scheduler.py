@@ -14,7 +14,6 @@ from collections.abc import Callable
 from pathlib import Path
 
 from .nodes import SECRET, Node, Nodes
-from .silence import Silence, SilentLink
 
 FAULTS = ("kill", "pause", "partition", "transfer")
 TICK_MS = 100
@@ -49,9 +48,7 @@ class Instance:
 class Schedulers:
     def __init__(self, nodes: Nodes, program: Path) -> None:
         self.nodes = nodes
-        self.silence: Silence | None = None
-        for node in nodes:
-            SilentLink(node, lambda: self.silence)
+        nodes.configure("--test-faults=true")
         self.instances = [Instance(node, program) for node in nodes]
         self.held: Instance | None = None  # it is inside a job, because nothing reads its output
         self.jobs: dict[str, tuple[int, int]] = {}  # of the scene: the first due time and the interval
@@ -98,7 +95,7 @@ class Schedulers:
         elif fault == "pause":
             old.pause()
         elif fault == "partition":
-            self.silence = Silence(old, "both")
+            old.fault("cut")
 
         def is_deposed() -> object:
             if fault == "transfer" and old.status()["state"] == "leader":
@@ -110,8 +107,8 @@ class Schedulers:
     def heal(self, old: Node) -> None:
         if old.paused:
             old.resume()
-        if self.silence:
-            self.silence.over.set()
+        elif old.up:
+            old.fault("heal")
         self.nodes.start()
 
     def change_during_a_job(self, fault: str, number: int) -> None:

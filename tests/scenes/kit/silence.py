@@ -1,4 +1,6 @@
-"""Partitions between real nodes, without root: each node's peer address is a relay that can hold back what one node sends or receives."""
+"""A firewall between real nodes: each node's peer address is a relay that can stall the connections that one node has dialled, or those that it has accepted.
+
+The others still carry bytes both ways, so a node may respond to pings and yet send no message. The fault `cut` cannot do that; use it for partitions."""
 
 from __future__ import annotations
 
@@ -29,7 +31,7 @@ def has_dialled(node: Node, accepted: socket.socket) -> bool:
 
 
 class Silence:
-    """Until it is over, nothing arrives on the connections `to` a node, on those `from` it, or on `both`."""
+    """Until it is over, nothing arrives on the connections `to` a node, or on those `from` it."""
 
     def __init__(self, node: Node, direction: str) -> None:
         self.node, self.direction, self.over = node, direction, threading.Event()
@@ -55,8 +57,7 @@ class SilentLink(Link):
 
     def spoil(self, data: bytearray) -> bytearray:
         if (silence := self.silence()) and silence is not self.own.passed:
-            is_to = silence.direction != "from" and silence.node is self.node
-            if is_to or (silence.direction != "to" and has_dialled(silence.node, self.own.source)):
+            if silence.node is self.node if silence.direction == "to" else has_dialled(silence.node, self.own.source):
                 silence.over.wait()
             self.own.passed = silence
         return data
