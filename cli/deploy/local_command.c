@@ -1,4 +1,4 @@
-/* local: the commands that start, stop, pause and kill the nodes of a cluster on this machine. */
+/* local: the commands that run a cluster on this machine, and inject its faults. */
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +10,10 @@
 #include "cli/backup/place.h"
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
+#include "cli/setup/local_cuts.h"
 #include "cli/setup/local_directory.h"
+#include "cli/setup/local_faults.h"
+#include "cli/setup/local_programs.h"
 #include "cli/setup/process.h"
 #include "cli/setup/setup_files.h"
 #include "cli/terminal/command.h"
@@ -30,7 +33,17 @@
                   86400000,                                                                                  \
                   "give up if the nodes need longer; the default counts only time in which none catches up"}
 
+#define NODE_OPTIONS                                                                                         \
+    DIR_OPTIONS, {"timeout", ARGS_TIME, "TIME", "30s", 1, 86400000, "how long to wait for a leader"}
+
+#define NODE_HELP "NODE is a number, leader, follower or all.\n"
+
 static const struct args_option dir_options[] = {DIR_OPTIONS};
+static const struct args_option node_options[] = {NODE_OPTIONS};
+static const struct args_option cut_options[] = {
+    NODE_OPTIONS,
+    {"one-way", .help = "only what the first NODE sends is lost"},
+};
 static const struct args_option restart_options[] = {RESTART_OPTIONS};
 static const struct args_option start_options[] = {
     RESTART_OPTIONS,
@@ -42,6 +55,15 @@ static const struct args_option start_options[] = {
     {"tls", .help = "with HTTPS, and an account for an administrator"},
     {"temporary", .help = "for tests: one node, whose data is deleted when it stops"},
     {"quorated", ARGS_TEXT, "PATH", .help = "path of quorated (default: beside this program)"},
+    {"test-faults", .help = "for tests: the nodes accept faults, and rejoin after a lost disk"},
+    {"exec", ARGS_TEXT, "COMMAND",
+     .help = "run this shell command as each node; {config} is its configuration file, {node} its number. "
+             "Implies --test-faults"},
+    {"beside", ARGS_TEXT, "COMMAND",
+     .help = "run this shell command beside each node, with the node's URL in QUORATE_ENDPOINT; {node} is "
+             "its number"},
+    {"until-eof", .help = "keep running until standard input ends or this command is killed; then kill the "
+                          "nodes and delete DIR, which must be new"},
     {"restore", ARGS_TEXT, "DIR|FILE", .help = "the new database is a copy of this backup"},
     {"at", ARGS_TEXT, "TIME", .help = "with --restore: the state at this time, as for quorate restore"},
     {"before", ARGS_TEXT, "INDEX", .help = "with --restore: the state before this entry"},
@@ -76,28 +98,28 @@ static int outcome_of(int rv)
     return rv == Q_INVALID ? OUTCOME_USAGE : rv;
 }
 
+static int choose(const struct args *a, const struct local_cluster *c, const char *word,
+                  struct local_choice *ret_choice, struct error *e)
+{
+    return local_faults_choose(c, word, (uint64_t)args_number(a, "timeout"), ret_choice, e);
+}
+
+static int check_one(const struct local_choice *nodes, struct error *e)
+{
+    return nodes->count == 1 ? 0 : error_set(e, Q_INVALID, "this command takes one node, not all");
+}
+
 /* Loads the local cluster into C, and runs COMMAND on it. The caller closes C, even after an error. */
 static int load_and_run(const struct command *command, const struct args *a, struct local_cluster *c,
                         struct error *e)
 {
-    const struct local_node *node = NULL;
+    struct local_choice nodes = {};
     struct local_directory d;
-    long long id = 0;
-    char *end = NULL;
 
-    if (a->word_count > 0) { /* The first argument, if any, is the number of a node. */
-        id = strtoll(a->words[0], &end, 10);
-        if (end == a->words[0] || *end != 0) {
-            return error_set(e, Q_INVALID, "invalid node number \"%s\": must be a number from 1",
-                             a->words[0]);
-        }
-    }
     TRY(read_directory(a, &d, e));
     TRY(local_directory_load(&d, d.database, c, e));
-    if (end != NULL) {
-        TRY(local_cluster_node(c, id, &node, e));
-    }
-    return command->local(a, c, node, e);
+    TRY(a->word_count > 0 ? choose(a, c, a->words[0], &nodes, e) : 0);
+    return command->local(a, c, &nodes, e);
 }
 
 int local_run(const struct command *command, const struct args *a, struct error *e)
@@ -168,7 +190,8 @@ static int restore_first(const void *ctx, const struct local_cluster *c, struct 
 /* Refuses options that would change the settings of the existing cluster C. */
 static int check_existing(const struct args *a, const struct local_cluster *c, struct error *e)
 {
-    static const char *const fixed[] = {"nodes", "http-port", "peer-port", "quorated", "restore", "key-file"};
+    static const char *const fixed[] = {"nodes",   "http-port", "peer-port", "quorated",
+                                        "restore", "key-file",  "exec",      "beside"};
     const char *dir = c->dir;
 
     for (unsigned i = 0; i < sizeof fixed / sizeof fixed[0]; i++) {
@@ -181,6 +204,10 @@ static int check_existing(const struct args *a, const struct local_cluster *c, s
     }
     if (args_flag(a, "tls") && !c->tls) {
         return error_set(e, Q_INVALID, "the cluster in %s exists without --tls: choose another --dir", dir);
+    }
+    if (args_flag(a, "test-faults") && !c->test_faults) {
+        return error_set(e, Q_INVALID, "the cluster in %s exists without --test-faults: choose another --dir",
+                         dir);
     }
     if (args_flag(a, "temporary") && !local_flags_are_temporary(c->flags)) {
         return error_set(e, Q_INVALID, "the cluster in %s exists without --temporary: choose another --dir",
@@ -270,6 +297,9 @@ static int start_new(const struct args *a, const struct local_directory *d, json
         .tls = args_flag(a, "tls"),
         .quorated = args_text(a, "quorated"),
         .chosen = args_given(a, "quorated"),
+        .test_faults = args_flag(a, "test-faults"),
+        .exec = args_text(a, "exec"),
+        .beside = args_text(a, "beside"),
         .flags = flags,
         .restore = restores ? restore_first : NULL,
         .ctx = a,
@@ -337,7 +367,7 @@ static int start(const struct args *a, json_t *flags, struct local_cluster *c, s
     return local_directory_start(&d, c, work_limit_of(a, "timeout"), e);
 }
 
-static int local_start(const struct args *a, struct error *e)
+static int start_and_announce(const struct args *a, struct error *e)
 {
     struct local_cluster c = {0};
     json_t *flags = read_flags(a);
@@ -348,7 +378,30 @@ static int local_start(const struct args *a, struct error *e)
     }
     json_decref(flags);
     local_cluster_close(&c);
-    return outcome_of(rv);
+    return rv;
+}
+
+static int start_until_eof(const struct args *a, struct error *e)
+{
+    struct local_directory d;
+    int tie;
+
+    TRY(read_directory(a, &d, e));
+    TRY(local_directory_tie(d.dir, true, &tie, e));
+    int rv = start_and_announce(a, e);
+    fflush(stdout);
+    while (rv == 0 && getchar() != EOF) {
+    }
+    local_directory_release(tie);
+    if (rv == 0 && access(d.dir, F_OK) == 0) {
+        return error_set(e, Q_IO, "cannot kill all nodes in %s, or cannot delete it", d.dir);
+    }
+    return rv;
+}
+
+static int local_start(const struct args *a, struct error *e)
+{
+    return outcome_of(args_flag(a, "until-eof") ? start_until_eof(a, e) : start_and_announce(a, e));
 }
 
 /* ---- the other subcommands ---- */
@@ -405,7 +458,7 @@ static int list(const struct args *a, struct error *e)
     return answer_tell_table(a, l.rows, &l.table, e);
 }
 
-static int drop(const struct args *a, struct local_cluster *c, const struct local_node *node UNUSED,
+static int drop(const struct args *a, struct local_cluster *c, const struct local_choice *none UNUSED,
                 struct error *e)
 {
     const char *name = databases_chosen(a);
@@ -419,70 +472,206 @@ static int drop(const struct args *a, struct local_cluster *c, const struct loca
                        "the database %s is dropped", name);
 }
 
-static int status(const struct args *a, struct local_cluster *c, const struct local_node *node UNUSED,
+static const char *state_of(pid_t pid)
+{
+    if (pid == 0) {
+        return "stopped";
+    }
+    return process_is_stopped(pid) ? "paused" : "running";
+}
+
+static int status(const struct args *a, struct local_cluster *c, const struct local_choice *none UNUSED,
                   struct error *e)
 {
     json_t *list = json_array();
     char url[ENDPOINT_MAX];
     struct table t;
 
-    table_begin(&t, ">node|>pid|state|http|peers|log");
-    for (unsigned i = 0; i < c->count; i++) {
-        const struct local_node *n = &c->nodes[i];
+    table_begin(&t, c->beside != NULL ? ">node|>pid|state|beside|http|peers|log"
+                                      : ">node|>pid|state|http|peers|log");
+    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
         pid_t pid = n->removed ? 0 : local_nodes_pid(c, n);
-        const char *state;
+        const char *state = n->removed ? "removed" : state_of(pid);
+        const char *beside = c->beside != NULL ? state_of(local_programs_pid(c, n, LOCAL_BESIDE)) : NULL;
+        bool is_cut = local_cuts_name(c, n);
 
-        if (n->removed) {
-            state = "removed";
-        } else if (pid == 0) {
-            state = "stopped";
-        } else if (process_is_stopped(pid)) {
-            state = "paused";
-        } else {
-            state = "running";
-        }
         table_addf(&t, "%u", n->id);
         table_addf(&t, pid != 0 ? "%d" : "-", (int)pid);
-        table_add(&t, state);
+        table_addf(&t, "%s%s", state, is_cut ? ", cut" : "");
+        if (beside != NULL) {
+            table_add(&t, beside);
+        }
         table_add(&t, local_node_url(c, n, url));
         table_addf(&t, "127.0.0.1:%u", n->peer_port);
         table_add(&t, n->log);
-        json_array_append_new(list, json_pack("{s:i,s:i,s:s,s:i,s:i}", "node", n->id, "pid", (int)pid,
-                                              "state", state, "http", n->http_port, "peers", n->peer_port));
+        json_array_append_new(list,
+                              json_pack("{s:i,s:i,s:s,s:i,s:i,s:s*,s:o*}", "node", n->id, "pid", (int)pid,
+                                        "state", state, "http", n->http_port, "peers", n->peer_port, "beside",
+                                        beside, "cut", is_cut ? json_true() : NULL));
     }
     return answer_tell_table(a, list, &t, e);
 }
 
-static int signal_node(const struct args *a, struct local_cluster *c, const struct local_node *node,
+static int show_leader(const struct args *a, struct local_cluster *c, const struct local_choice *none UNUSED,
                        struct error *e)
 {
-    int signal_number;
+    struct local_choice leader;
 
-    if (strcmp(a->how, "killed") == 0) {
-        signal_number = SIGKILL;
-    } else if (strcmp(a->how, "paused") == 0) {
-        signal_number = SIGSTOP;
-    } else {
-        signal_number = SIGCONT;
-    }
-    pid_t pid;
-
-    TRY(local_nodes_signal(c, node, signal_number, &pid, e));
-    return answer_tell(a, json_pack("{s:i,s:i,s:s}", "node", node->id, "pid", (int)pid, "done", a->how),
-                       "node %u (process %d) %s", node->id, (int)pid, a->how);
+    TRY(choose(a, c, "leader", &leader, e));
+    return answer_tell(a, json_pack("{s:i}", "node", leader.nodes[0]->id), "%u", leader.nodes[0]->id);
 }
 
-static int restart(const struct args *a, struct local_cluster *c, const struct local_node *node,
+/* Tells that DONE was done to NODES. */
+static int tell(const struct args *a, const struct local_choice *nodes, const char *done)
+{
+    char numbers[LOCAL_NODES_MAX * 12] = "";
+    json_t *list = json_array();
+
+    for (unsigned i = 0; i < nodes->count; i++) {
+        size_t n = strlen(numbers);
+
+        snprintf(numbers + n, sizeof numbers - n, "%s%u", i > 0 ? ", " : "", nodes->nodes[i]->id);
+        json_array_append_new(list, json_integer(nodes->nodes[i]->id));
+    }
+    return answer_tell(a, json_pack("{s:o,s:s}", "nodes", list, "done", done), "node%s %s: %s",
+                       nodes->count == 1 ? "" : "s", numbers, done);
+}
+
+static bool names_all(const struct args *a)
+{
+    return strcmp(a->words[0], "all") == 0;
+}
+
+static int signal_nodes(const struct args *a, struct local_cluster *c, const struct local_choice *nodes,
+                        struct error *e)
+{
+    int signal_number = strcmp(a->how, "paused") == 0 ? SIGSTOP : SIGCONT;
+    struct local_choice signalled = {};
+    pid_t pid = 0;
+
+    signal_number = strcmp(a->how, "killed") == 0 ? SIGKILL : signal_number;
+    for (unsigned i = 0; i < nodes->count; i++) {
+        int rv = local_nodes_signal(c, nodes->nodes[i], signal_number, &pid, e);
+
+        TRY(rv == Q_NOT_FOUND && names_all(a) ? 0 : rv);
+        signalled.nodes[signalled.count] = nodes->nodes[i];
+        signalled.count += rv == 0;
+    }
+    if (names_all(a)) {
+        return signalled.count > 0 ? tell(a, &signalled, a->how)
+                                   : error_set(e, Q_NOT_FOUND, "no node is running");
+    }
+    unsigned id = nodes->nodes[0]->id;
+    return answer_tell(a, json_pack("{s:i,s:i,s:s}", "node", id, "pid", (int)pid, "done", a->how),
+                       "node %u (process %d) %s", id, (int)pid, a->how);
+}
+
+static int restart(const struct args *a, struct local_cluster *c, const struct local_choice *nodes,
                    struct error *e)
 {
-    TRY(local_nodes_stop(c, node, e));
+    for (unsigned i = 0; i < nodes->count; i++) {
+        TRY(local_nodes_stop(c, nodes->nodes[i], e));
+    }
+    if (names_all(a)) {
+        TRY(local_nodes_start_all(c, work_limit_of(a, "timeout"), e));
+        return tell(a, nodes, "restarted");
+    }
     uint64_t begin = clock_us();
-    TRY(local_nodes_start(c, node, work_limit_of(a, "timeout"), e));
-    printf(args_flag(a, "json") ? "{\"node\":%u,\"ready_ms\":%.1f}\n"
-                                : "node %u is ready, %.1f ms after it was started\n",
-           node->id, (double)(clock_us() - begin) / 1000);
+    TRY(local_nodes_start(c, nodes->nodes[0], work_limit_of(a, "timeout"), e));
+    double ms = (double)(clock_us() - begin) / 1000;
+    if (args_flag(a, "json")) {
+        printf("{\"node\":%u,\"ready_ms\":%.1f}\n", nodes->nodes[0]->id, ms);
+    } else {
+        printf("node %u %s, %.1f ms after it was started\n", nodes->nodes[0]->id,
+               local_cuts_name(c, nodes->nodes[0]) ? "is still cut, and responds" : "is ready", ms);
+    }
     return 0;
 }
+
+/* ---- faults ---- */
+
+static int cut(const struct args *a, struct local_cluster *c, const struct local_choice *nodes,
+               struct error *e)
+{
+    bool one_way = args_flag(a, "one-way");
+    struct local_choice peers = {};
+    char done[64];
+
+    TRY(a->word_count > 1 && strcmp(a->words[1], "all") != 0 ? choose(a, c, a->words[1], &peers, e) : 0);
+    const struct local_node *peer = peers.nodes[0];
+    for (unsigned i = 0; i < nodes->count; i++) {
+        TRY(names_all(a) && nodes->nodes[i] == peer ? 0
+                                                    : local_faults_cut(c, nodes->nodes[i], peer, one_way, e));
+    }
+    int n = snprintf(done, sizeof done, "%s", one_way ? "cut-to" : "cut");
+    if (peer != NULL) {
+        snprintf(done + n, sizeof done - (size_t)n, " %u", peer->id);
+    }
+    return tell(a, nodes, done);
+}
+
+static int heal(const struct args *a, struct local_cluster *c, const struct local_choice *nodes,
+                struct error *e)
+{
+    struct local_choice all;
+
+    TRY(choose(a, c, "all", &all, e));
+    TRY(local_faults_heal(c, nodes->count == 1 ? nodes->nodes[0] : NULL, e));
+    return tell(a, nodes->count == 1 ? nodes : &all, "healed");
+}
+
+static int wipe(const struct args *a, struct local_cluster *c, const struct local_choice *nodes,
+                struct error *e)
+{
+    TRY(check_one(nodes, e));
+    TRY(local_faults_wipe(c, nodes->nodes[0], work_limit_of(a, "timeout"), e));
+    return tell(a, nodes, "wiped and rejoined");
+}
+
+static int power_cut(const struct args *a, struct local_cluster *c, const struct local_choice *first,
+                     struct error *e)
+{
+    struct local_choice nodes = {}, more = *first;
+    bool is_named[LOCAL_NODES_MAX] = {};
+
+    for (unsigned word = 0; word < a->word_count; word++) {
+        TRY(word > 0 ? choose(a, c, a->words[word], &more, e) : 0);
+        for (unsigned i = 0; i < more.count; i++) {
+            if (!is_named[more.nodes[i] - c->nodes]) {
+                is_named[more.nodes[i] - c->nodes] = true;
+                nodes.nodes[nodes.count++] = more.nodes[i];
+            }
+        }
+    }
+    TRY(local_faults_power_cut(c, &nodes, e));
+    return tell(a, &nodes, "power-cut");
+}
+
+static int inject(const struct args *a, struct local_cluster *c, const struct local_choice *nodes,
+                  struct error *e)
+{
+    char text[2 * FAULT_TEXT_MAX] = ""; /* so that the parser refuses a text that is cut off here */
+    struct local_choice hit = {};
+    struct fault fault;
+
+    for (unsigned i = 1; i < a->word_count; i++) {
+        size_t n = strlen(text);
+
+        snprintf(text + n, sizeof text - n, "%s%s", i > 1 ? " " : "", a->words[i]);
+    }
+    TRY(fault_parse(text, &fault, e));
+    for (unsigned i = 0; i < nodes->count; i++) {
+        const struct local_node *n = nodes->nodes[i];
+
+        if (!names_all(a) || (n->id != fault.peer && local_nodes_pid(c, n) != 0)) {
+            TRY(local_faults_inject(c, n, text, e));
+            hit.nodes[hit.count++] = n;
+        }
+    }
+    return hit.count > 0 ? tell(a, &hit, text) : error_set(e, Q_NOT_FOUND, "no node is running");
+}
+
+/* ---- members ---- */
 
 #define MEMBER_OPTIONS                                                                                       \
     DIR_OPTIONS, {"wait",                                                                                    \
@@ -500,7 +689,7 @@ static const struct args_option add_options[] = {
 };
 static const struct args_option remove_options[] = {MEMBER_OPTIONS};
 
-static int add_node(const struct args *a, struct local_cluster *c, const struct local_node *none UNUSED,
+static int add_node(const struct args *a, struct local_cluster *c, const struct local_choice *none UNUSED,
                     struct error *e)
 {
     const struct local_node *old = NULL, *node;
@@ -515,9 +704,12 @@ static int add_node(const struct args *a, struct local_cluster *c, const struct 
         "node %u has joined and is ready: %s", node->id, local_node_url(c, node, url));
 }
 
-static int remove_node(const struct args *a, struct local_cluster *c, const struct local_node *node,
+static int remove_node(const struct args *a, struct local_cluster *c, const struct local_choice *nodes,
                        struct error *e)
 {
+    const struct local_node *node = nodes->nodes[0];
+
+    TRY(check_one(nodes, e));
     TRY(local_nodes_remove(c, node, work_limit_of(a, "wait"), e));
     return answer_tell(a, json_pack("{s:i,s:b}", "node", node->id, "removed", true),
                        "node %u is removed; %s can be deleted", node->id, node->dir);
@@ -537,14 +729,34 @@ const struct command local_commands[] = {
      COMMAND_OPTIONS(dir_options), .local = drop},
     {"local status", "--dir DIR", "show the processes of the cluster", COMMAND_OPTIONS(dir_options),
      .local = status},
-    {"local kill", "N --dir DIR", "kill node N at once (SIGKILL)", COMMAND_OPTIONS(dir_options),
-     .words_min = 1, .how = "killed", .local = signal_node},
-    {"local restart", "N --dir DIR", "start node N; if it runs, stop it first",
+    {"local leader", "--dir DIR", "wait for a leader, and print its number",
+     "A leader that is paused, or cut from a majority, does not count.\n", COMMAND_OPTIONS(node_options),
+     .local = show_leader},
+    {"local kill", "NODE --dir DIR", "kill NODE at once (SIGKILL)", NODE_HELP, COMMAND_OPTIONS(node_options),
+     .words_min = 1, .how = "killed", .local = signal_nodes},
+    {"local restart", "NODE --dir DIR", "start NODE; if it runs, stop it first", NODE_HELP,
      COMMAND_OPTIONS(restart_options), .words_min = 1, .local = restart},
-    {"local pause", "N --dir DIR", "pause node N (SIGSTOP)", COMMAND_OPTIONS(dir_options), .words_min = 1,
-     .how = "paused", .local = signal_node},
-    {"local resume", "N --dir DIR", "resume node N (SIGCONT)", COMMAND_OPTIONS(dir_options), .words_min = 1,
-     .how = "resumed", .local = signal_node},
+    {"local pause", "NODE --dir DIR", "pause NODE (SIGSTOP)", NODE_HELP, COMMAND_OPTIONS(node_options),
+     .words_min = 1, .how = "paused", .local = signal_nodes},
+    {"local resume", "NODE --dir DIR", "resume NODE (SIGCONT)", NODE_HELP, COMMAND_OPTIONS(node_options),
+     .words_min = 1, .how = "resumed", .local = signal_nodes},
+    {"local cut", "NODE [NODE] --dir DIR", "cut NODE from all nodes, or from the second NODE",
+     NODE_HELP "Clients still reach it. The cut lasts until heal, also when nodes restart.\n",
+     COMMAND_OPTIONS(cut_options), .words_min = 1, .words_max = 2, .local = cut},
+    {"local heal", "[NODE] --dir DIR", "end all faults, or those of NODE",
+     NODE_HELP "It neither starts nor resumes a node.\n", COMMAND_OPTIONS(node_options), .words_max = 1,
+     .local = heal},
+    {"local wipe", "NODE --dir DIR", "kill NODE, delete its data, and wait until it has rejoined",
+     "NODE is a number, leader or follower. It keeps its number, but gets a new id in the cluster.\n"
+     "A majority of the other voters must run.\n",
+     COMMAND_OPTIONS(restart_options), .words_min = 1, .local = wipe},
+    {"local power-cut", "NODE... --dir DIR", "kill nodes, and drop what they have not synced",
+     NODE_HELP "They stay down until start or restart.\n", COMMAND_OPTIONS(node_options), .words_min = 1,
+     .words_max = LOCAL_NODES_MAX, .local = power_cut},
+    {"local fault", "NODE TEXT... --dir DIR", "inject a fault, such as lose-response or disk-full",
+     NODE_HELP "A peer in TEXT is a number, too. docs/reference/faults.md lists the faults. All but\n"
+               "cuts end when the node exits.\n",
+     COMMAND_OPTIONS(node_options), .words_min = 2, .words_max = 4, .local = inject},
     {"local add", "--dir DIR", "add a node to the cluster",
      "The new node is a standby, and becomes a voter if there are too few.\n", COMMAND_OPTIONS(add_options),
      .local = add_node},

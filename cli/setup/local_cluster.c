@@ -2,11 +2,13 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -15,6 +17,7 @@
 #include "cli/setup/setup_accounts.h"
 #include "clients/c/answer.h"
 #include "clients/c/databases.h"
+#include "clients/c/memory.h"
 #include "env/text_file.h"
 
 enum {
@@ -125,9 +128,29 @@ static int set_paths(struct local_cluster *c, struct error *e)
         fits = fits && snprintf(n->dir, PATH_MAX, "%s/node%u", c->dir, n->id) < PATH_MAX &&
                snprintf(n->log, PATH_MAX, "%s/node%u.log", c->dir, n->id) < PATH_MAX &&
                snprintf(n->pid_file, PATH_MAX, "%s/node%u.pid", c->dir, n->id) < PATH_MAX &&
-               snprintf(n->program_file, PATH_MAX, "%s/node%u.program", c->dir, n->id) < PATH_MAX;
+               snprintf(n->config, PATH_MAX, "%s/node%u.conf", c->dir, n->id) < PATH_MAX &&
+               snprintf(n->beside_log, PATH_MAX, "%s/node%u.beside.log", c->dir, n->id) < PATH_MAX &&
+               snprintf(n->beside_pid_file, PATH_MAX, "%s/node%u.beside.pid", c->dir, n->id) < PATH_MAX;
     }
     return fits ? 0 : error_set(e, Q_INVALID, "the path %s is too long", c->dir);
+}
+
+int local_cluster_lock(const char *dir, int *ret_fd, struct error *e)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (fd < 0) {
+        return error_errno(e, errno, "%s", dir);
+    }
+    while (flock(fd, LOCK_EX) != 0 && errno == EINTR) { /* a file system without such locks has no guard */
+    }
+    *ret_fd = fd;
+    return 0;
+}
+
+static char *copy_text(const char *text)
+{
+    return text != NULL ? memory_or_end(strdup(text)) : NULL;
 }
 
 /* All nodes are on this machine: one certificate is enough. */
@@ -157,12 +180,16 @@ int local_cluster_save(const struct local_cluster *c, struct error *e)
 
     for (unsigned i = 0; i < c->count; i++) {
         const struct local_node *n = &c->nodes[i];
-        json_array_append_new(nodes, json_pack("{s:i,s:i,s:i,s:o*,s:o*}", "id", n->id, "http", n->http_port,
-                                               "peers", n->peer_port, "joined", flag(n->joined), "removed",
-                                               flag(n->removed)));
+        json_t *member = n->member != n->id ? json_integer((json_int_t)n->member) : NULL;
+
+        json_array_append_new(nodes, json_pack("{s:i,s:i,s:i,s:o*,s:o*,s:o*}", "id", n->id, "http",
+                                               n->http_port, "peers", n->peer_port, "joined", flag(n->joined),
+                                               "removed", flag(n->removed), "member", member));
     }
-    root = json_pack("{s:s,s:o,s:O,s:o*,s:o*}", "quorated", c->quorated, "nodes", nodes, "flags", c->flags,
-                     "tls", flag(c->tls), "chosen", flag(c->chosen));
+    root = json_pack("{s:s,s:o,s:O,s:o*,s:o*,s:o*,s:s*,s:s*,s:s*,s:O*}", "quorated", c->quorated, "nodes",
+                     nodes, "flags", c->flags, "tls", flag(c->tls), "chosen", flag(c->chosen), "test_faults",
+                     flag(c->test_faults), "exec", c->exec, "beside", c->beside, "cwd", c->cwd, "cuts",
+                     json_array_size(c->cuts) > 0 ? c->cuts : NULL);
     text = root != NULL ? json_dumps(root, JSON_INDENT(2)) : NULL;
     json_decref(root);
     if (text == NULL) {
@@ -192,7 +219,7 @@ static int plan_nodes(struct local_cluster *c, const struct local_plan *plan, st
     c->count = plan->nodes;
     for (size_t i = 0; rv == 0 && i < c->count; i++) {
         struct local_node *n = &c->nodes[i];
-        n->id = (unsigned)i + 1;
+        n->member = n->id = (unsigned)i + 1;
         n->joined = plan->restore != NULL && i > 0;
         n->http_port = first_http + (unsigned)i;
         n->peer_port = first_peer + (unsigned)i;
@@ -217,6 +244,24 @@ static int check_unused(const struct local_cluster *c, struct error *e)
                            "%s exists, but no cluster.json beside it: choose another directory", taken);
 }
 
+static int check_commands(const struct local_plan *plan, struct error *e)
+{
+    if (plan->exec == NULL) {
+        return 0;
+    }
+    if (strstr(plan->exec, "{config}") == NULL) {
+        return error_set(e, Q_INVALID,
+                         "--exec needs {config} where the program takes its configuration file, as in --exec "
+                         "'./service {config}'");
+    }
+    if (local_flags_value(plan->flags, "--config") != NULL) {
+        return error_set(e, Q_INVALID,
+                         "--config does not go with --exec, which writes the configuration file: pass the "
+                         "options after --");
+    }
+    return plan->chosen ? error_set(e, Q_INVALID, "--quorated does not go with --exec: leave out one") : 0;
+}
+
 int local_cluster_create(const char *dir, const struct local_plan *plan, struct local_cluster *ret_cluster,
                          struct error *e)
 {
@@ -224,6 +269,7 @@ int local_cluster_create(const char *dir, const struct local_plan *plan, struct 
     struct setup_files files = {.dir = c->dir};
 
     *c = (struct local_cluster){0};
+    TRY(check_commands(plan, e));
     TRY(files_make_folder(dir, e));
     if (realpath(dir, c->dir) == NULL) {
         return error_errno(e, errno, "%s", dir);
@@ -231,12 +277,18 @@ int local_cluster_create(const char *dir, const struct local_plan *plan, struct 
     if (setup_files_has(&files, "cluster.json")) {
         return error_set(e, Q_CONFLICT, "%s already holds a cluster", c->dir);
     }
-    if (realpath(plan->quorated, c->quorated) == NULL || access(c->quorated, X_OK) != 0) {
+    if (plan->exec == NULL &&
+        (realpath(plan->quorated, c->quorated) == NULL || access(c->quorated, X_OK) != 0)) {
         return error_errno(e, errno, "the program quorated (%s)", plan->quorated);
     }
     snprintf(c->program, sizeof c->program, "%s", c->quorated);
     c->chosen = plan->chosen;
     c->tls = plan->tls;
+    c->test_faults = plan->test_faults || plan->exec != NULL;
+    c->exec = copy_text(plan->exec);
+    c->beside = copy_text(plan->beside);
+    c->cwd = c->exec != NULL || c->beside != NULL ? getcwd(NULL, 0) : NULL;
+    c->cuts = json_array();
     c->flags = json_incref(plan->flags);
     /* Write the certificates before the secret. If that fails, the command can be repeated: check_unused()
      * accepts leftover certificates, but not a leftover secret. */
@@ -264,7 +316,8 @@ void local_cluster_undo_create(const struct local_cluster *c)
     }
     for (unsigned i = 0; i < c->count; i++) {
         (void)files_delete(c->nodes[i].pid_file, NULL);
-        (void)files_delete(c->nodes[i].program_file, NULL);
+        (void)files_delete(c->nodes[i].beside_pid_file, NULL);
+        (void)files_delete(c->nodes[i].config, NULL);
     }
     for (size_t i = 0; i < (c->tls ? sizeof names / sizeof names[0] : 3); i++) {
         (void)setup_files_delete(&files, names[i], NULL);
@@ -282,6 +335,7 @@ int local_cluster_delete(const struct local_cluster *c, struct error *e)
             return error_set(e, Q_IO, "cannot delete %s", n->dir);
         }
         (void)files_delete(n->log, NULL);
+        (void)files_delete(n->beside_log, NULL);
     }
     local_cluster_undo_create(c);
     files_delete_empty_folder(c->dir);
@@ -304,6 +358,12 @@ static int read_settings(struct local_cluster *c, const json_t *root, struct err
     snprintf(c->program, sizeof c->program, "%s", quorated);
     c->tls = answer_flag(root, "tls");
     c->chosen = answer_flag(root, "chosen");
+    c->test_faults = answer_flag(root, "test_faults");
+    c->exec = copy_text(json_string_value(json_object_get(root, "exec")));
+    c->beside = copy_text(json_string_value(json_object_get(root, "beside")));
+    c->cwd = copy_text(json_string_value(json_object_get(root, "cwd")));
+    c->cuts = json_is_array(json_object_get(root, "cuts")) ? json_incref(json_object_get(root, "cuts"))
+                                                           : json_array();
     c->count = (unsigned)count;
     for (unsigned i = 0; i < c->count; i++) {
         const json_t *n = json_array_get(nodes, i);
@@ -316,11 +376,13 @@ static int read_settings(struct local_cluster *c, const json_t *root, struct err
             return error_set(e, Q_CORRUPT, "%s/cluster.json: node %u of the list is malformed", c->dir,
                              i + 1);
         }
-        c->nodes[i] = (struct local_node){.id = (unsigned)id,
-                                          .http_port = (unsigned)http,
-                                          .peer_port = (unsigned)peers,
-                                          .joined = joined,
-                                          .removed = answer_flag(n, "removed")};
+        c->nodes[i] = (struct local_node){
+            .id = (unsigned)id,
+            .member = json_object_get(n, "member") != NULL ? answer_number(n, "member") : id,
+            .http_port = (unsigned)http,
+            .peer_port = (unsigned)peers,
+            .joined = joined,
+            .removed = answer_flag(n, "removed")};
     }
     for (size_t i = 0; i < flag_count; i++) {
         if (!json_is_string(json_array_get(flags, i))) {
@@ -359,7 +421,12 @@ int local_cluster_load(const char *dir, struct local_cluster *ret_cluster, struc
 void local_cluster_close(struct local_cluster *c)
 {
     json_decref(c->flags);
-    c->flags = NULL;
+    json_decref(c->cuts);
+    free(c->exec);
+    free(c->beside);
+    free(c->cwd);
+    c->flags = c->cuts = NULL;
+    c->exec = c->beside = c->cwd = NULL;
 }
 
 const char *local_flags_value(const json_t *flags, const char *name)
@@ -409,7 +476,7 @@ int local_cluster_add(struct local_cluster *c, unsigned id, struct local_node **
         return error_set(e, Q_TOO_BIG, "a cluster on one machine has at most %d nodes in its life",
                          LOCAL_NODES_MAX);
     }
-    *n = (struct local_node){.id = id, .joined = true};
+    *n = (struct local_node){.id = id, .member = id, .joined = true};
     TRY(choose_ports(c, n, e));
     c->count++;
     int rv = set_paths(c, e);

@@ -4,6 +4,9 @@
  *     cluster.json   {"quorated":PATH,"nodes":[{"id":1,"http":PORT,"peers":PORT},...],"flags":[...]}, by id.
  *                    "tls":true if its nodes have HTTPS and accounts.
  *                    "chosen":true if the program was chosen by --quorated.
+ *                    "test_faults", "exec", "beside" and "cwd" as in struct local_cluster.
+ *                    "cuts":[{"node":1,"peer":2,"fault":"cut-to"},...] are in force (local_cuts.h).
+ *                    "member":ID is the Raft id of a node that has rejoined after a wipe.
  *                    The first members are 1 to N; higher ids that are missing belong to members that
  *                    joined from elsewhere. "joined":true marks those that are not among the first members,
  *                    "removed":true marks former members, which stay in the list since ids are not reused
@@ -13,8 +16,10 @@
  *                    with HTTPS: as quorate setup makes them (setup_files.h)
  *     nodeN/         the data of node N
  *     nodeN.log      its output, appended
- *     nodeN.pid      its pid when it was last started
- *     nodeN.program  the program of that start, if it differs from "quorated" in cluster.json */
+ *     nodeN.pid      its pid when it was last started (process.h)
+ *     nodeN.conf     its options, with "exec"
+ *     nodeN.beside.log, nodeN.beside.pid
+ *                    the same for the program beside it */
 #ifndef QUORATE_CLI_SETUP_LOCAL_CLUSTER_H
 #define QUORATE_CLI_SETUP_LOCAL_CLUSTER_H
 
@@ -32,12 +37,15 @@ enum {
 };
 
 struct local_node {
-    unsigned id;
+    unsigned id; /* the number by which the user names the node */
+    /* Its id in the cluster: the same, until it rejoins after a wipe. 0 while the new one is unknown. */
+    uint64_t member;
     unsigned http_port, peer_port;
     bool joined, removed;
     bool started;      /* true if this process started the node; not saved in cluster.json */
     unsigned replaces; /* the member that the node replaces when it joins, or 0. Not in cluster.json */
-    char dir[PATH_MAX], log[PATH_MAX], pid_file[PATH_MAX], program_file[PATH_MAX];
+    char dir[PATH_MAX], log[PATH_MAX], pid_file[PATH_MAX], config[PATH_MAX];
+    char beside_log[PATH_MAX], beside_pid_file[PATH_MAX];
 };
 
 struct local_cluster {
@@ -45,8 +53,12 @@ struct local_cluster {
     char quorated[PATH_MAX]; /* The path of the server executable that the cluster was created with. */
     /* The quorated that nodes are started with from now on. It is not saved in cluster.json. */
     char program[PATH_MAX];
-    bool chosen; /* true if the user chose the server's executable with --quorated */
-    bool tls;    /* true if the nodes use HTTPS and require a login */
+    bool chosen;      /* true if the user chose the server's executable with --quorated */
+    bool tls;         /* true if the nodes use HTTPS and require a login */
+    bool test_faults; /* true if the nodes accept faults, and rejoin after a lost disk */
+    /* Shell commands that run as each node and beside each node, in the directory CWD; or NULL. Owned. */
+    char *exec, *beside, *cwd;
+    json_t *cuts; /* an array; owned */
     unsigned count;
     struct local_node nodes[LOCAL_NODES_MAX];
     json_t *flags;             /* extra arguments for every quorated; owned */
@@ -64,6 +76,13 @@ struct local_plan {
     /* True if the user chose the server's executable with --quorated. Later starts then use that path, even
      * if a newer quorated is installed elsewhere. */
     bool chosen;
+    bool test_faults;
+    /* A shell command that runs as each node, in place of quorated; or NULL. It implies TEST_FAULTS. {config}
+     * in it stands for the path of the node's configuration file, and {node} for the node's number. */
+    const char *exec;
+    /* A shell command that runs beside each node, with its URL in QUORATE_ENDPOINT; or NULL. It may have
+     * {node}. */
+    const char *beside;
     json_t *flags; /* a JSON array of extra arguments for every quorated; borrowed */
     /* Unless it is NULL, local_directory_create() calls it to restore node 1, which the other nodes then
      * join. */
@@ -84,6 +103,10 @@ void local_cluster_undo_create(const struct local_cluster *c);
  * invalid. */
 [[nodiscard]] int local_cluster_load(const char *dir, struct local_cluster *ret_cluster, struct error *e);
 void local_cluster_close(struct local_cluster *c);
+
+/* Locks the directory DIR, so that no process of a node starts while its files are deleted. Waits for
+ * another holder. The caller closes RET_FD. Errors: those of errno. */
+[[nodiscard]] int local_cluster_lock(const char *dir, int *ret_fd, struct error *e);
 
 /* Writes the files `cluster.json` and `endpoints` in C's directory. Errors: Q_IO, Q_INVALID. */
 [[nodiscard]] int local_cluster_save(const struct local_cluster *c, struct error *e);

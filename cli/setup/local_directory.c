@@ -1,12 +1,18 @@
 #include "cli/setup/local_directory.h"
 
+#include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/object.h"
 #include "cli/common/files.h"
+#include "cli/setup/local_programs.h"
 #include "cli/setup/process.h"
 #include "cli/setup/setup_files.h"
 #include "clients/c/credentials.h"
@@ -341,7 +347,108 @@ int local_directory_stop(const struct local_directory *d, unsigned *ret_stopped,
 int local_directory_drop(struct local_cluster *c, struct error *e)
 {
     unsigned stopped = 0;
+    int lock;
 
-    TRY(stop_database(&stopped, NULL, c, e));
-    return local_cluster_delete(c, e);
+    TRY(local_cluster_lock(c->dir, &lock, e));
+    int rv = stop_database(&stopped, NULL, c, e);
+    if (rv == 0) {
+        rv = local_cluster_delete(c, e);
+    }
+    close(lock);
+    return rv;
+}
+
+/* ---- a directory that is tied to a process ---- */
+
+/* Kills the nodes of C. Its lock stays until this process exits, so that no command starts one again. */
+static int kill_database(void *ctx, UNUSED const char *name, struct local_cluster *c, struct error *e)
+{
+    bool *is_left = ctx;
+    int lock;
+
+    *is_left |= local_cluster_lock(c->dir, &lock, e) != 0;
+    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
+        *is_left |= local_programs_signal(c, n, SIGKILL, e) != 0;
+    }
+    forget(c);
+    return 0;
+}
+
+/* Runs in a process that belongs neither to the session nor to the descendants of its creator, because test
+ * runners kill those together. */
+[[noreturn]] static void watch(const char *dir, bool deletes, int tie)
+{
+    bool is_left = false;
+    struct error e;
+    char nothing;
+    sigset_t all;
+
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, NULL);
+    prctl(PR_SET_NAME, "quorate-cleaner");
+    setsid();
+    if (fork() != 0) {
+        _exit(0);
+    }
+    dup2(tie, STDIN_FILENO);
+    closefrom(STDOUT_FILENO);
+    while (read(STDIN_FILENO, &nothing, 1) > 0) {
+    }
+    int rv = local_directory_visit(&(struct local_directory){.dir = dir}, kill_database, &is_left, &e);
+    if (deletes && !is_left && (rv == 0 || rv == Q_NOT_FOUND)) {
+        files_delete_tree(dir);
+    }
+    _exit(0);
+}
+
+static bool has_content(const char *dir)
+{
+    DIR *folder = opendir(dir);
+    unsigned count = 0;
+
+    while (folder != NULL && readdir(folder) != NULL) {
+        count++;
+    }
+    if (folder != NULL) {
+        closedir(folder);
+    }
+    return count > 2; /* . and .. */
+}
+
+int local_directory_tie(const char *dir, bool deletes, int *ret_tie, struct error *e)
+{
+    int ends[2];
+
+    if (deletes && has_content(dir)) {
+        return error_set(e, Q_CONFLICT,
+                         "%s is not empty, and would be deleted at the end: choose a new directory", dir);
+    }
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
+        return error_errno(e, errno, "cannot create a socket");
+    }
+    pid_t child = fork();
+    if (child == 0) {
+        close(ends[0]);
+        watch(dir, deletes, ends[1]);
+    }
+    int rv = child > 0 ? 0 : error_errno(e, errno, "cannot start a process");
+    close(ends[1]);
+    if (rv != 0) {
+        close(ends[0]);
+        return rv;
+    }
+    while (waitpid(child, NULL, 0) < 0 && errno == EINTR) {
+    }
+    *ret_tie = ends[0];
+    return 0;
+}
+
+void local_directory_release(int tie)
+{
+    char nothing;
+
+    shutdown(tie, SHUT_WR);
+    while (read(tie, &nothing, 1) < 0 && errno == EINTR) {
+    }
+    close(tie);
 }

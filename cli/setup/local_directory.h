@@ -57,4 +57,11 @@ bool local_directory_defers(const json_t *flags);
 /* Stops the database C, and deletes it with local_cluster_delete(). */
 [[nodiscard]] int local_directory_drop(struct local_cluster *c, struct error *e);
 
+/* Ties the directory DIR to the life of this process: when it exits, also by SIGKILL, another process kills
+ * all nodes in DIR, and with DELETES deletes DIR with all its content. Call it before the cluster is created
+ * and before any thread. Errors: Q_CONFLICT if DELETES and DIR has content already; those of errno. */
+[[nodiscard]] int local_directory_tie(const char *dir, bool deletes, int *ret_tie, struct error *e);
+/* Has that done now, and waits for it. */
+void local_directory_release(int tie);
+
 #endif

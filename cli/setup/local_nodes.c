@@ -9,67 +9,27 @@
 
 #include "base/shorten.h"
 #include "cli/common/clock.h"
-#include "cli/common/files.h"
-#include "cli/setup/process.h"
+#include "cli/setup/local_cuts.h"
+#include "cli/setup/local_programs.h"
 #include "clients/c/answer.h"
 #include "clients/c/node_words.h"
-#include "env/text_file.h"
 
 enum {
-    STOP_MS = 10000,
-    KILL_MS = 5000,
     READY_PROBE_MS = 1000,
     ASK_MS = 10000,
     NOTE_AFTER_MS = 2000,
     POLL_MS = 5,
     WHY_MAX = ERROR_TEXT_MAX,
     TARGET_MAX = 96,
-    LOG_TAIL = 2000, /* more than the longest line of a log */
-    ARGUMENTS_MAX = 128,
-    ARGUMENT_BYTES_MAX = 4 * 1024 * 1024,
+    SHOWN_LINES = 12,
+    BESIDE_MS = 250, /* a program beside a node that exits within this time fails the start */
 };
 
 /* ---- processes ---- */
 
-/* Returns the path of the program that NODE was last started with. */
-static const char *read_program(const struct local_cluster *c, const struct local_node *node,
-                                char text[PATH_MAX])
-{
-    return text_file_line(node->program_file, text, PATH_MAX) ? text : c->quorated;
-}
-
-static int write_program(const struct local_cluster *c, const struct local_node *node, struct error *e)
-{
-    if (strcmp(c->program, c->quorated) == 0) {
-        (void)files_delete(node->program_file, NULL);
-        return 0;
-    }
-    return files_put_line(node->program_file, FILES_OWN, c->program, e);
-}
-
-/* Finds NODE's process by its pid file. RET_FD gets a pidfd that the caller closes. Errors: Q_NOT_FOUND if
- * the node does not run. */
-static int open_node(const struct local_cluster *c, const struct local_node *node, pid_t *ret_pid,
-                     int *ret_fd, struct error *e)
-{
-    char text[PATH_MAX];
-
-    *ret_pid = text_file_line(node->pid_file, text, sizeof text) ? (pid_t)strtol(text, NULL, 10) : 0;
-    int rv = process_open(*ret_pid, read_program(c, node, text),
-                          local_flags_are_temporary(c->flags) ? c->secret : node->dir, ret_fd, e);
-    return rv == Q_NOT_FOUND ? error_set(e, Q_NOT_FOUND, "node %u is not running", node->id) : rv;
-}
-
 pid_t local_nodes_pid(const struct local_cluster *c, const struct local_node *node)
 {
-    pid_t pid;
-    int fd;
-
-    if (open_node(c, node, &pid, &fd, NULL) != 0) {
-        return 0;
-    }
-    close(fd);
-    return pid;
+    return local_programs_pid(c, node, LOCAL_NODE);
 }
 
 static bool is_down(const struct local_cluster *c, const struct local_node *node)
@@ -87,173 +47,52 @@ unsigned local_nodes_down(const struct local_cluster *c)
     return count;
 }
 
-/* True if a node that is not an initial member belongs to the cluster. */
-static bool has_grown(const struct local_cluster *c)
+int local_nodes_check(const struct local_cluster *c, const struct local_node *node, struct error *e)
 {
-    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
-        if (n->joined && !n->removed) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Appends --members with all initial members, removed ones included. */
-static void put_members(const struct local_cluster *c, struct buf *line)
-{
-    buf_printf(line, "--members%c", 0);
-    for (const struct local_node *n = c->nodes; n < c->nodes + c->count && !n->joined; n++) {
-        buf_printf(line, "%s%u=127.0.0.1:%u", n > c->nodes ? "," : "", n->id, n->peer_port);
-    }
-    buf_put_u8(line, 0);
-}
-
-/* Appends --join with the other members. An initial member then bootstraps no cluster after a lost disk. */
-static void put_join(const struct local_cluster *c, const struct local_node *node, struct buf *line)
-{
-    unsigned count = 0;
-
-    buf_printf(line, "--join%c", 0);
-    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
-        if (!n->removed && n != node) {
-            buf_printf(line, "%s127.0.0.1:%u", count++ > 0 ? "," : "", n->peer_port);
-        }
-    }
-    buf_put_u8(line, 0);
-}
-
-static int spawn(const struct local_cluster *c, const struct local_node *node, pid_t *ret_pid,
-                 struct error *e)
-{
-    char *argv[ARGUMENTS_MAX];
-    struct buf line; /* the command-line arguments of the node to start, each followed by a NUL */
-    unsigned n = 0;
-
-    buf_init(&line, ARGUMENT_BYTES_MAX);
-    buf_printf(&line, "%s%c", c->program, 0);
-    if (!local_flags_are_temporary(c->flags)) {
-        buf_printf(&line, "--id%c%u%c--dir%c%s%c", 0, node->id, 0, 0, node->dir, 0);
-        if (!node->joined) {
-            put_members(c, &line);
-        }
-        if (node->joined || has_grown(c)) {
-            put_join(c, node, &line);
-        }
-    }
-    buf_printf(&line, "--http%c127.0.0.1:%u%c--secret-file%c%s%c", 0, node->http_port, 0, 0, c->secret, 0);
-    if (node->joined) {
-        buf_printf(&line, "--listen%c127.0.0.1:%u%c", 0, node->peer_port, 0);
-    }
-    if (node->replaces != 0) {
-        buf_printf(&line, "--replace%c%u%c", 0, node->replaces, 0);
-    }
-    if (c->tls) {
-        buf_printf(&line, "--http-cert=%s/http.pem%c--http-key=%s/http.key%c--auth=%s/accounts.json%c",
-                   c->dir, 0, c->dir, 0, c->dir, 0);
-    }
-    for (size_t i = 0; i < json_array_size(c->flags); i++) {
-        buf_printf(&line, "%s%c", json_string_value(json_array_get(c->flags, i)), 0);
-    }
-    int rv = buf_check(&line, "the command line of a node", e);
-    for (char *at = (char *)line.data; rv == 0 && at < (char *)line.data + line.len; at += strlen(at) + 1) {
-        argv[n++] = at;
-    }
-    argv[n] = NULL;
-    if (rv == 0) {
-        rv = process_spawn(argv, node->log, ret_pid, e);
-    }
-    buf_close(&line);
-    return rv;
-}
-
-/* Does not wait until NODE is ready. */
-static int launch(const struct local_cluster *c, struct local_node *node, struct error *e)
-{
-    pid_t pid = local_nodes_pid(c, node);
-    char number[16];
-
-    if (pid != 0) {
-        return error_set(e, Q_CONFLICT, "node %u is already running (process %d)", node->id, (int)pid);
-    }
-    TRY(local_node_check_ports(node, e));
-    node->started = write_program(c, node, e) == 0 && spawn(c, node, &pid, e) == 0;
-    snprintf(number, sizeof number, "%d", (int)pid);
-    return node->started && files_put_line(node->pid_file, FILES_OWN, number, e) == 0
-               ? 0
-               : error_wrap(e, "node %u", node->id);
-}
-
-/* Sends a signal to NODE, whose pidfd is FD. After SIGKILL, waits until it has exited. */
-static int send_signal(const struct local_node *node, int fd, int signal_number, struct error *e)
-{
-    TRY(process_signal(fd, signal_number, e));
-    if (signal_number == SIGKILL && !process_wait_end(fd, KILL_MS)) {
-        return error_set(e, Q_TIMEOUT, "node %u did not stop in time", node->id);
-    }
-    return 0;
+    TRY(local_programs_check(c, node, LOCAL_NODE, e));
+    return c->beside != NULL ? local_programs_check(c, node, LOCAL_BESIDE, e) : 0;
 }
 
 int local_nodes_signal(const struct local_cluster *c, const struct local_node *node, int signal_number,
                        pid_t *ret_pid, struct error *e)
 {
-    int fd;
-
-    TRY(open_node(c, node, ret_pid, &fd, e));
-    int rv = send_signal(node, fd, signal_number, e);
-    close(fd);
-    return rv;
+    *ret_pid = local_nodes_pid(c, node);
+    *ret_pid = *ret_pid != 0 ? *ret_pid : local_programs_pid(c, node, LOCAL_BESIDE);
+    return *ret_pid != 0 ? local_programs_signal(c, node, signal_number, e)
+                         : error_set(e, Q_NOT_FOUND, "node %u is not running", node->id);
 }
 
 int local_nodes_stop(const struct local_cluster *c, const struct local_node *node, struct error *e)
 {
-    pid_t pid;
-    int fd, rv = open_node(c, node, &pid, &fd, e);
-
-    if (rv != 0) {
-        return rv == Q_NOT_FOUND ? 0 : rv;
-    }
-    rv = process_signal(fd, SIGTERM, e);
-    (void)process_signal(fd, SIGCONT, NULL); /* A paused node must be resumed to handle SIGTERM. */
-    if (rv == 0 && !process_wait_end(fd, STOP_MS)) {
-        reporter_note(c->reporter, "node %u did not stop within %d s: killed", node->id, STOP_MS / 1000);
-        rv = send_signal(node, fd, SIGKILL, e);
-    }
-    close(fd);
-    return rv;
+    return local_programs_signal(c, node, SIGTERM, e);
 }
 
 /* ---- waiting for nodes ---- */
 
-/* The last line of the node's log. */
-static void last_words(const struct local_node *node, char *to, size_t max)
+/* Reports the end of the LOG of a user's program that has failed: the cause is seldom in its last line. */
+static void show_log(const struct local_cluster *c, const char *log)
 {
-    FILE *log = fopen(node->log, "re");
-    char tail[LOG_TAIL + 1], *line;
-    size_t n = 0;
+    char tail[LOCAL_LOG_TAIL + 1], *rest = tail;
+    unsigned left = 1;
 
-    if (log != NULL) {
-        if (fseek(log, -LOG_TAIL, SEEK_END) != 0) {
-            rewind(log);
+    local_programs_tail(log, tail);
+    for (const char *at = tail; *at != 0; at++) {
+        left += *at == '\n';
+    }
+    for (const char *line; tail[0] != 0 && (line = strsep(&rest, "\n")) != NULL; left--) {
+        if (left <= SHOWN_LINES) {
+            reporter_note(c->reporter, "%s: %s", strrchr(log, '/') + 1, line);
         }
-        n = fread(tail, 1, LOG_TAIL, log);
-        fclose(log);
     }
-    while (n > 0 && (tail[n - 1] == '\n' || tail[n - 1] == '\r')) {
-        n--;
-    }
-    tail[n] = 0;
-    line = strrchr(tail, '\n');
-    shorten_printf(to, max, "%s", line != NULL ? line + 1 : tail);
 }
 
 /* A node that has not joined yet serves no HTTP, but its log says why it waits. */
 static void why_not_joined(const struct local_node *node, char why[WHY_MAX])
 {
-    char line[LOG_TAIL];
-    const char *text;
+    char tail[LOCAL_LOG_TAIL + 1];
+    const char *line = local_programs_tail(node->log, tail), *text;
     size_t n;
 
-    last_words(node, line, sizeof line);
     text = strstr(line, " join_waiting ") != NULL ? strstr(line, "why=\"") : NULL;
     if (text != NULL) {
         text += strlen("why=\"");
@@ -290,13 +129,9 @@ static int ask_ready(const struct local_cluster *c, const struct local_node *nod
     struct client_response response;
     struct client *client;
     struct error refused = {.code = Q_OK};
-    char words[ERROR_TEXT_MAX];
     int rv = 0;
 
-    if (local_nodes_pid(c, node) == 0) {
-        last_words(node, words, sizeof words);
-        return error_set(e, Q_CLOSED, "node %u has ended; the last line of its log: %s", node->id, words);
-    }
+    TRY(local_programs_check(c, node, LOCAL_NODE, e));
     local_node_url(c, node, one.url[0]);
     TRY(client_new(&one, READY_PROBE_MS, &client, e));
     *ret_ready = false;
@@ -358,55 +193,119 @@ static int retire(struct local_cluster *c, const struct local_node *node, struct
     return local_cluster_mark_removed(c, node->id, e);
 }
 
-/* Waits until the nodes that this process has started are ready. */
-static int wait_ready(struct local_cluster *c, struct work_limit limit, struct error *e)
+/* Waits until NODE is ready, or with ONLY_RESPONDS until it responds. */
+static int wait_node(struct local_cluster *c, const struct local_node *node, bool only_responds,
+                     struct wait *w, struct error *e)
 {
     char why[WHY_MAX];
-    struct wait w;
-    int rv = 0;
+    bool done = false;
+    int rv;
 
-    wait_begin(&w, c, limit);
-    for (const struct local_node *n = c->nodes; rv == 0 && n < c->nodes + c->count;) {
-        bool ready = !n->started || n->removed;
+    while ((rv = ask_ready(c, node, &done, why, e)) == 0 && !done) {
+        json_t *own = only_responds ? local_cuts_status(c, node) : NULL;
 
-        rv = ready ? 0 : ask_ready(c, n, &ready, why, e);
-        if (rv == Q_CONFLICT) {
-            (void)local_nodes_stop(c, n, NULL);
-            (void)local_cluster_mark_removed(c, n->id, NULL);
-        } else if (rv == 0 && !ready && !wait_more(&w, n, "be ready", why)) {
-            rv = error_set(e, Q_TIMEOUT, "node %u is not ready after %.1f s%s%s (see %s)", n->id,
-                           (double)limit.ms / 1000, why[0] != 0 ? ": " : "", why, n->log);
+        if (own != NULL) {
+            json_decref(own);
+            break;
         }
-        n += ready;
+        if (!wait_more(w, node, "be ready", why)) {
+            rv = error_set(e, Q_TIMEOUT, "node %u is not ready after %.1f s%s%s (see %s)", node->id,
+                           (double)w->limit.ms / 1000, why[0] != 0 ? ": " : "", why, node->log);
+            break;
+        }
     }
     reporter_end(c->reporter);
-    return rv;
+    if (rv == Q_CONFLICT) {
+        (void)retire(c, node, NULL);
+    } else if (rv != 0 && c->exec != NULL) {
+        show_log(c, node->log);
+    }
+    return rv == 0 && c->test_faults ? local_cuts_learn_member(c, node, e) : rv;
+}
+
+/* Starts NODE. If there are cuts, it returns only when NODE has them, so that its peers may start. */
+static int launch(struct local_cluster *c, struct local_node *node, struct wait *w, struct error *e)
+{
+    TRY(local_programs_start(c, node, LOCAL_NODE, e));
+    node->started = true;
+    if (json_array_size(c->cuts) == 0) {
+        return 0;
+    }
+    TRY(wait_node(c, node, true, w, e));
+    return local_cuts_tell(c, node, e);
+}
+
+/* Starts the programs beside the started nodes. With WATCHES, fails if one exits at once. */
+static int start_beside(const struct local_cluster *c, bool watches, struct error *e)
+{
+    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
+        if (n->started && !n->removed && local_programs_pid(c, n, LOCAL_BESIDE) == 0) {
+            TRY(local_programs_start(c, n, LOCAL_BESIDE, e));
+        }
+    }
+    for (uint64_t begun_ms = clock_ms(); watches && clock_ms() - begun_ms < BESIDE_MS; clock_pause(POLL_MS)) {
+        for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
+            if (n->started && !n->removed && local_programs_check(c, n, LOCAL_BESIDE, e) != 0) {
+                show_log(c, n->beside_log);
+                return (int)e->code;
+            }
+        }
+    }
+    return 0;
+}
+
+/* True if the cuts may keep NODE from becoming ready. */
+static bool is_cut_off(const struct local_cluster *c, const struct local_node *node)
+{
+    return local_cuts_name(c, node) || !local_cuts_leave_majority(c, node);
+}
+
+/* Starts ONE, or all members that are down if it is NULL. A removed one among those is only reported. */
+static int start(struct local_cluster *c, const struct local_node *one, bool only_responds,
+                 struct work_limit limit, struct error *e)
+{
+    struct local_node *end = c->nodes + c->count;
+    struct wait w;
+
+    wait_begin(&w, c, limit);
+    for (struct local_node *n = c->nodes; n < end; n++) {
+        n->started = false;
+    }
+    for (struct local_node *n = c->nodes; n < end; n++) {
+        TRY((one != NULL ? n == one : is_down(c, n)) ? launch(c, n, &w, e) : 0);
+    }
+    for (const struct local_node *n = c->nodes; n < end; n++) {
+        int rv = n->started ? wait_node(c, n, only_responds || is_cut_off(c, n), &w, e) : 0;
+
+        if (rv == Q_CONFLICT && one == NULL) {
+            reporter_note(c->reporter, "%s", e->text);
+        } else {
+            TRY(rv);
+        }
+    }
+    return c->beside != NULL ? start_beside(c, !only_responds, e) : 0;
 }
 
 int local_nodes_start(struct local_cluster *c, const struct local_node *node, struct work_limit limit,
                       struct error *e)
 {
-    TRY(launch(c, &c->nodes[node - c->nodes], e));
-    return wait_ready(c, limit, e);
+    return start(c, node, false, limit, e);
+}
+
+int local_nodes_launch(struct local_cluster *c, const struct local_node *node, struct work_limit limit,
+                       struct error *e)
+{
+    return start(c, node, true, limit, e);
 }
 
 int local_nodes_start_all(struct local_cluster *c, struct work_limit limit, struct error *e)
 {
     struct local_node *end = c->nodes + c->count;
-    int rv = 0;
 
     for (const struct local_node *n = c->nodes; n < end; n++) {
         TRY(is_down(c, n) ? local_node_check_ports(n, e) : 0);
     }
-    for (struct local_node *n = c->nodes; rv == 0 && n < end; n++) {
-        rv = is_down(c, n) ? launch(c, n, e) : 0;
-    }
-    if (rv == 0) {
-        /* Q_CONFLICT means that a node was removed from the cluster. Keep waiting for the other nodes. */
-        while ((rv = wait_ready(c, limit, e)) == Q_CONFLICT) {
-            reporter_note(c->reporter, "%s", e->text);
-        }
-    }
+    int rv = start(c, NULL, false, limit, e);
     for (const struct local_node *n = c->nodes; rv != 0 && n < end; n++) {
         if (n->started) {
             (void)local_nodes_stop(c, n, NULL);
@@ -534,16 +433,17 @@ static int restart_first_member(struct local_cluster *c, struct work_limit limit
 int local_nodes_add(struct local_cluster *c, const struct local_node *old, struct work_limit limit,
                     const struct local_node **ret_node, struct error *e)
 {
-    bool is_first_change = !has_grown(c);
+    bool is_first_change = !local_programs_join(c);
     struct local_node *node;
     unsigned id = 0;
 
     if (local_flags_are_temporary(c->flags)) {
         return error_set(e, Q_INVALID, "cannot add a node in %s: a temporary node is a single node", c->dir);
     }
+    TRY(old != NULL ? local_cuts_need_member(c, old, e) : 0);
     TRY(next_id(c, &id, e));
     TRY(local_cluster_add(c, id, &node, e));
-    node->replaces = old != NULL ? old->id : 0;
+    node->replaces = old != NULL ? (unsigned)old->member : 0;
     if ((is_first_change && old == NULL && restart_first_member(c, limit, e) != 0) ||
         local_nodes_start(c, node, limit, e) != 0) {
         clean_up(c, node, e);
@@ -575,7 +475,8 @@ static int ask_to_remove(const struct local_cluster *c, const struct local_node 
     int rv;
 
     local_cluster_endpoints(c, node, &all);
-    snprintf(target, sizeof target, "/v1/cluster/members/%u?wait&timeout=%" PRIu64 "ms", node->id, limit.ms);
+    snprintf(target, sizeof target, "/v1/cluster/members/%" PRIu64 "?wait&timeout=%" PRIu64 "ms",
+             node->member, limit.ms);
     rv = client_new(&all, request.timeout_ms, &client, e);
     if (rv == 0) {
         rv = client_ask(client, &request, &response, e);
@@ -601,6 +502,7 @@ static int ask_to_remove(const struct local_cluster *c, const struct local_node 
 int local_nodes_remove(struct local_cluster *c, const struct local_node *node, struct work_limit limit,
                        struct error *e)
 {
+    TRY(local_cuts_need_member(c, node, e));
     TRY(ask_to_remove(c, node, limit, e));
     return retire(c, node, e);
 }

@@ -1,5 +1,6 @@
-/* local_nodes: starts, stops, adds and removes the quorated processes of a local cluster. A call blocks until
- * its work is complete, and tells the cluster's reporter about a long wait. */
+/* local_nodes: starts, stops, adds and removes the nodes of a local cluster. A node is all processes of its
+ * program and of the program beside it (local_programs.h). A call blocks until its work is complete, and
+ * tells the cluster's reporter about a long wait. */
 #ifndef QUORATE_CLI_SETUP_LOCAL_NODES_H
 #define QUORATE_CLI_SETUP_LOCAL_NODES_H
 
@@ -13,19 +14,29 @@ pid_t local_nodes_pid(const struct local_cluster *c, const struct local_node *no
 /* Counts the members that do not run. */
 unsigned local_nodes_down(const struct local_cluster *c);
 
-/* Starts NODE, and waits until it is ready. Errors: Q_TIMEOUT; Q_CLOSED if it has exited, with the last line
+/* Errors: Q_CLOSED, with the last line of its log, if NODE or the program beside it does not run. */
+[[nodiscard]] int local_nodes_check(const struct local_cluster *c, const struct local_node *node,
+                                    struct error *e);
+
+/* Starts NODE, waits until it is ready, and starts the program beside it. If cuts keep NODE from a majority,
+ * it waits only until NODE responds. Errors: Q_TIMEOUT; Q_CLOSED if it has exited, with the last line
  * of its log; Q_CONFLICT if it runs already, if a port is in use, or if it was removed from the cluster,
  * which C then records; Q_DENIED if this process has no login that may ask it; Q_NOT_FOUND, Q_IO. */
 [[nodiscard]] int local_nodes_start(struct local_cluster *c, const struct local_node *node,
                                     struct work_limit limit, struct error *e);
-/* The same for all members that do not run, but a removed node is only reported. None starts unless all their
- * ports are free. After a failure they are stopped again, so that no partial cluster keeps running. */
+/* The same, but it waits only until NODE responds, so it needs no majority. A node that has to join responds
+ * only once it has. */
+[[nodiscard]] int local_nodes_launch(struct local_cluster *c, const struct local_node *node,
+                                     struct work_limit limit, struct error *e);
+/* Like local_nodes_start() for all members that do not run, but a removed node is only reported. None starts
+ * unless all their ports are free. After a failure they are stopped again, so that no partial cluster keeps
+ * running. */
 [[nodiscard]] int local_nodes_start_all(struct local_cluster *c, struct work_limit limit, struct error *e);
 /* Stops NODE if it runs: by SIGTERM, and after ten seconds by SIGKILL. Errors: Q_TIMEOUT, Q_IO. */
 [[nodiscard]] int local_nodes_stop(const struct local_cluster *c, const struct local_node *node,
                                    struct error *e);
-/* After SIGKILL, it waits until NODE has exited. Errors: Q_NOT_FOUND if NODE does not run; Q_TIMEOUT, Q_IO.
- */
+/* Sends SIGKILL, SIGSTOP or SIGCONT, and waits until it has taken effect. Errors: Q_NOT_FOUND if no process
+ * of NODE runs; Q_TIMEOUT, Q_IO. */
 [[nodiscard]] int local_nodes_signal(const struct local_cluster *c, const struct local_node *node,
                                      int signal_number, pid_t *ret_pid, struct error *e);
 

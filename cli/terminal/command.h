@@ -31,8 +31,8 @@ enum outcome {
 struct client;
 struct endpoints;
 struct env;
+struct local_choice;
 struct local_cluster;
-struct local_node;
 
 struct command {
     const char *name;    /* the command's name: one word, or two such as "kv get" */
@@ -50,12 +50,12 @@ struct command {
     bool offline;
     /* The command's handler: exactly one of RUN, ASK, FILES and LOCAL is set. It returns 0, an error code, or
      * a value of `enum outcome`. ASK receives a client with the endpoints and timeout of the arguments. FILES
-     * receives an env for local files (local_files.h). LOCAL receives the local cluster in --dir, and the
-     * node whose number is the first positional argument, or NULL. */
+     * receives an env for local files (local_files.h). LOCAL receives the local cluster in --dir, and
+     * the nodes that the first positional argument names, if there is one. */
     int (*run)(const struct args *a, struct error *e);
     int (*ask)(const struct args *a, struct client *client, struct error *e);
     int (*files)(const struct args *a, struct env *env, struct error *e);
-    int (*local)(const struct args *a, struct local_cluster *c, const struct local_node *node,
+    int (*local)(const struct args *a, struct local_cluster *c, const struct local_choice *nodes,
                  struct error *e);
 };
 
