@@ -14,6 +14,8 @@
 #include <unistd.h>
 
 #include "env/clock.h"
+#include "env/disk_faults.h"
+#include "env/fault_vfs.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/database_file.h"
 #include "storage/sqlite/spare_file.h"
@@ -32,12 +34,17 @@ void env_disk_init(struct env_disk *d, unsigned kept)
     held_files_init(&d->held);
     database_guard_init(&d->guard, d->calls.dir);
     atomic_init(&d->directory_lock, NULL);
+    d->faults = NULL;
+    d->fault_vfs = NULL;
 }
 
 void env_disk_cut(struct env_disk *d)
 {
     atomic_store(&d->cut, true);
     descriptors_end(&d->descriptors);
+    if (d->faults != NULL) {
+        disk_faults_stop(d->faults);
+    }
 }
 
 bool env_disk_is_cut(const struct env_disk *d)
@@ -62,6 +69,12 @@ static int env_disk_check(const struct env_disk *d, const char *verb, const char
     return env_disk_is_cut(d) ? error_set(e, Q_CLOSED, "cannot %s %s: this node has stopped", verb, path) : 0;
 }
 
+/* False, with errno set, if a test fault makes ACCESS fail. */
+static bool passes(const struct env_disk *d, struct disk_access *access)
+{
+    return d->faults == NULL || disk_faults_begin(d->faults, access);
+}
+
 /* Starts to time a system call on a directory, to detect a hang. End the timing with disk_call_remove(). */
 static void begin_directory_call(struct env_disk *d, const char *path, struct disk_call *call,
                                  enum disk_verb verb)
@@ -72,10 +85,13 @@ static void begin_directory_call(struct env_disk *d, const char *path, struct di
 
 static int open_watched(struct env_disk *d, const char *path, int flags)
 {
+    struct disk_access creation = {.kind = DISK_ACCESS_CREATE, .path = path};
     struct disk_call call;
 
     begin_directory_call(d, path, &call, DISK_LOOKUP);
-    int fd = open(path, flags | O_CLOEXEC, FILE_MODE), failure = errno;
+    int fd = (flags & O_EXCL) == 0 || passes(d, &creation) ? open(path, flags | O_CLOEXEC, FILE_MODE) : -1;
+    int failure = errno;
+    disk_faults_end(&creation, fd >= 0);
     disk_call_remove(&call);
     errno = failure;
     return fd;
@@ -284,6 +300,7 @@ int env_disk_open(struct env *env, const char *path, unsigned flags, struct env_
     }
     if (f->durable) { /* only the Raft log and the file `meta` are opened as durable */
         f->held = held_files_add(&f->disk->held, path, NULL);
+        f->has_unsynced = f->disk->faults != NULL && disk_faults_has_unsynced(f->disk->faults, f->fd);
     }
     *ret_file = f;
     return 0;
@@ -372,6 +389,9 @@ int env_disk_read(struct env_file *f, uint64_t offset, void *p, size_t n, size_t
 
     begin_call(f, &call, DISK_READ, n);
     int rv = read_fully(f, offset, p, n, ret_n, e);
+    if (!passes(f->disk, &(struct disk_access){.kind = DISK_ACCESS_READ, .path = f->path})) {
+        rv = error_errno(e, errno, "read of %zu bytes at offset %" PRIu64 " of %s", n, offset, f->path);
+    }
     disk_call_remove(&call);
     return rv;
 }
@@ -402,11 +422,19 @@ static int write_fully(struct env_file *f, uint64_t offset, const void *p, size_
 
 int env_disk_write(struct env_file *f, uint64_t offset, const void *p, size_t n, struct error *e)
 {
+    struct disk_access access = {.kind = f->durable ? DISK_ACCESS_DURABLE_WRITE : DISK_ACCESS_WRITE,
+                                 .path = f->path,
+                                 .fd = f->fd,
+                                 .offset = offset,
+                                 .parts = &(struct iovec){(void *)(uintptr_t)p, n},
+                                 .count = 1};
     struct disk_call call;
 
     TRY(env_disk_check(f->disk, "write to", f->path, e));
     begin_call(f, &call, DISK_WRITE, n);
-    int rv = write_fully(f, offset, p, n, e);
+    int rv = passes(f->disk, &access) ? write_fully(f, offset, p, n, e)
+                                      : env_disk_write_error(f, offset, n, errno, e);
+    disk_faults_end(&access, rv == 0);
     disk_call_remove(&call);
     return rv;
 }
@@ -421,6 +449,7 @@ int env_disk_write_fd(const struct env_file *f, const void *data, size_t len, ui
 
 int env_disk_sync(struct env_file *f, struct error *e)
 {
+    struct disk_access access = {.kind = DISK_ACCESS_SYNC, .path = f->path, .fd = f->fd};
     struct disk_call call;
     uint64_t size = 0;
 
@@ -430,7 +459,9 @@ int env_disk_sync(struct env_file *f, struct error *e)
     }
     begin_call(f, &call, DISK_SYNC, size);
     /* fdatasync() suffices: it also writes the metadata needed to read the data back, such as a new size. */
-    int rv = fdatasync(f->fd) == 0 ? 0 : error_errno(e, errno, "cannot sync %s", f->path);
+    int rv = passes(f->disk, &access) && fdatasync(f->fd) == 0
+                 ? 0
+                 : error_errno(e, errno, "cannot sync %s", f->path);
     disk_call_remove(&call);
     return rv;
 }
@@ -461,6 +492,7 @@ static int guard_new_database(struct env_disk *d, const char *path, struct error
 int env_disk_rename(struct env *env, const char *from, const char *to, struct error *e)
 {
     struct held_change change = {.from = from, .to = to};
+    struct disk_access access = {.kind = DISK_ACCESS_RENAME, .path = to, .from = from};
     struct disk_call call;
 
     TRY(env_disk_check(disk_of(env), "rename", from, e));
@@ -470,7 +502,10 @@ int env_disk_rename(struct env *env, const char *from, const char *to, struct er
     begin_directory_call(disk_of(env), to, &call, DISK_LOOKUP);
     begin_removal(&call, to);
     held_files_begin_change(&disk_of(env)->held, &change);
-    int rv = rename(from, to) == 0 ? 0 : error_errno(e, errno, "cannot rename %s to %s", from, to);
+    int rv = passes(disk_of(env), &access) && rename(from, to) == 0
+                 ? 0
+                 : error_errno(e, errno, "cannot rename %s to %s", from, to);
+    disk_faults_end(&access, rv == 0);
     held_files_end_change(&disk_of(env)->held, &change, rv == 0);
     disk_call_remove(&call);
     return rv;
@@ -479,6 +514,7 @@ int env_disk_rename(struct env *env, const char *from, const char *to, struct er
 int env_disk_unlink(struct env *env, const char *path, struct error *e)
 {
     struct held_change change = {.to = path};
+    struct disk_access access = {.kind = DISK_ACCESS_DELETE, .path = path};
     struct disk_call call;
 
     TRY(env_disk_check(disk_of(env), "unlink", path, e));
@@ -491,7 +527,10 @@ int env_disk_unlink(struct env *env, const char *path, struct error *e)
     begin_directory_call(disk_of(env), path, &call, DISK_LOOKUP);
     begin_removal(&call, path);
     held_files_begin_change(&disk_of(env)->held, &change);
-    int rv = unlink(path) == 0 ? 0 : error_errno(e, errno, "cannot unlink %s", path);
+    int rv = passes(disk_of(env), &access) && unlink(path) == 0
+                 ? 0
+                 : error_errno(e, errno, "cannot unlink %s", path);
+    disk_faults_end(&access, rv == 0);
     held_files_end_change(&disk_of(env)->held, &change, rv == 0 || rv == Q_NOT_FOUND);
     disk_call_remove(&call);
     return rv;
@@ -499,9 +538,13 @@ int env_disk_unlink(struct env *env, const char *path, struct error *e)
 
 int env_disk_make_dir(struct env *env, const char *path, struct error *e)
 {
+    struct disk_access access = {.kind = DISK_ACCESS_MAKE_DIR, .path = path};
     struct stat st;
+
     TRY(env_disk_check(disk_of(env), "make directory", path, e));
-    if (mkdir(path, DIR_MODE) == 0) {
+    bool is_made = passes(disk_of(env), &access) && mkdir(path, DIR_MODE) == 0;
+    disk_faults_end(&access, is_made);
+    if (is_made) {
         if (stat(path, &st) == 0 && (st.st_mode & DIR_MODE) != DIR_MODE) {
             /* Restore the permission bits that the process's umask has removed. */
             (void)chmod(path, st.st_mode | DIR_MODE);
@@ -519,6 +562,7 @@ int env_disk_make_dir(struct env *env, const char *path, struct error *e)
 
 int env_disk_sync_dir(struct env *env, const char *path, struct error *e)
 {
+    struct disk_access access = {.kind = DISK_ACCESS_SYNC_DIR, .path = path};
     struct disk_call call;
 
     TRY(env_disk_check(disk_of(env), "sync directory", path, e));
@@ -527,7 +571,9 @@ int env_disk_sync_dir(struct env *env, const char *path, struct error *e)
         return error_errno(e, errno, "cannot open directory %s", path);
     }
     begin_directory_call(disk_of(env), path, &call, DISK_SYNC_NAMES);
-    int rv = fsync(fd) == 0 ? 0 : error_errno(e, errno, "cannot sync directory %s", path);
+    int rv = passes(disk_of(env), &access) && fsync(fd) == 0
+                 ? 0
+                 : error_errno(e, errno, "cannot sync directory %s", path);
     disk_call_remove(&call);
     close(fd);
     return rv;
@@ -657,6 +703,9 @@ int env_disk_space(struct env *env, const char *path, uint64_t *ret_free, struct
     /* Use f_bavail, not f_bfree: blocks reserved for root do not count as free, whichever user runs the
      * node. */
     *ret_free = (uint64_t)st.f_bavail * st.f_frsize;
+    if (disk_of(env)->faults != NULL) {
+        *ret_free = disk_faults_space(disk_of(env)->faults, path, *ret_free);
+    }
     return 0;
 }
 
@@ -993,10 +1042,11 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync_dir)
     return rc;
 }
 
-int env_disk_open_vfs(struct env_disk *d, struct error *e)
+int env_disk_open_vfs(struct env_disk *d, const char *faulty_dir, struct error *e)
 {
-    TRY(vfs_layer_new(sizeof(struct disk_vfs), NULL, "node", vfs_open, sizeof(struct disk_vfs_file), &methods,
-                      &d->vfs, e));
+    TRY(faulty_dir != NULL ? fault_vfs_new(faulty_dir, &d->faults, &d->fault_vfs, e) : 0);
+    TRY(vfs_layer_new(sizeof(struct disk_vfs), d->fault_vfs != NULL ? d->fault_vfs->name : NULL, "node",
+                      vfs_open, sizeof(struct disk_vfs_file), &methods, &d->vfs, e));
     d->vfs->vfs.xDelete = vfs_delete;
     ((struct disk_vfs *)(void *)d->vfs)->disk = d;
     return 0;
@@ -1012,4 +1062,5 @@ void env_disk_end(struct env_disk *d)
     disk_calls_close(&d->calls);
     held_files_close(&d->held);
     database_guard_close(&d->guard);
+    fault_vfs_release(d->fault_vfs);
 }

@@ -31,6 +31,7 @@
 #include "env/held_files.h"
 #include "storage/sqlite/wal_locks.h"
 
+struct disk_faults;
 struct vfs_layer;
 
 /* The state that the files of one node share. */
@@ -47,6 +48,9 @@ struct env_disk {
     struct wal_locks wal_locks;
     _Atomic(struct env_file *) directory_lock; /* DIR/lock while the node has it; otherwise NULL */
     struct vfs_layer *vfs;                     /* the node's VFS; NULL until it is registered */
+    /* With the option test-faults: the faults, and their layer below VFS. Otherwise NULL. */
+    struct disk_faults *faults;
+    struct vfs_layer *fault_vfs;
     char writes_by[128]; /* how durable writes are made: "io_uring", or "thread (io_uring: <why not>)" */
     /* env_disk_end() calls this when no thread uses a file any more, to free a layer over this env, such as
      * the encrypting one. May be NULL. */
@@ -60,6 +64,7 @@ struct env_file {
     int fd;
     int direct_fd; /* a second descriptor for the same file, opened with O_DIRECT; -1 if there is none */
     bool durable, is_lock;
+    bool has_unsynced; /* disk_faults_has_unsynced() when a durable file was opened */
     enum disk_file watched_as;
     /* A database file that SQLite may also have open (ENV_DATABASE) is read through this object, so that
      * closing it keeps SQLite's locks. FD is then -1. */
@@ -76,8 +81,9 @@ struct env_file {
 void env_disk_init(struct env_disk *d, unsigned kept);
 /* Registers the node's VFS, under a name that is unique in the process. The VFS waits for a free descriptor
  * as env_disk_open() does, and passes everything else to SQLite's default VFS. Once env_disk_cut() has
- * stopped all disk writes, even closing an SQLite connection changes no file. Errors: Q_NOMEM. */
-[[nodiscard]] int env_disk_open_vfs(struct env_disk *d, struct error *e);
+ * stopped all disk writes, even closing an SQLite connection changes no file. FAULTY_DIR is the directory
+ * whose disk takes faults (disk_faults.h), or NULL. Errors: Q_NOMEM. */
+[[nodiscard]] int env_disk_open_vfs(struct env_disk *d, const char *faulty_dir, struct error *e);
 /* Frees the resources of D. No SQLite connection may use the VFS any more. */
 void env_disk_end(struct env_disk *d);
 /* Stops all further changes to the disk, permanently. Any thread. */

@@ -11,6 +11,7 @@
 
 #include "base/shorten.h"
 #include "env/clock.h"
+#include "env/disk_faults.h"
 #include "env/env_disk.h"
 #include "env/env_listener.h"
 #include "env/env_net.h"
@@ -258,6 +259,21 @@ static void complete(struct env_write *write)
     write->done(write, &failed);
 }
 
+/* Like pwritev() to FD, a descriptor of FILE. */
+static int64_t write_parts(const struct env_file *file, int fd, const struct iovec *parts, int n,
+                           uint64_t offset)
+{
+    struct disk_faults *faults = file->disk->faults;
+    struct disk_access access = {.kind = DISK_ACCESS_DURABLE_WRITE,
+                                 .path = file->path,
+                                 .fd = file->fd,
+                                 .offset = offset,
+                                 .parts = parts,
+                                 .count = n};
+
+    return faults == NULL || disk_faults_begin(faults, &access) ? pwritev(fd, parts, n, (off_t)offset) : -1;
+}
+
 /* Writes the first item of TAKEN, and the following ones that are adjacent to it in the file, with one system
  * call. Runs on the writer thread. */
 static void write_neighbours(struct disk_call *call, const struct list *taken)
@@ -279,7 +295,7 @@ static void write_neighbours(struct disk_call *call, const struct list *taken)
         total += parts[n++].iov_len;
     }
     disk_call_begin(call, DISK_COMMIT, total);
-    result = env_disk_is_cut(first->file->disk) ? -ECANCELED : pwritev(fd, parts, n, (off_t)begin);
+    result = env_disk_is_cut(first->file->disk) ? -ECANCELED : write_parts(first->file, fd, parts, n, begin);
     result = result == -1 ? -errno : result;
     disk_call_end(call);
     for (struct list *item = taken->next; n > 0; n--, item = item->next) {
@@ -429,6 +445,12 @@ static int open_ring(struct env_uv *u)
     return 0;
 }
 
+static bool needs_writer_thread(const struct env_uv *u, const struct env_file *file)
+{
+    return u->ring_readable.data == NULL ||
+           (u->disk.faults != NULL && (file->has_unsynced || disk_faults_are_on(u->disk.faults)));
+}
+
 static void submit_write(struct env *env, struct env_write *write)
 {
     struct env_uv *u = usable(env);
@@ -437,7 +459,7 @@ static void submit_write(struct env *env, struct env_write *write)
     write->impl[PUT] = write->impl[ERRNO] = 0;
     write->file->writes_in_flight++;
     held_file_note_write(write->file->held);
-    if (u->threads[WRITER].started > 0) {
+    if (needs_writer_thread(u, write->file)) {
         thread_submit(&u->threads[WRITER], &write->link);
         return;
     }
@@ -618,7 +640,7 @@ static int start_threads(struct env_uv *u, unsigned readers, struct error *e)
         };
 
         if ((i < ENV_THREADS || i == WRITER || u->net.encrypts) &&
-            (i != WRITER || u->ring_readable.data == NULL)) {
+            (i != WRITER || u->ring_readable.data == NULL || u->disk.faults != NULL)) {
             TRY(thread_init(&u->threads[i], &config, e));
         }
     }
@@ -724,11 +746,11 @@ static void wait_for_backup(struct env_uv *u)
     }
 }
 
-static int open_parts(struct env_uv *u, unsigned readers, struct error *e)
+static int open_parts(struct env_uv *u, const struct env_uv_config *config, struct error *e)
 {
     TRY(env_net_open(&u->net, e));
-    TRY(env_disk_open_vfs(&u->disk, e));
-    return start_threads(u, readers, e);
+    TRY(env_disk_open_vfs(&u->disk, config->faulty_dir, e));
+    return start_threads(u, config->readers, e);
 }
 
 int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct error *e)
@@ -779,7 +801,7 @@ int env_uv_new(const struct env_uv_config *config, struct env_uv **ret, struct e
     shorten_printf(u->disk.writes_by, sizeof u->disk.writes_by,
                    rc == 0 ? "io_uring" : "thread (io_uring: %s)",
                    config->no_io_uring ? "switched off" : strerror(-rc));
-    int rv = open_parts(u, config->readers, e);
+    int rv = open_parts(u, config, e);
     if (rv != 0) {
         u->state = ENV_UV_DRAINING;
         proceed(u);

@@ -10,7 +10,8 @@
  * - Durable writes are submitted to io_uring at once, or go to a thread if io_uring is not available;
  *   WRITES_BY in env_disk.h says which. The thread takes all waiting writes, and merges adjacent ones, such
  *   as the log's, so that they share one flush of the disk. A short write is continued where it stopped; a
- *   write that makes no progress is an error.
+ *   write that makes no progress is an error. While a disk fault is on, the thread takes all writes, because
+ *   a fault may block.
  *
  * Median latency of a 4 KiB write, and writes per second, on ext4 on a virtual disk, two cores, zeroed file:
  *
@@ -48,6 +49,7 @@ struct env_uv_config {
     enum env_uv_tls tls;
     /* This many file descriptors are reserved for files and connections, in case the process runs out. */
     unsigned descriptors_kept;
+    const char *faulty_dir; /* the directory whose disk takes faults (disk_faults.h); usually NULL */
 };
 
 /* Starts the threads, with all signals blocked. Call it on the loop's thread, which should block or ignore

@@ -4,7 +4,7 @@ quorate_test(node_mount_watch_test LABEL unit SOURCES node/mount_watch_test.c LI
 quorate_test(node_temporary_keys_test LABEL unit SOURCES node/temporary_keys_test.c LINKS quorate_backup)
 quorate_test(node_object_store_test LABEL unit SOURCES node/object_store_test.c LINKS quorate_backup)
 quorate_test(node_tls_test LABEL unit SOURCES node/tls_test.c node/tls_kit.c LINKS quorate_env)
-foreach(test connect cut database disk threads runner net timers tls writes writes_error)
+foreach(test connect cut database disk faults threads runner net timers tls writes writes_error)
     quorate_test(node_env_${test}_test LABEL unit SOURCES node/env_${test}_test.c LINKS quorate_env)
     # These also run under ThreadSanitizer.
     quorate_threaded(node_env_${test}_test)
