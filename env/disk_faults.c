@@ -113,6 +113,12 @@ int disk_faults_cut_power(struct disk_faults *f, struct error *e)
     return rv;
 }
 
+void disk_faults_kill_process(void)
+{
+    kill(getpid(), SIGKILL);
+    _exit(EXIT_FAILURE); /* the first process of a container ignores its own signal */
+}
+
 /* ---- Slow and failing calls ---- */
 
 /* Returns the rest of PATH after the directory, or NULL if PATH is outside. */
@@ -187,8 +193,7 @@ static bool takes_error(struct disk_faults *f, const struct disk_access *a, cons
         UNUSED ssize_t n =
             pwrite(a->fd, a->parts->iov_base, a->parts->iov_len / 2 / SECTOR * SECTOR, (off_t)a->offset);
     }
-    kill(getpid(), SIGKILL);
-    _exit(EXIT_FAILURE); /* the first process of a container ignores its own signal */
+    disk_faults_kill_process();
 }
 
 /* Returns 0, or the errno with which the access fails. */

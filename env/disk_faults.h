@@ -20,7 +20,7 @@ struct disk_faults;
 struct unsynced_file;
 struct unsynced_name;
 
-enum { DISK_FAULT_FILE_MAX = 64 };
+enum { DISK_FAULT_FILE_MAX = 32 };
 
 /* A durable write is both a write and a sync. */
 enum disk_fault_calls { DISK_FAULT_READS = 1, DISK_FAULT_WRITES = 2, DISK_FAULT_SYNCS = 4 };
@@ -53,6 +53,8 @@ void disk_faults_stop(struct disk_faults *f);
 /* Like disk_faults_stop(), and reads fail, too. Then drops what was not synced (unsynced.h), which blocks.
  * Errors: those of unsynced_undo(). */
 [[nodiscard]] int disk_faults_cut_power(struct disk_faults *f, struct error *e);
+/* Sends SIGKILL to the own process. */
+[[noreturn]] void disk_faults_kill_process(void);
 
 /* ---- For the code that accesses the disk ---- */
 

@@ -30,10 +30,12 @@ static bool takes(enum fault_kind kind, unsigned arguments)
 
 void fault_usage(enum fault_kind kind, char ret_text[FAULT_TEXT_MAX])
 {
-    snprintf(ret_text, FAULT_TEXT_MAX, "%s%s%s%s%s", rows[kind].name,
+    snprintf(ret_text, FAULT_TEXT_MAX, "%s%s%s%s%s%s%s", rows[kind].name,
              takes(kind, FAULT_TAKES_TIME) ? " TIME" : "",
              takes(kind, FAULT_TAKES_OFFSET) ? " +TIME|-TIME" : "",
-             takes(kind, FAULT_TAKES_PEER) ? " [PEER]" : "", takes(kind, FAULT_TAKES_COUNT) ? " [N]" : "");
+             takes(kind, FAULT_TAKES_PEER) ? " [PEER]" : "", takes(kind, FAULT_TAKES_COUNT) ? " [N]" : "",
+             takes(kind, FAULT_TAKES_CALLS) ? " [file=PART] [calls=rws]" : "",
+             takes(kind, FAULT_TAKES_MOMENT) ? " [skip=N] [kill]" : "");
 }
 
 static int find_kind(const char *name, enum fault_kind *ret_kind, struct error *e)
@@ -63,6 +65,42 @@ static const char *next_word(char **rest)
     const char *word = strtok_r(NULL, " \t\r\n", rest);
 
     return word != NULL ? word : "";
+}
+
+/* The letters of enum disk_fault_calls, from its lowest bit. */
+static const char call_letters[] = "rws";
+
+static const char *value_of(const char *word, const char *key)
+{
+    return strncmp(word, key, strlen(key)) == 0 ? word + strlen(key) : NULL;
+}
+
+/* Returns what is wrong with WORD, an optional word of a disk's fault, or NULL. */
+static const char *read_disk_word(const char *word, struct fault *f)
+{
+    const char *file = value_of(word, "file="), *calls = value_of(word, "calls="),
+               *skip = value_of(word, "skip=");
+
+    if (file != NULL) {
+        int n = snprintf(f->disk.file, sizeof f->disk.file, "%s", file);
+
+        return n > 0 && n < (int)sizeof f->disk.file && strpbrk(file, "\"\\") == NULL
+                   ? NULL
+                   : "PART has 1 to 31 bytes of a file's path";
+    }
+    if (calls != NULL) {
+        for (unsigned i = 0; call_letters[i] != '\0'; i++) {
+            f->disk.calls |= strchr(calls, call_letters[i]) != NULL ? 1U << i : 0;
+        }
+        return calls[0] != '\0' && calls[strspn(calls, call_letters)] == '\0'
+                   ? NULL
+                   : "calls has some of the letters r, w and s";
+    }
+    if (takes(f->kind, FAULT_TAKES_MOMENT) && skip != NULL) {
+        return word_number(skip, 0, COUNT_MAX, &f->disk.skip) ? NULL : "N is from 0 to 1000000";
+    }
+    f->disk.kills = takes(f->kind, FAULT_TAKES_MOMENT) && strcmp(word, "kill") == 0;
+    return f->disk.kills ? NULL : "nothing else may follow";
 }
 
 /* Returns what is wrong with the words in REST, or NULL. */
@@ -95,6 +133,13 @@ static const char *read_arguments(char **rest, struct fault *f)
         }
         word = next_word(rest);
     }
+    for (; takes(f->kind, FAULT_TAKES_CALLS) && word[0] != '\0'; word = next_word(rest)) {
+        const char *wrong = read_disk_word(word, f);
+
+        if (wrong != NULL) {
+            return wrong;
+        }
+    }
     return word[0] != '\0' ? "nothing may follow" : NULL;
 }
 
@@ -118,6 +163,23 @@ int fault_parse(const char *text, struct fault *ret_fault, struct error *e)
     return 0;
 }
 
+static void append_disk_words(const struct disk_fault *disk, char text[FAULT_TEXT_MAX])
+{
+    char calls[sizeof call_letters] = "", skip[32] = "";
+    size_t n = strlen(text);
+
+    for (unsigned i = 0; call_letters[i] != '\0'; i++) {
+        if ((disk->calls & 1U << i) != 0) {
+            calls[strlen(calls)] = call_letters[i];
+        }
+    }
+    if (disk->skip != 0) {
+        snprintf(skip, sizeof skip, " skip=%" PRIu64, disk->skip);
+    }
+    snprintf(text + n, FAULT_TEXT_MAX - n, "%s%s%s%s%s%s", disk->file[0] != '\0' ? " file=" : "", disk->file,
+             calls[0] != '\0' ? " calls=" : "", calls, skip, disk->kills ? " kill" : "");
+}
+
 void fault_format(const struct fault *fault, char ret_text[FAULT_TEXT_MAX])
 {
     bool is_seconds = fault->ms % 1000 == 0;
@@ -132,4 +194,5 @@ void fault_format(const struct fault *fault, char ret_text[FAULT_TEXT_MAX])
         snprintf(number, sizeof number, " %" PRIu64, fault->peer != 0 ? fault->peer : fault->count);
     }
     snprintf(ret_text, FAULT_TEXT_MAX, "%s%s%s", rows[fault->kind].name, time, number);
+    append_disk_words(&fault->disk, ret_text);
 }

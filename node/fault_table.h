@@ -6,13 +6,16 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "env/disk_faults.h"
 
 /* What may follow the name of a fault, in this order. */
 enum fault_arguments {
     FAULT_TAKES_TIME = 1,
-    FAULT_TAKES_OFFSET = 2, /* a time with a sign */
-    FAULT_TAKES_PEER = 4,   /* optional */
-    FAULT_TAKES_COUNT = 8,  /* optional */
+    FAULT_TAKES_OFFSET = 2,  /* a time with a sign */
+    FAULT_TAKES_PEER = 4,    /* optional */
+    FAULT_TAKES_COUNT = 8,   /* optional */
+    FAULT_TAKES_CALLS = 16,  /* optional, in any order with the next: file=PART and calls=LETTERS */
+    FAULT_TAKES_MOMENT = 32, /* optional: skip=N and kill */
 };
 
 /* X(id, name, arguments, help): HELP is Markdown. */
@@ -23,6 +26,14 @@ enum fault_arguments {
     X(CUT_FROM, "cut-from", FAULT_TAKES_PEER, "no byte of the peer arrives at this node")                    \
     X(DELAY, "delay", FAULT_TAKES_TIME | FAULT_TAKES_PEER,                                                   \
       "what this node sends to the peer arrives that much later")                                            \
+    X(DISK_FULL, "disk-full", 0, "no file can grow, except into the space of files that the node deletes")   \
+    X(DISK_ERROR, "disk-error", FAULT_TAKES_CALLS | FAULT_TAKES_MOMENT,                                      \
+      "the next sync or durable write fails, so the node stops")                                             \
+    X(SLOW_DISK, "slow-disk", FAULT_TAKES_TIME | FAULT_TAKES_CALLS,                                          \
+      "each sync or durable write takes that much longer")                                                   \
+    X(POWER_CUT, "power-cut", 0,                                                                             \
+      "the node stops at once, its files lose what was not synced, and its process gets SIGKILL. In a "      \
+      "cluster that a test holds in one process, only the node stops")                                       \
     X(CRASH, "crash", 0,                                                                                     \
       "the node stops at once, and writes and sends nothing more. `quorated` exits. A program that embeds "  \
       "the node keeps running: its calls fail, and `quorate_stop()` frees the node")                         \
@@ -33,13 +44,14 @@ enum fault_arguments {
 enum fault_kind { FAULTS(X) FAULT_KINDS };
 #undef X
 
-enum { FAULT_TEXT_MAX = 80 };
+enum { FAULT_TEXT_MAX = 96 };
 
 struct fault {
     enum fault_kind kind;
-    int64_t ms;     /* the time or the offset */
-    uint64_t peer;  /* 0: all peers */
-    uint64_t count; /* from 1 if the fault takes one; otherwise 0 */
+    int64_t ms;             /* the time or the offset */
+    uint64_t peer;          /* 0: all peers */
+    uint64_t count;         /* from 1 if the fault takes one; otherwise 0 */
+    struct disk_fault disk; /* CALLS, FILE, SKIP and KILLS, as far as the text has them */
 };
 
 struct fault_row {

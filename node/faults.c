@@ -5,8 +5,52 @@
 #include "base/log_line.h"
 #include "cluster/context/context.h"
 #include "cluster/replica/replica.h"
+#include "env/env_disk.h"
 #include "env/env_uv.h"
 #include "node/options/options.h"
+
+/* ---- the disk ---- */
+
+static const enum fault_kind disk_kinds[DISK_FAULT_KINDS] = {[DISK_FAULT_FULL] = FAULT_DISK_FULL,
+                                                             [DISK_FAULT_ERROR] = FAULT_DISK_ERROR,
+                                                             [DISK_FAULT_SLOW] = FAULT_SLOW_DISK};
+
+static struct disk_faults *disk_of(const struct faults *f)
+{
+    return env_uv_disk(f->env)->faults;
+}
+
+/* Passes on only the new FAULT, because the disk has state: free space, and calls to skip. */
+static void apply_to_disk(struct faults *f, const struct fault *fault)
+{
+    for (enum disk_fault_kind kind = 0; kind < DISK_FAULT_KINDS; kind++) {
+        struct disk_fault disk = fault->disk;
+
+        disk.is_on = fault->kind == disk_kinds[kind];
+        disk.calls = disk.calls != 0 ? disk.calls : DISK_FAULT_SYNCS;
+        disk.delay_ms = (uint64_t)fault->ms;
+        if (disk.is_on || (fault->kind == FAULT_HEAL && fault->peer == 0)) {
+            disk_faults_set(disk_of(f), kind, &disk);
+        }
+    }
+}
+
+static uint64_t hits_of(const struct faults *f, const struct fault_in_force *line)
+{
+    for (enum disk_fault_kind kind = 0; kind < DISK_FAULT_KINDS; kind++) {
+        if (line->fault.kind == disk_kinds[kind]) {
+            return disk_faults_get(disk_of(f), kind).hits;
+        }
+    }
+    return line->hits;
+}
+
+void faults_prepare_stop(struct faults *f)
+{
+    if (f->is_enabled) {
+        disk_faults_set(disk_of(f), DISK_FAULT_SLOW, &(struct disk_fault){});
+    }
+}
 
 /* ---- the list ---- */
 
@@ -70,7 +114,7 @@ void faults_put(void *faults, struct json *j)
         fault_format(&f->list[i].fault, text);
         js_begin_object(j);
         js_put_string(j, "fault", text);
-        js_put_unsigned(j, "hits", f->list[i].hits);
+        js_put_unsigned(j, "hits", hits_of(f, &f->list[i]));
         js_end_object(j);
     }
     js_end_array(j);
@@ -136,7 +180,7 @@ static void apply(struct faults *f)
 
 static bool stops_node(const struct fault *fault)
 {
-    return fault->kind == FAULT_CRASH;
+    return fault->kind == FAULT_CRASH || fault->kind == FAULT_POWER_CUT;
 }
 
 static void stop_node(void *ctx)
@@ -145,6 +189,9 @@ static void stop_node(void *ctx)
     struct error why;
 
     error_set(&why, Q_CLOSED, "a test injected the fault \"%s\"", fault_row(f->stop)->name);
+    if (f->stop == FAULT_POWER_CUT && disk_faults_cut_power(disk_of(f), &why) == 0 && !f->shares_process) {
+        disk_faults_kill_process();
+    }
     replica_end(f->replica, &why);
 }
 
@@ -169,6 +216,10 @@ static int check(const struct faults *f, const char *text, struct fault *ret_fau
         return error_set(e, Q_INVALID, "invalid fault \"%s\": %" PRIu64 " is this node, not a peer", text,
                          ret_fault->peer);
     }
+    if (ret_fault->disk.kills && f->shares_process) {
+        return error_set(e, Q_INVALID, "invalid fault \"%s\": kill would end all nodes of this process",
+                         text);
+    }
     return replica_context(f->replica)->dead ? error_set(e, Q_CLOSED, "this node has stopped") : 0;
 }
 
@@ -183,6 +234,7 @@ int faults_inject(void *faults, const char *text, bool responds_first, struct er
     fault_format(&fault, line);
     log_line(f->log, f->ctx, "fault_injected fault=\"%s\"", line);
     if (!stops_node(&fault)) {
+        apply_to_disk(f, &fault);
         apply(f);
         return 0;
     }

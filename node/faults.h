@@ -25,6 +25,7 @@ struct faults {
     struct replica *replica;
     void (*log)(void *ctx, const char *line);
     void *ctx;
+    bool shares_process; /* as in struct node_hooks */
 
     /* Private. */
     bool is_enabled;
@@ -40,6 +41,9 @@ struct faults {
 
 /* If OPTIONS enable faults, adds their hooks to CONFIG. F must not move afterwards. */
 void faults_open(struct faults *f, const struct options *options, struct replica_config *config);
+
+/* Ends slow-disk, which nothing could heal during a stop. */
+void faults_prepare_stop(struct faults *f);
 
 /* These take a struct faults, and are callbacks of struct api_config. */
 

@@ -467,7 +467,8 @@ static int open_replica(struct quorate *node, struct error *e)
     config.copy_checked = trust_directory;
     config.rejoined = on_rejoined;
     config.ctx = node;
-    node->faults = (struct faults){.env = node->env, .log = on_log, .ctx = node};
+    node->faults = (struct faults){
+        .env = node->env, .log = on_log, .ctx = node, .shares_process = node->hooks.shares_process};
     faults_open(&node->faults, &node->options, &config);
     int rv = replica_open(&config, &node->replica, e);
     node->faults.replica = node->replica;
@@ -591,6 +592,7 @@ static void on_stepped_down(void *ctx)
 static void on_stop(struct loop_queue_item *visit)
 {
     struct quorate *node = CONTAINER_OF(visit, struct quorate, stop);
+    faults_prepare_stop(&node->faults);
     if (!node->has_failed && node->replica != NULL && node->started) {
         replica_step_down(node->replica, on_stepped_down);
     } else if (!node->has_failed) {
@@ -808,6 +810,8 @@ static int open_env(struct quorate *node, struct error *e)
         .no_io_uring = options_number(&node->options, OPTION_io_uring) == 0,
         .tls = ENV_UV_TLS,
         .descriptors_kept = PROCESS_WATCH_DESCRIPTORS_KEPT,
+        .faulty_dir =
+            options_number(&node->options, OPTION_test_faults) != 0 ? node->settings.replica.dir : NULL,
     };
     TRY(env_uv_new(&config, &node->env, e));
     disk_calls_watch(&env_uv_disk(node->env)->calls, node->settings.replica.dir);

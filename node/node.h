@@ -23,6 +23,7 @@ struct node_hooks {
     /* True if a node that the cluster excludes (replica_is_excluded()) keeps running, to tell its clients and
      * its operator so. Otherwise it ends as after a fatal error. */
     bool outlasts_exclusion;
+    bool shares_process; /* true if a test holds several nodes in this process: no fault kills it then */
     quorate_trace_callback *traced; /* for library/trace.h; may be NULL */
     void *traced_ctx;
     int cancel_fd; /* joining a cluster is cancelled when this descriptor becomes readable; -1: none */
