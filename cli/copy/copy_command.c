@@ -34,6 +34,7 @@ static const struct args_option load_options[] = {
     {"replace", .help = "replace the database even if it has tables"},
     {"replace-files", .help = "as --replace, and also replace the files of quorate run by those in FILE"},
     {"replace-all", .help = "as --replace-files, and also replace all stores, and keys if FILE is a dump"},
+    COMMAND_LEADER_TERM,
 };
 
 /* What every SQLite file begins with. */
@@ -174,7 +175,8 @@ static int run_load(const struct args *a, struct error *e)
     if (command_client(a, &client, e) != 0) {
         return OUTCOME_USAGE;
     }
-    int rv = load_file(client, &options, &t, e);
+    int rv = command_check_fencing(a, &client->endpoints, e);
+    rv = rv == 0 ? load_file(client, &options, &t, e) : rv;
     client_free(client);
     TRY(rv);
     if (t.tables_before > 0 && args_flag(a, "json")) {

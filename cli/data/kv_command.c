@@ -19,6 +19,7 @@ static const struct args_option get_options[] = {
     {"newer-than", ARGS_NUMBER, "VERSION", NULL, 1, INT64_MAX,
      "with --wait: wait as long as the key has this version"},
     {"ttl", ARGS_TEXT, "DURATION", .help = "in the same step, let the key expire after this time from now"},
+    COMMAND_LEADER_TERM,
 };
 
 /* Reads a key's value; with --wait, waits for the key. With --ttl, the request also sets the key's time to

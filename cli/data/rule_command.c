@@ -26,7 +26,9 @@ static const struct args_option add_options[] = {
     {"name", ARGS_TEXT, "NAME", .help = "name of the rule (default: the table)"},
     {"every", ARGS_TEXT, "DURATION", .help = "time between two runs (default: as before, or 1h)"},
     {"confirm", .help = "confirm the rule in the same step, so that it is never off"},
+    COMMAND_LEADER_TERM,
 };
+static const struct args_option change_options[] = {COMMAND_LEADER_TERM};
 
 /* Parses TEXT, the value of the option --ACTION, and adds it to a retention rule's CHANGES. For example,
  * --round price:2 is split at its last colon, and --replace name:x at its first. Other actions take only a
@@ -207,6 +209,7 @@ static int delete_rule(const struct args *a, struct client *client, struct error
 static const struct args_option forget_options[] = {
     COMMAND_QUIET,
     {"dry-run", .help = "only say how many rows each rule would change"},
+    COMMAND_LEADER_TERM,
     {"missing-ok", .help = "succeed also if no row has this subject"},
     {"purge",
      .help = "then remove the copies from the files of each node, and list the backups that still have some"},
@@ -314,8 +317,8 @@ static int rule_forget(const struct args *a, struct client *client, struct error
     json_t *root = NULL;
     struct error later, unswept;
 
-    if (purges && args_flag(a, "dry-run")) {
-        error_set(e, Q_INVALID, "--purge has no --dry-run");
+    if (purges && (args_flag(a, "dry-run") || client->leader_term != 0)) {
+        error_set(e, Q_INVALID, "--purge has no %s", args_flag(a, "dry-run") ? "--dry-run" : "--leader-term");
         return OUTCOME_USAGE;
     }
     if (!purges && (args_given(a, "backups") || args_given(a, "purge-backups"))) {
@@ -392,8 +395,10 @@ const struct command rule_commands[] = {
      COMMAND_OPTIONS(add_options), .words_min = 1, .ask = rule_add},
     {"rule list", "", "list the retention rules, with their state and runs", .ask = rule_list},
     {"rule show", "NAME", "show what a rule would do now", .words_min = 1, .ask = show},
-    {"rule confirm", "NAME", "apply a rule from now on, at its interval", .words_min = 1, .ask = confirm},
-    {"rule delete", "NAME", "delete a rule", .words_min = 1, .ask = delete_rule},
+    {"rule confirm", "NAME", "apply a rule from now on, at its interval", COMMAND_OPTIONS(change_options),
+     .words_min = 1, .ask = confirm},
+    {"rule delete", "NAME", "delete a rule", COMMAND_OPTIONS(change_options), .words_min = 1,
+     .ask = delete_rule},
     {"forget", "SUBJECT", "erase a person's data: apply the retention rules to all rows of SUBJECT now",
      "The rules with a --subject apply. The command fails if no row has this subject. If a rule is broken\n"
      "or not confirmed, it applies the others, and then fails. `quorate call rule.subject` adds keys,\n"

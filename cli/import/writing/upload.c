@@ -14,7 +14,7 @@
 #include "storage/transfer/dump.h"
 #include "storage/transfer/script.h"
 
-enum { TARGET_MAX = 100, RESPONSE_MAX = 64 * 1024 };
+enum { TARGET_MAX = 200, RESPONSE_MAX = 64 * 1024 };
 
 void upload_peek(FILE *file, char *head, size_t n)
 {
@@ -177,6 +177,11 @@ int upload_file(const struct upload *u, FILE *file, uint64_t bytes, struct error
                  u->allows != NULL ? u->allows : "");
     } else if (u->allows != NULL) {
         snprintf(target, sizeof target, "/db/load?%s", u->allows);
+    }
+    if (u->client->leader_term != 0) {
+        size_t len = strlen(target);
+        snprintf(target + len, sizeof target - len, "%cleader_term=%" PRIu64,
+                 strchr(target, '?') != NULL ? '&' : '?', u->client->leader_term);
     }
     int rv = transfer_send(&config, file, bytes, &response, e);
     if (rv == 0) {
