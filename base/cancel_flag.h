@@ -2,9 +2,12 @@
 #ifndef QUORATE_BASE_CANCEL_FLAG_H
 #define QUORATE_BASE_CANCEL_FLAG_H
 
-/* FLAG may be NULL. Any thread. */
+#include "base/stack.h"
+
+/* FLAG may be NULL. Any thread. A waiting signal is handled first, because its handler may set the flag. */
 static inline bool cancel_flag_is_set(const volatile int *flag)
 {
+    stack_handle_signals();
     return flag != nullptr && __atomic_load_n(flag, __ATOMIC_ACQUIRE) != 0;
 }
 

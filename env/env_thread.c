@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "base/stack.h"
 #include "env/thread_state.h"
 
 enum { THREAD_MAGIC = 0x1a7e0001 };

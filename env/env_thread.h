@@ -40,10 +40,6 @@ enum {
     THREAD_GATHERED_MAX = 16,
 };
 
-/* A thread's stack is twice as large as the most deeply nested SQL statement needs (storage/sql/expansion.h),
- * regardless of `ulimit -s`. */
-enum { THREAD_STACK_BYTES = 8 * 1024 * 1024 };
-
 struct thread;
 
 struct thread_config {

@@ -7,7 +7,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "env/env_thread.h"
+#include "base/stack.h"
 #include "env/text_file.h"
 
 enum { NODE_THREADS = 18 /* with the default options */, LEAST_BYTES = 32 * 1024 * 1024 };

@@ -6,6 +6,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/stack.h"
+
 static locale_t plain; /* the locale "C"; never freed, because abandoned threads may still use it */
 static int first_policy;
 static struct sched_param first_priority;
@@ -30,6 +32,19 @@ void thread_state_leave(const struct thread_state *before)
 {
     fesetenv(&before->floating_point);
     uselocale(before->locale);
+}
+
+bool thread_state_call(void (*function)(void *arg), void *arg)
+{
+    struct thread_state state;
+    int before;
+
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    thread_state_enter(&state);
+    bool has_run = stack_call(function, arg);
+    thread_state_leave(&state);
+    pthread_setcancelstate(before, NULL);
+    return has_run;
 }
 
 /* Records the process's scheduling policy and priority when the program or the library is loaded. */

@@ -17,6 +17,10 @@ struct thread_state {
 void thread_state_enter(struct thread_state *ret_before);
 void thread_state_leave(const struct thread_state *before);
 
+/* Calls FUNCTION on a program's thread as if it were a node's: with that state and a large stack, and without
+ * pthread_cancel(). Returns false, without a call, if stack_call() does. */
+[[nodiscard]] bool thread_state_call(void (*function)(void *arg), void *arg);
+
 /* Like thread_state_enter(), but permanent, for a new thread of the node. If the system permits, the thread
  * also gets the process's initial scheduling policy (chrt), and the nice value and CPUs of the main
  * thread. */

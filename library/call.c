@@ -271,21 +271,36 @@ static void command_enter(struct loop_queue_item *visit)
     submission_begin(&CONTAINER_OF(visit, struct command_call, call.visit)->submission);
 }
 
+struct computation {
+    void *(*main)(void *arg);
+    void *arg;
+};
+
+static void compute(void *arg)
+{
+    const struct computation *c = arg;
+
+    c->main(c->arg);
+}
+
 int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct error *e)
 {
     struct thread_state state;
     pthread_t thread;
     int rc, before;
 
-    if (stack_bytes <= CALLER_STACK || stack_left() >= stack_bytes) {
+    if (stack_bytes <= CALLER_STACK) {
         thread_state_enter(&state);
         main(arg);
         thread_state_leave(&state);
         return 0;
     }
+    if (stack_bytes <= THREAD_STACK_BYTES && thread_state_call(compute, &(struct computation){main, arg})) {
+        return 0;
+    }
     rc = thread_start(&thread, "quorate-call", main, arg);
     if (rc != 0) {
-        return error_errno(e, rc, "cannot start a thread for a caller with a small stack");
+        return error_errno(e, rc, "cannot start a thread for the call");
     }
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
     pthread_join(thread, NULL);

@@ -120,8 +120,8 @@ struct open_read;
  * with call_run() does not ensure that, because the leader answers for a node that is behind. The caller
  * frees COMMAND's buffer. */
 [[nodiscard]] int call_catch_up(struct quorate *node, struct buf *command, struct error *e);
-/* Runs MAIN with the thread state of a node's thread (thread_state.h), and waits for it. Uses the calling
- * thread if that has STACK_BYTES of stack left, otherwise a new thread. Errors: Q_IO or Q_NOMEM if the thread
+/* Runs MAIN with the thread state of a node's thread (thread_state.h), and waits for it. MAIN needs
+ * STACK_BYTES of stack; with SIZE_MAX it always gets a new thread. Errors: Q_IO or Q_NOMEM if the thread
  * cannot be started. */
 [[nodiscard]] int call_compute(size_t stack_bytes, void *(*main)(void *arg), void *arg, struct error *e);
 /* Requests a membership change, and returns when the leader has accepted it. If WAIT_MS is not 0, waits up to

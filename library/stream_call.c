@@ -42,37 +42,47 @@ static int report_interruption(struct error *e)
     return Q_TIMEOUT;
 }
 
+struct borrowed_run {
+    struct loan *loan;
+    struct loan_request request;
+    enum loan_end end;
+    struct buf outcomes;
+    uint64_t index;
+};
+
+static void run_loan(void *arg)
+{
+    struct borrowed_run *run = arg;
+
+    run->end = loan_run(run->loan, &run->request, &run->outcomes, &run->index);
+}
+
 /* Runs the request with the session's loan, if it can. A call that must fail is left to call_wait(). */
 static enum loan_end run_borrowed(struct quorate *node, struct stream *stream,
                                   const struct stream_call_order *order, struct stream_reply *ret_reply)
 {
     const struct buf *steps = &order->steps->bytes;
-    struct thread_state state;
     struct error ignored;
-    struct buf outcomes;
-    uint64_t index;
-    int before;
 
     if (!may_borrow(node, order) || *order->loan == NULL || steps->failed != Q_OK ||
         call_check(&ignored) != 0 ||
         (call_limits()->leader_term != 0 && call_limits()->leader_term != stream->term)) {
         return LOAN_DECLINED;
     }
-    const struct loan_request request = {.stream = stream,
-                                         .steps = cursor_of(steps->data, steps->len),
-                                         .timeout_ms = call_timeout_ms(node),
-                                         .is_patient = call_is_patient(node),
-                                         .cancel = call_limits()->cancel};
-    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
-    thread_state_enter(&state);
-    enum loan_end end = loan_run(*order->loan, &request, &outcomes, &index);
-    thread_state_leave(&state);
-    pthread_setcancelstate(before, NULL);
-    if (end == LOAN_ANSWERED) {
-        *ret_reply = (struct stream_reply){.outcomes.index = index};
-        ret_reply->outcomes.bytes = buf_detach(&outcomes, &ret_reply->outcomes.len);
+    struct borrowed_run run = {.loan = *order->loan,
+                               .request = {.stream = stream,
+                                           .steps = cursor_of(steps->data, steps->len),
+                                           .timeout_ms = call_timeout_ms(node),
+                                           .is_patient = call_is_patient(node),
+                                           .cancel = call_limits()->cancel}};
+    if (!thread_state_call(run_loan, &run)) {
+        return LOAN_DECLINED;
     }
-    return end;
+    if (run.end == LOAN_ANSWERED) {
+        *ret_reply = (struct stream_reply){.outcomes.index = run.index};
+        ret_reply->outcomes.bytes = buf_detach(&run.outcomes, &ret_reply->outcomes.len);
+    }
+    return run.end;
 }
 
 /* ---- requests through the loop ---- */

@@ -438,12 +438,12 @@ struct quorate_value {
  * follower may not have your own last write yet. The other levels fail with QUORATE_NO_LEADER while there is
  * no leader.
  *
- * Except at QUORATE_STRONG, a blocking read runs on the calling thread, if that has 4 MiB of stack left (256
- * KiB for keys). A sole voter, a leader with a read lease, and QUORATE_NONE need no other thread for it, nor
- * does QUORATE_WEAK on the leader. The timeout and the cancel flag interrupt such a read between two
- * instructions of SQLite, but not while it waits for a disk that hangs; quorate_stop() then waits, too. With
- * less stack, or the option caller-reads = false, a thread of the node runs the read, and the call always
- * returns at its timeout. */
+ * Except at QUORATE_STRONG, a blocking read runs on the calling thread, on a stack of the library. A sole
+ * voter, a leader with a read lease, and QUORATE_NONE need no other thread for it, nor does QUORATE_WEAK on
+ * the leader. The timeout and the cancel flag interrupt such a read between two instructions of SQLite, but
+ * not while it waits for a disk that hangs; quorate_stop() then waits, too. The thread's signals are handled
+ * at the same points. With the option caller-reads = false, a thread of the node runs the read, and the call
+ * always returns at its timeout. */
 enum quorate_level {
     QUORATE_NONE = 0,         /* reads this node's data, however old; needs no leader */
     QUORATE_WEAK = 1,         /* reads the leader's data, which is stale if a deposed leader answers */
@@ -517,7 +517,7 @@ struct quorate_value quorate_result_key_value(const struct quorate_result *resul
  *     quorate_transaction_free(t);
  *
  * On the leader, the queries, INSERTs, UPDATEs, DELETEs and savepoints of an exclusive or read-only
- * transaction run on the calling thread, if that has 4 MiB of stack left and the option caller-reads is true.
+ * transaction run on the calling thread, if the option caller-reads is true.
  * So do those of a deferred one after its first write, and those after BEGIN on a struct quorate_db. The
  * timeout and the cancel flag then interrupt a statement between two instructions of SQLite, but not while it
  * waits for the disk.

@@ -1,13 +1,9 @@
 #include "node/host/caller_reads.h"
 
-#include "base/stack.h"
 #include "cluster/replica/replica_status.h"
 #include "env/thread_state.h"
 #include "node/host/call_limits.h"
 #include "storage/engine/readers.h"
-#include "storage/sql/expansion.h"
-
-enum { KEYS_STACK_BYTES = 256 * 1024 }; /* for a key-value read; SQL needs EXPANSION_STACK_BYTES */
 
 /* Grows in the child of each fork(). getpid() would be the only system call of a read. */
 static unsigned forks;
@@ -91,8 +87,7 @@ static void on_drain_wanted(void *ctx)
 
 bool caller_reads_may_run(const struct caller_reads *r, enum command_op op)
 {
-    return command_reads(op) && atomic_load(&r->is_enabled) && r->forks == forks && !call_is_cancelled() &&
-           stack_left() >= (size_t)(command_is_sql(op) ? EXPANSION_STACK_BYTES : KEYS_STACK_BYTES);
+    return command_reads(op) && atomic_load(&r->is_enabled) && r->forks == forks && !call_is_cancelled();
 }
 
 /* The caller holds the gate. */
@@ -125,17 +120,24 @@ static enum caller_read_end run(struct caller_reads *r, struct caller_read *read
     return CALLER_READ_DONE;
 }
 
+struct gated_read {
+    struct caller_reads *reads;
+    struct caller_read *read;
+    enum caller_read_end end;
+};
+
+static void run_gated(void *arg)
+{
+    struct gated_read *g = arg;
+
+    gate_lock_shared(&g->reads->gate);
+    g->end = run(g->reads, g->read);
+    gate_unlock(&g->reads->gate);
+}
+
 enum caller_read_end caller_reads_run(struct caller_reads *r, struct caller_read *read)
 {
-    struct thread_state state;
-    int before;
+    struct gated_read g = {.reads = r, .read = read};
 
-    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
-    thread_state_enter(&state);
-    gate_lock_shared(&r->gate);
-    enum caller_read_end end = run(r, read);
-    gate_unlock(&r->gate);
-    thread_state_leave(&state);
-    pthread_setcancelstate(before, NULL);
-    return end;
+    return thread_state_call(run_gated, &g) ? g.end : CALLER_READ_DECLINED;
 }

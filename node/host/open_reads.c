@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "base/cancel_flag.h"
-#include "base/stack.h"
 #include "env/env_thread.h"
 #include "env/thread_state.h"
 #include "node/host/call_limits.h"
@@ -12,7 +11,6 @@
 #include "storage/command/result_spill.h"
 #include "storage/engine/readers.h"
 #include "storage/execute/sql.h"
-#include "storage/sql/expansion.h"
 
 enum { END_MS = 1000 };
 
@@ -20,7 +18,7 @@ struct open_read {
     struct open_reads *all;
     struct list link;
     enum { IDLE, BUSY, ENDED } state;
-    bool needs_thread;   /* true if the program's thread has too little stack to read rows */
+    bool needs_thread;   /* true if the program's thread got no stack to read rows on */
     atomic_bool is_left; /* true if no further row is wanted */
 
     /* The thread that has made the read BUSY uses these fields, and the program's thread once it has ENDED.
@@ -130,7 +128,7 @@ static void give_back(struct open_read *r, bool more)
         list_remove(&r->link);
         pthread_cond_broadcast(&all->drained);
     }
-    if (is_ending(all) || (more && readers_must_drain(r->query))) {
+    if (is_ending(all) || (more && (r->needs_thread || readers_must_drain(r->query)))) {
         pthread_cond_signal(&all->work);
     }
     pthread_mutex_unlock(&all->lock);
@@ -239,18 +237,14 @@ struct open_read *open_read_new(struct open_reads *all, struct open_query *query
 }
 
 /* Waits until the read has ENDED, or this thread has made it BUSY; returns that state. Returns IDLE if
- * *CANCEL is set meanwhile. If a thread that READS has too little stack, this module's thread drains the
- * read. */
+ * *CANCEL is set meanwhile. A thread that READS leaves a read that needs this module's thread to
+ * that thread. */
 static int take(struct open_read *r, bool reads, const volatile int *cancel)
 {
     struct open_reads *all = r->all;
     int taken = IDLE;
 
     pthread_mutex_lock(&all->lock);
-    if (reads && stack_left() < EXPANSION_STACK_BYTES) {
-        r->needs_thread = true;
-        pthread_cond_signal(&all->work);
-    }
     while ((r->state == BUSY || (r->state == IDLE && reads && r->needs_thread)) &&
            !cancel_flag_is_set(cancel)) {
         thread_cond_wait_ms(&all->drained, &all->lock, CALL_LOOK_MS);
@@ -264,27 +258,40 @@ static int take(struct open_read *r, bool reads, const volatile int *cancel)
     return taken;
 }
 
+struct next_batch {
+    struct open_read *read;
+    const volatile int *cancel;
+    bool all_rows, more;
+};
+
+static void read_batch(void *arg)
+{
+    struct next_batch *b = arg;
+    struct open_read *r = b->read;
+
+    r->cancel = b->cancel;
+    b->more = read_rows(r, b->all_rows || readers_must_drain(r->query) ? 0 : OPEN_READS_BATCH_BYTES);
+}
+
 static int next_rows(struct open_read *r, bool all_rows, const volatile int *cancel,
                      struct open_rows *ret_rows, struct error *e)
 {
-    struct thread_state state;
+    struct next_batch batch = {.read = r, .cancel = cancel, .all_rows = all_rows};
     int taken = take(r, true, cancel);
 
+    if (taken == BUSY && !thread_state_call(read_batch, &batch)) {
+        r->needs_thread = true;
+        give_back(r, true);
+        taken = take(r, true, cancel);
+    }
     if (taken == IDLE) {
         return refuse_cancelled(e);
-    }
-    bool more = false;
-    if (taken == BUSY) {
-        r->cancel = cancel;
-        thread_state_enter(&state);
-        more = read_rows(r, all_rows || readers_must_drain(r->query) ? 0 : OPEN_READS_BATCH_BYTES);
-        thread_state_leave(&state);
     }
     *ret_rows = r->rows;
     r->rows = (struct open_rows){.code = r->rows.code};
     int rv = ret_rows->bytes.len == 0 && r->failed.code != Q_OK ? error_copy(e, &r->failed) : 0;
     if (taken == BUSY) {
-        give_back(r, more);
+        give_back(r, batch.more);
     }
     return rv;
 }

@@ -60,10 +60,10 @@ quorate_test(node_certificates_test LABEL unit
 
 # The library, with threads of its own and of its callers.
 quorate_test(node_loop_queue_test LABEL unit SOURCES node/loop_queue_test.c LINKS quorate_node)
-foreach(test library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_reads library_rejoin library_statements library_stop library_threads library_transactions library_transfer)
+foreach(test library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_reads library_rejoin library_stacks library_statements library_stop library_threads library_transactions library_transfer)
     quorate_test(node_${test}_test LABEL unit SOURCES node/${test}_test.c node/embedded.c LINKS quorate_library storage_kit m)
 endforeach()
-foreach(test loop_queue library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_reads library_rejoin library_statements library_stop library_threads library_transactions library_transfer)
+foreach(test loop_queue library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_reads library_rejoin library_stacks library_statements library_stop library_threads library_transactions library_transfer)
     quorate_threaded(node_${test}_test)
 endforeach()
 foreach(test request trace)

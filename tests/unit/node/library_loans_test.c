@@ -183,28 +183,26 @@ LOAN_TEST(the_statements_of_a_transaction_need_no_other_thread)
     quorate_db_close(db);
 }
 
-/* The statement can only time out if it waits for the loop. */
-static void expect_need_of_loop(struct embedded *n, size_t stack_bytes)
+static int execute_without_loop(struct embedded *n, size_t stack_bytes, uint64_t timeout_ms)
 {
-    struct caller c = {.t = begin(n, 0, INSERT), .sql = INSERT, .timeout_ms = BRIEF_MS};
+    struct caller c = {.t = begin(n, 0, INSERT), .sql = INSERT, .timeout_ms = timeout_ms};
 
     stall_loop(n);
     start_thread(&c.thread, stack_bytes, execute, &c);
     pthread_join(c.thread, NULL);
     resume_loop();
-
-    assert_int_equal(c.rv, QUORATE_TIMEOUT);
     quorate_transaction_free(c.t);
+    return c.rv;
 }
 
-LOAN_TEST(a_thread_with_a_small_stack_leaves_its_statement_to_the_node)
+LOAN_TEST(a_thread_with_a_small_stack_runs_its_statement_without_the_loop)
 {
-    expect_need_of_loop(n, SMALL_STACK);
+    assert_int_equal(execute_without_loop(n, SMALL_STACK, 0), 0);
 }
 
 TEST_WITH(without_the_option_caller_reads_the_node_runs_each_statement, "caller-reads", "false")
 {
-    expect_need_of_loop(n, LARGE_STACK);
+    assert_int_equal(execute_without_loop(n, LARGE_STACK, BRIEF_MS), QUORATE_TIMEOUT);
 }
 
 LOAN_TEST(a_statement_times_out_although_the_loop_hangs)
