@@ -19,7 +19,7 @@ static const struct command *const tables[] = {
     verify_commands,  vacuum_commands,     write_commands,   member_commands,    backup_create_commands,
     backup_commands,  backup_log_commands, restore_commands, key_commands,       key_rotate_commands,
     recover_commands, copy_commands,       import_commands,  bench_commands,     setup_commands,
-    local_commands,   log_commands};
+    local_commands,   chaos_commands,      log_commands};
 
 const struct command *command_at(unsigned i)
 {

@@ -19,7 +19,8 @@
  *     nodeN.pid      its pid when it was last started (process.h)
  *     nodeN.conf     its options, with "exec"
  *     nodeN.beside.log, nodeN.beside.pid
- *                    the same for the program beside it */
+ *                    the same for the program beside it
+ *     check.pid      the same for the check of a chaos run */
 #ifndef QUORATE_CLI_SETUP_LOCAL_CLUSTER_H
 #define QUORATE_CLI_SETUP_LOCAL_CLUSTER_H
 
@@ -27,6 +28,8 @@
 
 #include "base/reporter.h"
 #include "clients/c/client.h"
+
+#define LOCAL_CHECK_PID "check.pid"
 
 enum {
     LOCAL_FIRST_MAX = 9,  /* the maximum number of nodes in a new cluster */

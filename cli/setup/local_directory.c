@@ -25,7 +25,8 @@
 enum {
     DEFAULT_PORT = 4001, /* of a command that names no endpoint */
     FLOOR_MIB = 64,      /* the default of the node option space-min-bytes */
-    ADDED_FLAGS = 3,     /* --space-min-bytes, --cluster-name and --transactions */
+    KILL_MS = 5000,
+    ADDED_FLAGS = 3, /* --space-min-bytes, --cluster-name and --transactions */
 };
 
 /* ---- how commands reach the cluster ---- */
@@ -364,9 +365,12 @@ int local_directory_drop(struct local_cluster *c, struct error *e)
 static int kill_database(void *ctx, UNUSED const char *name, struct local_cluster *c, struct error *e)
 {
     bool *is_left = ctx;
+    char check[PATH_MAX + sizeof LOCAL_CHECK_PID];
     int lock;
 
     *is_left |= local_cluster_lock(c->dir, &lock, e) != 0;
+    snprintf(check, sizeof check, "%s/" LOCAL_CHECK_PID, c->dir);
+    *is_left |= process_tree_end((struct process_tree){.pid_file = check}, SIGKILL, KILL_MS, e) != 0;
     for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
         *is_left |= local_programs_signal(c, n, SIGKILL, e) != 0;
     }

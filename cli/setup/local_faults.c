@@ -228,7 +228,7 @@ int local_faults_power_cut(const struct local_cluster *c, const struct local_cho
                              : error_set(e, Q_NOT_FOUND, "none of these nodes is running");
 }
 
-static int delete_data(struct local_cluster *c, const struct local_node *node, struct error *e)
+int local_faults_delete_data(struct local_cluster *c, const struct local_node *node, struct error *e)
 {
     TRY(local_programs_signal(c, node, SIGKILL, e));
     c->nodes[node - c->nodes].member = 0;
@@ -249,7 +249,7 @@ int local_faults_wipe(struct local_cluster *c, const struct local_node *node, st
             node->id);
     }
     TRY(local_cluster_lock(c->dir, &lock, e));
-    int rv = delete_data(c, node, e);
+    int rv = local_faults_delete_data(c, node, e);
     close(lock);
     TRY(rv);
     return local_nodes_start(c, node, limit, e);

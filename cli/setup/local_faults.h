@@ -39,6 +39,9 @@ struct local_choice {
  * Errors: Q_NOT_FOUND if none runs; Q_TIMEOUT. */
 [[nodiscard]] int local_faults_power_cut(const struct local_cluster *c, const struct local_choice *nodes,
                                          struct error *e);
+/* Kills NODE, and deletes its data. It stays down. */
+[[nodiscard]] int local_faults_delete_data(struct local_cluster *c, const struct local_node *node,
+                                           struct error *e);
 /* Kills NODE, deletes its data, starts it, and waits until it has rejoined. That needs a majority of the
  * other voters; after Q_TIMEOUT the node keeps trying. Errors: Q_CONFLICT if a cut names NODE; those of
  * local_nodes_start(). */

@@ -71,8 +71,8 @@ extern const struct command sql_commands[], kv_commands[], kv_list_commands[], b
     account_commands[], status_commands[], events_commands[], doctor_commands[], verify_commands[],
     vacuum_commands[], key_rotate_commands[], member_commands[], backup_create_commands[], backup_commands[],
     backup_log_commands[], restore_commands[], key_commands[], recover_commands[], copy_commands[],
-    import_commands[], bench_commands[], setup_commands[], local_commands[], log_commands[], run_commands[],
-    file_commands[], write_commands[];
+    import_commands[], bench_commands[], setup_commands[], local_commands[], chaos_commands[], log_commands[],
+    run_commands[], file_commands[], write_commands[];
 
 /* Creates a client with the timeout of the arguments. The endpoints come from the first of these that exists:
  * --endpoint, QUORATE_ENDPOINT, local_directory_find_last() unless --dir is given, the default. The caller

@@ -2,7 +2,7 @@ foreach(test args fields latencies progress process records setup_files text tim
     quorate_test(cli_${test}_test LABEL unit SOURCES cli/${test}_test.c LINKS quorate_cli)
 endforeach()
 quorate_test(cli_splitter_test LABEL unit SOURCES cli/splitter_test.c LINKS quorate_cli quorate_storage)
-foreach(test cell deb822 doctor history insert local local_directory setup_directory moment parameters)
+foreach(test cell chaos deb822 doctor history insert local local_directory setup_directory moment parameters)
     quorate_test(cli_${test}_test LABEL unit SOURCES cli/${test}_test.c LINKS quorate_cli PkgConfig::JANSSON)
 endforeach()
 quorate_test(cli_importer_test LABEL unit SOURCES cli/importer_test.c cli/fake_node.c LINKS quorate_cli PkgConfig::JANSSON Threads::Threads)
