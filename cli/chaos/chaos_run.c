@@ -310,11 +310,11 @@ static void end_fault(struct chaos_run *r, struct chaos_fault *f)
 /* Returns false if F is over, or is skipped. */
 static bool advance_fault(struct chaos_run *r, struct chaos_fault *f, bool heals)
 {
-    if (!f->has_begun && !heals) {
+    if (!f->has_begun) {
         try_to_begin(r, f);
     }
     if (!f->has_begun) {
-        if (!heals && clock_ms() - f->since_ms < POSTPONE_MS) {
+        if (clock_ms() - f->since_ms < POSTPONE_MS) {
             return true;
         }
         r->result->skipped++;
@@ -354,11 +354,22 @@ static bool tick(struct chaos_run *r, bool heals)
 
 /* ---- the stages of a run ---- */
 
+static bool has_waiting_step(const struct chaos_run *r)
+{
+    for (const struct chaos_fault *f = r->faults; f < r->faults + r->fault_count; f++) {
+        if (!f->has_begun) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void play(struct chaos_run *r, const struct chaos_schedule *s)
 {
     size_t next = 0;
 
-    for (uint64_t now_ms = 0; tick(r, false) && (now_ms < s->end_ms || next < s->count);) {
+    for (uint64_t now_ms = 0;
+         tick(r, false) && (now_ms < s->end_ms || next < s->count || has_waiting_step(r));) {
         now_ms = clock_ms() - r->begun_ms;
         while (next < s->count && s->steps[next].at_ms <= now_ms && r->fault_count < CHAOS_FAULTS_MAX) {
             r->faults[r->fault_count++] =
@@ -584,6 +595,7 @@ int chaos_run(const struct chaos_config *config, const struct chaos_schedule *sc
               const char *name, struct chaos_result *ret_result, struct error *e)
 {
     struct chaos_run *r = memory_or_end(calloc(1, sizeof *r));
+    bool makes_parent = access(parent, F_OK) != 0;
     int tie;
 
     *ret_result = (struct chaos_result){};
@@ -597,6 +609,9 @@ int chaos_run(const struct chaos_config *config, const struct chaos_schedule *sc
             chaos_run_delete(ret_result->dir);
         }
         files_delete_empty_folder(ret_result->dir);
+    }
+    if (makes_parent && rv == Q_INVALID) {
+        files_delete_empty_folder(parent);
     }
     if (access(ret_result->dir, F_OK) != 0) {
         ret_result->dir[0] = 0;

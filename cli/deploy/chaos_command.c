@@ -190,7 +190,10 @@ static int run_schedule(const struct args *a, const struct chaos_config *config,
     struct chaos_result result;
 
     if (chaos_run(config, schedule, args_text(a, "dir"), name, &result, e) != 0) {
-        return result.dir[0] != 0 ? error_append(e, "; the logs are in %s", result.dir) : (int)e->code;
+        if (result.dir[0] != 0) {
+            return error_append(e, "; the logs are in %s", result.dir);
+        }
+        return e->code == Q_INVALID ? OUTCOME_USAGE : (int)e->code;
     }
     json_t *root = report(a, &result);
     if (result.cause != NULL && schedule->count > 0 && args_number(a, "shrink") > 0) {

@@ -1,7 +1,9 @@
-/* Schedules of `quorate local chaos`: how they are drawn, written, read and shortened. */
+/* `quorate local chaos`: how schedules are drawn, written, read and shortened, and how digests are compared.
+ */
+#include "cli/chaos/chaos_digests.h"
 #include "cli/chaos/chaos_faults.h"
 #include "cli/chaos/chaos_shrink.h"
-#include "tests/unit/test.h"
+#include "tests/unit/cli/fake_node.h"
 
 static struct chaos_kinds select_kinds(const char *only, unsigned nodes)
 {
@@ -279,4 +281,42 @@ TEST_CASE(a_search_that_gives_up_tries_no_more_and_keeps_a_failing_schedule)
     assert_false(chaos_shrink(&s, attempt, &bug));
     assert_int_equal(bug.attempts, 3);
     assert_string_equal(text_of(s).text, text_of(draw(NULL, 3, 1, 60)).text);
+}
+
+/* ---- digests ---- */
+
+#define MEMBER(id, applied, digest, recent)                                                                  \
+    "{\"id\":" #id ",\"report\":{\"status\":{\"quorate\":{\"commit\":" #applied ",\"applied\":" #applied     \
+    ",\"digest\":\"" digest "\"}},\"digests\":[" recent "]}}"
+#define RECENT(index, digest)   "{\"index\":" #index ",\"digest\":\"" digest "\"}"
+#define OVERVIEW(first, second) {.body = "{\"nodes\":[" first "," second "]}"}
+
+static int compare(struct chaos_digests *d, const struct fake_node *node, struct error *e)
+{
+    static struct local_cluster c = {.count = 2};
+
+    c.nodes[0].http_port = c.nodes[1].http_port =
+        (unsigned)strtoul(strrchr(fake_node_url(node), ':') + 1, NULL, 10);
+    return chaos_digests_compare(d, &c, e);
+}
+
+NODE_TEST(busy_nodes_agree_only_at_an_index_after_the_healing)
+{
+    struct fake_node *node =
+        FAKE_NODE(OVERVIEW(MEMBER(1, 100, "c", RECENT(64, "a")), MEMBER(2, 70, "b", RECENT(64, "a"))),
+                  OVERVIEW(MEMBER(1, 140, "f", RECENT(128, "d")), MEMBER(2, 130, "e", RECENT(128, "d"))));
+    struct chaos_digests d = {};
+    struct error e;
+
+    assert_int_equal(compare(&d, node, &e), Q_BUSY);
+    assert_int_equal(compare(&d, node, &e), 0);
+}
+
+NODE_TEST(different_digests_at_one_index_are_reported)
+{
+    struct fake_node *node = FAKE_NODE(OVERVIEW(MEMBER(1, 70, "b", RECENT(64, "a")), MEMBER(4, 64, "x", "")));
+    struct error e;
+
+    assert_int_equal(compare(&(struct chaos_digests){}, node, &e), Q_CORRUPT);
+    assert_says(e.text, "members 1 and 4 have different digests at index 64");
 }
