@@ -16,7 +16,8 @@ enum {
     FAILED_PAUSE_MS = 50, /* after a failure */
     RESPONSE_MS = 3000,   /* longer than the timeout in a request */
     HEALTHY_MS = 60000,   /* for a request while no fault is in force */
-    KEYED_ATTEMPTS = 20,
+    STOP_MS = 1000,
+    ATTEMPTS_MAX = 20,
     MOVE_ONE_IN = 20, /* requests, a client moves to the next node */
     PAGE_ROWS = 20000,
     TEXT_MAX = 512,
@@ -47,7 +48,7 @@ struct ledger {
     size_t rows, cap;
     uint64_t latest; /* the row that was acknowledged last */
     _Atomic uint64_t counts[OUTCOMES], reads;
-    atomic_bool stops;
+    _Atomic uint64_t stop_ms; /* when the clients stop at the latest; UINT64_MAX until they are told to */
     pthread_t thread;
     bool has_thread;
 };
@@ -163,13 +164,13 @@ static bool take_outcome(struct ledger *l, unsigned i, enum outcome outcome, jso
         return json_is_string(c->baton);
     case ROLLBACK: return false;
     case WRITE_KEYED:
+    case COMMIT:
         c->may_have_run |= outcome == UNKNOWN;
-        if (outcome != ACKNOWLEDGED && c->attempts < KEYED_ATTEMPTS) {
+        if ((outcome == UNKNOWN || json_object_get(root, "results") == NULL) && c->attempts < ATTEMPTS_MAX) {
             return true;
         }
         break;
-    case WRITE:
-    case COMMIT: break;
+    case WRITE: break;
     }
     record(l, c->row, outcome == REFUSED && c->may_have_run ? UNKNOWN : outcome);
     return false;
@@ -196,9 +197,16 @@ static void *run_clients(void *ctx)
 {
     struct ledger *l = ctx;
 
-    while (!l->stops) {
+    /* The clients finish their actions, because an open transaction would block the check's writes. */
+    for (bool is_busy = true; is_busy && clock_ms() < l->stop_ms;) {
+        bool stops = l->stop_ms != UINT64_MAX;
+
+        is_busy = !stops;
         for (unsigned i = 0; i < CLIENTS; i++) {
-            if (clock_ms() >= l->clients[i].next_ms && wire_has_room(l->wire, i)) {
+            const struct ledger_client *c = &l->clients[i];
+
+            is_busy |= c->attempts > 0;
+            if ((!stops || c->attempts > 0) && clock_ms() >= c->next_ms && wire_has_room(l->wire, i)) {
                 send_request(l, i);
             }
         }
@@ -254,6 +262,7 @@ static int ledger_start(struct chaos_run *r, void **ret_state, struct error *e)
     sigset_t all, before;
 
     l->run = r;
+    l->stop_ms = UINT64_MAX;
     rng_init(&l->rng, 0);
     local_cluster_endpoints(&r->cluster, NULL, &l->endpoints);
     if (write_row(l, e) != 0) {
@@ -279,7 +288,7 @@ static void ledger_stop(void *state)
 {
     struct ledger *l = state;
 
-    l->stops = true;
+    l->stop_ms = clock_ms() + STOP_MS;
     if (l->has_thread) {
         pthread_join(l->thread, NULL);
     }
