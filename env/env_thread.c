@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "base/race_detector.h"
 #include "base/stack.h"
 #include "env/thread_state.h"
 
@@ -190,7 +191,9 @@ static void *env_thread_begin(void *arg)
 
     free(arg);
     thread_state_reset();
-    return start.main(start.arg);
+    void *result = start.main(start.arg);
+    race_detector_resume(); /* thread_state_reset() has paused it */
+    return result;
 }
 
 int thread_start(pthread_t *ret_thread, const char *name, void *(*main)(void *arg), void *arg)

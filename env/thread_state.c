@@ -6,6 +6,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/race_detector.h"
 #include "base/stack.h"
 
 static locale_t plain; /* the locale "C"; never freed, because abandoned threads may still use it */
@@ -26,10 +27,12 @@ void thread_state_enter(struct thread_state *ret_before)
     ret_before->locale = uselocale(plain);
     fegetenv(&ret_before->floating_point);
     fesetenv(FE_DFL_ENV);
+    race_detector_pause();
 }
 
 void thread_state_leave(const struct thread_state *before)
 {
+    race_detector_resume();
     fesetenv(&before->floating_point);
     uselocale(before->locale);
 }

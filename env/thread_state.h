@@ -12,8 +12,8 @@ struct thread_state {
     fenv_t floating_point;
 };
 
-/* Gives the calling thread the locale "C" and the default floating-point mode. RET_BEFORE gets the old
- * state. */
+/* Gives the calling thread the locale "C" and the default floating-point mode, and pauses the program's
+ * race detector (race_detector.h). RET_BEFORE gets the old state. */
 void thread_state_enter(struct thread_state *ret_before);
 void thread_state_leave(const struct thread_state *before);
 

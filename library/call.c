@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/cancel_flag.h"
+#include "base/race_detector.h"
 #include "base/saturating.h"
 #include "base/stack.h"
 #include "base/text.h"
@@ -100,7 +101,7 @@ void *call_new(size_t size, struct quorate *node, void (*enter)(struct loop_queu
 
 void call_release(struct call *call)
 {
-    if (atomic_fetch_sub(&call->uses, 1) == 1) {
+    if (reference_drop(&call->uses)) {
         pthread_mutex_destroy(&call->lock);
         pthread_cond_destroy(&call->over);
         if (call->close != NULL) {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "base/race_detector.h"
 #include "base/shorten.h"
 #include "cluster/attempts/stream_request_body.h"
 #include "library/call_options.h"
@@ -592,7 +593,7 @@ struct quorate_db *db_hold(struct quorate_db *db)
 
 void db_release(struct quorate_db *db)
 {
-    if (atomic_fetch_sub(&db->holders, 1) == 1) {
+    if (reference_drop(&db->holders)) {
         if (db->node != NULL) {
             node_release(db->node);
         }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/race_detector.h"
 #include "library/call_options.h"
 #include "library/change.h"
 #include "library/follow_call.h"
@@ -31,7 +32,7 @@ static void follower_release(struct follow_feed *feed)
 {
     struct quorate_follower *f = follower_of(feed);
 
-    if (atomic_fetch_sub(&f->holders, 1) == 1) {
+    if (reference_drop(&f->holders)) {
         follow_page_close(&f->page);
         change_close(&f->change);
         node_release(feed->node);

@@ -12,6 +12,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "base/race_detector.h"
 #include "base/saturating.h"
 #include "cluster/replica/replica.h"
 #include "env/descriptors.h"
@@ -244,6 +245,7 @@ static bool run_callbacks(struct quorate_queue *q, uint64_t deadline_ms)
     while ((link = list_pop(&calls)) != NULL) {
         call_of(link)->queued.finish(call_of(link));
         call_release(call_of(link));
+        race_detector_release((const void *)&q->pending);
         atomic_fetch_sub(&q->pending, 1);
     }
     call_limits()->in_callback = false;
@@ -253,10 +255,17 @@ static bool run_callbacks(struct quorate_queue *q, uint64_t deadline_ms)
 }
 
 /* Runs callbacks until the queue is closing and has no pending call. */
-static void *run_all_callbacks(void *queue)
+static void run_all_callbacks(struct quorate_queue *q)
 {
-    while (run_callbacks(queue, UINT64_MAX)) {
+    while (run_callbacks(q, UINT64_MAX)) {
     }
+}
+
+static void *queue_main(void *queue)
+{
+    race_detector_resume();
+    run_all_callbacks(queue);
+    race_detector_pause();
     return NULL;
 }
 
@@ -289,7 +298,10 @@ int quorate_queue_fd(const struct quorate_queue *q)
 
 size_t quorate_queue_pending(const struct quorate_queue *q)
 {
-    return atomic_load(&q->pending);
+    size_t pending = atomic_load(&q->pending);
+
+    race_detector_acquire((const void *)&q->pending);
+    return pending;
 }
 
 /* ---- creating and freeing a queue ---- */
@@ -309,7 +321,7 @@ static void queue_destroy(struct quorate_queue *q)
 static int queue_open(struct quorate_queue *q, struct error *e)
 {
     if ((q->flags & QUORATE_QUEUE_THREAD) != 0) {
-        int rc = thread_start(&q->thread, "quorate-queue", run_all_callbacks, q);
+        int rc = thread_start(&q->thread, "quorate-queue", queue_main, q);
         return rc == 0 ? 0 : error_errno(e, rc, "cannot start the thread of a queue");
     }
     q->fd = descriptor_above(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/race_detector.h"
 #include "cluster/attempts/stream_request_body.h"
 #include "library/call_options.h"
 #include "library/library.h"
@@ -429,7 +430,7 @@ int quorate_rollback(struct quorate_transaction *t, struct quorate_error *error)
 
 void quorate_transaction_free(struct quorate_transaction *t)
 {
-    if (t == NULL || atomic_fetch_sub(&t->holders, 1) > 1) {
+    if (t == NULL || !reference_drop(&t->holders)) {
         return;
     }
     if (t->state == QUORATE_TRANSACTION_UNKNOWN) {

@@ -15,6 +15,7 @@
 #include "base/log_line.h"
 #include "base/memory_budget.h"
 #include "base/object.h"
+#include "base/race_detector.h"
 #include "base/saturating.h"
 #include "base/whole_file.h"
 #include "cluster/directory/recovery.h"
@@ -1165,7 +1166,7 @@ void node_hold(struct quorate *node)
 
 void node_release(struct quorate *node)
 {
-    if (atomic_fetch_sub(&node->holders, 1) == 1) {
+    if (reference_drop(&node->holders)) {
         loop_queue_destroy(&node->loop_queue);
         node_free(node);
     }

@@ -7,6 +7,7 @@
 #include <xxhash.h>
 
 #include "base/cancel_flag.h"
+#include "base/race_detector.h"
 #include "base/saturating.h"
 
 /* After a larger jump of the clock, the loop must compare it with the majority's again (clocks.h). */
@@ -60,7 +61,7 @@ struct loan *loan_new(const struct loan_terms *terms, struct loan_inputs inputs)
 
 void loan_release(struct loan *loan)
 {
-    if (loan != NULL && atomic_fetch_sub(&loan->references, 1) == 1) {
+    if (loan != NULL && reference_drop(&loan->references)) {
         stream_run_close(&loan->run);
         pthread_cond_destroy(&loan->ended);
         pthread_mutex_destroy(&loan->lock);

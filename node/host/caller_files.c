@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/race_detector.h"
+
 struct caller_file {
     struct caller_files *all;
     struct list link;
@@ -112,7 +114,7 @@ static void remove_now(struct caller_file *f)
 
 void caller_file_release(struct caller_file *f)
 {
-    if (f != NULL && atomic_fetch_sub(&f->holders, 1) == 1) {
+    if (f != NULL && reference_drop(&f->holders)) {
         remove_now(f);
         free(f);
     }
@@ -132,7 +134,7 @@ void caller_file_release_later(struct caller_file *f)
 {
     if (f == NULL || f->all->dir.env == NULL || f->file.number == 0) {
         caller_file_release(f);
-    } else if (atomic_fetch_sub(&f->holders, 1) == 1) {
+    } else if (reference_drop(&f->holders)) {
         f->removal = (struct env_work){.run = remove_on_thread, .done = on_removed, .thread = ENV_WORKER};
         env_run(f->dir.env, &f->removal);
     }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/list.h"
+#include "base/race_detector.h"
 #include "base/shorten.h"
 #include "base/time_text.h"
 #include "env/env_thread.h"
@@ -197,12 +198,14 @@ static void *log_lines_run(void *arg)
         l->dropped = 0;
         l->ending = false;
         pthread_mutex_unlock(&l->lock);
+        race_detector_resume();
         tell_all(l, &mine, dropped);
         if (ends && l->config.ended != NULL && !atomic_load(&l->left)) {
             /* Reading the fatal error l->why needs no lock: it is set only once, before the flag
              * l->ending. */
             l->config.ended(l->config.ended_ctx, &l->why);
         }
+        race_detector_pause();
         pthread_mutex_lock(&l->lock);
     }
     l->done = true;
