@@ -3,7 +3,7 @@ quorate_folder(library LINKS quorate_node quorate_stores PRIVATE PkgConfig::JANS
 # What embedders link, as quorate::quorate: everything above in one library that shows only quorate.h.
 set(public ${PROJECT_BINARY_DIR}/include)
 file(MAKE_DIRECTORY ${public})
-foreach(header quorate.h quorate_sqlite3.h)
+foreach(header quorate.h quorate_sqlite3.h quorate_test.h)
     file(CREATE_LINK ${PROJECT_SOURCE_DIR}/node/${header} ${public}/${header} SYMBOLIC)
 endforeach()
 add_library(libquorate SHARED $<TARGET_OBJECTS:quorate_library>)

@@ -144,13 +144,6 @@ uint64_t quorate_reason_number(const struct quorate_error *error)
 
 /* ---- configuring and running a node ---- */
 
-struct quorate_options {
-    struct options options;
-    struct log_lines_config log;
-    quorate_trace_callback *traced;
-    void *traced_ctx;
-};
-
 struct quorate_options *quorate_options_new(void)
 {
     struct quorate_options *o = calloc(1, sizeof *o);
@@ -254,20 +247,28 @@ void quorate_options_on_trace(struct quorate_options *options, quorate_trace_cal
     options->traced_ctx = ctx;
 }
 
+struct node_hooks library_hooks(const struct quorate_options *options)
+{
+    return (struct node_hooks){
+        .log = options->log, .traced = options->traced, .traced_ctx = options->traced_ctx, .cancel_fd = -1};
+}
+
+int library_start(const struct options *options, const struct node_hooks *hooks, struct quorate **ret_node,
+                  struct error *e)
+{
+    *ret_node = NULL;
+    TRY(call_check(e));
+    extension_copy_expect_host();
+    return node_start(options, hooks, ret_node, e);
+}
+
 int quorate_start(const struct quorate_options *options, struct quorate **ret_node,
                   struct quorate_error *error)
 {
-    const struct node_hooks hooks = {
-        .log = options->log, .traced = options->traced, .traced_ctx = options->traced_ctx, .cancel_fd = -1};
+    const struct node_hooks hooks = library_hooks(options);
     struct error e;
-    int rv = call_check(&e);
 
-    *ret_node = NULL;
-    if (rv == 0) {
-        extension_copy_expect_host();
-        rv = node_start(&options->options, &hooks, ret_node, &e);
-    }
-    return library_report_with_options(error, rv, &e);
+    return library_report_with_options(error, library_start(&options->options, &hooks, ret_node, &e), &e);
 }
 
 void quorate_stop(struct quorate *node)

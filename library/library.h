@@ -6,6 +6,18 @@
 #include "library/library_result.h"
 #include "node/quorate.h"
 
+struct quorate_options {
+    struct options options;
+    struct log_lines_config log;
+    quorate_trace_callback *traced;
+    void *traced_ctx;
+};
+
+/* The two halves of quorate_start(), for a caller that changes the hooks. */
+struct node_hooks library_hooks(const struct quorate_options *options);
+[[nodiscard]] int library_start(const struct options *options, const struct node_hooks *hooks,
+                                struct quorate **ret_node, struct error *e);
+
 /* The first statement of each public function that takes a node. It keeps NODE allocated until the function
  * returns, because another thread may call quorate_stop() meanwhile. NODE may be NULL. */
 #define HOLD_NODE_UNTIL_RETURN(node)                                                                         \

@@ -134,7 +134,7 @@ struct quorate {
 
     pthread_mutex_t lock; /* guards the fields below */
     pthread_cond_t changed;
-    bool started, ended, stopping;
+    bool started, ended, stopping, stopped;
     int start_rv;
     /* START_ERROR says why the node failed to start; WHY is the fatal error that ended the node. */
     struct error start_error, why;
@@ -1153,8 +1153,21 @@ void node_stop(struct quorate *node)
     node_run_on_loop(node, &node->stop, &ignored);
     pthread_join(node->thread, NULL);
     node_close(node);
+    pthread_mutex_lock(&node->lock);
+    node->stopped = true;
+    pthread_cond_broadcast(&node->changed);
+    pthread_mutex_unlock(&node->lock);
     node_release(node);
     pthread_setcancelstate(before, NULL);
+}
+
+void node_wait_stopped(struct quorate *node)
+{
+    pthread_mutex_lock(&node->lock);
+    while (!node->stopped) {
+        pthread_cond_wait(&node->changed, &node->lock);
+    }
+    pthread_mutex_unlock(&node->lock);
 }
 
 void node_hold(struct quorate *node)

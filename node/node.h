@@ -38,6 +38,8 @@ struct node_hooks {
 /* Stops the node, also after it has failed. Does nothing in a forked process or in a callback of a struct
  * quorate_queue. */
 void node_stop(struct quorate *node);
+/* Waits until node_stop() has finished, on whichever thread. The caller must have a reference to NODE. */
+void node_wait_stopped(struct quorate *node);
 /* Takes a reference to NODE. Until it is released, node_run_on_loop() and node_request_timeout_ms() may be
  * called even after node_stop(). Any thread. */
 void node_hold(struct quorate *node);

@@ -25,7 +25,7 @@ set_target_properties(libquorate PROPERTIES EXPORT_NAME quorate)
 install(TARGETS libquorate EXPORT quorateTargets LIBRARY COMPONENT library NAMELINK_COMPONENT dev)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME dev)
 install(FILES ${PROJECT_BINARY_DIR}/lib/libquorate.a DESTINATION ${CMAKE_INSTALL_LIBDIR})
-install(FILES ../node/quorate.h ../node/quorate_sqlite3.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+install(FILES ../node/quorate.h ../node/quorate_sqlite3.h ../node/quorate_test.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/quorate.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 install(EXPORT quorateTargets NAMESPACE quorate:: DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/quorate)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/quorateConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/quorateConfigVersion.cmake

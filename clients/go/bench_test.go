@@ -43,7 +43,7 @@ func insertRow(into *sql.Stmt, i int) {
 }
 
 func BenchmarkOneNode(b *testing.B) {
-	options := members(b, 1)[0]
+	options := lasting(b)
 	delete(options.More, "small")
 	db := start(b, options).DB()
 	must(db.Exec("CREATE TABLE t (id INTEGER PRIMARY KEY, a INTEGER, b REAL, c TEXT, d TEXT);"+

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"quorate"
+	"quorate/quoratetest"
 )
 
 // must stops the test binary after an error.
@@ -82,27 +83,19 @@ func reserve(t testing.TB) string {
 	return fmt.Sprint("127.0.0.1:", must(syscall.Getsockname(fd)).(*syscall.SockaddrInet4).Port)
 }
 
-// members returns the options of each node of a new cluster.
-func members(t testing.TB, count int) []quorate.Options {
-	list, all := make([]string, count), make([]quorate.Options, count)
-	for i := range all {
-		list[i] = fmt.Sprint(i+1, "=", reserve(t))
-		all[i] = quorate.Options{Dir: t.TempDir(), ID: uint64(i + 1), Members: list, More: map[string]string{
-			"secret": "a secret of the tests", "http": "", "small": "true", "request-timeout": "1m", "election-timeout": "1500ms",
-		}}
-	}
-	return all
+// lasting returns the options of a sole member that keeps its directory.
+func lasting(t testing.TB) quorate.Options {
+	return quorate.Options{Dir: t.TempDir(), ID: 1, Members: []string{"1=" + reserve(t)}, More: map[string]string{
+		"secret": "a secret of the tests", "http": "", "small": "true", "request-timeout": "1m",
+	}}
 }
 
 // cluster makes the test parallel, and starts three nodes with the table t.
-func cluster(t *testing.T) (nodes []*quorate.Node, options []quorate.Options) {
+func cluster(t *testing.T) *quoratetest.Cluster {
 	t.Parallel()
-	options = members(t, 3)
-	for _, o := range options {
-		nodes = append(nodes, start(t, o))
-	}
-	is(t, nodes[0].Migrate(t.Context(), "CREATE TABLE t (x)"), nil)
-	return nodes, options
+	c := quoratetest.Start(t, 3, "request-timeout=1m", "election-timeout=1500ms")
+	is(t, c.Node(1).Migrate(t.Context(), "CREATE TABLE t (x)"), nil)
+	return c
 }
 
 // await returns the first status of the node that meets the condition.

@@ -41,6 +41,8 @@ import (
 	"sync"
 	"time"
 	"unsafe"
+
+	"quorate/internal/fixture"
 )
 
 // Options are the options of a node, as in docs/reference/options.md. An empty field sets nothing.
@@ -163,10 +165,22 @@ func Start(ctx context.Context, options Options) (*Node, error) {
 	err := call(ctx, func(_ *C.struct_quorate_call_options, e *C.struct_quorate_error) C.int {
 		return C.quorate_start(set, &n.node, e)
 	})
-	if err == nil {
-		n.hold, err = openConnection(n.node)
-	}
 	if err != nil {
+		n.stop()
+		return nil, err
+	}
+	return n.open()
+}
+
+func init() {
+	fixture.Adopt = func(node unsafe.Pointer) (any, error) {
+		return (&Node{node: (*C.struct_quorate)(node), done: make(chan struct{})}).open()
+	}
+}
+
+// open completes a Node whose node runs. After an error, it has stopped that node.
+func (n *Node) open() (_ *Node, err error) {
+	if n.hold, err = openConnection(n.node); err != nil {
 		n.stop()
 		return nil, err
 	}

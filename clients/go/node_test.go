@@ -29,7 +29,7 @@ func TestStartRefusesBadOptions(t *testing.T) {
 
 func TestFieldsOverrideTheFileOfOptionsAndTheLogGoesToItsFunction(t *testing.T) {
 	t.Parallel()
-	options := members(t, 1)[0]
+	options := lasting(t)
 	options.Config = filepath.Join(t.TempDir(), "node.conf")
 	is(t, os.WriteFile(options.Config, []byte("id = 7\n"), 0o600), nil)
 	var lines atomic.Int32
@@ -46,7 +46,7 @@ func TestFieldsOverrideTheFileOfOptionsAndTheLogGoesToItsFunction(t *testing.T) 
 
 func TestAContextEndsAJoinThatNobodyAccepts(t *testing.T) {
 	t.Parallel()
-	options := members(t, 1)[0]
+	options := lasting(t)
 	options.ID, options.Members, options.Listen, options.Join = 0, nil, reserve(t), []string{reserve(t)}
 	options.Log = func(string) {}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
@@ -137,9 +137,10 @@ func TestWatchEndsWithItsContext(t *testing.T) {
 }
 
 func TestADeposedLeaderCommitsNothingInItsTerm(t *testing.T) {
-	nodes, _ := cluster(t)
-	status := await(t, nodes[0], isReady)
-	old, fenced := nodes[status.Leader-1], quorate.WithTerm(t.Context(), status.Term)
+	c := cluster(t)
+	old := c.Node(c.Leader())
+	status := await(t, old, isReady)
+	fenced := quorate.WithTerm(t.Context(), status.Term)
 	db := old.DB()
 	must(db.ExecContext(fenced, "INSERT INTO t VALUES ('led')"))
 	tx := must(db.BeginTx(fenced, nil))
@@ -162,12 +163,12 @@ func TestADeposedLeaderCommitsNothingInItsTerm(t *testing.T) {
 }
 
 func TestATransactionThatLosesItsLeaderMayBeRetried(t *testing.T) {
-	nodes, _ := cluster(t)
-	leader := await(t, nodes[0], isReady).Leader
-	tx := must(nodes[leader%3].DB().Begin())
+	c := cluster(t)
+	leader := c.Leader()
+	tx := must(c.Node(leader%3 + 1).DB().Begin())
 	must(tx.Exec("INSERT INTO t VALUES (1)"))
 
-	nodes[leader-1].Close()
+	c.Node(leader).Close()
 
 	e, _ := errors.AsType[*quorate.Error](tx.Commit())
 	is(t, e, quorate.ErrRolledBack)
@@ -175,35 +176,35 @@ func TestATransactionThatLosesItsLeaderMayBeRetried(t *testing.T) {
 }
 
 func TestAnUnknownWriteIsNotRepeatedAndDoesNotHideAnEqualOne(t *testing.T) {
-	nodes, options := cluster(t)
-	leader := await(t, nodes[0], isReady).Leader
-	db := nodes[leader-1].DB()
+	c := cluster(t)
+	leader := c.Leader()
+	db := c.Node(leader).DB()
 	reader := must(db.Conn(t.Context()))
 	db.SetMaxOpenConns(2)
-	nodes[leader%3].Close()
-	nodes[(leader+1)%3].Close()
+	c.Node(leader%3 + 1).Close()
+	c.Node((leader+1)%3 + 1).Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 	defer cancel()
 
 	is(t, errorOf(db.ExecContext(ctx, "INSERT INTO t VALUES (1)")), quorate.ErrUnknown, context.DeadlineExceeded)
 	is(t, reader.QueryRowContext(quorate.WithLevel(t.Context(), quorate.None), "SELECT x FROM t").Scan(new(int)), sql.ErrNoRows)
 
-	start(t, options[leader%3]) // Only the node with the write can win the election.
+	c.Restart(leader%3 + 1) // Only the node with the write can win the election.
 	must(db.Exec("INSERT INTO t VALUES (1)"))
 	equal(t, value(t, db, "SELECT count(*) FROM t"), int64(2))
 }
 
 func TestARemovedNodeEnds(t *testing.T) {
-	nodes, _ := cluster(t)
-	watch := nodes[2].Watch(t.Context())
+	c := cluster(t)
+	watch := c.Node(3).Watch(t.Context())
 
-	response := must(nodes[0].Request(t.Context(), "DELETE", "/v1/cluster/members/3", nil, nil))
+	response := must(c.Node(1).Request(t.Context(), "DELETE", "/v1/cluster/members/3", nil, nil))
 	if response.Status/100 != 2 {
 		t.Fatalf("%d %s", response.Status, response.Body)
 	}
 
 	for range watch {
 	}
-	is(t, nodes[2].Err(), quorate.ErrClosed, quorate.ErrRemoved)
-	is(t, errorOf(nodes[2].DB().Exec("INSERT INTO t VALUES (1)")), quorate.ErrClosed)
+	is(t, c.Node(3).Err(), quorate.ErrClosed, quorate.ErrRemoved)
+	is(t, errorOf(c.Node(3).DB().Exec("INSERT INTO t VALUES (1)")), quorate.ErrClosed)
 }

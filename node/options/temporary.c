@@ -7,11 +7,14 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <sodium.h>
+#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/random.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "backup/place/own_folders.h"
@@ -19,6 +22,7 @@
 
 #define PREFIX    "quorate-temporary-"
 #define MARK_NAME "temporary"
+#define NODE_DIR  "test-node-"
 
 enum { MARK_MAX = 48, SECRET_BYTES = 16 };
 
@@ -26,6 +30,7 @@ struct temporary {
     char path[PATH_MAX]; /* the directory's absolute path; "" until it is made */
     /* DIR and MARK are the descriptors of the directory and of its file "temporary", or -1 if not open. */
     int dir, mark;
+    int cleaner; /* the socket to the shell that start_cleaner() has started, or -1 */
 };
 
 /* Options that a temporary node refuses: they would make it a member of a cluster that outlives it. */
@@ -133,10 +138,20 @@ static void remove_file(int dir, const char *name)
     unlinkat(dir, name, 0);
 }
 
+static void remove_tree(int dir, const char *name)
+{
+    if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && unlinkat(dir, name, 0) != 0) {
+        visit_names(dir, name, remove_tree);
+        unlinkat(dir, name, AT_REMOVEDIR);
+    }
+}
+
 static void remove_own_file(int dir, const char *name)
 {
     if (word_matches_any(name, own_files)) {
         remove_file(dir, name);
+    } else if (fnmatch(NODE_DIR "*", name, 0) == 0) {
+        remove_tree(dir, name);
     }
 }
 
@@ -170,6 +185,45 @@ static void remove_leftover(int at, const char *name)
     close_if_open(dir);
 }
 
+/* Starts a shell that removes the directory when this process dies. It is no child of the program, which may
+ * wait for all its children, and has its own session, so that it survives a signal to the process group.
+ * Where it cannot start, the next temporary node removes the directory. */
+static void start_cleaner(struct temporary *t)
+{
+    char *const argv[] = {(char[]){"sh"}, (char[]){"-c"},
+                          (char[]){"exec 3<&0; { read -r line <&3 || command -p rm -rf -- \"$0\"; } &"},
+                          t->path, NULL};
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
+    int ends[2];
+    pid_t pid;
+
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
+        return;
+    }
+    t->cleaner = ends[0];
+    posix_spawn_file_actions_init(&files);
+    posix_spawnattr_init(&attributes);
+    if (posix_spawn_file_actions_adddup2(&files, ends[1], STDIN_FILENO) == 0 &&
+        posix_spawn_file_actions_addclosefrom_np(&files, STDOUT_FILENO) == 0 &&
+        posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID) == 0 &&
+        posix_spawn(&pid, "/bin/sh", &files, &attributes, argv, (char *[]){NULL}) == 0) {
+        (void)TEMP_FAILURE_RETRY(waitpid(pid, NULL, 0));
+    }
+    posix_spawnattr_destroy(&attributes);
+    posix_spawn_file_actions_destroy(&files);
+    close(ends[1]);
+}
+
+/* Lets the shell exit without removing anything, and waits for that. */
+static void stop_cleaner(int cleaner)
+{
+    if (cleaner >= 0 && send(cleaner, "\n", 1, MSG_NOSIGNAL) == 1) {
+        (void)TEMP_FAILURE_RETRY(recv(cleaner, &(char){0}, 1, 0));
+    }
+    close_if_open(cleaner);
+}
+
 void temporary_free(struct temporary *t)
 {
     if (t == NULL) {
@@ -180,6 +234,7 @@ void temporary_free(struct temporary *t)
     } else if (t->path[0] != '\0') {
         rmdir(t->path);
     }
+    stop_cleaner(t->cleaner);
     close_if_open(t->mark);
     close_if_open(t->dir);
     free(t);
@@ -245,25 +300,24 @@ static int check_lasting(const char *path, struct error *e)
                   : 0;
 }
 
-int temporary_new(struct options *o, struct temporary **ret_temporary, struct error *e)
+/* Returns the name of an option that O sets although a temporary node refuses it, or NULL. */
+static const char *find_refused(const struct options *o)
 {
-    if (options_number(o, OPTION_temporary) == 0) {
-        *ret_temporary = NULL;
-        return check_lasting(options_text(o, OPTION_dir), e);
-    }
     for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
         if (o->source[refused[i]] != FROM_DEFAULT) {
-            return error_set(e, Q_INVALID,
-                             "options temporary and %s do not go together: a temporary node is a single node "
-                             "in a directory of its own",
-                             options_name(refused[i]));
+            return options_name(refused[i]);
         }
     }
+    return NULL;
+}
+
+static int create(struct options *o, struct temporary **ret_temporary, struct error *e)
+{
     struct temporary *t = malloc(sizeof *t);
     if (t == NULL) {
         return error_set(e, Q_NOMEM, "out of memory for a temporary directory");
     }
-    *t = (struct temporary){.dir = -1, .mark = -1};
+    *t = (struct temporary){.dir = -1, .mark = -1, .cleaner = -1};
     int rv = make_dir(t, e);
     if (rv == 0) {
         rv = set_options(o, t->path, e);
@@ -274,4 +328,46 @@ int temporary_new(struct options *o, struct temporary **ret_temporary, struct er
     }
     *ret_temporary = t;
     return 0;
+}
+
+int temporary_new(struct options *o, struct temporary **ret_temporary, struct error *e)
+{
+    if (options_number(o, OPTION_temporary) == 0) {
+        *ret_temporary = NULL;
+        return check_lasting(options_text(o, OPTION_dir), e);
+    }
+    if (find_refused(o) != NULL) {
+        return error_set(e, Q_INVALID,
+                         "options temporary and %s do not go together: a temporary node is a single node "
+                         "in a directory of its own",
+                         find_refused(o));
+    }
+    return create(o, ret_temporary, e);
+}
+
+int temporary_new_for_cluster(struct options *o, struct temporary **ret_temporary, struct error *e)
+{
+    const char *name = options_number(o, OPTION_temporary) != 0 ? "temporary" : find_refused(o);
+
+    if (name != NULL) {
+        return error_set(
+            e, Q_INVALID,
+            "a test cluster chooses its own directories, ids and addresses: remove the option %s", name);
+    }
+    TRY(create(o, ret_temporary, e));
+    start_cleaner(*ret_temporary);
+    return 0;
+}
+
+void temporary_node_dir(const struct temporary *t, int node, char ret_path[TEMPORARY_NODE_DIR_MAX])
+{
+    snprintf(ret_path, TEMPORARY_NODE_DIR_MAX, "%s/" NODE_DIR "%d", t->path, node);
+}
+
+void temporary_remove_node_dir(const struct temporary *t, int node)
+{
+    char path[TEMPORARY_NODE_DIR_MAX];
+
+    temporary_node_dir(t, node, path);
+    remove_tree(AT_FDCWD, path);
 }

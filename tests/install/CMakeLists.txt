@@ -28,3 +28,7 @@ add_test(NAME install_released_header
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/released_header ${PROJECT_SOURCE_DIR} $<TARGET_FILE:libquorate> ${CMAKE_C_COMPILER}
         "${QUORATE_SANITIZE}")
 set_tests_properties(install_released_header PROPERTIES LABELS api SKIP_RETURN_CODE 77)
+if(NOT QUORATE_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+    add_test(NAME install_race_detector COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/race_detector ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${CMAKE_C_COMPILER})
+    set_tests_properties(install_race_detector PROPERTIES LABELS api SKIP_RETURN_CODE 77)
+endif()

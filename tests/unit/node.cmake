@@ -66,7 +66,7 @@ endforeach()
 foreach(test loop_queue library library_calls library_encryption library_end library_host library_inherit library_join library_life library_long_writes library_members library_misuse library_queue library_reads library_rejoin library_stacks library_statements library_stop library_threads library_transactions library_transfer)
     quorate_threaded(node_${test}_test)
 endforeach()
-foreach(test request trace)
+foreach(test request test_cluster trace)
     quorate_test(node_library_${test}_test LABEL unit SOURCES node/library_${test}_test.c node/embedded.c LINKS quorate_library storage_kit m)
     quorate_threaded(node_library_${test}_test)
 endforeach()
@@ -93,10 +93,10 @@ endforeach()
 quorate_test(node_host_sqlite_test LABEL unit SOURCES node/host_sqlite_test.c node/embedded.c LINKS libquorate)
 # The public headers need nothing but themselves, and compile as C99 and C++11.
 add_test(NAME node_header_c COMMAND ${CMAKE_C_COMPILER} -std=c99 -pedantic-errors -Wall -Wextra -Werror -fsyntax-only
-    -x c -I${PROJECT_BINARY_DIR}/include -include quorate.h -include quorate_sqlite3.h /dev/null)
+    -x c -I${PROJECT_BINARY_DIR}/include -include quorate.h -include quorate_sqlite3.h -include quorate_test.h /dev/null)
 set_tests_properties(node_header_c PROPERTIES LABELS unit)
 add_test(NAME node_header_cxx COMMAND c++ -std=c++11 -pedantic-errors -Wall -Wextra -Werror -fsyntax-only
-    -x c++ -I${PROJECT_BINARY_DIR}/include -include quorate.h -include quorate_sqlite3.h /dev/null)
+    -x c++ -I${PROJECT_BINARY_DIR}/include -include quorate.h -include quorate_sqlite3.h -include quorate_test.h /dev/null)
 set_tests_properties(node_header_cxx PROPERTIES LABELS api)
 # A whole cluster in the simulator.
 quorate_test(node_archiver_test LABEL unit SOURCES node/archiver_test.c cluster/cluster.c LINKS quorate_node quorate_group)
