@@ -1,6 +1,4 @@
-"""Runs the programs of examples/scheduler as the nodes of a scene, deposes their leaders, and checks what they have fired and written.
-
-A trigger of the test records each write that commits, in order, even one that changes nothing. The check reads that with Python's SQLite."""
+"""Runs the programs of examples/scheduler as the nodes of a scene, deposes their leaders, and checks what they have fired and written."""
 
 from __future__ import annotations
 
@@ -8,7 +6,6 @@ import contextlib
 import fcntl
 import itertools
 import os
-import sqlite3
 import subprocess
 from collections.abc import Callable
 from pathlib import Path
@@ -41,9 +38,6 @@ class Instance:
             return part
         return b""
 
-    def failures(self) -> int:
-        return self.node.output().count("scheduler: ")
-
 
 class Schedulers:
     def __init__(self, nodes: Nodes, program: Path) -> None:
@@ -52,11 +46,8 @@ class Schedulers:
         self.instances = [Instance(node, program) for node in nodes]
         self.held: Instance | None = None  # it is inside a job, because nothing reads its output
         self.jobs: dict[str, tuple[int, int]] = {}  # of the scene: the first due time and the interval
-        self.forbidden: set[tuple[str, int]] = set()  # each job that a node has finished only after it was deposed, with that node
         nodes.start()
         self.wait(lambda: nodes[0].query("SELECT 1 FROM sqlite_schema WHERE name = 'runs'") and nodes[0].query("SELECT 1 FROM runs"))
-        nodes[0].execute("CREATE TABLE writes (job, due, node, term)",
-                         "CREATE TRIGGER record BEFORE INSERT ON runs BEGIN INSERT INTO writes VALUES (new.job, new.due, new.node, new.term); END")
 
     def wait(self, condition: Callable[[], object]) -> None:
         def holds() -> object:
@@ -87,9 +78,8 @@ class Schedulers:
         return self.held, name
 
     def depose(self, fault: str, old: Node, successor_wrote: str) -> None:
-        """Waits until another node has made a write that meets the condition SUCCESSOR_WROTE."""
-        other = self.nodes.other(old)
-        last = other.query("SELECT ifnull(max(rowid), 0) FROM writes")[0][0]
+        """Waits until a later leader has recorded a run that meets the condition SUCCESSOR_WROTE."""
+        other, term = self.nodes.other(old), old.status()["term"]
         if fault == "kill":
             old.kill()
         elif fault == "pause":
@@ -100,7 +90,7 @@ class Schedulers:
         def is_deposed() -> object:
             if fault == "transfer" and old.status()["state"] == "leader":
                 old.ask("POST", "/v1/cluster/transfer?wait&timeout=5s", {"to": other.number})
-            return other.query(f"SELECT 1 FROM writes WHERE rowid > {last} AND node != {old.number} AND {successor_wrote}", "none")
+            return other.query(f"SELECT 1 FROM runs WHERE term > {term} AND {successor_wrote}", "none")
 
         self.wait(is_deposed)
 
@@ -114,16 +104,14 @@ class Schedulers:
     def change_during_a_job(self, fault: str, number: int) -> None:
         """The deposed leader finishes its job after its successor has done the same one, and tries to record it."""
         held, job = self.hold_leader(f"slow{number}.")
-        failures = held.failures()
         self.depose(fault, held.node, f"job = '{job}'")
-        self.forbidden.add((job, held.node.number))
         if fault == "kill":
             held.read()
             held.printed += b"\n"  # Its last line is incomplete.
         self.heal(held.node)
         self.held = None
         if fault != "kill":
-            self.wait(lambda: held.failures() > failures or held.node.query(f"SELECT 1 FROM writes WHERE job = '{job}' AND node = {held.node.number}"))
+            self.wait(lambda: f"undone {job} ".encode() in held.printed or len(held.node.query(f"SELECT 1 FROM runs WHERE job = '{job}'")) > 1)
 
     def change_leaders(self, count: int) -> None:
         """Each fault meets a leader that is inside a job, and then one that may be anywhere, such as in a write."""
@@ -139,21 +127,17 @@ class Schedulers:
         now = self.nodes[0].query("SELECT now_ms()")[0][0]
         self.wait(lambda: not self.nodes[0].query(f"SELECT 1 FROM jobs WHERE due <= {now}"))
         self.nodes[0].execute("DELETE FROM jobs")
-        self.nodes.shell("quorate dump dump.sqlite")
+        runs = self.nodes[0].query("SELECT job, due, term FROM runs ORDER BY rowid")
         self.wait(lambda: True)  # reads the rest of the output
-        with contextlib.closing(sqlite3.connect(self.nodes.directory / "dump.sqlite")) as copy:
-            writes = copy.execute("SELECT job, node, term FROM writes ORDER BY rowid").fetchall()
-            runs = copy.execute("SELECT job, due FROM runs ORDER BY due").fetchall()
 
-        late = [(job.rstrip("."), node) for job, node, _ in writes if (job, node) in self.forbidden]
-        assert not late, "a write of a deposed leader has committed"
-        leaders = [leader for leader, _ in itertools.groupby((node, term) for _, node, term in writes)]
-        assert len(leaders) == len(set(leaders)), "a leader's write has committed after that of its successor"
+        terms = [term for _, _, term in runs]
+        assert terms == sorted(terms), "a write of a deposed leader has committed after that of its successor"
         for name, (first, every_ms) in self.jobs.items():
-            times = [due for job, due in runs if job == name]
+            times = [due for job, due, _ in runs if job == name]
             assert times == list(range(first, max([now, *times]) + 1, every_ms)), f"{name:.10} has not run once for each of its times"
         printed = {line for instance in self.instances for line in instance.printed.decode().splitlines()}
-        assert all(f"fired {job} {due}" in printed for job, due in runs), "a job was recorded, but not fired"
+        assert all("fired {} {} {}".format(*run) in printed for run in runs), "a run was recorded, but not fired"
+        assert not any("undone {} {} {}".format(*run) in printed for run in runs), "a run was recorded, but undone"
 
 
 def survive_leader_changes(nodes: Nodes, program: Path, count: int) -> None:
