@@ -58,6 +58,7 @@ enum error_reason {
     REASON_NO_UNIQUE_INDEX, /* no unique index matches an ON CONFLICT clause */
     REASON_UNSAFE_USE,      /* unsafe use of a function in the schema */
     REASON_WRONG_ROWID,     /* a rowid is not an integer */
+    REASON_LOST_BY_TEST,    /* an injected unknown outcome, which must reach the program without a retry */
 };
 
 enum { ERROR_TEXT_MAX = 512 };
@@ -126,7 +127,7 @@ static inline bool error_is_retryable(const struct error *e)
  * may also be retried after an unknown outcome. */
 static inline bool error_is_retryable_if_idempotent(const struct error *e)
 {
-    return error_is_retryable(e) || e->code == Q_UNKNOWN;
+    return error_is_retryable(e) || (e->code == Q_UNKNOWN && e->reason != REASON_LOST_BY_TEST);
 }
 
 /* True if a node that forwards an idempotent request should send it to the next leader, because the last

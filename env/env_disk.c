@@ -1042,12 +1042,22 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync_dir)
     return rc;
 }
 
+static int vfs_now(sqlite3_vfs *vfs, sqlite3_int64 *ret_ms)
+{
+    const struct disk_vfs *v = (struct disk_vfs *)(void *)vfs;
+    int rc = v->layer.under->xCurrentTimeInt64(v->layer.under, ret_ms);
+
+    *ret_ms += atomic_load_explicit(&v->disk->clock_offset_ms, memory_order_relaxed);
+    return rc;
+}
+
 int env_disk_open_vfs(struct env_disk *d, const char *faulty_dir, struct error *e)
 {
     TRY(faulty_dir != NULL ? fault_vfs_new(faulty_dir, &d->faults, &d->fault_vfs, e) : 0);
     TRY(vfs_layer_new(sizeof(struct disk_vfs), d->fault_vfs != NULL ? d->fault_vfs->name : NULL, "node",
                       vfs_open, sizeof(struct disk_vfs_file), &methods, &d->vfs, e));
     d->vfs->vfs.xDelete = vfs_delete;
+    d->vfs->vfs.xCurrentTimeInt64 = vfs_now;
     ((struct disk_vfs *)(void *)d->vfs)->disk = d;
     return 0;
 }

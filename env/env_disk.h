@@ -46,6 +46,7 @@ struct env_disk {
     struct held_files held;
     struct database_guard guard;
     struct wal_locks wal_locks;
+    _Atomic int64_t clock_offset_ms; /* see env_uv_shift_clock(); SQLite gets its time from the VFS */
     _Atomic(struct env_file *) directory_lock; /* DIR/lock while the node has it; otherwise NULL */
     struct vfs_layer *vfs;                     /* the node's VFS; NULL until it is registered */
     /* With the option test-faults: the faults, and their layer below VFS. Otherwise NULL. */

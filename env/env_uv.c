@@ -81,7 +81,6 @@ struct env_uv {
     struct disk_call writer_call;
     unsigned in_kernel;
     size_t ring_writes; /* number of unfinished writes that are in io_uring or wait for a slot in it */
-    _Atomic int64_t clock_offset_ms;
 };
 
 struct env_timer {
@@ -119,12 +118,12 @@ static uint64_t wall_ms(struct env *env)
 {
     struct env_uv *u = (struct env_uv *)env; /* any thread may call, also while the env closes */
 
-    return clock_wall_ms() + (uint64_t)atomic_load_explicit(&u->clock_offset_ms, memory_order_relaxed);
+    return clock_wall_ms() + (uint64_t)atomic_load_explicit(&u->disk.clock_offset_ms, memory_order_relaxed);
 }
 
 void env_uv_shift_clock(struct env_uv *u, int64_t offset_ms)
 {
-    atomic_store(&u->clock_offset_ms, offset_ms);
+    atomic_store(&u->disk.clock_offset_ms, offset_ms);
 }
 
 static void random_bytes(UNUSED struct env *env, void *p, size_t n)

@@ -65,7 +65,8 @@ void env_uv_run_loop(struct env_uv *u, void (*started)(void *owner), void *owner
 /* Returns the env, which is valid until env_uv_close() has called CLOSED. */
 struct env *env_uv_env(struct env_uv *u);
 
-/* For tests: from now on, env_wall_ms() is OFFSET_MS ahead of the system's clock. Any thread. */
+/* For tests: from now on, env_wall_ms() and SQLite's time are OFFSET_MS ahead of the system's clock. Any
+ * thread. */
 void env_uv_shift_clock(struct env_uv *u, int64_t offset_ms);
 
 struct tls_context;

@@ -3,6 +3,7 @@
 
 #include "library/library.h"
 #include "node/faults.h"
+#include "node/host/caller_reads.h"
 
 struct fault_call {
     struct call call;
@@ -12,9 +13,15 @@ struct fault_call {
 static void fault_enter(struct loop_queue_item *visit)
 {
     struct fault_call *c = CONTAINER_OF(visit, struct fault_call, call.visit);
+    struct replica *replica = node_replica(c->call.node);
     struct error e;
     int rv = faults_inject(node_faults(c->call.node), c->text, false, &e);
 
+    /* The node would shut down only in later turns of the loop, after this call has returned. */
+    if (replica_context(replica)->dead) {
+        caller_reads_end(node_caller_reads(c->call.node));
+        replica_abandon(replica);
+    }
     call_end_with(&c->call, rv != 0 ? &e : NULL);
 }
 

@@ -28,9 +28,10 @@ static void read_page(struct follow_call *c);
 static void parse_page(struct replica_request *request, const uint8_t *result, size_t n)
 {
     struct follow_call *c = CONTAINER_OF(request, struct follow_call, submission.request);
+    struct env *env = replica_config(node_replica(c->call.node))->env;
 
     c->page_failed.code = (enum error_code)follow_page_read(&c->page, &c->feed->source, c->from,
-                                                            clock_wall_ms(), result, n, &c->page_failed);
+                                                            env_wall_ms(env), result, n, &c->page_failed);
 }
 
 static bool has_change(const struct follow_call *c)

@@ -85,6 +85,7 @@ void submission_init(struct submission *s, struct quorate *node, struct buf *com
     s->request.timeout_ms = timeout_ms != 0 ? timeout_ms : node_request_timeout_ms(node);
     s->request.requester = requester;
     s->request.sql_timeout_ms = requester.is_patient ? 0 : s->request.timeout_ms;
+    s->request.is_of_client = true;
     s->request.done = on_answer;
     s->request.abandoned = is_cancelled;
 }

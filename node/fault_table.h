@@ -36,7 +36,15 @@ enum fault_arguments {
       "cluster that a test holds in one process, only the node stops")                                       \
     X(CRASH, "crash", 0,                                                                                     \
       "the node stops at once, and writes and sends nothing more. `quorated` exits. A program that embeds "  \
-      "the node keeps running: its calls fail, and `quorate_stop()` frees the node")                         \
+      "the node keeps running: its calls fail, and `quorate_stop()` frees the node. As after any failure, "  \
+      "a query that is open may still return up to 4 MiB of its rows")                                       \
+    X(LOSE_RESPONSE, "lose-response", FAULT_TAKES_COUNT,                                                     \
+      "the next N writes of this node's clients commit, but the clients get an unknown outcome")             \
+    X(LOSE_REQUEST, "lose-request", FAULT_TAKES_COUNT,                                                       \
+      "the clients get the same, but the writes never reach the log")                                        \
+    X(ABORT_TRANSACTION, "abort-transaction", FAULT_TAKES_COUNT,                                             \
+      "the next N open transactions are rolled back at their `COMMIT`, as after a change of leader. It "     \
+      "hits those of this node's clients, and on the leader those of all clients")                           \
     X(CLOCK, "clock", FAULT_TAKES_OFFSET, "the node's wall clock is that far ahead or behind")               \
     X(HEAL, "heal", FAULT_TAKES_PEER, "ends all faults, or only those of the link to the peer")
 

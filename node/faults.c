@@ -159,6 +159,27 @@ static void on_link_hit(struct link_faults *links, uint64_t peer, struct link_fa
     walk_link(CONTAINER_OF(links, struct faults, links), peer, by);
 }
 
+/* ---- clients ---- */
+
+static bool take_client_fault(struct client_faults *clients, enum client_fault which)
+{
+    static const enum fault_kind kinds[] = {[CLIENT_LOSES_REQUEST] = FAULT_LOSE_REQUEST,
+                                            [CLIENT_LOSES_RESPONSE] = FAULT_LOSE_RESPONSE,
+                                            [CLIENT_LOSES_TRANSACTION] = FAULT_ABORT_TRANSACTION};
+    struct faults *f = CONTAINER_OF(clients, struct faults, clients);
+
+    for (struct fault_in_force *line = f->list; line < f->list + f->count; line++) {
+        if (line->fault.kind == kinds[which] && line->hits < line->fault.count &&
+            !replica_context(f->replica)->dead) {
+            line->hits++;
+            log_line(f->log, f->ctx, "fault_hit fault=%s left=%" PRIu64, fault_row(kinds[which])->name,
+                     line->fault.count - line->hits);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- injecting ---- */
 
 void faults_open(struct faults *f, const struct options *options, struct replica_config *config)
@@ -168,6 +189,8 @@ void faults_open(struct faults *f, const struct options *options, struct replica
         f->links = (struct link_faults){.find = find_link_fault, .hit = on_link_hit};
         list_init(&f->links.links);
         config->link_faults = &f->links;
+        f->clients.take = take_client_fault;
+        config->client_faults = &f->clients;
     }
 }
 

@@ -9,6 +9,7 @@
 #define QUORATE_NODE_FAULTS_H
 
 #include "base/json.h"
+#include "cluster/context/client_faults.h"
 #include "cluster/transport/faulty_link.h"
 #include "node/fault_table.h"
 
@@ -30,6 +31,7 @@ struct faults {
     /* Private. */
     bool is_enabled;
     struct link_faults links;
+    struct client_faults clients;
     struct fault_in_force {
         struct fault fault;
         uint64_t hits;

@@ -260,6 +260,9 @@ static void look_at_one(const struct doctor_node *node, uint64_t applied, struct
             "has had a transaction open for %.1f s; SQL writes that wait for it: %" PRIu64,
             (double)answer_number(transaction, "open_ms") / 1000, answer_number(transaction, "waiting"));
     }
+    if (answer_flag(own(node), "test_faults")) {
+        add(d, DOCTOR_TEST_FAULTS, node->id, NULL, "accepts faults for tests");
+    }
     if (has + BEHIND < applied && !is_waiting(node)) {
         add(d, DOCTOR_BEHIND_OTHERS, node->id, NULL, "lacks %" PRIu64 " log entries", applied - has);
     }

@@ -64,6 +64,9 @@ static const struct {
                        "quorate member demote ID; if all are to vote, raise voters on all nodes"},
     [DOCTOR_ZONES] = {"zones", "the loss of that zone stops all writes",
                       "run members in three zones, and unpin their roles: quorate member auto ID"},
+    [DOCTOR_TEST_FAULTS] =
+        {"test-faults", "one request can then crash the node, or destroy its unsynced data",
+         "unless the cluster is for tests, remove the option test-faults, and restart the node"},
     [DOCTOR_CONDITION] = {"condition"},
 };
 

@@ -31,6 +31,7 @@ enum doctor_check {
     DOCTOR_MEMORY,
     DOCTOR_VOTERS,
     DOCTOR_ZONES,
+    DOCTOR_TEST_FAULTS,
     DOCTOR_CONDITION, /* of a later release */
     DOCTOR_CHECKS,
     DOCTOR_NAMES = DOCTOR_CHECKS + CONDITIONS /* with the check of each condition */

@@ -79,7 +79,9 @@ struct replica_config {
     uint64_t catch_up_bytes; /* log kept for a connected member, if the database is smaller */
     /* Writes are refused if less disk space is free. 0 selects two segments plus 32 MB for the database. */
     uint64_t space_min_bytes;
-    struct link_faults *link_faults; /* kept; NULL unless the node accepts faults */
+    /* Both are kept, and NULL unless the node accepts faults. */
+    struct link_faults *link_faults;
+    struct client_faults *client_faults;
     /* Logs one line for the operator: `event key=value ...`. */
     void (*log)(void *ctx, const char *line);
     /* Called once, when the disk or the database has failed. The process must exit now, or else write nothing

@@ -95,6 +95,7 @@ struct replica_request {
     /* True if the caller sends a smaller write after a refusal. Then the pages that it frees are overwritten,
      * even if it would fit only without that. */
     bool can_be_smaller;
+    bool is_of_client;  /* true if the faults of client_faults.h may hit it */
     bool is_own_work;   /* true for a sweep or a rule; see struct trials_command */
     bool is_monitoring; /* true for a READ_NONE that serves the metrics, which therefore do not count it */
     /* Optional. Called on the reader thread with a result that was computed there, so that the loop does not

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/object.h"
+#include "cluster/context/client_faults.h"
 #include "cluster/context/command_version.h"
 #include "cluster/context/fitness.h"
 #include "cluster/directory/members.h"
@@ -13,52 +14,13 @@
 #include "cluster/requests/large.h"
 #include "cluster/requests/leader_term.h"
 #include "cluster/requests/long_entries.h"
+#include "cluster/requests/request_counters.h"
 #include "cluster/requests/split.h"
 #include "raft_glue/applier.h"
 #include "storage/command/check_statement.h"
 #include "storage/command/vacuum_statement.h"
 #include "storage/engine/readers.h"
 #include "storage/functions/determinism.h"
-
-enum request_counter {
-    C_WRITES,
-    C_READS_NONE,
-    C_READS_WEAK,
-    C_READS_LINEARIZABLE,
-    C_FAILED_WRITES,
-    C_FAILED_NONE,
-    C_FAILED_WEAK,
-    C_FAILED_LINEARIZABLE,
-    C_FORWARDED,
-    C_TIMEOUTS,
-    C_REPLAYED,
-    C_READS_ENDED,
-    G_UNDER_WAY,
-};
-
-static const struct metric counter_table[REQUESTS_COUNTERS] = {
-    [C_WRITES] = {METRIC_COUNTER, "quorate_requests_total", "kind=\"write\"", "Requests, by kind."},
-    [C_READS_NONE] = {METRIC_COUNTER, "quorate_requests_total", "kind=\"read_none\"", ""},
-    [C_READS_WEAK] = {METRIC_COUNTER, "quorate_requests_total", "kind=\"read_weak\"", ""},
-    [C_READS_LINEARIZABLE] = {METRIC_COUNTER, "quorate_requests_total", "kind=\"read_linearizable\"", ""},
-    [C_FAILED_WRITES] =
-        {METRIC_COUNTER, "quorate_requests_failed_total", "kind=\"write\"",
-         "Requests that were refused, timed out or have an unknown outcome, by kind; excludes SQL errors."},
-    [C_FAILED_NONE] = {METRIC_COUNTER, "quorate_requests_failed_total", "kind=\"read_none\"", ""},
-    [C_FAILED_WEAK] = {METRIC_COUNTER, "quorate_requests_failed_total", "kind=\"read_weak\"", ""},
-    [C_FAILED_LINEARIZABLE] = {METRIC_COUNTER, "quorate_requests_failed_total", "kind=\"read_linearizable\"",
-                               ""},
-    [C_FORWARDED] = {METRIC_COUNTER, "quorate_requests_forwarded_total", NULL,
-                     "Requests forwarded to the leader."},
-    [C_TIMEOUTS] = {METRIC_COUNTER, "quorate_requests_timed_out_total", NULL,
-                    "Requests that reached their deadline."},
-    [C_REPLAYED] = {METRIC_COUNTER, "quorate_requests_replayed_total", NULL,
-                    "Retried writes that were not executed again, because their idempotency key was known."},
-    [C_READS_ENDED] =
-        {METRIC_COUNTER, "quorate_reads_ended_total", NULL,
-         "Long reads that were aborted, because the WAL reached its limit or snapshots needed the file."},
-    [G_UNDER_WAY] = {METRIC_GAUGE, "quorate_requests_under_way", NULL, "Requests in progress."},
-};
 
 static void route(struct replica_request *q);
 
@@ -81,6 +43,16 @@ static enum request_counter failure_counter_of(const struct replica_request *q)
     }
 }
 
+/* An empty sender marks a step that only prepares a client's write, such as a piece of a blob. */
+static bool request_is_lost(const struct replica_request *q, enum client_fault fault)
+{
+    struct client_faults *faults = q->owner->context->config->client_faults;
+
+    return faults != NULL && q->is_of_client && !q->only_reads && (q->decoded.flags & COMMAND_DRY) == 0 &&
+           ((q->decoded.flags & COMMAND_SENT) == 0 || cursor_left(&q->decoded.sender) > 0) &&
+           client_faults_take(faults, fault);
+}
+
 static void complete_request(struct replica_request *q)
 {
     struct requests *rs = q->owner;
@@ -91,6 +63,9 @@ static void complete_request(struct replica_request *q)
     /* Q_NOT_LEADER is a redirect, not a failure. */
     if (q->answer.error.code != Q_OK && q->answer.error.code != Q_NOT_LEADER) {
         metric_add(&rs->counters[failure_counter_of(q)], !q->is_monitoring);
+    }
+    if (q->answer.error.code == Q_OK && request_is_lost(q, CLIENT_LOSES_RESPONSE)) {
+        q->answer = (struct replica_answer){.error = client_faults_loss()};
     }
     q->answer.was_long = q->patient_until_ms != 0;
     rs->count--;
@@ -929,6 +904,9 @@ static void route(struct replica_request *q)
         wait_for_raised_version(q);
     } else if (q->reads && (q->level == READ_NONE || !q->owner->leader_reads(q->owner->context))) {
         route_read(q);
+    } else if (request_is_lost(q, CLIENT_LOSES_REQUEST)) {
+        why = client_faults_loss();
+        finish_error(q, &why);
     } else {
         route_write(q);
     }
@@ -1220,7 +1198,7 @@ int requests_open(struct requests *rs, struct error *e)
     list_init(&rs->splits);
     list_init(&rs->lookups);
     rs->sender = (struct request_sender){.context = rs->context, .submit = submit_part};
-    memcpy(rs->counters, counter_table, sizeof counter_table);
+    memcpy(rs->counters, request_counter_table, sizeof request_counter_table);
     rs->soon = env_timer_new(rs->context->env, on_soon, rs);
     return rs->soon != NULL ? 0 : error_set(e, Q_NOMEM, "out of memory for requests");
 }

@@ -10,6 +10,7 @@
 #include "cluster/requests/leader_term.h"
 #include "cluster/requests/requests.h"
 #include "cluster/streams/runner.h"
+#include "cluster/streams/stream_faults.h"
 #include "cluster/streams/stream_server.h"
 #include "cluster/transactions/transactions.h"
 #include "cluster/transactions/txn_invariants.h"
@@ -80,6 +81,11 @@ static uint64_t now_ms(const struct routed_request *q)
     return env_now_ms(q->owner->context->env);
 }
 
+static struct client_faults *client_faults_of(const struct routed_request *q)
+{
+    return q->owner->context->config->client_faults;
+}
+
 static void set_state(struct routed_request *q, enum state state)
 {
     transitions_check(&transitions[q->state], state, &q->owner->broken);
@@ -130,6 +136,9 @@ static void streams_finish(struct routed_request *q, const struct stream_answer 
         (void)unknown_outcome_check_retry(q->answer.outcomes, &q->answer.error);
     } else if (q->may_have_written) {
         stream_answer_mark_unknown(&q->answer.error);
+    }
+    if (stream_faults_lose_response(client_faults_of(q), &q->request->body, &q->answer)) {
+        q->answer = (struct stream_answer){.error = client_faults_loss()};
     }
     if (q->submitting) {
         q->call.done = on_deferred_answer;
@@ -295,6 +304,19 @@ static void route(struct routed_request *q)
     }
 }
 
+/* The leader takes a transaction of another term for that of an earlier leader. It still looks up whether an
+ * earlier attempt has committed it. If this node leads, transactions_run() injects the fault. */
+static void abort_if_injected(struct routed_request *q)
+{
+    const struct context *c = q->owner->context;
+    struct stream *stream = &q->request->body.stream;
+
+    if (stream->phase == STREAM_OPEN && q->summary.commits && c->raft->leader != c->id &&
+        client_faults_take(client_faults_of(q), CLIENT_LOSES_TRANSACTION)) {
+        stream->term--;
+    }
+}
+
 static void refuse_without_memory(struct rpc_call *call, const struct rpc_reply *reply)
 {
     struct stream_request *request = CONTAINER_OF(call, struct stream_request, refusal);
@@ -324,7 +346,11 @@ void replica_submit_stream(struct replica *r, struct stream_request *request)
     }
     if (request->summary == NULL && steps_check(request->body.steps, &q->summary, &e)) {
         streams_fail(q, &e);
+    } else if (stream_faults_lose_request(client_faults_of(q), &request->body)) {
+        e = client_faults_loss();
+        streams_fail(q, &e);
     } else {
+        abort_if_injected(q);
         route(q);
     }
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a request is not freed while it is submitting */

@@ -1,5 +1,6 @@
 #include "cluster/transactions/transactions.h"
 
+#include "cluster/context/client_faults.h"
 #include "cluster/requests/leader_term.h"
 #include "cluster/requests/requests.h"
 #include "cluster/transactions/concurrent.h"
@@ -186,6 +187,11 @@ void transactions_run(struct transactions *ts, struct transaction_part *part)
     part->key_step = open ? ATTEMPT_OPEN_BEFORE : a->run.number;
     part->start = stream_run_mark(&a->run);
     part->has_key = false;
+    if (a->summary.commits && is_next(t, stream) &&
+        client_faults_take(ts->context->config->client_faults, CLIENT_LOSES_TRANSACTION)) {
+        txn_abort(t, STREAM_OTHER_LEADER);
+        t = NULL;
+    }
     if (!txn_node_leads(ts->context) || stream->term > part->term) {
         part->done(part, &trials_not_leader);
     } else if (t != NULL && t->request > stream->request) {

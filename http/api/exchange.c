@@ -568,6 +568,11 @@ static void on_done(struct replica_request *request, const struct replica_answer
         exchange_refuse(x, ERROR_OF(Q_CLOSED, "this node is stopping"));
         return;
     }
+    if (answer->error.reason == REASON_LOST_BY_TEST) {
+        http_drop(x->http);
+        exchange_free(x);
+        return;
+    }
     x->index = answer->index;
     if (answer->index != 0) {
         http_set_number(x->http, "X-Quorate-Index", answer->index);
@@ -679,6 +684,7 @@ void exchange_submit(struct exchange *x)
         return;
     }
     x->request.done = on_done;
+    x->request.is_of_client = true;
     x->request.requester = exchange_requester(x->api, x->http);
     x->reads = command_reads(op);
     if (!x->reads) {

@@ -161,6 +161,11 @@ static void on_done(struct stream_request *request, const struct stream_answer *
     size_t n = cursor_left(&answer->outcomes);
     struct error e;
 
+    if (answer->error.reason == REASON_LOST_BY_TEST) {
+        http_drop(h->x.http);
+        hrana_api_release(h);
+        return;
+    }
     if (answer->error.code != Q_OK) {
         e = answer->error;
         if (answer->replay == REPLAY_NO_ANSWER) {

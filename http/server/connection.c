@@ -175,9 +175,18 @@ static void take_answer(struct http_request *r)
     }
 }
 
-/* Closes request R's connection without an answer, and frees R. R must still belong to its handler. */
-static void end_without_answer(struct http_request *r)
+static void tell_answered(struct http_request *r)
 {
+    if (r->answered != NULL) {
+        void (*tell)(void *) = r->answered;
+        r->answered = NULL;
+        tell(r->answered_ctx);
+    }
+}
+
+void http_drop(struct http_request *r)
+{
+    tell_answered(r);
     if (r->connection != NULL) {
         /* The request stays valid after this close, because its handler still owns it. */
         close_now(r->connection);
@@ -199,7 +208,7 @@ static void refuse_answer(struct http_request *r, struct buf *body)
         http_set_header(r, "Retry-After", "1");
         http_respond_text(r, 503, "the server has no memory for the answer now");
     } else {
-        end_without_answer(r);
+        http_drop(r);
     }
 }
 
@@ -224,11 +233,7 @@ void http_respond(struct http_request *r, int status, const char *type, struct b
 
     CAST(struct http_request, r, HTTP_REQUEST_MAGIC);
     assert(r->state == HTTP_UNDER_WAY);
-    if (r->answered != NULL) {
-        void (*tell)(void *) = r->answered;
-        r->answered = NULL;
-        tell(r->answered_ctx);
-    }
+    tell_answered(r);
     if (body != NULL && buf_check(body, "the answer", &why) != 0) {
         buf_close(body);
         http_respond_text(r, 500, why.text);

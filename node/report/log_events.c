@@ -112,6 +112,8 @@ static const struct log_event events[] = {
      "If that recurs, [leave it out](../run/recovery.md#the-nodes-hang-or-die-in-one-entry)"},
     {"fatal", "error", LOG_ALWAYS, "the node exits",
      "If the error concerns the disk, check it. Restart the node"},
+    {"fault_hit", "info", LOG_ALWAYS, "an injected [fault](faults.md) has hit a write or a transaction",
+     NULL},
     {"fault_injected", "warn", LOG_ALWAYS, "a test has injected a [fault](faults.md)", NULL},
     {"fence_lifted", "info", LOG_HISTORY, "the node's data is repaired, and it serves requests again", NULL},
     {"fenced", "error", LOG_ALWAYS, "the node started with diverged data, and serves no requests",
