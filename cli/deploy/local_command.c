@@ -38,6 +38,8 @@
 
 #define NODE_HELP "NODE is a number, leader, follower or all.\n"
 
+enum { FAULT_WORDS_MAX = 16 };
+
 static const struct args_option dir_options[] = {DIR_OPTIONS};
 static const struct args_option node_options[] = {NODE_OPTIONS};
 static const struct args_option cut_options[] = {
@@ -62,7 +64,7 @@ static const struct args_option start_options[] = {
     {"beside", ARGS_TEXT, "COMMAND",
      .help = "run this shell command beside each node, with the node's URL in QUORATE_ENDPOINT; {node} is "
              "its number"},
-    {"until-eof", .help = "keep running until standard input ends or this command is killed; then kill the "
+    {"until-eof", .help = "keep running until standard input ends or this command is killed; then stop the "
                           "nodes and delete DIR, which must be new"},
     {"restore", ARGS_TEXT, "DIR|FILE", .help = "the new database is a copy of this backup"},
     {"at", ARGS_TEXT, "TIME", .help = "with --restore: the state at this time, as for quorate restore"},
@@ -116,6 +118,7 @@ static int load_and_run(const struct command *command, const struct args *a, str
     struct local_choice nodes = {};
     struct local_directory d;
 
+    TRY(a->word_count > 0 ? local_faults_check_name(a->words[0], e) : 0);
     TRY(read_directory(a, &d, e));
     TRY(local_directory_load(&d, d.database, c, e));
     TRY(a->word_count > 0 ? choose(a, c, a->words[0], &nodes, e) : 0);
@@ -187,20 +190,27 @@ static int restore_first(const void *ctx, const struct local_cluster *c, struct 
     return 0;
 }
 
+static bool differs(const struct args *a, const char *option, const char *stored)
+{
+    return args_given(a, option) && (stored == NULL || strcmp(args_text(a, option), stored) != 0);
+}
+
 /* Refuses options that would change the settings of the existing cluster C. */
 static int check_existing(const struct args *a, const struct local_cluster *c, struct error *e)
 {
-    static const char *const fixed[] = {"nodes",   "http-port", "peer-port", "quorated",
-                                        "restore", "key-file",  "exec",      "beside"};
-    const char *dir = c->dir;
+    static const char *const fixed[] = {"nodes", "http-port", "peer-port", "quorated", "restore", "key-file"};
+    const char *dir = c->dir, *changed = NULL;
 
-    for (unsigned i = 0; i < sizeof fixed / sizeof fixed[0]; i++) {
-        if (args_given(a, fixed[i])) {
-            return error_set(e, Q_INVALID,
-                             "the cluster in %s exists, and --%s cannot be changed: leave it out, or choose "
-                             "another --dir",
-                             dir, fixed[i]);
-        }
+    for (unsigned i = sizeof fixed / sizeof fixed[0]; i-- > 0;) {
+        changed = args_given(a, fixed[i]) ? fixed[i] : changed;
+    }
+    changed = differs(a, "exec", c->exec) ? "exec" : changed;
+    changed = differs(a, "beside", c->beside) ? "beside" : changed;
+    if (changed != NULL) {
+        return error_set(e, Q_INVALID,
+                         "the cluster in %s exists, and --%s cannot be changed: leave it out, or choose "
+                         "another --dir",
+                         dir, changed);
     }
     if (args_flag(a, "tls") && !c->tls) {
         return error_set(e, Q_INVALID, "the cluster in %s exists without --tls: choose another --dir", dir);
@@ -394,7 +404,7 @@ static int start_until_eof(const struct args *a, struct error *e)
     }
     local_directory_release(tie);
     if (rv == 0 && access(d.dir, F_OK) == 0) {
-        return error_set(e, Q_IO, "cannot kill all nodes in %s, or cannot delete it", d.dir);
+        return error_set(e, Q_IO, "cannot stop all nodes in %s, or cannot delete it", d.dir);
     }
     return rv;
 }
@@ -569,13 +579,12 @@ static int signal_nodes(const struct args *a, struct local_cluster *c, const str
 static int restart(const struct args *a, struct local_cluster *c, const struct local_choice *nodes,
                    struct error *e)
 {
-    for (unsigned i = 0; i < nodes->count; i++) {
-        TRY(local_nodes_stop(c, nodes->nodes[i], e));
-    }
     if (names_all(a)) {
+        TRY(local_programs_stop_all(c, e));
         TRY(local_nodes_start_all(c, work_limit_of(a, "timeout"), e));
         return tell(a, nodes, "restarted");
     }
+    TRY(local_nodes_stop(c, nodes->nodes[0], e));
     uint64_t begin = clock_us();
     TRY(local_nodes_start(c, nodes->nodes[0], work_limit_of(a, "timeout"), e));
     double ms = (double)(clock_us() - begin) / 1000;
@@ -719,7 +728,8 @@ const struct command local_commands[] = {
     {"local start", "--dir DIR [-- FLAGS]", "start a cluster on this machine",
      "Creates the directory the first time; later it starts the nodes that do not run. FLAGS are\n"
      "options for each quorated. Returns when the nodes are ready. With --database, it creates or\n"
-     "starts another database in the same directory: docs/run/databases.md.\n",
+     "starts another database in the same directory: docs/run/databases.md.\n"
+     "For your own programs and faults: docs/reference/local.md.\n",
      COMMAND_OPTIONS(start_options), .words_max = LOCAL_FLAGS_MAX, .run = local_start},
     {"local stop", "--dir DIR", "stop all nodes, or those of --database", COMMAND_OPTIONS(dir_options),
      .run = stop},
@@ -756,7 +766,7 @@ const struct command local_commands[] = {
     {"local fault", "NODE TEXT... --dir DIR", "inject a fault, such as lose-response or disk-full",
      NODE_HELP "A peer in TEXT is a number, too. docs/reference/faults.md lists the faults. All but\n"
                "cuts end when the node exits.\n",
-     COMMAND_OPTIONS(node_options), .words_min = 2, .words_max = 4, .local = inject},
+     COMMAND_OPTIONS(node_options), .words_min = 2, .words_max = FAULT_WORDS_MAX, .local = inject},
     {"local add", "--dir DIR", "add a node to the cluster",
      "The new node is a standby, and becomes a voter if there are too few.\n", COMMAND_OPTIONS(add_options),
      .local = add_node},

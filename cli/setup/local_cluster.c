@@ -330,12 +330,16 @@ void local_cluster_undo_create(const struct local_cluster *c)
 
 int local_cluster_delete(const struct local_cluster *c, struct error *e)
 {
+    char program[PATH_MAX + 16];
+
     for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
         if (!files_delete_tree(n->dir)) {
             return error_set(e, Q_IO, "cannot delete %s", n->dir);
         }
         (void)files_delete(n->log, NULL);
         (void)files_delete(n->beside_log, NULL);
+        snprintf(program, sizeof program, "%s.program", n->dir); /* release 0.6.0 wrote it */
+        (void)files_delete(program, NULL);
     }
     local_cluster_undo_create(c);
     files_delete_empty_folder(c->dir);

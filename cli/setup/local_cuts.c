@@ -29,21 +29,19 @@ int local_cuts_inject(const struct local_cluster *c, const struct local_node *no
 {
     pid_t pid = local_programs_pid(c, node, LOCAL_NODE);
     bool is_paused = process_is_stopped(pid);
-    char text[FAULT_TEXT_MAX], body[FAULT_TEXT_MAX + 16];
+    char text[FAULT_TEXT_MAX];
 
     if (pid == 0) {
         return error_set(e, Q_NOT_FOUND, "node %u is not running", node->id);
     }
     fault_format(fault, text);
-    snprintf(body, sizeof body, "{\"fault\":\"%s\"}", text);
+    TRY(is_paused ? local_programs_signal(c, node, SIGCONT, e) : 0);
     const struct client_request request = {.method = "POST",
                                            .target = "/faults",
-                                           .body = body,
-                                           .len = strlen(body),
+                                           .json = json_pack("{s:o}", "fault", json_string_nocheck(text)),
                                            .policy = CLIENT_PROBE,
                                            .own_time = true,
                                            .timeout_ms = INJECT_MS};
-    TRY(is_paused ? local_programs_signal(c, node, SIGCONT, e) : 0);
     int rv = ask(c, node, &request, NULL, e) == 0 ? 0 : error_wrap(e, "node %u", node->id);
     TRY(is_paused ? local_programs_signal(c, node, SIGSTOP, e) : 0);
     return rv;

@@ -288,7 +288,9 @@ int local_directory_create(const struct local_directory *d, const struct local_p
     TRY(create_files(d, plan, c, e));
     if ((plan->restore != NULL && plan->restore(plan->ctx, c, e) != 0) ||
         connect_to(d, d->database, c, e) != 0 || local_nodes_start_all(c, limit, e) != 0) {
-        local_cluster_undo_create(c);
+        if (local_nodes_down(c) == c->count) {
+            local_cluster_undo_create(c);
+        }
         return (int)e->code;
     }
     return publish(d, c, e);
@@ -319,8 +321,11 @@ static int start_named(void *ctx, const char *name, struct local_cluster *c, str
 int local_directory_start(const struct local_directory *d, struct local_cluster *c, struct work_limit limit,
                           struct error *e)
 {
-    struct starting s = {.directory = d, .limit = limit, .has_started = local_nodes_down(c) > 0};
+    struct starting s = {.directory = d, .limit = limit};
 
+    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
+        s.has_started |= !n->removed && local_nodes_check(c, n, e) != 0;
+    }
     TRY(local_nodes_start_all(c, limit, e));
     TRY(d->is_for_one ? 0 : local_directory_visit(d, start_named, &s, e));
     return s.has_started ? publish(d, c, e)
@@ -333,8 +338,8 @@ static int stop_database(void *ctx, UNUSED const char *name, struct local_cluste
 
     for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
         *stopped += local_nodes_pid(c, n) != 0;
-        TRY(local_nodes_stop(c, n, e));
     }
+    TRY(local_programs_stop_all(c, e));
     forget(c);
     return 0;
 }
@@ -361,20 +366,18 @@ int local_directory_drop(struct local_cluster *c, struct error *e)
 
 /* ---- a directory that is tied to a process ---- */
 
-/* Kills the nodes of C. Its lock stays until this process exits, so that no command starts one again. */
-static int kill_database(void *ctx, UNUSED const char *name, struct local_cluster *c, struct error *e)
+/* Stops the nodes of C. Its lock stays until this process exits, so that no command starts one again. */
+static int stop_for_good(void *ctx, const char *name, struct local_cluster *c, struct error *e)
 {
     bool *is_left = ctx;
     char check[PATH_MAX + sizeof LOCAL_CHECK_PID];
+    unsigned stopped = 0;
     int lock;
 
     *is_left |= local_cluster_lock(c->dir, &lock, e) != 0;
     snprintf(check, sizeof check, "%s/" LOCAL_CHECK_PID, c->dir);
     *is_left |= process_tree_end((struct process_tree){.pid_file = check}, SIGKILL, KILL_MS, e) != 0;
-    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
-        *is_left |= local_programs_signal(c, n, SIGKILL, e) != 0;
-    }
-    forget(c);
+    *is_left |= stop_database(&stopped, name, c, e) != 0;
     return 0;
 }
 
@@ -398,7 +401,7 @@ static int kill_database(void *ctx, UNUSED const char *name, struct local_cluste
     closefrom(STDOUT_FILENO);
     while (read(STDIN_FILENO, &nothing, 1) > 0) {
     }
-    int rv = local_directory_visit(&(struct local_directory){.dir = dir}, kill_database, &is_left, &e);
+    int rv = local_directory_visit(&(struct local_directory){.dir = dir}, stop_for_good, &is_left, &e);
     if (deletes && !is_left && (rv == 0 || rv == Q_NOT_FOUND)) {
         files_delete_tree(dir);
     }

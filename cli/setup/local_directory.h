@@ -47,7 +47,7 @@ bool local_directory_defers(const json_t *flags);
 [[nodiscard]] int local_directory_create(const struct local_directory *d, const struct local_plan *plan,
                                          struct work_limit limit, struct local_cluster *ret_cluster,
                                          struct error *e);
-/* Starts the nodes that do not run. C is the loaded database of D. Errors: Q_CONFLICT if all run already;
+/* Starts the programs that do not run. C is the loaded database of D. Errors: Q_CONFLICT if all run already;
  * those of local_nodes_start_all(). */
 [[nodiscard]] int local_directory_start(const struct local_directory *d, struct local_cluster *c,
                                         struct work_limit limit, struct error *e);
@@ -57,7 +57,7 @@ bool local_directory_defers(const json_t *flags);
 /* Stops the database C, and deletes it with local_cluster_delete(). */
 [[nodiscard]] int local_directory_drop(struct local_cluster *c, struct error *e);
 
-/* Ties the directory DIR to the life of this process: when it exits, also by SIGKILL, another process kills
+/* Ties the directory DIR to the life of this process: when it exits, also by SIGKILL, another process stops
  * all nodes in DIR, and with DELETES deletes DIR with all its content. Call it before the cluster is created
  * and before any thread. Errors: Q_CONFLICT if DELETES and DIR has content already; those of errno. */
 [[nodiscard]] int local_directory_tie(const char *dir, bool deletes, int *ret_tie, struct error *e);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/word.h"
 #include "cli/common/clock.h"
 #include "cli/common/files.h"
 #include "cli/setup/local_cuts.h"
@@ -79,26 +80,33 @@ static int find_follower(const struct local_cluster *c, uint64_t timeout_ms,
     return 0;
 }
 
+static bool is_number(const char *word)
+{
+    return word[0] != 0 && word[strspn(word, "0123456789")] == 0;
+}
+
+int local_faults_check_name(const char *word, struct error *e)
+{
+    return is_number(word) || word_is_any(word, strlen(word), WORD_LIST("leader", "follower", "all"))
+               ? 0
+               : error_set(e, Q_INVALID,
+                           "invalid node number \"%s\": must be a number from 1, leader, follower or all",
+                           word);
+}
+
 int local_faults_choose(const struct local_cluster *c, const char *word, uint64_t timeout_ms,
                         struct local_choice *ret_choice, struct error *e)
 {
-    char *end;
-    long long id = strtoll(word, &end, 10);
-
+    TRY(local_faults_check_name(word, e));
     *ret_choice = (struct local_choice){.count = 1};
-    if (end != word && *end == 0) {
-        return local_cluster_node(c, id, &ret_choice->nodes[0], e);
+    if (is_number(word)) {
+        return local_cluster_node(c, strtoll(word, NULL, 10), &ret_choice->nodes[0], e);
     }
     if (strcmp(word, "leader") == 0) {
         return local_faults_leader(c, timeout_ms, &ret_choice->nodes[0], e);
     }
     if (strcmp(word, "follower") == 0) {
         return find_follower(c, timeout_ms, &ret_choice->nodes[0], e);
-    }
-    if (strcmp(word, "all") != 0) {
-        return error_set(e, Q_INVALID,
-                         "invalid node number \"%s\": must be a number from 1, leader, follower or all",
-                         word);
     }
     ret_choice->count = 0;
     for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
@@ -199,9 +207,7 @@ static int await_power_cut(const struct local_node *node, struct error *e)
 int local_faults_power_cut(const struct local_cluster *c, const struct local_choice *nodes, struct error *e)
 {
     struct local_choice running = {};
-    struct fault fault;
 
-    TRY(fault_parse("power-cut", &fault, e));
     TRY(check_enabled(c, e));
     for (unsigned i = 0; i < nodes->count; i++) {
         const struct local_node *n = nodes->nodes[i];
@@ -211,7 +217,8 @@ int local_faults_power_cut(const struct local_cluster *c, const struct local_cho
         }
         running.nodes[running.count++] = n;
         TRY(local_programs_signal(c, n, SIGCONT, e));
-        if (local_cuts_inject(c, n, &fault, e) != 0 && local_node_check_ports(n, NULL) != 0) {
+        if (local_cuts_inject(c, n, &(struct fault){.kind = FAULT_POWER_CUT}, e) != 0 &&
+            local_node_check_ports(n, NULL) != 0) {
             return (int)e->code;
         }
     }
@@ -273,7 +280,7 @@ int local_faults_inject(struct local_cluster *c, const struct local_node *node, 
     if (fault.kind == FAULT_HEAL) {
         return heal(c, node, peer, e);
     }
-    if (strcmp(fault_row(fault.kind)->name, "power-cut") == 0) {
+    if (fault.kind == FAULT_POWER_CUT) {
         return local_faults_power_cut(c, &(struct local_choice){1, {node}}, e);
     }
     TRY(peer != NULL ? local_cuts_need_member(c, peer, e) : 0);

@@ -1,8 +1,8 @@
 /* local_faults: the faults of a local cluster. It names nodes by their numbers, which stay the same when a
  * wipe changes a Raft id. Kill, pause and restart are in local_nodes.h.
  *
- * Errors, besides those named: Q_DENIED if the cluster was created without test faults, but for the first two
- * functions; those of the client; Q_IO. */
+ * Errors, besides those named: Q_DENIED if the cluster was created without test faults, but for the functions
+ * that only find nodes; those of the client; Q_IO. */
 #ifndef QUORATE_CLI_SETUP_LOCAL_FAULTS_H
 #define QUORATE_CLI_SETUP_LOCAL_FAULTS_H
 
@@ -18,6 +18,8 @@ struct local_choice {
  * Q_NO_LEADER. */
 [[nodiscard]] int local_faults_leader(const struct local_cluster *c, uint64_t timeout_ms,
                                       const struct local_node **ret_node, struct error *e);
+/* Errors: Q_INVALID unless WORD can name nodes. */
+[[nodiscard]] int local_faults_check_name(const char *word, struct error *e);
 /* Finds the nodes that WORD names: a number, "leader", "follower" or "all". The follower is the first node
  * but the leader that responds, preferably one without a cut. Errors: Q_INVALID, Q_NOT_FOUND, Q_NO_LEADER. */
 [[nodiscard]] int local_faults_choose(const struct local_cluster *c, const char *word, uint64_t timeout_ms,

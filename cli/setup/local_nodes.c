@@ -235,18 +235,22 @@ static int launch(struct local_cluster *c, struct local_node *node, struct wait 
     return local_cuts_tell(c, node, e);
 }
 
-/* Starts the programs beside the started nodes. With WATCHES, fails if one exits at once. */
-static int start_beside(const struct local_cluster *c, bool watches, struct error *e)
+/* Starts the missing program beside ONE, or beside each member if that is NULL. Fails if one exits at once.
+ */
+static int start_beside(const struct local_cluster *c, const struct local_node *one, struct error *e)
 {
-    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
-        if (n->started && !n->removed && local_programs_pid(c, n, LOCAL_BESIDE) == 0) {
-            TRY(local_programs_start(c, n, LOCAL_BESIDE, e));
-        }
+    bool is_new[LOCAL_NODES_MAX] = {};
+
+    for (unsigned i = 0; i < c->count; i++) {
+        const struct local_node *n = &c->nodes[i];
+
+        is_new[i] = (one == NULL || n == one) && !n->removed && local_programs_pid(c, n, LOCAL_BESIDE) == 0;
+        TRY(is_new[i] ? local_programs_start(c, n, LOCAL_BESIDE, e) : 0);
     }
-    for (uint64_t begun_ms = clock_ms(); watches && clock_ms() - begun_ms < BESIDE_MS; clock_pause(POLL_MS)) {
-        for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
-            if (n->started && !n->removed && local_programs_check(c, n, LOCAL_BESIDE, e) != 0) {
-                show_log(c, n->beside_log);
+    for (uint64_t begun_ms = clock_ms(); clock_ms() - begun_ms < BESIDE_MS; clock_pause(POLL_MS)) {
+        for (unsigned i = 0; i < c->count; i++) {
+            if (is_new[i] && local_programs_check(c, &c->nodes[i], LOCAL_BESIDE, e) != 0) {
+                show_log(c, c->nodes[i].beside_log);
                 return (int)e->code;
             }
         }
@@ -260,9 +264,8 @@ static bool is_cut_off(const struct local_cluster *c, const struct local_node *n
     return local_cuts_name(c, node) || !local_cuts_leave_majority(c, node);
 }
 
-/* Starts ONE, or all members that are down if it is NULL. A removed one among those is only reported. */
-static int start(struct local_cluster *c, const struct local_node *one, bool only_responds,
-                 struct work_limit limit, struct error *e)
+int local_nodes_start(struct local_cluster *c, const struct local_node *node, struct work_limit limit,
+                      struct error *e)
 {
     struct local_node *end = c->nodes + c->count;
     struct wait w;
@@ -272,30 +275,18 @@ static int start(struct local_cluster *c, const struct local_node *one, bool onl
         n->started = false;
     }
     for (struct local_node *n = c->nodes; n < end; n++) {
-        TRY((one != NULL ? n == one : is_down(c, n)) ? launch(c, n, &w, e) : 0);
+        TRY((node != NULL ? n == node : is_down(c, n)) ? launch(c, n, &w, e) : 0);
     }
     for (const struct local_node *n = c->nodes; n < end; n++) {
-        int rv = n->started ? wait_node(c, n, only_responds || is_cut_off(c, n), &w, e) : 0;
+        int rv = n->started ? wait_node(c, n, is_cut_off(c, n), &w, e) : 0;
 
-        if (rv == Q_CONFLICT && one == NULL) {
+        if (rv == Q_CONFLICT && node == NULL) {
             reporter_note(c->reporter, "%s", e->text);
         } else {
             TRY(rv);
         }
     }
-    return c->beside != NULL ? start_beside(c, !only_responds, e) : 0;
-}
-
-int local_nodes_start(struct local_cluster *c, const struct local_node *node, struct work_limit limit,
-                      struct error *e)
-{
-    return start(c, node, false, limit, e);
-}
-
-int local_nodes_launch(struct local_cluster *c, const struct local_node *node, struct work_limit limit,
-                       struct error *e)
-{
-    return start(c, node, true, limit, e);
+    return c->beside != NULL ? start_beside(c, node, e) : 0;
 }
 
 int local_nodes_start_all(struct local_cluster *c, struct work_limit limit, struct error *e)
@@ -305,7 +296,7 @@ int local_nodes_start_all(struct local_cluster *c, struct work_limit limit, stru
     for (const struct local_node *n = c->nodes; n < end; n++) {
         TRY(is_down(c, n) ? local_node_check_ports(n, e) : 0);
     }
-    int rv = start(c, NULL, false, limit, e);
+    int rv = local_nodes_start(c, NULL, limit, e);
     for (const struct local_node *n = c->nodes; rv != 0 && n < end; n++) {
         if (n->started) {
             (void)local_nodes_stop(c, n, NULL);

@@ -18,17 +18,14 @@ unsigned local_nodes_down(const struct local_cluster *c);
 [[nodiscard]] int local_nodes_check(const struct local_cluster *c, const struct local_node *node,
                                     struct error *e);
 
-/* Starts NODE, waits until it is ready, and starts the program beside it. If cuts keep NODE from a majority,
- * it waits only until NODE responds. Errors: Q_TIMEOUT; Q_CLOSED if it has exited, with the last line
- * of its log; Q_CONFLICT if it runs already, if a port is in use, or if it was removed from the cluster,
- * which C then records; Q_DENIED if this process has no login that may ask it; Q_NOT_FOUND, Q_IO. */
+/* Starts NODE, or the members that do not run if it is NULL, waits until it is ready, and starts the program
+ * beside it. If cuts keep NODE from a majority, it waits only until NODE responds. Errors: Q_TIMEOUT;
+ * Q_CLOSED if it has exited, with the last line of its log; Q_CONFLICT if it runs already, if a port is in
+ * use, or if it was removed from the cluster, which C then records; Q_DENIED if this process has no login
+ * that may ask it; Q_NOT_FOUND, Q_IO. */
 [[nodiscard]] int local_nodes_start(struct local_cluster *c, const struct local_node *node,
                                     struct work_limit limit, struct error *e);
-/* The same, but it waits only until NODE responds, so it needs no majority. A node that has to join responds
- * only once it has. */
-[[nodiscard]] int local_nodes_launch(struct local_cluster *c, const struct local_node *node,
-                                     struct work_limit limit, struct error *e);
-/* Like local_nodes_start() for all members that do not run, but a removed node is only reported. None starts
+/* The same for all members that do not run, but a removed node is only reported. None starts
  * unless all their ports are free. After a failure they are stopped again, so that no partial cluster keeps
  * running. */
 [[nodiscard]] int local_nodes_start_all(struct local_cluster *c, struct work_limit limit, struct error *e);

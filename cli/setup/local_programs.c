@@ -297,3 +297,19 @@ int local_programs_signal(const struct local_cluster *c, const struct local_node
     }
     return 0;
 }
+
+int local_programs_stop_all(const struct local_cluster *c, struct error *e)
+{
+    int rv = 0;
+
+    for (const struct local_node *n = c->nodes; c->beside != NULL && n < c->nodes + c->count; n++) {
+        (void)signal_tree(c, n, LOCAL_BESIDE, SIGTERM, e); /* the next loop reports a failure */
+    }
+    for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
+        struct error later;
+        int failed = local_programs_signal(c, n, SIGTERM, rv == 0 ? e : &later);
+
+        rv = rv != 0 ? rv : failed;
+    }
+    return rv;
+}

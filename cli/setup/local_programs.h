@@ -26,6 +26,9 @@ pid_t local_programs_pid(const struct local_cluster *c, const struct local_node 
  * SIGCONT. Errors: Q_TIMEOUT, Q_IO. */
 [[nodiscard]] int local_programs_signal(const struct local_cluster *c, const struct local_node *node,
                                         int signal_number, struct error *e);
+/* Stops all nodes as by SIGTERM, after all programs beside them, which may need a majority to stop in order.
+ */
+[[nodiscard]] int local_programs_stop_all(const struct local_cluster *c, struct error *e);
 /* Reads the last whole lines of the file LOG into TAIL, and returns the last one. */
 const char *local_programs_tail(const char *log, char tail[LOCAL_LOG_TAIL + 1]);
 /* True if a node that is not an initial member belongs to the cluster. All nodes then get --join. */

@@ -20,8 +20,9 @@
 #include "clients/c/memory.h"
 #include "env/text_file.h"
 
-#define KEEPER "quorate-keeper"
-#define MARK   "QUORATE_LOCAL_PID_FILE="
+#define KEEPER      "quorate-keeper"
+#define KEEPER_FLAG "--keeper-of" /* argv[0] would not do: an emulator may replace it */
+#define MARK        "QUORATE_LOCAL_PID_FILE="
 
 enum {
     STAT_MAX = 1024,
@@ -199,8 +200,8 @@ static int spawn(const char *path, char *const argv[], char *const envp[],
  * keep the caller's memory, with its login, for the life of the node. */
 [[gnu::constructor]] static void become_keeper(int argc, char **argv)
 {
-    if (argc > 1 && strcmp(argv[0], KEEPER) == 0) {
-        keep(argv + 1);
+    if (argc > 2 && strcmp(argv[1], KEEPER_FLAG) == 0) {
+        keep(argv + 2);
     }
 }
 
@@ -245,7 +246,8 @@ static int start_keeper(struct process_tree t, const struct process_start *start
         posix_spawn_file_actions_addchdir_np(&files, start->cwd);
     }
     snprintf(mark, sizeof mark, MARK "%s", t.pid_file);
-    char **argv = prepend(KEEPER, start->argv), **marked = prepend(mark, environ);
+    char **flagged = prepend(KEEPER_FLAG, start->argv), **argv = prepend(KEEPER, flagged);
+    char **marked = prepend(mark, environ);
     char **envp = prepend(start->variable != NULL ? start->variable : mark, marked);
     int failed = spawn("/proc/self/exe", argv, envp, &files, &pid);
 
@@ -259,6 +261,7 @@ static int start_keeper(struct process_tree t, const struct process_start *start
     }
     close(report[0]);
     posix_spawn_file_actions_destroy(&files);
+    free(flagged);
     free(argv);
     free(marked);
     free(envp);
@@ -290,6 +293,7 @@ struct members {
     struct process *list;
     size_t count;
     pid_t keeper; /* the first of the list, or 0 */
+    int failed;   /* the errno of a process that could not be opened, or 0 */
 };
 
 static pid_t find_keeper(struct process_tree t)
@@ -343,6 +347,7 @@ static void admit(struct members *m, size_t i)
     struct process p = m->list[i], now;
 
     p.fd = (int)syscall(SYS_pidfd_open, p.pid, 0); /* glibc 2.34 has no functions for pidfds */
+    m->failed = p.fd < 0 && errno != ESRCH && errno != EINVAL && errno != ENOENT ? errno : m->failed;
     if (p.fd >= 0 && !(read_stat(p.pid, &now) && now.started == p.started)) {
         close(p.fd);
         p.fd = -1;
@@ -434,7 +439,7 @@ static bool is_target(const struct members *m, const struct process *p)
 
 static int signal_all(const struct members *m, int signal_number, struct error *e)
 {
-    int rv = 0;
+    int rv = m->failed == 0 ? 0 : error_errno(e, m->failed, "cannot open a process");
 
     for (const struct process *p = m->list; p < m->list + m->count; p++) {
         if (is_target(m, p) && syscall(SYS_pidfd_send_signal, p->fd, signal_number, NULL, 0) != 0 &&

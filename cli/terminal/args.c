@@ -282,7 +282,7 @@ int args_parse(struct args *a, const struct args_option *table, unsigned count, 
     for (int i = 0; i < argc && rv == 0; i += taken) {
         const char *word = argv[i];
         taken = 1;
-        if (ended || word[0] != '-' || word[1] == 0) {
+        if (ended || word[0] != '-' || word[1] == 0 || (word[1] >= '0' && word[1] <= '9')) {
             a->words[a->word_count++] = word;
         } else if (strcmp(word, "--") == 0) {
             ended = true;

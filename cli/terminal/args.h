@@ -2,10 +2,10 @@
  * defaults and the help.
  *
  * An option is --name value, --name=value, or --name for a flag. Any other argument is a word (a positional
- * argument), as are a lone "-" and everything after "--". Options and words may be mixed. Every command also
- * has the common options, such as --endpoint (repeatable), --json, --timeout and --help; a row of the same
- * name in its table overrides them. -h, -f and -q stand for --help, --file and --quiet. Times are "1500ms",
- * "10s", "2m", "1h", "7d" or seconds ("1.5"); sizes take K, M and G.
+ * argument), as are a lone "-", a negative number and everything after "--". Options and words may be mixed.
+ * Every command also has the common options, such as --endpoint (repeatable), --json, --timeout and --help; a
+ * row of the same name in its table overrides them. -h, -f and -q stand for --help, --file and --quiet. Times
+ * are "1500ms", "10s", "2m", "1h", "7d" or seconds ("1.5"); sizes take K, M and G.
  *
  * No value is silently dropped: only ARGS_TEXTS and ARGS_LIST may be repeated with a different value. */
 #ifndef QUORATE_CLI_TERMINAL_ARGS_H
