@@ -247,6 +247,16 @@ func (n *Node) Handover(ctx context.Context) error {
 	})
 }
 
+// Fault injects a fault for a test, such as "cut 2" or "lose-response"; docs/reference/faults.md lists them.
+// The node needs the option test-faults.
+func (n *Node) Fault(text string) error {
+	return withStrings("the fault", []string{text}, func(texts []*C.char) error {
+		return n.call(context.Background(), func(_ *C.struct_quorate_call_options, e *C.struct_quorate_error) C.int {
+			return C.quorate_fault(n.node, texts[0], e)
+		})
+	})
+}
+
 // forever is the wait of a function that only the end of its context limits, in milliseconds.
 const forever = math.MaxInt64 / C.uint64_t(time.Millisecond)
 

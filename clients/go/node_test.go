@@ -208,3 +208,24 @@ func TestARemovedNodeEnds(t *testing.T) {
 	is(t, c.Node(3).Err(), quorate.ErrClosed, quorate.ErrRemoved)
 	is(t, errorOf(c.Node(3).DB().Exec("INSERT INTO t VALUES (1)")), quorate.ErrClosed)
 }
+
+func TestALostWriteHasAnUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	options := temporary()
+	options.More["test-faults"] = "true"
+	node := start(t, options)
+	db := node.DB()
+	must(db.Exec("CREATE TABLE t (x)"))
+
+	for commits, fault := range []string{"lose-request 2", "lose-response 2"} {
+		is(t, node.Fault(fault), nil)
+
+		is(t, errorOf(db.Exec("INSERT INTO t VALUES (1)")), quorate.ErrUnknown)
+		tx := must(db.Begin())
+		must(tx.Exec("INSERT INTO t VALUES (2)"))
+		is(t, tx.Commit(), quorate.ErrUnknown)
+
+		equal(t, value(t, db, "SELECT count(*) FROM t"), int64(2*commits))
+	}
+	is(t, node.Fault("lose"), quorate.ErrInvalid)
+}

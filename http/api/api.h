@@ -57,7 +57,7 @@ struct api_config {
     /* Starts deleting the extra copies of the database that the node has made, such as for a test restore.
      * Returns true if none is left. May be NULL. */
     bool (*drop_copies)(void *ctx);
-    /* The functions of node/faults.h, and their first argument. */
+    /* The functions of node/faults.h, and their first argument. NULL: the API has no node. */
     int (*inject_fault)(void *faults, const char *text, bool responds_first, struct error *e);
     void (*put_faults)(void *faults, struct json *j);
     void *faults;

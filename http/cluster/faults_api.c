@@ -12,7 +12,9 @@ void faults_api_list(void *ctx, struct http_request *r)
     struct json j;
 
     api_begin_json(r, &body, &j);
-    config->put_faults(config->faults, &j);
+    if (config->faults != NULL) {
+        config->put_faults(config->faults, &j);
+    }
     api_respond_json(r, 200, &j);
 }
 
@@ -27,6 +29,8 @@ void faults_api_inject(void *ctx, struct http_request *r)
 
     if (json_unpack(body, "{s:s!}", "fault", &text) != 0) {
         refuse_json(r, 400, ERROR_OF(Q_INVALID, "the body must be JSON such as {\"fault\": \"cut 2\"}"));
+    } else if (config->faults == NULL) {
+        refuse_json(r, 403, ERROR_OF(Q_DENIED, "this node accepts no faults"));
     } else if (config->inject_fault(config->faults, text, true, &e) != 0) {
         refuse_json(r, e.code == Q_DENIED ? 403 : refusal_status(e.code), &e);
     } else {

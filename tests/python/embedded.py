@@ -40,7 +40,7 @@ def when_polled(node: quorate.Node, action: Callable[[], object]) -> threading.T
 
 class OneNode(unittest.TestCase):
     def setUp(self) -> None:
-        self.node = embed(temporary=True)
+        self.node = embed(temporary=True, test_faults=True)
         self.addCleanup(self.node.close)
         self.node.migrate(["CREATE TABLE t (x UNIQUE)"])
         self.db = self.node.connect()
@@ -60,6 +60,24 @@ class OneNode(unittest.TestCase):
         self.assertEqual(self.rows(), [(1,), ("ä\0",), (b"\0\xff",)])
         self.assertEqual(client.kv.get("app", "key").value, b"a\0b")
         self.assertEqual(self.node.request("GET", "/status?key=quorate.members").body.count(b"http://"), 0)
+
+    def test_a_lost_write_has_an_unknown_outcome(self) -> None:
+        client = self.node.client()
+        for fault, commits in ("lose-request", 0), ("lose-response", 1):
+            self.assertEqual(self.node.request("POST", "/faults", body=b'{"fault": "%s 3"}' % fault.encode()).status, 200)
+
+            with self.assertRaises(quorate.OutcomeUnknown):
+                self.node.connect(isolation_level=None).execute("INSERT INTO t VALUES (1)")
+            db = self.node.connect()
+            db.execute("INSERT INTO t VALUES (2)")
+            with self.assertRaises(quorate.OutcomeUnknown):
+                db.commit()
+            db.close()
+            with self.assertRaises(quorate.OutcomeUnknown):
+                client.kv.put("app", "key", b"value")
+
+            self.assertEqual(len(self.rows()), 2 * commits)
+            self.assertEqual(client.kv.get("app", "key") is not None, bool(commits))
 
     def test_asyncio_sqlalchemy_and_django_use_its_url(self) -> None:
         import django.conf

@@ -45,6 +45,7 @@ static const struct {
                     "POST /v1/cluster/members/{id}/auto, POST /v1/cluster/members/{id}/handover, "
                     "POST /v1/cluster/members/{id}/move, POST /v1/cluster/members/{id}/replace"},
     {"leader-ops", "GET /leader, POST /leader, POST /v1/cluster/transfer, DELETE /v1/writes/{id}"},
+    {"all", "POST /faults, GET /faults"},
     {"ui", "GET /ui/account, GET /licenses"},
 };
 
