@@ -3,16 +3,16 @@
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/saturating.h"
 #include "env/clock.h"
 #include "env/unsynced.h"
 
-enum { BLOCK = 4096, SECTOR = 512 };
+enum { BLOCK = 4096, SECTOR = 512, LOOP_DELAY_MS = 1000 };
 
 enum power { POWER_ON, POWER_READS_ONLY, POWER_OFF };
 
@@ -25,15 +25,17 @@ struct disk_faults {
     enum power power;
     struct disk_fault faults[DISK_FAULT_KINDS];
     uint64_t free_bytes; /* while the disk is full */
+    const _Atomic pthread_t *loop;
     char dir[];
 };
 
-struct disk_faults *disk_faults_new(const char *dir)
+struct disk_faults *disk_faults_new(const char *dir, const _Atomic pthread_t *loop)
 {
     size_t n = strlen(dir) + 1;
     struct disk_faults *f = calloc(1, sizeof *f + n);
 
     if (f != NULL) {
+        f->loop = loop;
         memcpy(f->dir, dir, n);
         pthread_mutex_init(&f->changing, NULL);
         pthread_mutex_init(&f->lock, NULL);
@@ -151,14 +153,21 @@ static void delay(struct disk_faults *f, const struct disk_access *a, const char
         return;
     }
     slow->hits++;
-    for (uint64_t began_ms = clock_ms() + 1; f->power == POWER_ON && matches(slow, a, name);) {
-        uint64_t until_ms = saturating_add(began_ms, slow->delay_ms);
+    uint64_t began_ms = clock_ms() + 1, limit_ms = LOOP_DELAY_MS;
+    while (f->power == POWER_ON && matches(slow, a, name)) {
+        bool is_limited = slow->delay_ms > limit_ms;
+        uint64_t until_ms = began_ms + (is_limited ? limit_ms : slow->delay_ms);
         struct timespec until = {.tv_sec = (time_t)(until_ms / 1000),
                                  .tv_nsec = (long)(until_ms % 1000) * 1000000};
 
-        if (pthread_cond_clockwait(&f->changed, &f->lock, CLOCK_MONOTONIC, &until) != 0) {
+        if (pthread_cond_clockwait(&f->changed, &f->lock, CLOCK_MONOTONIC, &until) == 0) {
+            continue;
+        }
+        /* Ask only now: a thread that blocks in urgent work has passed the loop on (loop_runner.h). */
+        if (!is_limited || pthread_equal(pthread_self(), atomic_load(f->loop))) {
             break;
         }
+        limit_ms = UINT64_MAX;
     }
 }
 

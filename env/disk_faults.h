@@ -4,6 +4,9 @@
  * A full disk has no free space at first. It gains what the node deletes or truncates, such as its ballast,
  * and a write fails with ENOSPC if its file would grow by more.
  *
+ * A slow disk delays a call of the event loop, such as the write of a vote, by at most a second, because only
+ * the loop can end the fault.
+ *
  * A power cut takes effect between system calls: a sync or durable write that the kernel already has counts
  * as completed. One that slow-disk delays does not. What earlier runs of the node left counts as synced.
  *
@@ -11,6 +14,7 @@
 #ifndef QUORATE_ENV_DISK_FAULTS_H
 #define QUORATE_ENV_DISK_FAULTS_H
 
+#include <pthread.h>
 #include <stdint.h>
 #include <sys/uio.h>
 
@@ -39,8 +43,9 @@ struct disk_fault {
     bool kills; /* ERROR: instead of failing, the call writes half its bytes, and the process gets SIGKILL */
 };
 
-/* DIR need not exist yet. The string is copied. Returns NULL if out of memory. */
-struct disk_faults *disk_faults_new(const char *dir);
+/* DIR need not exist yet. The string is copied. LOOP, which is kept, names the thread that runs the event
+ * loop. Returns NULL if out of memory. */
+struct disk_faults *disk_faults_new(const char *dir, const _Atomic pthread_t *loop);
 /* Accepts NULL. */
 void disk_faults_free(struct disk_faults *f);
 

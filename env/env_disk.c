@@ -1053,7 +1053,12 @@ static int vfs_now(sqlite3_vfs *vfs, sqlite3_int64 *ret_ms)
 
 int env_disk_open_vfs(struct env_disk *d, const char *faulty_dir, struct error *e)
 {
-    TRY(faulty_dir != NULL ? fault_vfs_new(faulty_dir, &d->faults, &d->fault_vfs, e) : 0);
+    if (faulty_dir != NULL) {
+        struct disk_faults *faults = disk_faults_new(faulty_dir, &d->loop);
+
+        TRY(fault_vfs_new(faults, &d->fault_vfs, e));
+        d->faults = faults;
+    }
     TRY(vfs_layer_new(sizeof(struct disk_vfs), d->fault_vfs != NULL ? d->fault_vfs->name : NULL, "node",
                       vfs_open, sizeof(struct disk_vfs_file), &methods, &d->vfs, e));
     d->vfs->vfs.xDelete = vfs_delete;

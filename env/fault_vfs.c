@@ -206,23 +206,20 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync_dir)
     return has_synced && !begin_directory_sync(v->faults, path) ? SQLITE_IOERR_DIR_FSYNC : rc;
 }
 
-int fault_vfs_new(const char *dir, struct disk_faults **ret_faults, struct vfs_layer **ret_layer,
-                  struct error *e)
+int fault_vfs_new(struct disk_faults *faults, struct vfs_layer **ret_layer, struct error *e)
 {
-    struct vfs_layer *layer;
+    int rv = faults == NULL ? error_set(e, Q_NOMEM, "out of memory for the disk faults")
+                            : vfs_layer_new(sizeof(struct fault_vfs), NULL, "faults", vfs_open,
+                                            sizeof(struct fault_file), &methods, ret_layer, e);
 
-    TRY(vfs_layer_new(sizeof(struct fault_vfs), NULL, "faults", vfs_open, sizeof(struct fault_file), &methods,
-                      &layer, e));
-    struct fault_vfs *v = (struct fault_vfs *)(void *)layer;
-    layer->vfs.xDelete = vfs_delete;
-    atomic_init(&v->users, 1);
-    v->faults = disk_faults_new(dir);
-    if (v->faults == NULL) {
-        vfs_layer_free(layer);
-        return error_set(e, Q_NOMEM, "out of memory for the disk faults");
+    if (rv != 0) {
+        disk_faults_free(faults);
+        return rv;
     }
-    *ret_faults = v->faults;
-    *ret_layer = layer;
+    struct fault_vfs *v = (struct fault_vfs *)(void *)*ret_layer;
+    v->layer.vfs.xDelete = vfs_delete;
+    v->faults = faults;
+    atomic_init(&v->users, 1);
     return 0;
 }
 

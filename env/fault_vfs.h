@@ -10,9 +10,9 @@
 struct disk_faults;
 struct vfs_layer;
 
-/* Creates the faults of the directory DIR, and a layer that owns them. Errors: Q_NOMEM. */
-[[nodiscard]] int fault_vfs_new(const char *dir, struct disk_faults **ret_faults,
-                                struct vfs_layer **ret_layer, struct error *e);
+/* Creates a layer that owns FAULTS, which it also frees if it fails. Errors: Q_NOMEM, also if FAULTS is NULL.
+ */
+[[nodiscard]] int fault_vfs_new(struct disk_faults *faults, struct vfs_layer **ret_layer, struct error *e);
 /* Frees the layer and its faults, as soon as its last file is closed. Accepts NULL. */
 void fault_vfs_release(struct vfs_layer *layer);
 

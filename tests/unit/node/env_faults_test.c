@@ -299,6 +299,15 @@ DISK_TEST(a_delayed_write_completes_when_the_fault_ends)
     assert_string_equal(text_of(d, "d/f"), "a");
 }
 
+DISK_TEST(the_loop_is_not_delayed_for_long)
+{
+    set(d, DISK_FAULT_SLOW, (struct disk_fault){.calls = DISK_FAULT_SYNCS, .delay_ms = HOUR_MS});
+
+    make(d, "d/f", "synced");
+
+    assert_int_equal(disk_faults_get(d->faults, DISK_FAULT_SLOW).hits, 1);
+}
+
 /* ---- errors ---- */
 
 DISK_TEST(one_sync_fails_and_makes_nothing_durable)
