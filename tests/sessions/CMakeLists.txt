@@ -92,7 +92,7 @@ target_compile_definitions(library_backup PRIVATE _GNU_SOURCE)
 target_link_libraries(library_backup PRIVATE libquorate quorate_warnings)
 
 # They are loaded before the sanitizers of a program.
-foreach(name bad_disk fast_clock wrong_clock late_wakeups)
+foreach(name fast_clock wrong_clock late_wakeups)
     add_library(${name} MODULE ${name}.c)
     set_target_properties(${name} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
     target_compile_definitions(${name} PRIVATE _GNU_SOURCE)
@@ -109,4 +109,4 @@ target_link_libraries(twice PRIVATE quorate_warnings)
 
 # All programs that a session may run or load.
 add_custom_target(session_programs)
-add_dependencies(session_programs quorated quorate libquorate quorate-tables library_backup bad_disk fast_clock wrong_clock late_wakeups twice)
+add_dependencies(session_programs quorated quorate libquorate quorate-tables library_backup fast_clock wrong_clock late_wakeups twice)

@@ -81,6 +81,9 @@ answers() {
     echo "${got%???}"
 }
 
+# fault N WORD...: injects a fault of docs/reference/faults.md into node N, which needs --test-faults true.
+fault() { answers "$1" 200 /faults --json "{\"fault\": \"${*:2}\"}" >/dev/null; }
+
 # ready N...: waits until these nodes serve requests.
 ready() {
     local n

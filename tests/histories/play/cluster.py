@@ -19,6 +19,7 @@ from .judge import require
 from .majority import Majority
 from .plain import Result
 
+TEST_FAULTS = "--test-faults=true"
 KEPT_BYTES = 4000  # A longer answer may be above 16 KiB in the form in which nodes keep it.
 LIVE = f"a healthy majority serves a request that is repeated for {WAIT_SECONDS} s"
 
@@ -100,6 +101,7 @@ class Cluster:
         self.old: set[Node] = set(nodes) if first.option("release") else set()  # those that have not been upgraded
         for node in self.old:
             node.program = nodes.release(first.option("release")) / "quorated"
+            node.arguments = [word for word in node.arguments if word != TEST_FAULTS]
         nodes.start()
 
     def equip(self, node: Node) -> None:
@@ -110,20 +112,16 @@ class Cluster:
         if self.encrypted:
             new_key(self.key_file(node))
             node.arguments += [f"--key-file={self.key_file(node)}", f"--key-file-2={self.key_file(node)}.new"]
-        if self.has_bad_disks:
-            node.arguments.append("--io-uring=false")
-            self.nodes.preload(node, "bad_disk", BAD_DISK=str(self.disk_file(node)))
         if self.has_links:
             self.nodes.add_link(node)
 
     def use_own_program(self, node: Node) -> None:
         """In place of that of a release."""
         node.program = self.nodes.programs / "quorated"
+        if self.has_bad_disks:
+            node.arguments.append(TEST_FAULTS)
         if "embedded" in self.first.words:
             embed(node)
-
-    def disk_file(self, node: Node) -> Path:
-        return self.directory / f"node{node.number}.bad_disk"
 
     def key_file(self, node: Node) -> Path:
         return self.directory / f"node{node.number}.key"

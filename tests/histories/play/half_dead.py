@@ -54,9 +54,9 @@ def hang(world: World, step: Step) -> None:
     if step.option("ms") and world.cluster.first.option("sqlite-cache-bytes"):  # Else the trial of a wide write makes so many slow calls that it times out.
         files = "log"
     calls = "rws" if files == "all" else step.option("calls", "rws")  # Else a node could lead until it stops answering altogether.
-    control = world.cluster.disk_file(node)
-    control.write_text(f"{calls} /{node.dir.name}{FILES[files]} {step.option('ms', str(FOR_EVER_MS))}\n")
-    world.nodes.set_faulty(node, control.unlink, may_lead=bool(step.option("ms")) or files not in ("log", "all") or "w" not in calls)
+    node.fault(f"slow-disk {step.option('ms', str(FOR_EVER_MS))}ms file={FILES[files]} calls={calls}")
+    world.nodes.set_faulty(node, lambda: node.fault("heal") if node.up else None,
+                           may_lead=bool(step.option("ms")) or files not in ("log", "all") or "w" not in calls)
     write_beside(world)
 
 
