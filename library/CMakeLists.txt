@@ -6,6 +6,7 @@ file(MAKE_DIRECTORY ${public})
 foreach(header quorate.h quorate_sqlite3.h quorate_test.h)
     file(CREATE_LINK ${PROJECT_SOURCE_DIR}/node/${header} ${public}/${header} SYMBOLIC)
 endforeach()
+target_include_directories(quorate_library PUBLIC $<BUILD_INTERFACE:${public}>) # quorate_test.h includes <quorate.h>
 add_library(libquorate SHARED $<TARGET_OBJECTS:quorate_library>)
 set_target_properties(libquorate PROPERTIES OUTPUT_NAME quorate VERSION ${PROJECT_VERSION} SOVERSION 0
     LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)

@@ -15,7 +15,7 @@
 #ifndef QUORATE_TEST_H
 #define QUORATE_TEST_H
 
-#include "quorate.h"
+#include <quorate.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -35,7 +35,7 @@ enum { QUORATE_TEST_ALL = -1 };
  */
 int quorate_test_start(int count, const struct quorate_options *options, struct quorate_test **ret_cluster,
                        struct quorate_error *error);
-/* Stops all nodes, deletes their files, and frees CLUSTER, which may be NULL. */
+/* Crashes all nodes, deletes their files, and frees CLUSTER, which may be NULL. */
 void quorate_test_free(struct quorate_test *cluster);
 
 /* Returns a node; NULL if there is none with that number, or its restart has failed. You may stop it with

@@ -1,11 +1,6 @@
 """The scheduler of examples/scheduler, in Go. Run it under with_go."""
 from kit import scene
-from kit.scheduler import build_in_go, survive_leader_changes, wait_without_writes
-
-
-@scene
-def no_write_of_a_deposed_leader_commits_and_each_job_runs_once(nodes):
-    survive_leader_changes(nodes, build_in_go(nodes), 8)
+from kit.scheduler import build_in_go, wait_without_writes
 
 
 @scene

@@ -3,6 +3,7 @@
 #undef NDEBUG
 #include <assert.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <pthread.h>
 #include <quorate_test.h>
 #include <stdatomic.h>
@@ -39,7 +40,7 @@ static void *race_beside(void *)
 {
     while (atomic_load_explicit(&rounds_done, memory_order_relaxed) < THREADS * ROUNDS) {
         memset(unguarded, 'x', strlen(planted));
-        usleep(1000);
+        poll(nullptr, 0, 1);
     }
     return nullptr;
 }
@@ -98,7 +99,7 @@ static void use_queues(struct worker *w)
     w->answer = nullptr;
     quorate_submit_query(own, nullptr, QUORATE_LINEARIZABLE, "SELECT 1", nullptr, 0, on_read, w, nullptr);
     while (quorate_queue_pending(own) > 0) {
-        usleep(100);
+        poll(nullptr, 0, 1);
     }
     free(w->answer);
     quorate_queue_free(own);
@@ -192,7 +193,7 @@ int main(int argc, char **argv)
         pthread_create(&workers[i].thread, nullptr, work, &workers[i]);
     }
     while (atomic_load_explicit(&rounds_done, memory_order_relaxed) < THREADS * (ROUNDS - 1)) {
-        usleep(1000);
+        poll(nullptr, 0, 1);
     }
     quorate_stop(workers[0].node);
     quorate_test_free(cluster);

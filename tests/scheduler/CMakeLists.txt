@@ -1,0 +1,21 @@
+if(CMAKE_CROSSCOMPILING)
+    return()
+endif()
+
+set(page ${CMAKE_CURRENT_SOURCE_DIR}/page ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${CMAKE_C_COMPILER})
+add_test(NAME scheduler_c COMMAND ${page} "${QUORATE_SANITIZE}" C)
+add_test(NAME scheduler_python COMMAND ${page} "${QUORATE_SANITIZE}" Python)
+add_test(NAME scheduler_chaos COMMAND ${page} "${QUORATE_SANITIZE}" Chaos)
+set_tests_properties(scheduler_c scheduler_python scheduler_chaos PROPERTIES LABELS cluster SKIP_RETURN_CODE 77)
+if(QUORATE_SANITIZE)
+    return()
+endif()
+
+set(with_go ${PROJECT_SOURCE_DIR}/tests/go/with_go ${PROJECT_BINARY_DIR})
+set(mistakes ${CMAKE_CURRENT_SOURCE_DIR}/mistakes ${PROJECT_BINARY_DIR} --compiler ${CMAKE_C_COMPILER})
+add_test(NAME scheduler_go COMMAND ${with_go} ${page} "" Go)
+add_test(NAME scheduler_mistakes
+    COMMAND ${mistakes} no-key unknown-as-failure --seeds 1 --schedule ${CMAKE_CURRENT_SOURCE_DIR}/lost_responses.schedule)
+set_tests_properties(scheduler_go scheduler_mistakes PROPERTIES LABELS cluster SKIP_RETURN_CODE 77)
+quorate_nightly_test(scheduler_mistakes_ten_seeds ${mistakes} no-fence no-key unknown-as-failure correct)
+quorate_nightly_test(scheduler_go_chaos ${with_go} ${mistakes} go --seeds 4)
