@@ -1,6 +1,7 @@
 #include "env/disk_faults.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -311,6 +312,12 @@ static bool is_own(const struct disk_faults *f, const struct disk_access *a, con
            (a->from == NULL || name_below(f, a->from) != NULL);
 }
 
+/* Asks the kernel, so that a power cut also shows a file that the node has opened wrongly. */
+static bool is_durable(int fd)
+{
+    return fd >= 0 && (fcntl(fd, F_GETFL) & O_DSYNC) != 0;
+}
+
 bool disk_faults_begin(struct disk_faults *f, struct disk_access *a)
 {
     const char *name = name_below(f, a->path);
@@ -318,6 +325,9 @@ bool disk_faults_begin(struct disk_faults *f, struct disk_access *a)
 
     if (!is_own(f, a, name)) {
         return true;
+    }
+    if (a->kind == DISK_ACCESS_WRITE && is_durable(a->fd)) {
+        a->kind = DISK_ACCESS_DURABLE_WRITE;
     }
     int failure = delay_or_fail(f, a, name);
     if (failure == 0 && a->kind != DISK_ACCESS_READ) {
@@ -352,12 +362,12 @@ void disk_faults_end(struct disk_access *a, bool has_happened)
     errno = failure;
 }
 
-bool disk_faults_has_unsynced(struct disk_faults *f, int fd)
+bool disk_faults_needs_writes(struct disk_faults *f, int fd)
 {
     pthread_mutex_lock(&f->changing);
     bool has_changes = unsynced_has_changes(&f->unsynced, fd);
     pthread_mutex_unlock(&f->changing);
-    return has_changes;
+    return has_changes || !is_durable(fd);
 }
 
 struct unsynced_file *disk_faults_hold(struct disk_faults *f, const char *path)

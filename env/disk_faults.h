@@ -66,7 +66,7 @@ void disk_faults_stop(struct disk_faults *f);
 enum disk_access_kind {
     DISK_ACCESS_READ, /* report it after the call, which a power cut may have disturbed */
     DISK_ACCESS_WRITE,
-    DISK_ACCESS_DURABLE_WRITE,
+    DISK_ACCESS_DURABLE_WRITE, /* private: a write to a descriptor with O_DSYNC becomes this */
     DISK_ACCESS_TRUNCATE,
     DISK_ACCESS_SYNC,
     DISK_ACCESS_SYNC_DIR,
@@ -93,14 +93,14 @@ struct disk_access {
 /* Call it before the system call. It may sleep. Returns false, with errno set, if the call must fail instead.
  * Paths outside the directory pass. */
 bool disk_faults_begin(struct disk_faults *f, struct disk_access *access);
-/* Call it after a truncation, a write that is not durable, or a change of a name, whatever
+/* Call it after a write, a truncation or a change of a name, whatever
  * disk_faults_begin() has returned. Keeps errno. */
 void disk_faults_end(struct disk_access *access, bool has_happened);
 
 /* True if a fault is on. Without one, disk_faults_begin() is needless for a durable write, unless
- * disk_faults_has_unsynced() was true when the file was opened. Never blocks. */
+ * disk_faults_needs_writes() was true when the file was opened. Never blocks. */
 bool disk_faults_are_on(struct disk_faults *f);
-bool disk_faults_has_unsynced(struct disk_faults *f, int fd);
+bool disk_faults_needs_writes(struct disk_faults *f, int fd);
 /* Returns the free space at PATH, of which the file system reports FREE_BYTES. */
 uint64_t disk_faults_space(struct disk_faults *f, const char *path, uint64_t free_bytes);
 

@@ -300,7 +300,7 @@ int env_disk_open(struct env *env, const char *path, unsigned flags, struct env_
     }
     if (f->durable) { /* only the Raft log and the file `meta` are opened as durable */
         f->held = held_files_add(&f->disk->held, path, NULL);
-        f->has_unsynced = f->disk->faults != NULL && disk_faults_has_unsynced(f->disk->faults, f->fd);
+        f->reports_writes = f->disk->faults != NULL && disk_faults_needs_writes(f->disk->faults, f->fd);
     }
     *ret_file = f;
     return 0;
@@ -422,7 +422,7 @@ static int write_fully(struct env_file *f, uint64_t offset, const void *p, size_
 
 int env_disk_write(struct env_file *f, uint64_t offset, const void *p, size_t n, struct error *e)
 {
-    struct disk_access access = {.kind = f->durable ? DISK_ACCESS_DURABLE_WRITE : DISK_ACCESS_WRITE,
+    struct disk_access access = {.kind = DISK_ACCESS_WRITE,
                                  .path = f->path,
                                  .fd = f->fd,
                                  .offset = offset,

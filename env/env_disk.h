@@ -65,7 +65,7 @@ struct env_file {
     int fd;
     int direct_fd; /* a second descriptor for the same file, opened with O_DIRECT; -1 if there is none */
     bool durable, is_lock;
-    bool has_unsynced; /* disk_faults_has_unsynced() when a durable file was opened */
+    bool reports_writes; /* disk_faults_needs_writes() when a durable file was opened */
     enum disk_file watched_as;
     /* A database file that SQLite may also have open (ENV_DATABASE) is read through this object, so that
      * closing it keeps SQLite's locks. FD is then -1. */

@@ -263,14 +263,17 @@ static int64_t write_parts(const struct env_file *file, int fd, const struct iov
                            uint64_t offset)
 {
     struct disk_faults *faults = file->disk->faults;
-    struct disk_access access = {.kind = DISK_ACCESS_DURABLE_WRITE,
+    struct disk_access access = {.kind = DISK_ACCESS_WRITE,
                                  .path = file->path,
                                  .fd = file->fd,
                                  .offset = offset,
                                  .parts = parts,
                                  .count = n};
+    int64_t result =
+        faults == NULL || disk_faults_begin(faults, &access) ? pwritev(fd, parts, n, (off_t)offset) : -1;
 
-    return faults == NULL || disk_faults_begin(faults, &access) ? pwritev(fd, parts, n, (off_t)offset) : -1;
+    disk_faults_end(&access, result >= 0);
+    return result;
 }
 
 /* Writes the first item of TAKEN, and the following ones that are adjacent to it in the file, with one system
@@ -447,7 +450,7 @@ static int open_ring(struct env_uv *u)
 static bool needs_writer_thread(const struct env_uv *u, const struct env_file *file)
 {
     return u->ring_readable.data == NULL ||
-           (u->disk.faults != NULL && (file->has_unsynced || disk_faults_are_on(u->disk.faults)));
+           (u->disk.faults != NULL && (file->reports_writes || disk_faults_are_on(u->disk.faults)));
 }
 
 static void submit_write(struct env *env, struct env_write *write)

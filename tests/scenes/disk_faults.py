@@ -51,7 +51,7 @@ def a_power_cut_takes_rows_from_the_database_that_a_kill_leaves_and_the_log_rest
 
 def survive_power_cuts(nodes, rounds, *options):
     nodes.start("--test-faults", "true", *SMALL_LOG, *options)
-    load = Load(nodes, writers=4, value_bytes=2000)
+    load = Load(nodes, writers=4, value_bytes=8000)
     for number in range(rounds):
         load.wait(written=40 + 13 * number % 50)
         if number % 2:  # so that writes are in progress
@@ -61,6 +61,7 @@ def survive_power_cuts(nodes, rounds, *options):
         cut_power(*nodes)
         nodes.start()
     load.check()
+    assert nodes.log_begins() > 1, "no checkpoint was at stake"
 
 
 @scene
