@@ -32,7 +32,7 @@ static int run_with_retries(const struct migration *m, struct operation *op, str
 
         buf_put_bytes(&copy, op->command.data, op->command.len);
         rv = repeat_command(m->node, &m->limits, &copy, op->level, &r->raw, e);
-        again = rv != 0 && m->limits.timeout_ms == 0 && error_is_retryable_if_idempotent(e);
+        again = rv != 0 && m->limits.timeout_ms == 0 && (rv == Q_UNKNOWN || error_is_retryable(e));
         if (again && cancel_flag_is_set(m->limits.cancel)) {
             rv = rv == Q_UNKNOWN ? rv : submission_explain_cancel(e);
             break;

@@ -164,3 +164,15 @@ LIBRARY_TEST(without_a_leader_the_call_outlasts_the_default_timeout_but_not_its_
                  "cancelled");
     fault = AS_USUAL;
 }
+
+LIBRARY_TEST(a_migration_outlasts_injected_losses_and_runs_its_step_once)
+{
+    embedded_set(n, "test-faults", "true");
+    embedded_start(n);
+    expect_ok(n, quorate_fault(n->node, "lose-request", &n->e));
+    expect_ok(n, quorate_fault(n->node, "lose-response", &n->e));
+
+    expect_ok(n, quorate_migrate(n->node, (const char *[]){"CREATE TABLE t AS SELECT 1"}, 1, &n->e));
+
+    assert_int_equal(embedded_number(n, "SELECT count(*) FROM schema_steps"), 1);
+}
