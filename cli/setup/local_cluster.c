@@ -283,6 +283,7 @@ int local_cluster_create(const char *dir, const struct local_plan *plan, struct 
     }
     snprintf(c->program, sizeof c->program, "%s", c->quorated);
     c->chosen = plan->chosen;
+    c->hosts = plan->hosts;
     c->tls = plan->tls;
     c->test_faults = plan->test_faults || plan->exec != NULL;
     c->exec = copy_text(plan->exec);
@@ -529,10 +530,16 @@ int local_cluster_node(const struct local_cluster *c, int64_t id, const struct l
     return 0;
 }
 
+const char *local_node_host(const struct local_cluster *c, const struct local_node *node)
+{
+    return c->hosts != NULL ? c->hosts[node->id - 1] : "127.0.0.1";
+}
+
 const char *local_node_url(const struct local_cluster *c, const struct local_node *node,
                            char url[ENDPOINT_MAX])
 {
-    snprintf(url, ENDPOINT_MAX, "%s://127.0.0.1:%u", c->tls ? "https" : "http", node->http_port);
+    snprintf(url, ENDPOINT_MAX, "%s://%s:%u", c->tls ? "https" : "http", local_node_host(c, node),
+             node->http_port);
     return url;
 }
 

@@ -64,6 +64,7 @@ struct local_cluster {
     json_t *cuts; /* an array; owned */
     unsigned count;
     struct local_node nodes[LOCAL_NODES_MAX];
+    const char *const *hosts;  /* as in the plan */
     json_t *flags;             /* extra arguments for every quorated; owned */
     struct reporter *reporter; /* gets the notes and the progress of local_nodes.h; may be NULL */
 };
@@ -74,6 +75,9 @@ struct local_plan {
     unsigned http_port;
     /* The peer port of node 1. 0 chooses http_port + 1000, or any free ports if http_port is 0, too. */
     unsigned peer_port;
+    /* For nodes in network namespaces: the IPv4 address of each, in place of 127.0.0.1. It is kept, and not
+     * saved, so only this process can use or restart them, and it must add none. May be NULL. */
+    const char *const *hosts;
     const char *quorated;
     bool tls; /* If true, the cluster gets HTTPS and an administrator's account. */
     /* True if the user chose the server's executable with --quorated. Later starts then use that path, even
@@ -131,6 +135,7 @@ bool local_flags_are_temporary(const json_t *flags);
 /* Finds node ID. Errors: Q_NOT_FOUND if there is none, or it was removed. */
 [[nodiscard]] int local_cluster_node(const struct local_cluster *c, int64_t id,
                                      const struct local_node **ret_node, struct error *e);
+const char *local_node_host(const struct local_cluster *c, const struct local_node *node);
 /* Writes the URL of NODE's HTTP port into URL, and returns URL. */
 const char *local_node_url(const struct local_cluster *c, const struct local_node *node,
                            char url[ENDPOINT_MAX]);

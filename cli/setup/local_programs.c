@@ -42,7 +42,7 @@ static void put_members(const struct local_cluster *c, struct buf *line)
 {
     buf_printf(line, "--members%c", 0);
     for (const struct local_node *n = c->nodes; n < c->nodes + c->count && !n->joined; n++) {
-        buf_printf(line, "%s%u=127.0.0.1:%u", n > c->nodes ? "," : "", n->id, n->peer_port);
+        buf_printf(line, "%s%u=%s:%u", n > c->nodes ? "," : "", n->id, local_node_host(c, n), n->peer_port);
     }
     buf_put_u8(line, 0);
 }
@@ -55,7 +55,7 @@ static void put_join(const struct local_cluster *c, const struct local_node *nod
     buf_printf(line, "--join%c", 0);
     for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
         if (!n->removed && n != node) {
-            buf_printf(line, "%s127.0.0.1:%u", count++ > 0 ? "," : "", n->peer_port);
+            buf_printf(line, "%s%s:%u", count++ > 0 ? "," : "", local_node_host(c, n), n->peer_port);
         }
     }
     buf_put_u8(line, 0);
@@ -77,7 +77,8 @@ static void put_arguments(const struct local_cluster *c, const struct local_node
             put_join(c, node, line);
         }
     }
-    buf_printf(line, "--http%c127.0.0.1:%u%c--secret-file%c%s%c", 0, node->http_port, 0, 0, c->secret, 0);
+    buf_printf(line, "--http%c%s:%u%c--secret-file%c%s%c", 0, local_node_host(c, node), node->http_port, 0, 0,
+               c->secret, 0);
     if (node->joined) {
         buf_printf(line, "--listen%c127.0.0.1:%u%c", 0, node->peer_port, 0);
     }
