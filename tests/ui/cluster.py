@@ -19,6 +19,7 @@ class Cluster(unittest.TestCase):
     nodes = 3
     accounts: list[dict[str, object]] = []
     flags: list[str] = []  # of the nodes; DIR stands for the test's directory
+    options: list[str] = []  # of quorate local start
 
     def run_quorate(self, *arguments):
         return subprocess.run([f"{programs}/quorate", *arguments], check=True, capture_output=True, text=True,
@@ -32,18 +33,15 @@ class Cluster(unittest.TestCase):
         flags = [flag.replace("DIR", self.directory) for flag in self.flags]
         if self.accounts:
             flags += ["--auth", self.write_accounts(self.accounts)]
-        self.start(flags)
+        started = json.loads(self.run_quorate("local", "start", "--dir", self.directory, "--nodes", str(self.nodes), "--http-port", "0",
+                                              "--json", *self.options, "--", *flags))
+        self.url = dict(enumerate(started["endpoints"], 1))
 
     def write_accounts(self, accounts):
         file = pathlib.Path(self.directory, "accounts.json")
         file.touch(0o600)
         file.write_text(json.dumps(accounts))
         return str(file)
-
-    def start(self, flags):
-        started = json.loads(self.run_quorate("local", "start", "--dir", self.directory, "--nodes", str(self.nodes), "--http-port", "0",
-                                              "--json", "--", *flags))
-        self.url = dict(enumerate(started["endpoints"], 1))
 
     def type_sql(self, page, statement):
         page.click("a[href='#sql']")

@@ -6,11 +6,10 @@ import os
 import pathlib
 import signal
 import time
-import urllib.request
+from unittest import mock
 
 from browser import Browser
-from cluster import ROLES, STATE, Cluster, main, programs
-from network import Network
+from cluster import ROLES, STATE, Cluster, main
 
 ELECTIONS = "[...document.querySelectorAll('#events > ol > .event, #events summary')].map((e) => e.textContent).filter((text) => text.includes('Became leader'))"
 
@@ -61,19 +60,11 @@ class WithPage(Cluster):
 
 
 class Partition(WithPage):
-    def start(self, flags):
-        self.network = Network(programs, self.directory, flags)
-        self.addCleanup(self.network.close)
-        self.url = self.network.url
-        deadline = time.monotonic() + 60
-        for url in self.url.values():
-            while True:
-                try:
-                    urllib.request.urlopen(url + "/readyz", timeout=30).close()
-                    break
-                except OSError:
-                    self.assertLess(time.monotonic(), deadline)
-                    time.sleep(0.1)
+    options = ["--test-faults"]
+
+    def local(self, *words):
+        with mock.patch.dict(os.environ, QUORATE_USER="admin", QUORATE_PASSWORD="p"):
+            self.run_quorate("local", *words, "--dir", self.directory)
 
     def test_a_leader_that_is_cut_off_claims_nothing_and_later_has_all_events(self):
         page, leader = self.page, self.open_at_the_leader()
@@ -81,7 +72,7 @@ class Partition(WithPage):
         self.assertEqual(len(page.texts("#backups tbody tr")), 1)
         self.pictures("well")
 
-        self.network.cut(leader)
+        self.local("cut", str(leader))
 
         page.wait("document.title.startsWith('! 1 of 3 nodes answer, no leader')")
         self.assertNotIn("leader", page.value(ROLES))
@@ -93,7 +84,7 @@ class Partition(WithPage):
         self.assertEqual(self.run_by_keyboard(page, "SELECT 1"), ["1"])
         page.click("a[href='#cluster']")
 
-        self.network.cut(None)
+        self.local("heal")
 
         self.assertNotEqual(self.shown_leader(), 0)
         page.wait(f"{ELECTIONS}.some((text) => text.includes('no message from the leader, node {leader}'))")
