@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "base/rng.h"
+#include "tests/chaos/ask.h"
 #include "tests/chaos/bank.h"
-#include "tests/chaos/http_client.h"
 
 enum {
     PATIENCE_MS = 2000, /* for one answer: a node may be paused for longer */
@@ -26,42 +26,40 @@ enum {
 
 static const char *const levels[LEVELS] = {"linearizable", "linearizable", "strong", "weak", "none"};
 
-struct client {
+struct load_client {
     struct clients *all;
     pthread_t thread;
     struct rng rng;
     unsigned at;      /* the node that is asked now */
     unsigned rest_ms; /* slow ones come late, over connections that were made before a node was paused */
-    struct http_client nodes[MACHINES_MAX];
+    struct asker *nodes[NETWORK_NODES_MAX];
     uint64_t versions[HISTORY_KEYS]; /* last seen, for compare-and-set */
     uint32_t items;                  /* of the longest list that was seen */
 };
 
 struct clients {
-    const struct machines *machines;
-    struct record *record;
-    unsigned count;
+    struct workload *workload;
     atomic_bool stop;
-    struct client client[CLIENTS_MAX];
+    struct load_client client[CLIENTS_MAX];
 };
 
 /* What is asked, and what will be understood by the answer. */
 struct asking {
     struct op op;
-    char target[192], headers[64], body[512];
+    char target[192], header[64], body[512];
     const char *method, *level;
     unsigned patience_ms;
     uint64_t expected; /* of a compare-and-set: the version that is to be replaced */
 };
 
-static uint64_t draw(struct client *c, uint64_t low, uint64_t high)
+static uint64_t draw(struct load_client *c, uint64_t low, uint64_t high)
 {
     return rng_between(&c->rng, low, high);
 }
 
 /* ---- questions */
 
-static void ask_put(struct client *c, struct asking *a, size_t number)
+static void ask_put(struct load_client *c, struct asking *a, size_t number)
 {
     uint64_t version = a->expected = c->versions[a->op.key];
 
@@ -70,9 +68,9 @@ static void ask_put(struct client *c, struct asking *a, size_t number)
              a->patience_ms);
     snprintf(a->body, sizeof a->body, "%zu", number + 1);
     if (a->op.kind == OP_CAS && version > 0) {
-        snprintf(a->headers, sizeof a->headers, "If-Match: \"%" PRIu64 "\"\r\n", version);
+        snprintf(a->header, sizeof a->header, "If-Match: \"%" PRIu64 "\"", version);
     } else if (a->op.kind == OP_CAS) {
-        snprintf(a->headers, sizeof a->headers, "If-None-Match: *\r\n");
+        snprintf(a->header, sizeof a->header, "If-None-Match: *");
     }
 }
 
@@ -83,7 +81,7 @@ static void ask_get(struct asking *a)
              a->op.key, a->level, a->patience_ms);
 }
 
-static void ask_transfer(struct client *c, struct asking *a, size_t number)
+static void ask_transfer(struct load_client *c, struct asking *a, size_t number)
 {
     a->method = "POST";
     snprintf(a->target, sizeof a->target, "/db/execute?transaction&timeout=%ums", a->patience_ms);
@@ -112,7 +110,7 @@ static void ask_accounts(struct asking *a)
     snprintf(a->body, sizeof a->body, "[\"" BANK_ACCOUNTS_SQL "\"]");
 }
 
-static void choose(struct client *c, struct asking *a)
+static void choose(struct load_client *c, struct asking *a)
 {
     /* The first are reads. */
     static const enum op_kind kinds[] = {OP_GET, OP_ACCOUNTS, OP_LIST,   OP_GET, OP_GET,
@@ -130,7 +128,7 @@ static void choose(struct client *c, struct asking *a)
     a->op.key = (unsigned)draw(c, 0, of_list ? HISTORY_LISTS - 1 : HISTORY_KEYS - 1);
 }
 
-static void phrase(struct client *c, struct asking *a, size_t number)
+static void phrase(struct load_client *c, struct asking *a, size_t number)
 {
     switch (a->op.kind) {
     case OP_PUT:
@@ -147,29 +145,19 @@ static void phrase(struct client *c, struct asking *a, size_t number)
 
 /* ---- answers */
 
-static uint64_t number_in_header(const struct http_reply *r, const char *name)
+static void complain(struct load_client *c, const struct asking *a, const struct ask_response *r,
+                     const char *why)
 {
-    char text[32];
-    const char *digits = text;
-
-    if (!http_reply_header(r, name, text, sizeof text)) {
-        return 0;
-    }
-    return strtoull(digits + (text[0] == '"'), NULL, 10);
+    chaos_run_fail(c->all->workload->run, "node %u answered %s %s with %d, %s: %.300s", c->at + 1, a->method,
+                   a->target, r->status, why, r->body);
 }
 
-static void complain(struct client *c, const struct asking *a, const struct http_reply *r, const char *why)
-{
-    record_violation(c->all->record, "node %u answered %s %s with %d, %s: %.300s", c->at + 1, a->method,
-                     a->target, r->status, why, r->body);
-}
-
-static void take_kv(struct client *c, struct asking *a, const struct http_reply *r)
+static void take_kv(struct load_client *c, struct asking *a, const struct ask_response *r)
 {
     struct op *op = &a->op;
     bool reads = op->kind == OP_GET;
 
-    op->version = number_in_header(r, "ETag");
+    op->version = r->version;
     if (r->status == 200) {
         op->outcome = OP_DONE;
         op->seen = reads ? strtoull(r->body, NULL, 10) : 0;
@@ -191,7 +179,7 @@ static void take_kv(struct client *c, struct asking *a, const struct http_reply 
     }
 }
 
-static void take_sql(struct client *c, struct asking *a, const struct http_reply *r)
+static void take_sql(struct load_client *c, struct asking *a, const struct ask_response *r)
 {
     static const enum op_outcome outcomes[] = {[BANK_DONE] = OP_DONE,
                                                [BANK_UNKNOWN] = OP_UNKNOWN,
@@ -204,6 +192,11 @@ static void take_sql(struct client *c, struct asking *a, const struct http_reply
         answer =
             bank_read(r->body, r->len, a->op.kind == OP_ACCOUNTS ? a->op.accounts : NULL, text, sizeof text);
     }
+    /* At the level none, a wiped node reads a database from before the tables. */
+    if (strstr(a->target, "level=none") != NULL && r->index < c->all->workload->tables_index &&
+        strstr(text, "no such table") != NULL) {
+        answer = BANK_NOTHING;
+    }
     if (answer == BANK_WRONG) {
         complain(c, a, r, text);
     }
@@ -214,11 +207,11 @@ static void take_sql(struct client *c, struct asking *a, const struct http_reply
     }
 }
 
-static void take(struct client *c, struct asking *a, const struct http_reply *r)
+static void take(struct load_client *c, struct asking *a, const struct ask_response *r)
 {
     bool kv = a->op.kind == OP_GET || op_is_put(&a->op);
 
-    a->op.index = number_in_header(r, "X-Quorate-Index");
+    a->op.index = r->index;
     if (r->status == 503 || r->status == 507) {
         a->op.outcome = strstr(r->body, "\"outcome\"") != NULL ? OP_UNKNOWN : OP_NOTHING;
     } else if (kv) {
@@ -230,71 +223,63 @@ static void take(struct client *c, struct asking *a, const struct http_reply *r)
 
 /* ---- one after the other */
 
-static void act(struct client *c)
+static void act(struct load_client *c)
 {
-    struct asking a = {.headers = ""};
-    struct deadline deadline;
-    struct http_ask ask;
-    struct http_reply reply;
-    size_t number;
+    struct record *record = &c->all->workload->record;
+    struct asking a = {};
 
     choose(c, &a);
-    deadline = deadline_in(a.patience_ms);
-    number = record_begin(c->all->record, &a.op);
+    size_t number = record_begin(record, &a.op);
     phrase(c, &a, number);
-    ask = (struct http_ask){.method = a.method, .target = a.target, .headers = a.headers};
-    if (a.body[0] != 0) {
-        ask.body = a.body;
-        ask.len = strlen(a.body);
+    const struct ask_response *r =
+        ask(c->nodes[c->at], (struct ask){a.method, a.target, a.header[0] != 0 ? a.header : NULL,
+                                          a.body[0] != 0 ? a.body : NULL, a.patience_ms});
+    if (r->status == ASK_NOT_SENT) {
+        a.op.outcome = OP_NOTHING;
+    } else if (r->status != ASK_LOST) {
+        take(c, &a, r);
     }
-    switch (http_client_ask(&c->nodes[c->at], &ask, &deadline, &reply)) {
-    case HTTP_NOT_SENT: a.op.outcome = OP_NOTHING; break;
-    case HTTP_LOST: break;
-    case HTTP_ANSWERED:
-        take(c, &a, &reply);
-        http_reply_close(&reply);
-        break;
-    }
-    record_end(c->all->record, number, &a.op);
+    record_end(record, number, &a.op);
 }
 
 static void *run(void *arg)
 {
-    struct client *c = arg;
-    struct clients *all = c->all;
+    struct load_client *c = arg;
+    struct workload *w = c->all->workload;
+    const struct local_cluster *cluster = &w->run->cluster;
+    unsigned number = (unsigned)(c - c->all->client);
     struct error e;
 
-    if (netns_enter(&all->machines->ports[machines_clients(all->machines)], &e) != 0) {
-        record_violation(all->record, "%s", e.text);
+    if (network_enter_clients(w->network, &e) != 0) {
+        chaos_run_fail(w->run, "%s", e.text);
         return NULL;
     }
-    while (!atomic_load(&all->stop)) {
-        c->at = (unsigned)draw(c, 0, all->machines->count - 1);
+    for (unsigned i = 0; i < cluster->count; i++) {
+        c->nodes[i] = asker_new(cluster, &cluster->nodes[i]);
+    }
+    while (!atomic_load(&c->all->stop)) {
+        /* One client stays with each node. The others soon all wait for a faulty one. */
+        c->at = number < cluster->count ? number : (unsigned)draw(c, 0, cluster->count - 1);
         act(c);
         poll(NULL, 0, (int)draw(c, 0, c->rest_ms));
     }
-    for (unsigned i = 0; i < all->machines->count; i++) {
-        http_client_close(&c->nodes[i]);
+    for (unsigned i = 0; i < cluster->count; i++) {
+        asker_free(c->nodes[i]);
     }
     return NULL;
 }
 
-struct clients *clients_start(const struct machines *ms, struct record *record, unsigned count, uint64_t seed)
+struct clients *clients_start(struct workload *w)
 {
     struct clients *all = calloc(1, sizeof *all);
 
-    assert(all != NULL && count <= CLIENTS_MAX);
-    all->machines = ms;
-    all->record = record;
-    all->count = count;
-    for (unsigned i = 0; i < count; i++) {
-        struct client *c = &all->client[i];
+    assert(all != NULL && w->client_count <= CLIENTS_MAX);
+    all->workload = w;
+    for (unsigned i = 0; i < w->client_count; i++) {
+        struct load_client *c = &all->client[i];
         c->all = all;
         c->rest_ms = (unsigned)REST_MS << i % PACES;
-        rng_init(&c->rng, seed + i);
-        for (unsigned j = 0; j < ms->count; j++) {
-            http_client_init(&c->nodes[j], &ms->machine[j].http);
-        }
+        rng_init(&c->rng, w->seed + i);
         if (pthread_create(&c->thread, NULL, run, c) != 0) {
             abort();
         }
@@ -305,7 +290,7 @@ struct clients *clients_start(const struct machines *ms, struct record *record, 
 void clients_stop(struct clients *c)
 {
     atomic_store(&c->stop, true);
-    for (unsigned i = 0; i < c->count; i++) {
+    for (unsigned i = 0; i < c->workload->client_count; i++) {
         pthread_join(c->client[i].thread, NULL);
     }
     free(c);

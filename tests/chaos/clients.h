@@ -8,8 +8,7 @@
 #ifndef QUORATE_TESTS_CHAOS_CLIENTS_H
 #define QUORATE_TESTS_CHAOS_CLIENTS_H
 
-#include "tests/chaos/machines.h"
-#include "tests/chaos/record.h"
+#include "tests/chaos/workload.h"
 
 enum { CLIENTS_MAX = 16 };
 
@@ -17,9 +16,8 @@ enum { CLIENTS_MAX = 16 };
 
 struct clients;
 
-/* The machines and the record are kept. */
-struct clients *clients_start(const struct machines *ms, struct record *record, unsigned count,
-                              uint64_t seed);
+/* W is kept. */
+struct clients *clients_start(struct workload *w);
 /* Ends and joins the threads. */
 void clients_stop(struct clients *c);
 

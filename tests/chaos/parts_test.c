@@ -2,8 +2,8 @@
 #include "tests/unit/test.h"
 
 #include "tests/chaos/bank.h"
+#include "tests/chaos/cable.h"
 #include "tests/chaos/packets.h"
-#include "tests/chaos/wire.h"
 
 /* ---- packets */
 
@@ -45,17 +45,17 @@ TEST_CASE(packets_leave_when_they_are_due_and_then_as_they_came)
     packets_close(&p);
 }
 
-/* ---- wires */
+/* ---- cables */
 
-TEST_CASE(fates_follow_from_seed_wire_and_number)
+TEST_CASE(fates_follow_from_seed_cable_and_number)
 {
-    const struct wire w = {
+    const struct cable w = {
         .loss = 200000, .twice = 100000, .corrupt = 50000, .delay_us = 100, .jitter_us = 1000};
     unsigned lost = 0, twice = 0, corrupt = 0, same = 0;
 
     for (uint64_t i = 0; i < 10000; i++) {
-        struct fate a = wire_fate(&w, 7, 0, 1, i), b = wire_fate(&w, 7, 0, 1, i),
-                    c = wire_fate(&w, 7, 1, 0, i);
+        struct fate a = cable_fate(&w, 7, 0, 1, i), b = cable_fate(&w, 7, 0, 1, i),
+                    c = cable_fate(&w, 7, 1, 0, i);
         assert_true(a.lost == b.lost && a.twice == b.twice && a.where == b.where &&
                     a.delay_us[0] == b.delay_us[0]);
         assert_in_range(a.delay_us[0], 100, 1100);
@@ -71,17 +71,17 @@ TEST_CASE(fates_follow_from_seed_wire_and_number)
     assert_in_range(same, 0, 100);
 }
 
-TEST_CASE(a_cut_wire_loses_everything_and_the_worse_of_two_troubles_holds)
+TEST_CASE(a_cut_cable_loses_everything_and_the_worse_of_two_troubles_holds)
 {
-    const struct wire a = {.cut = true, .bytes_per_s = 100},
-                      b = {.loss = 5, .delay_us = 9, .bytes_per_s = 50}, c = {.cut = false};
-    struct wire both = wire_join(&a, &b), none = wire_join(&c, &c);
+    const struct cable a = {.cut = true, .bytes_per_s = 100},
+                       b = {.loss = 5, .delay_us = 9, .bytes_per_s = 50}, c = {.cut = false};
+    struct cable both = cable_join(&a, &b), none = cable_join(&c, &c);
 
-    assert_true(wire_fate(&both, 1, 0, 1, 0).lost);
+    assert_true(cable_fate(&both, 1, 0, 1, 0).lost);
     assert_int_equal(both.bytes_per_s, 50);
     assert_int_equal(both.delay_us, 9);
-    assert_int_equal(wire_join(&c, &a).bytes_per_s, 100);
-    assert_false(wire_fate(&none, 1, 0, 1, 0).lost);
+    assert_int_equal(cable_join(&c, &a).bytes_per_s, 100);
+    assert_false(cable_fate(&none, 1, 0, 1, 0).lost);
     assert_int_equal(none.bytes_per_s, 0);
 }
 
@@ -111,7 +111,7 @@ TEST_CASE(a_corrupted_packet_differs_in_one_bit_of_its_payload_and_has_a_right_c
         unsigned bits = 0;
 
         memcpy(packet, good, sizeof good);
-        wire_corrupt(packet, sizeof packet, where);
+        cable_corrupt(packet, sizeof packet, where);
 
         for (unsigned i = 0; i < sizeof good; i++) {
             if (i < 36 || i > 37) {
@@ -129,11 +129,11 @@ TEST_CASE(a_packet_without_payload_or_of_another_protocol_stays_as_it_is)
     uint8_t packet[sizeof good];
 
     memcpy(packet, good, sizeof good);
-    wire_corrupt(packet, 40, 3);
-    wire_corrupt(packet, 10, 3);
+    cable_corrupt(packet, 40, 3);
+    cable_corrupt(packet, 10, 3);
     assert_memory_equal(packet, good, sizeof good);
     packet[9] = 17;
-    wire_corrupt(packet, sizeof packet, 3);
+    cable_corrupt(packet, sizeof packet, 3);
     assert_memory_equal(packet + 20, good + 20, sizeof good - 20);
 }
 

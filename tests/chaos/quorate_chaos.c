@@ -1,238 +1,104 @@
-/* quorate-chaos: a cluster of real processes, in network namespaces of its own, with clients, while
- * everything that can be broken is broken; then the same checks as in the simulator. What is broken when
- * follows from the seed, but not what comes of it: processes and their kernel have a time of their own. */
-#include <errno.h>
+/* quorate-chaos: the product's chaos run (cli/chaos/), with the checks of the simulator, and as root with
+ * faults of single packets. README.md describes it. */
 #include <getopt.h>
 #include <inttypes.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "tests/chaos/bank.h"
+#include "env/text_file.h"
 #include "tests/chaos/clients.h"
-#include "tests/chaos/nemesis.h"
-#include "tests/chaos/verdict.h"
+#include "tests/chaos/node_faults.h"
 
-enum {
-    EXIT_VIOLATION = 1,
-    EXIT_USAGE = 2,
-    EXIT_SKIPPED = 77, /* ctest's word for it */
-    STEP_MS = 10,
-    PROGRESS_MS = 5000,
-    READY_MS = 60000,
-    SETUP_MS = 20000,
-};
+enum { EXIT_VIOLATION = 1, EXIT_ERROR = 2, EXIT_SKIPPED = 77, READY_MS = 60000 };
 
-struct settings {
-    uint64_t seed, seconds;
-    unsigned nodes, clients;
-    const char *only, *plant, *quorated;
-    bool story;
-};
-
-struct run {
-    struct settings settings;
-    struct machines machines;
-    struct record record;
-    struct watch *watch;
-    struct nemesis nemesis;
-    struct clients *clients;
-    uint64_t started_ms, leaders;
-};
-
-static volatile sig_atomic_t asked_to_end;
-
-static void on_signal(int number)
+static void print_note(struct reporter *r, const char *text)
 {
-    asked_to_end = 1;
+    puts(text);
 }
 
-static uint64_t elapsed_ms(const struct run *r)
+static void ignore_step(struct reporter *r, const struct reporter_step *step)
 {
-    return deadline_now_ms() - r->started_ms;
 }
 
-static void print_progress(struct run *r)
+/* Small files, so that segments end and logs are compacted all the time. */
+static json_t *node_flags(uint64_t seed)
 {
-    struct watch_view view = watch_view(r->watch);
-    struct buf now;
-
-    buf_init(&now, 4096);
-    nemesis_put_now(&r->nemesis, &now);
-    pthread_mutex_lock(&r->record.lock);
-    printf("%4" PRIu64 " s: operations %zu, acknowledged %" PRIu64 ", unknown %" PRIu64 ", term %" PRIu64
-           ", index %" PRIu64 ", broken now: %.*s\n",
-           elapsed_ms(r) / 1000, r->record.history.count, r->record.done, r->record.unknown, view.term,
-           view.applied, (int)now.len, (const char *)now.data);
-    pthread_mutex_unlock(&r->record.lock);
-    fflush(stdout);
-    buf_close(&now);
+    return json_pack("[sssssss]", "--secure=false", "--request-max=32K", "--segment-bytes=128K",
+                     "--compact-bytes=256K", "--log-cache-bytes=64K", "--ballast-bytes=1M",
+                     seed % 2 == 1 ? "--io-uring=true" : "--io-uring=false");
 }
 
-static void print_injected(struct run *r)
+/* Selects the kinds, and makes the namespaces if one of them needs those. Returns an exit status. */
+static int prepare(struct chaos_config *config, const char *only, struct chaos_kinds *ret_kinds)
 {
-    struct tunswitch_counts packets = tunswitch_counts(r->machines.network);
-    uint64_t errors = 0, kills = 0, refused = 0;
-
-    for (unsigned i = 0; i < r->machines.count; i++) {
-        disk_faults_count(&r->machines.machine[i].disk, &errors, &kills, &refused);
-    }
-    printf("packets %" PRIu64 ", lost %" PRIu64 ", twice %" PRIu64 ", corrupted %" PRIu64 ", held %" PRIu64
-           "; disk calls with an error %" PRIu64 ", that were the last %" PRIu64 ", without room %" PRIu64
-           "; leaders %" PRIu64 "\n",
-           packets.delivered + packets.lost, packets.lost, packets.twice, packets.corrupted, packets.held,
-           errors, kills, refused, r->leaders);
-}
-
-static void print_result(struct run *r)
-{
-    struct buf faults;
-
-    buf_init(&faults, 4096);
-    nemesis_put_counts(&r->nemesis, &faults);
-    printf("seconds %" PRIu64 ", operations %zu, acknowledged %" PRIu64 ", unknown %" PRIu64
-           ", faults by kind %.*s, violations %u\n",
-           elapsed_ms(r) / 1000, r->record.history.count, r->record.done, r->record.unknown, (int)faults.len,
-           (const char *)faults.data, r->record.violations);
-    buf_close(&faults);
-}
-
-static bool all_run(struct run *r)
-{
-    int status;
-
-    for (unsigned i = 0; i < r->machines.count; i++) {
-        if (machines_has_ended(&r->machines, i, &status)) {
-            process_show(&r->machines.machine[i].process);
-            return false;
-        }
-    }
-    return true;
-}
-
-/* Asks node I until it says that it is done. */
-static bool ask_until_done(struct run *r, unsigned i, const char *target, const char *body)
-{
-    const struct http_ask ask = {.method = "POST", .target = target, .body = body, .len = strlen(body)};
-    struct deadline deadline = deadline_in(READY_MS);
-    struct http_client client;
-    enum bank_answer answer = BANK_NOTHING;
-
-    http_client_init(&client, &r->machines.machine[i].http);
-    do {
-        struct deadline patience = deadline_in(SETUP_MS);
-        struct http_reply reply;
-        char text[256];
-        if (http_client_ask(&client, &ask, &patience, &reply) == HTTP_ANSWERED) {
-            answer = reply.status == 200 ? bank_read(reply.body, reply.len, NULL, text, sizeof text)
-                                         : BANK_NOTHING;
-            http_reply_close(&reply);
-        }
-    } while (answer != BANK_DONE && all_run(r) && deadline_wait(&deadline));
-    http_client_close(&client);
-    return answer == BANK_DONE;
-}
-
-/* All nodes have the tables of the bank before anybody reads them, at whatever level. */
-static bool set_up(struct run *r)
-{
-    bool done = ask_until_done(r, 0, "/db/execute?transaction", bank_setup());
-
-    for (unsigned i = 0; i < r->machines.count && done; i++) {
-        done = ask_until_done(r, i, "/db/query?level=none", "[\"" BANK_ACCOUNTS_SQL "\"]");
-    }
-    return done;
-}
-
-static void break_things(struct run *r)
-{
-    uint64_t next_progress_ms = PROGRESS_MS;
-
-    r->clients = clients_start(&r->machines, &r->record, r->settings.clients, r->settings.seed);
-    while (elapsed_ms(r) < r->settings.seconds * 1000 && !asked_to_end) {
-        nemesis_step(&r->nemesis);
-        if (elapsed_ms(r) >= next_progress_ms) {
-            print_progress(r);
-            next_progress_ms += PROGRESS_MS;
-        }
-        poll(NULL, 0, STEP_MS);
-    }
-    nemesis_end(&r->nemesis);
-    print_progress(r);
-    clients_stop(r->clients);
-}
-
-static void keep_files(struct run *r)
-{
-    char path[MACHINES_PATH_MAX + 16];
-
-    snprintf(path, sizeof path, "%s/history.jsonl", r->machines.dir);
-    record_write(&r->record, path);
-    printf("logs, data and history are kept in %s\n", r->machines.dir);
-}
-
-static void run(struct run *r)
-{
-    for (unsigned i = 0; i < r->machines.count; i++) {
-        machines_start(&r->machines, i);
-    }
-    r->watch = watch_start(&r->machines, &r->record);
-    r->nemesis.world.watch = r->watch;
-    r->started_ms = deadline_now_ms();
-    if (set_up(r)) {
-        break_things(r);
-        r->leaders = watch_view(r->watch).leaders;
-        watch_stop(r->watch);
-        verdict(&r->machines, &r->record);
-    } else {
-        record_violation(&r->record, "the cluster does not start");
-        watch_stop(r->watch);
-    }
-    if (r->record.violations > 0) {
-        keep_files(r);
-    } else {
-        machines_remove_files(&r->machines);
-    }
-    print_injected(r);
-    print_result(r);
-}
-
-static int open_and_run(const struct settings *settings)
-{
-    static struct run r; /* large */
-    struct machines_config config = {
-        .count = settings->nodes,
-        .seed = settings->seed,
-        .quorated = settings->quorated,
-        .shim = FAULT_SHIM,
-        .plant = settings->plant,
-    };
+    struct workload *w = config->ctx;
+    struct chaos_kinds rootless = {}, all;
     struct error e;
-    int rv;
 
-    r.settings = *settings;
-    record_init(&r.record);
-    rv = nemesis_init(&r.nemesis, &r.machines, NULL, &r.record, settings->seed, settings->only, &e);
+    node_faults_add(&rootless);
+    all = rootless;
+    chaos_kinds_add(&all, network_faults);
+    if (chaos_kinds_select(&all, only, config->plan.nodes, &all, &e) != 0) {
+        fprintf(stderr, "quorate-chaos: %s\n", e.text);
+        return EXIT_ERROR;
+    }
+    bool is_complete = chaos_kinds_select(&rootless, only, config->plan.nodes, ret_kinds, &e) == 0;
+    if (only != NULL && is_complete) {
+        return 0;
+    }
+    if (network_new(&config->plan, w->seed, &w->network, &e) == 0) {
+        *ret_kinds = all;
+        return 0;
+    }
+    printf("SKIPPED: the faults");
+    for (const struct chaos_kind *kind = network_faults; kind->name != NULL; kind++) {
+        printf("%s %s", kind > network_faults ? "," : "", kind->name);
+    }
+    printf(" are left out, because they need root (%s)\n", e.text);
+    return is_complete ? 0 : EXIT_SKIPPED;
+}
+
+static void report_violation(const struct chaos_result *result, const struct record *record)
+{
+    char path[PATH_MAX + 16];
+    struct buf timeline;
+
+    snprintf(path, sizeof path, "%s/history.jsonl", result->dir);
+    record_write(record, path);
+    snprintf(path, sizeof path, "%s/timeline", result->dir);
+    buf_init(&timeline, CHAOS_TEXT_MAX);
+    if (text_file_read(path, "", TEXT_FILE_ANY, &timeline, NULL) == 0) {
+        fwrite(timeline.data, 1, timeline.len, stdout);
+    }
+    buf_close(&timeline);
+    printf("VIOLATION after %s: %s\nlogs, data and history are kept in %s\n", result->counts, result->failure,
+           result->dir);
+}
+
+static int run(const struct chaos_config *config, const struct chaos_kinds *kinds, uint64_t seconds)
+{
+    const struct workload *w = config->ctx;
+    struct chaos_schedule schedule;
+    struct chaos_result result;
+    struct error e;
+    char name[64];
+
+    printf("seed %" PRIu64 "\n", w->seed);
+    snprintf(name, sizeof name, "quorate-chaos-%d", (int)getpid());
+    chaos_schedule_draw(kinds, config->plan.nodes, w->seed, seconds * 1000, &schedule);
+    int rv = chaos_run(config, &schedule, getenv("TMPDIR") ?: "/tmp", name, &result, &e);
+    chaos_schedule_close(&schedule);
     if (rv != 0) {
         fprintf(stderr, "quorate-chaos: %s\n", e.text);
-        return EXIT_USAGE;
+        return EXIT_ERROR;
     }
-    r.nemesis.story = settings->story;
-    rv = machines_open(&r.machines, &config, &e);
-    if (rv != 0) {
-        printf("SKIPPED: %s\n", e.text);
-        return EXIT_SKIPPED;
+    if (result.cause != NULL) {
+        report_violation(&result, &w->record);
+        return EXIT_VIOLATION;
     }
-    printf("seed %" PRIu64 ", %u nodes, files in %s\n", settings->seed, settings->nodes, r.machines.dir);
-    fflush(stdout);
-    run(&r);
-    rv = r.record.violations > 0 ? EXIT_VIOLATION : 0;
-    machines_close(&r.machines);
-    record_close(&r.record);
-    return rv;
+    printf("passed: %s\n", result.counts);
+    return 0;
 }
 
 static int usage(void)
@@ -240,54 +106,51 @@ static int usage(void)
     fprintf(
         stderr,
         "usage: quorate-chaos [--seed S] [--seconds T] [--nodes 3|5] [--clients N] [--only KIND,KIND...]\n"
-        "                     [--plant NAME] [--quorated PATH] [--story]\n");
-    return EXIT_USAGE;
-}
-
-static uint64_t fresh_seed(void)
-{
-    return (record_now_us() * 1000003 + (uint64_t)getpid()) % 1000000000;
+        "                     [--plant NAME] [--quorated PATH]\n");
+    return EXIT_ERROR;
 }
 
 int main(int argc, char **argv)
 {
     static const struct option options[] = {
-        {"seed", required_argument, NULL, 's'},
-        {"seconds", required_argument, NULL, 't'},
-        {"nodes", required_argument, NULL, 'n'},
-        {"clients", required_argument, NULL, 'c'},
-        {"only", required_argument, NULL, 'o'},
-        {"plant", required_argument, NULL, 'p'},
-        {"quorated", required_argument, NULL, 'q'},
-        {"story", no_argument, NULL, 'y'},
-        {NULL, 0, NULL, 0},
+        {"seed", required_argument, NULL, 's'},     {"seconds", required_argument, NULL, 't'},
+        {"nodes", required_argument, NULL, 'n'},    {"clients", required_argument, NULL, 'c'},
+        {"only", required_argument, NULL, 'o'},     {"plant", required_argument, NULL, 'p'},
+        {"quorated", required_argument, NULL, 'q'}, {},
     };
-    struct settings settings = {.seed = fresh_seed(),
-                                .seconds = 60,
-                                .nodes = 3,
-                                .clients = 16,
-                                .quorated = QUORATED,
-                                .plant = getenv("QUORATE_PLANT")};
-    int option;
+    struct workload w = {.seed = arc4random_uniform(1000000000), .client_count = CLIENTS_MAX};
+    struct chaos_config config = {.plan = {.nodes = 3, .quorated = QUORATED},
+                                  .workload = &workload_functions,
+                                  .ready_ms = READY_MS,
+                                  .reporter = &(struct reporter){print_note, ignore_step},
+                                  .ctx = &w};
+    struct chaos_kinds kinds;
+    const char *only = NULL;
+    uint64_t seconds = 60;
 
-    while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
+    for (int option; (option = getopt_long(argc, argv, "", options, NULL)) != -1;) {
         switch (option) {
-        case 's': settings.seed = strtoull(optarg, NULL, 10); break;
-        case 't': settings.seconds = strtoull(optarg, NULL, 10); break;
-        case 'n': settings.nodes = (unsigned)strtoul(optarg, NULL, 10); break;
-        case 'c': settings.clients = (unsigned)strtoul(optarg, NULL, 10); break;
-        case 'o': settings.only = optarg; break;
-        case 'p': settings.plant = optarg; break;
-        case 'q': settings.quorated = optarg; break;
-        case 'y': settings.story = true; break;
+        case 's': w.seed = strtoull(optarg, NULL, 10); break;
+        case 't': seconds = strtoull(optarg, NULL, 10); break;
+        case 'n': config.plan.nodes = (unsigned)strtoul(optarg, NULL, 10); break;
+        case 'c': w.client_count = (unsigned)strtoul(optarg, NULL, 10); break;
+        case 'o': only = optarg; break;
+        case 'p': setenv("QUORATE_MUTANT", optarg, 1); break;
+        case 'q': config.plan.quorated = optarg; break;
         default: return usage();
         }
     }
-    if (optind < argc || (settings.nodes != 3 && settings.nodes != 5) || settings.clients == 0 ||
-        settings.clients > CLIENTS_MAX) {
+    if (optind < argc || (config.plan.nodes != 3 && config.plan.nodes != NETWORK_NODES_MAX) ||
+        w.client_count == 0 || w.client_count > CLIENTS_MAX || seconds > CHAOS_SECONDS_MAX) {
         return usage();
     }
-    signal(SIGINT, on_signal);
-    signal(SIGTERM, on_signal);
-    return open_and_run(&settings);
+    setlinebuf(stdout);
+    record_init(&w.record);
+    config.plan.flags = node_flags(w.seed);
+    int status = prepare(&config, only, &kinds);
+    status = status != 0 ? status : run(&config, &kinds, seconds);
+    json_decref(config.plan.flags);
+    record_close(&w.record);
+    network_free(w.network);
+    return status;
 }

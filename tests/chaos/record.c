@@ -1,12 +1,10 @@
 #include "tests/chaos/record.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
-enum { SAID_MAX = 20 };
+#include "env/clock.h"
 
 void record_init(struct record *r)
 {
@@ -20,13 +18,6 @@ void record_close(struct record *r)
     pthread_mutex_destroy(&r->lock);
 }
 
-uint64_t record_now_us(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
-
 size_t record_begin(struct record *r, const struct op *op)
 {
     struct op begun = *op;
@@ -35,7 +26,7 @@ size_t record_begin(struct record *r, const struct op *op)
     pthread_mutex_lock(&r->lock);
     begun.value = r->history.count + 1;
     begun.outcome = OP_UNKNOWN;
-    begun.start_us = record_now_us();
+    begun.start_us = clock_us();
     begun.end_us = UINT64_MAX;
     number = history_begin(&r->history, &begun);
     r->unknown++;
@@ -45,7 +36,7 @@ size_t record_begin(struct record *r, const struct op *op)
 
 void record_end(struct record *r, size_t number, const struct op *op)
 {
-    uint64_t end_us = record_now_us();
+    uint64_t end_us = clock_us();
     struct op *kept;
 
     pthread_mutex_lock(&r->lock);
@@ -59,24 +50,7 @@ void record_end(struct record *r, size_t number, const struct op *op)
     kept->items = op->items;
     memcpy(kept->accounts, op->accounts, sizeof kept->accounts);
     r->unknown -= op->outcome != OP_UNKNOWN;
-    r->refused += op->outcome == OP_NOTHING;
     r->done += op->outcome == OP_DONE || op->outcome == OP_CONFLICT;
-    pthread_mutex_unlock(&r->lock);
-}
-
-void record_violation(struct record *r, const char *format, ...)
-{
-    va_list args;
-
-    pthread_mutex_lock(&r->lock);
-    if (r->violations++ < SAID_MAX) {
-        printf("VIOLATION ");
-        va_start(args, format);
-        vprintf(format, args);
-        va_end(args);
-        printf("%s\n", r->violations == SAID_MAX ? " (more are counted, not said)" : "");
-        fflush(stdout);
-    }
     pthread_mutex_unlock(&r->lock);
 }
 

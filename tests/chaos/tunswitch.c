@@ -8,22 +8,22 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "env/clock.h"
 #include "tests/chaos/packets.h"
 
 enum {
     BURST = 64,          /* packets of one device before the next has its turn */
-    QUEUE_US = 2000000,  /* what a slow wire keeps; the rest is lost, as in a router */
-    WAITING_MAX = 20000, /* packets of all wires */
+    QUEUE_US = 2000000,  /* what a slow cable keeps; the rest is lost, as in a router */
+    WAITING_MAX = 20000, /* packets of all cables */
     LOOK_US = 50000,     /* when nothing is due */
 };
 
 /* One direction. */
 struct direction {
     uint64_t packets;
-    uint64_t free_at_us; /* of a slow wire: when what it has is through */
+    uint64_t free_at_us; /* of a slow cable: when what it has is through */
 };
 
 struct tunswitch {
@@ -33,21 +33,12 @@ struct tunswitch {
     pthread_t thread;
     int wake;
     struct packets waiting;
-    struct packet *held[WAITING_MAX];
-    size_t held_count;
     struct direction directions[TUNSWITCH_PORTS][TUNSWITCH_PORTS];
     pthread_mutex_t lock; /* guards all below */
-    struct wires wires;
+    struct cables cables;
     struct tunswitch_counts counts;
     bool over;
 };
-
-static uint64_t now_us(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
 
 /* The port of an address; the count of ports if it is nobody's. */
 static unsigned find_port(const struct tunswitch *s, uint32_t address)
@@ -70,9 +61,9 @@ static void put(struct tunswitch *s, const struct packet *packet, uint64_t due_u
     packets_put(&s->waiting, copy);
 }
 
-/* When a packet that is on the wire now is at its other end, without its delay; UINT64_MAX: the queue is
+/* When a packet that is on the cable now is at its other end, without its delay; UINT64_MAX: the queue is
  * full. */
-static uint64_t through_us(struct direction *d, const struct wire *w, size_t len, uint64_t now)
+static uint64_t through_us(struct direction *d, const struct cable *w, size_t len, uint64_t now)
 {
     if (w->bytes_per_s == 0) {
         d->free_at_us = now;
@@ -89,8 +80,8 @@ static uint64_t through_us(struct direction *d, const struct wire *w, size_t len
 static void accept_packet(struct tunswitch *s, struct packet *packet, uint64_t now)
 {
     struct direction *d = &s->directions[packet->from][packet->to];
-    const struct wire *w = &s->wires.from_to[packet->from][packet->to];
-    struct fate fate = wire_fate(w, s->seed, packet->from, packet->to, d->packets++);
+    const struct cable *w = &s->cables.from_to[packet->from][packet->to];
+    struct fate fate = cable_fate(w, s->seed, packet->from, packet->to, d->packets++);
     uint64_t through = fate.lost ? UINT64_MAX : through_us(d, w, packet->len, now);
 
     if (through == UINT64_MAX || s->waiting.count >= WAITING_MAX) {
@@ -99,7 +90,7 @@ static void accept_packet(struct tunswitch *s, struct packet *packet, uint64_t n
     }
     if (fate.corrupt) {
         s->counts.corrupted++;
-        wire_corrupt(packet->bytes, packet->len, fate.where);
+        cable_corrupt(packet->bytes, packet->len, fate.where);
     }
     put(s, packet, through + fate.delay_us[0]);
     if (fate.twice) {
@@ -131,39 +122,14 @@ static void read_port(struct tunswitch *s, unsigned port, uint64_t now)
     free(packet);
 }
 
-static const struct wire *wire_of(const struct tunswitch *s, const struct packet *packet)
-{
-    return &s->wires.from_to[packet->from][packet->to];
-}
-
-/* What is let go comes before what is due now: it is older. */
-static void release(struct tunswitch *s)
-{
-    size_t kept = 0;
-
-    for (size_t i = 0; i < s->held_count; i++) {
-        if (wire_of(s, s->held[i])->held) {
-            s->held[kept++] = s->held[i];
-        } else {
-            packets_put(&s->waiting, s->held[i]);
-        }
-    }
-    s->held_count = kept;
-}
-
 static void deliver(struct tunswitch *s, uint64_t now)
 {
     struct packet *packet;
 
     while ((packet = packets_take(&s->waiting, now)) != NULL) {
-        const struct wire *w = wire_of(s, packet);
-        if (w->held && !w->cut && s->held_count < WAITING_MAX) {
-            s->counts.held++;
-            s->held[s->held_count++] = packet;
-            continue;
-        }
         /* A device that takes no more loses packets, as any does. */
-        if (w->cut || w->held || write(s->ports[packet->to].tun, packet->bytes, packet->len) < 0) {
+        if (s->cables.from_to[packet->from][packet->to].cut ||
+            write(s->ports[packet->to].tun, packet->bytes, packet->len) < 0) {
             s->counts.lost++;
         } else {
             s->counts.delivered++;
@@ -174,7 +140,7 @@ static void deliver(struct tunswitch *s, uint64_t now)
 
 static void wait_for_packets(struct tunswitch *s, struct pollfd *fds)
 {
-    uint64_t now = now_us(), next = packets_next_us(&s->waiting);
+    uint64_t now = clock_us(), next = packets_next_us(&s->waiting);
     uint64_t wait = next <= now ? 0 : next - now < LOOK_US ? next - now : LOOK_US;
     struct timespec timeout = {.tv_nsec = (long)wait * 1000};
     uint64_t woken;
@@ -200,11 +166,10 @@ static void *run(void *arg)
         pthread_mutex_lock(&s->lock);
         for (unsigned i = 0; i < s->count; i++) {
             if (fds[i].revents & POLLIN) {
-                read_port(s, i, now_us());
+                read_port(s, i, clock_us());
             }
         }
-        release(s);
-        deliver(s, now_us());
+        deliver(s, clock_us());
         over = s->over;
         pthread_mutex_unlock(&s->lock);
     }
@@ -249,16 +214,13 @@ void tunswitch_free(struct tunswitch *s)
     close(s->wake);
     pthread_mutex_destroy(&s->lock);
     packets_close(&s->waiting);
-    for (size_t i = 0; i < s->held_count; i++) {
-        free(s->held[i]);
-    }
     free(s);
 }
 
-void tunswitch_set(struct tunswitch *s, const struct wires *wires)
+void tunswitch_set(struct tunswitch *s, const struct cables *cables)
 {
     pthread_mutex_lock(&s->lock);
-    s->wires = *wires;
+    s->cables = *cables;
     pthread_mutex_unlock(&s->lock);
     wake(s);
 }

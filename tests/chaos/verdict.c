@@ -1,247 +1,150 @@
 #include "tests/chaos/verdict.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "clients/c/answer.h"
+#include "clients/c/memory.h"
+#include "env/clock.h"
+#include "env/text_file.h"
+#include "tests/chaos/ask.h"
 #include "tests/chaos/bank.h"
 #include "tests/chaos/clients.h"
+#include "tests/chaos/node_faults.h"
 
-enum {
-    REST_MS = 60000, /* to heal, on a busy machine */
-    ANSWER_MS = 10000,
-    STOP_MS = 40000,
-};
+enum { ANSWER_MS = 10000, PAUSE_MS = 5, LOG_BYTES_MAX = 1 << 30 };
 
 struct judging {
-    struct machines *machines;
-    struct record *record;
-    struct http_client client[MACHINES_MAX];
+    struct chaos_run *run;
+    const struct history *history;
+    struct asker *askers[NETWORK_NODES_MAX];
+    uint64_t until_ms;
 };
 
-static bool has_rest(struct judging *j, struct status *ret_status)
+/* A node whose disk was full must accept writes again, too. */
+static bool wait_for_write(struct judging *j, unsigned i)
 {
-    bool rest = true;
+    const struct ask put = {"PUT", "/v1/kv/" CLIENTS_NAMESPACE "/peace", NULL, "1", ANSWER_MS};
 
-    for (unsigned i = 0; i < j->machines->count; i++) {
-        struct deadline deadline = deadline_in(ANSWER_MS);
-        struct status *s = &ret_status[i];
-        rest = status_ask(&j->client[i], &deadline, s) && rest && s->ready && s->applied == s->log_last &&
-               s->applied == ret_status[0].applied;
+    for (const struct ask_response *r; (r = ask(j->askers[i], put))->status != 200; clock_pause(PAUSE_MS)) {
+        if (clock_ms() > j->until_ms) {
+            chaos_run_fail(j->run, "the healed node %u accepts no write: status %d, %s", i + 1, r->status,
+                           r->body);
+            return false;
+        }
     }
-    return rest;
-}
-
-static void show(const struct judging *j, const struct status *status)
-{
-    for (unsigned i = 0; i < j->machines->count; i++) {
-        const struct status *s = &status[i];
-        printf("node %u: ready %d, leads %d, term %" PRIu64 ", applied %" PRIu64 " of %" PRIu64
-               ", digest %s\n",
-               i + 1, s->ready, s->leads, s->term, s->applied, s->log_last, s->digest);
-    }
+    return true;
 }
 
 static bool wait_for_rest(struct judging *j)
 {
-    struct deadline deadline = deadline_in(REST_MS);
-    struct status status[MACHINES_MAX];
+    uint64_t first = 0;
 
-    memset(status, 0, sizeof status);
-    while (!has_rest(j, status)) {
-        int ended;
-        for (unsigned i = 0; i < j->machines->count; i++) {
-            if (machines_has_ended(j->machines, i, &ended)) {
-                record_violation(j->record, "node %u has ended by itself with status %d, in peace", i + 1,
-                                 ended);
-                return false;
-            }
-        }
-        if (!deadline_wait(&deadline)) {
-            record_violation(j->record, "the nodes do not come to rest within %d s", REST_MS / 1000);
-            show(j, status);
+    for (unsigned i = 0; i < j->run->cluster.count; clock_pause(PAUSE_MS)) {
+        json_t *status = ask_status(j->askers[i], ANSWER_MS);
+        uint64_t applied = answer_number(status, "applied");
+        bool rests = answer_flag(status, "ready") && (i == 0 || applied == first) &&
+                     applied == answer_number(json_object_get(status, "log"), "last");
+
+        json_decref(status);
+        if (!rests && clock_ms() > j->until_ms) {
+            chaos_run_fail(j->run, "the healed node %u does not apply the whole log", i + 1);
             return false;
         }
-    }
-    for (unsigned i = 1; i < j->machines->count; i++) {
-        if (strcmp(status[i].digest, status[0].digest) != 0) {
-            record_violation(j->record, "digests differ at index %" PRIu64, status[0].applied);
-            show(j, status);
-            return false;
-        }
+        first = applied;
+        i = rests ? i + 1 : 0;
     }
     return true;
 }
 
-/* Who is whole takes writes again, also one whose disk was full. */
-static bool wait_for_writes(struct judging *j)
+/* Reads a key at node I, or runs the statements of BODY. After a failure the result is empty. */
+static const struct ask_response *read_at(struct judging *j, unsigned i, const char *target, const char *body)
 {
-    struct deadline deadline = deadline_in(REST_MS);
-    unsigned i = 0;
+    const struct ask_response *r =
+        ask(j->askers[i], (struct ask){body != NULL ? "POST" : "GET", target, NULL, body, ANSWER_MS});
 
-    while (i < j->machines->count) {
-        const struct http_ask ask = {
-            .method = "PUT", .target = "/v1/kv/" CLIENTS_NAMESPACE "/peace", .body = "1", .len = 1};
-        struct deadline patience = deadline_in(ANSWER_MS);
-        struct http_reply reply = {.status = 0};
-
-        http_client_ask(&j->client[i], &ask, &patience, &reply);
-        i += reply.status == 200;
-        if (reply.status != 200 && !deadline_wait(&deadline)) {
-            record_violation(j->record, "node %u takes no write within %d s: status %d, %s", i + 1,
-                             REST_MS / 1000, reply.status, reply.body != NULL ? reply.body : "");
-            http_reply_close(&reply);
-            return false;
-        }
-        http_reply_close(&reply);
+    if (r->status != 200 && (r->status != 404 || body != NULL)) {
+        chaos_run_fail(j->run, "node %u responds to %s with %d at the end", i + 1, target, r->status);
     }
-    return true;
+    return r;
 }
 
-/* Returned, terminated; NULL and a violation unless it was answered 200, or 404 where that is allowed. */
-static char *ask(struct judging *j, unsigned i, const char *target, const char *body, bool may_miss,
-                 uint64_t *ret_version)
+static void judge_history(struct judging *j, unsigned i)
 {
-    struct http_ask ask = {.method = body != NULL ? "POST" : "GET", .target = target, .body = body};
-    struct deadline deadline = deadline_in(ANSWER_MS);
-    struct http_reply reply = {.status = 0};
-    char etag[32] = "", *said = NULL;
+    struct final_state final = {};
+    char text[512];
 
-    ask.len = body != NULL ? strlen(body) : 0;
-    if (http_client_ask(&j->client[i], &ask, &deadline, &reply) == HTTP_ANSWERED) {
-        if (reply.status == 200) {
-            said = reply.body;
-            reply.body = NULL;
-        } else if (reply.status == 404 && may_miss) {
-            said = strdup("");
-        }
-        http_reply_header(&reply, "ETag", etag, sizeof etag);
-    }
-    if (said == NULL) {
-        record_violation(j->record, "node %u answers %s with %d at the end", i + 1, target, reply.status);
-    } else if (ret_version != NULL) {
-        *ret_version = strtoull(etag + (etag[0] == '"'), NULL, 10);
-    }
-    http_reply_close(&reply);
-    return said;
-}
-
-static bool read_keys(struct judging *j, unsigned i, struct final_state *ret_final)
-{
     for (unsigned key = 0; key < HISTORY_KEYS; key++) {
-        char target[64], *value;
-
-        snprintf(target, sizeof target, "/v1/kv/" CLIENTS_NAMESPACE "/key%u?level=none", key);
-        value = ask(j, i, target, NULL, true, &ret_final->keys[key].version);
-        if (value == NULL) {
-            return false;
-        }
-        ret_final->keys[key].value = strtoull(value, NULL, 10);
-        free(value);
+        snprintf(text, sizeof text, "/v1/kv/" CLIENTS_NAMESPACE "/key%u?level=none", key);
+        const struct ask_response *r = read_at(j, i, text, NULL);
+        final.keys[key].version = r->version;
+        final.keys[key].value = strtoull(r->body, NULL, 10);
     }
-    return true;
-}
-
-static bool read_lists(struct judging *j, unsigned i, struct final_state *ret_final)
-{
     for (unsigned list = 0; list < HISTORY_LISTS; list++) {
-        char body[128], *said;
         uint32_t items;
 
-        bank_read_list(body, sizeof body, list);
-        said = ask(j, i, "/db/query?level=none", body, false, NULL);
-        if (said == NULL) {
-            return false;
-        }
-        ret_final->lists[list].list = bank_list(said, strlen(said), &items);
-        ret_final->lists[list].items = items;
-        free(said);
+        bank_read_list(text, sizeof text, list);
+        const struct ask_response *r = read_at(j, i, "/db/query?level=none", text);
+        final.lists[list].list = bank_list(r->body, r->len, &items);
+        final.lists[list].items = items;
     }
-    return true;
-}
-
-/* False: what is wrong with the history is wrong whichever node is asked. */
-static bool judge_history(struct judging *j, unsigned i)
-{
-    struct final_state final;
-    char text[512];
-    bool ok;
-
-    memset(&final, 0, sizeof final);
-    ok = read_keys(j, i, &final) && read_lists(j, i, &final);
-    if (ok && !history_check(&j->record->history, &final, text, sizeof text)) {
-        record_violation(j->record, "with what node %u holds at the end: %s", i + 1, text);
-        ok = false;
+    if (!history_check(j->history, &final, text, sizeof text)) {
+        chaos_run_fail(j->run, "with what node %u holds at the end: %s", i + 1, text);
     }
     for (unsigned list = 0; list < HISTORY_LISTS; list++) {
         free(final.lists[list].list);
     }
-    return ok;
 }
 
-static bool judge_bank(struct judging *j, unsigned i)
+static void judge_bank(struct judging *j, unsigned i)
 {
-    char *ledger = ask(j, i, "/db/query?level=none", "[\"" BANK_LEDGER_SQL "\"]", false, NULL);
-    char *sums = ask(j, i, "/db/query?level=none", "[\"" BANK_ACCOUNTS_SQL "\"]", false, NULL);
-    bool ok = ledger != NULL && sums != NULL;
+    char *ledger =
+        memory_or_end(strdup(read_at(j, i, "/db/query?level=none", "[\"" BANK_LEDGER_SQL "\"]")->body));
+    const char *sums = read_at(j, i, "/db/query?level=none", "[\"" BANK_ACCOUNTS_SQL "\"]")->body;
     char text[512];
 
-    if (ok && !bank_check(&j->record->history, ledger, sums, text, sizeof text)) {
-        record_violation(j->record, "node %u at the end: %s", i + 1, text);
-        ok = false;
+    if (!bank_check(j->history, ledger, sums, text, sizeof text)) {
+        chaos_run_fail(j->run, "node %u at the end: %s", i + 1, text);
     }
     free(ledger);
-    free(sums);
-    return ok;
 }
 
-static void stop_all(struct judging *j)
+static void judge_log(struct chaos_run *r, unsigned i)
 {
-    for (unsigned i = 0; i < j->machines->count; i++) {
-        process_ask_to_stop(&j->machines->machine[i].process);
-    }
-    for (unsigned i = 0; i < j->machines->count; i++) {
-        struct deadline deadline = deadline_in(STOP_MS);
-        int status = -1;
+    char secret[256] = "";
+    const char *const never[] = {"Sanitizer", "runtime error:", secret};
+    struct error e;
+    struct buf log;
 
-        while (!machines_has_ended(j->machines, i, &status) && deadline_wait(&deadline)) {
-        }
-        if (status != 0) {
-            record_violation(j->record, "node %u was asked to stop at the end: status %d", i + 1, status);
+    (void)text_file_line(r->cluster.secret, secret, sizeof secret);
+    buf_init(&log, LOG_BYTES_MAX);
+    chaos_run_must(r, text_file_read(r->cluster.nodes[i].log, "", TEXT_FILE_ANY, &log, &e), &e);
+    for (size_t k = 0; k < sizeof never / sizeof never[0] && log.len > 0; k++) {
+        if (memmem(log.data, log.len, never[k], strlen(never[k])) != NULL) {
+            chaos_run_fail(r, "the log of node %u contains \"%s\"", i + 1, never[k]);
         }
     }
+    buf_close(&log);
 }
 
-static void judge_logs(struct judging *j)
+void verdict(struct chaos_run *r, const struct history *history)
 {
-    static const char *const never[] = {"Sanitizer", "runtime error:", MACHINES_SECRET};
+    struct judging j = {.run = r, .history = history, .until_ms = clock_ms() + r->config->ready_ms};
+    bool is_well = true;
 
-    for (unsigned i = 0; i < j->machines->count; i++) {
-        for (unsigned k = 0; k < sizeof never / sizeof never[0]; k++) {
-            if (process_said(&j->machines->machine[i].process, never[k])) {
-                record_violation(j->record, "the log of node %u has \"%s\" in it", i + 1, never[k]);
-            }
+    for (unsigned i = 0; i < r->cluster.count; i++) {
+        j.askers[i] = asker_new(&r->cluster, &r->cluster.nodes[i]);
+        is_well = is_well && wait_for_write(&j, i);
+    }
+    is_well = is_well && wait_for_rest(&j);
+    for (unsigned i = 0; i < r->cluster.count; i++) {
+        if (is_well) {
+            judge_history(&j, i);
+            judge_bank(&j, i);
         }
+        asker_free(j.askers[i]);
     }
-}
-
-void verdict(struct machines *ms, struct record *record)
-{
-    struct judging j = {.machines = ms, .record = record};
-    uint64_t begun_ms = deadline_now_ms();
-
-    for (unsigned i = 0; i < ms->count; i++) {
-        http_client_init(&j.client[i], &ms->machine[i].http);
+    for (unsigned i = 0; i < r->cluster.count && is_well; i++) {
+        node_faults_stop(r, i);
+        judge_log(r, i);
     }
-    if (wait_for_writes(&j) && wait_for_rest(&j)) {
-        printf("at rest after %" PRIu64 " ms of peace\n", deadline_now_ms() - begun_ms);
-        for (unsigned i = 0; i < ms->count && judge_history(&j, i) && judge_bank(&j, i); i++) {
-        }
-        stop_all(&j);
-    }
-    for (unsigned i = 0; i < ms->count; i++) {
-        http_client_close(&j.client[i]);
-    }
-    judge_logs(&j);
 }

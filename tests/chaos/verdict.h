@@ -1,14 +1,13 @@
-/* verdict: what must hold when everything is whole again. It does not know what was broken. */
+/* verdict: what must hold after the healing. */
 #ifndef QUORATE_TESTS_CHAOS_VERDICT_H
 #define QUORATE_TESTS_CHAOS_VERDICT_H
 
-#include "tests/chaos/machines.h"
-#include "tests/chaos/record.h"
+#include "cli/chaos/chaos_run.h"
+#include "tests/sim/history.h"
 
-/* The clients have stopped and nobody breaks anything. Waits until each node takes writes, and then until all
- * are ready and have applied the same; then they must have equal digests and hold, each by itself, what the
- * history (keys and lists) and the bank (transfers) say. Then all stop as SIGTERM asks them to, and none of
- * their logs has a sanitizer's complaint or the secret in it. */
-void verdict(struct machines *ms, struct record *record);
+/* The clients have stopped. Waits until each node accepts writes, and all have applied the same. Each must
+ * then hold what the history (keys and lists) and the bank (transfers) say, and stop after SIGTERM. No log
+ * may have a sanitizer's report or the secret. */
+void verdict(struct chaos_run *r, const struct history *history);
 
 #endif

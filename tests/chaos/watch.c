@@ -1,126 +1,105 @@
 #include "tests/chaos/watch.h"
 
-#include <assert.h>
 #include <inttypes.h>
-#include <poll.h>
-#include <stdatomic.h>
-#include <stdio.h>
-#include <stdlib.h>
+#include <pthread.h>
 #include <string.h>
+
+#include "clients/c/answer.h"
+#include "clients/c/memory.h"
+#include "env/clock.h"
+#include "tests/chaos/ask.h"
 
 enum {
     PATIENCE_MS = 500,
     REST_MS = 60,
-    TERMS_MAX = 4096, /* more elections than any run has */
-    DIGESTS = 8192,   /* newest indexes that are remembered */
+    TERMS = 4096,   /* newest terms that are remembered */
+    DIGESTS = 8192, /* the same for indexes */
     DIGEST_TEXT = 64,
 };
 
 struct watcher {
     struct watch *watch;
-    unsigned place;
+    const struct local_node *node;
     pthread_t thread;
-    struct http_client client;
-    uint64_t term;
-};
-
-struct seen {
-    uint64_t index;
-    unsigned place;
-    char digest[DIGEST_TEXT];
+    uint64_t member, term;
 };
 
 struct watch {
-    const struct machines *machines;
-    struct record *record;
+    struct chaos_run *run;
     atomic_bool stop;
-    struct watcher watchers[MACHINES_MAX];
+    struct watcher watchers[LOCAL_FIRST_MAX];
     pthread_mutex_t lock; /* guards all below */
-    struct watch_view view;
-    unsigned leader_of[TERMS_MAX]; /* place plus 1; 0: none was seen */
-    struct seen seen[DIGESTS];
+    struct leader {
+        uint64_t term;
+        unsigned node;
+    } leaders[TERMS];
+    struct seen {
+        uint64_t index;
+        unsigned node;
+        char digest[DIGEST_TEXT];
+    } seen[DIGESTS];
 };
 
-static void look_at_leader(struct watch *w, unsigned place, const struct status *s)
-{
-    unsigned *leader = &w->leader_of[s->term % TERMS_MAX];
-
-    if (*leader != 0 && *leader != place + 1) {
-        record_violation(w->record, "term %" PRIu64 " has two leaders: node %u and node %u", s->term, *leader,
-                         place + 1);
-    }
-    w->view.leaders += *leader == 0;
-    *leader = place + 1;
-    if (s->term >= w->view.term) {
-        w->view.term = s->term;
-        w->view.has_leader = true;
-        w->view.leader = place;
-    }
-}
-
-static void look_at_digest(struct watch *w, unsigned place, const struct status *s)
-{
-    struct seen *seen = &w->seen[s->applied % DIGESTS];
-
-    if (seen->digest[0] != 0 && seen->index == s->applied && strcmp(seen->digest, s->digest) != 0) {
-        record_violation(w->record, "nodes %u and %u have different content at index %" PRIu64 ": %s and %s",
-                         seen->place + 1, place + 1, s->applied, seen->digest, s->digest);
-    }
-    seen->index = s->applied;
-    seen->place = place;
-    snprintf(seen->digest, sizeof seen->digest, "%s", s->digest);
-    w->view.applied = s->applied > w->view.applied ? s->applied : w->view.applied;
-}
-
-static void look(struct watcher *me, const struct status *s)
+static void look(struct watcher *me, const json_t *status)
 {
     struct watch *w = me->watch;
+    uint64_t member = answer_number(status, "id"), term = answer_number(status, "term"),
+             index = answer_number(status, "applied");
+    const char *digest = answer_text(status, "digest");
+    struct leader *leader = &w->leaders[term % TERMS];
+    struct seen *seen = &w->seen[index % DIGESTS];
+    unsigned node = me->node->id;
 
     pthread_mutex_lock(&w->lock);
-    if (s->leads) {
-        look_at_leader(w, me->place, s);
-    } else if (w->view.has_leader && w->view.leader == me->place) {
-        w->view.has_leader = false;
+    if (strcmp(answer_text(status, "state"), "leader") == 0) {
+        if (leader->term == term && leader->node != node) {
+            chaos_run_fail(w->run, "term %" PRIu64 " has two leaders: nodes %u and %u", term, leader->node,
+                           node);
+        }
+        *leader = (struct leader){term, node};
     }
-    look_at_digest(w, me->place, s);
-    if (s->term < me->term) {
-        record_violation(w->record, "node %u was in term %" PRIu64 " and is in term %" PRIu64, me->place + 1,
-                         me->term, s->term);
+    if (seen->digest[0] != 0 && seen->index == index && strcmp(seen->digest, digest) != 0) {
+        chaos_run_fail(w->run, "nodes %u and %u have different content at index %" PRIu64 ": %s and %s",
+                       seen->node, node, index, seen->digest, digest);
     }
-    me->term = s->term;
+    *seen = (struct seen){.index = index, .node = node};
+    answer_copy(status, "digest", seen->digest, sizeof seen->digest);
     pthread_mutex_unlock(&w->lock);
+    /* A wiped node starts in term 1, which has no leader, and then becomes a new member. */
+    if (member == me->member && term > 1 && term < me->term) {
+        chaos_run_fail(w->run, "node %u was in term %" PRIu64 " and is in term %" PRIu64, node, me->term,
+                       term);
+    }
+    me->member = member;
+    me->term = term;
 }
 
 static void *run(void *arg)
 {
     struct watcher *me = arg;
+    struct asker *asker = asker_new(&me->watch->run->cluster, me->node);
 
-    while (!atomic_load(&me->watch->stop)) {
-        struct deadline deadline = deadline_in(PATIENCE_MS);
-        struct status status;
-        if (status_ask(&me->client, &deadline, &status)) {
-            look(me, &status);
+    for (; !me->watch->stop; clock_pause(REST_MS)) {
+        json_t *status = ask_status(asker, PATIENCE_MS);
+
+        if (status != NULL) {
+            look(me, status);
         }
-        poll(NULL, 0, REST_MS);
+        json_decref(status);
     }
-    http_client_close(&me->client);
+    asker_free(asker);
     return NULL;
 }
 
-struct watch *watch_start(const struct machines *ms, struct record *record)
+struct watch *watch_start(struct chaos_run *r)
 {
-    struct watch *w = calloc(1, sizeof *w);
+    struct watch *w = memory_or_end(calloc(1, sizeof *w));
 
-    assert(w != NULL);
-    w->machines = ms;
-    w->record = record;
+    w->run = r;
     pthread_mutex_init(&w->lock, NULL);
-    for (unsigned i = 0; i < ms->count; i++) {
-        struct watcher *me = &w->watchers[i];
-        me->watch = w;
-        me->place = i;
-        http_client_init(&me->client, &ms->machine[i].http);
-        if (pthread_create(&me->thread, NULL, run, me) != 0) {
+    for (unsigned i = 0; i < r->cluster.count; i++) {
+        w->watchers[i] = (struct watcher){.watch = w, .node = &r->cluster.nodes[i]};
+        if (pthread_create(&w->watchers[i].thread, NULL, run, &w->watchers[i]) != 0) {
             abort();
         }
     }
@@ -129,20 +108,10 @@ struct watch *watch_start(const struct machines *ms, struct record *record)
 
 void watch_stop(struct watch *w)
 {
-    atomic_store(&w->stop, true);
-    for (unsigned i = 0; i < w->machines->count; i++) {
+    w->stop = true;
+    for (unsigned i = 0; i < w->run->cluster.count; i++) {
         pthread_join(w->watchers[i].thread, NULL);
     }
     pthread_mutex_destroy(&w->lock);
     free(w);
-}
-
-struct watch_view watch_view(struct watch *w)
-{
-    struct watch_view view;
-
-    pthread_mutex_lock(&w->lock);
-    view = w->view;
-    pthread_mutex_unlock(&w->lock);
-    return view;
 }

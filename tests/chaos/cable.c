@@ -1,4 +1,4 @@
-#include "tests/chaos/wire.h"
+#include "tests/chaos/cable.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -20,11 +20,10 @@ static unsigned smaller_rate(unsigned a, unsigned b)
     return a == 0 || (b != 0 && b < a) ? b : a;
 }
 
-struct wire wire_join(const struct wire *a, const struct wire *b)
+struct cable cable_join(const struct cable *a, const struct cable *b)
 {
-    return (struct wire){
+    return (struct cable){
         .cut = a->cut || b->cut,
-        .held = a->held || b->held,
         .delay_us = larger(a->delay_us, b->delay_us),
         .jitter_us = larger(a->jitter_us, b->jitter_us),
         .loss = larger(a->loss, b->loss),
@@ -39,7 +38,7 @@ static bool happens(struct rng *rng, unsigned of_a_million)
     return rng_between(rng, 0, MILLION - 1) < of_a_million;
 }
 
-struct fate wire_fate(const struct wire *w, uint64_t seed, unsigned from, unsigned to, uint64_t number)
+struct fate cable_fate(const struct cable *w, uint64_t seed, unsigned from, unsigned to, uint64_t number)
 {
     struct fate fate;
     struct rng rng;
@@ -76,7 +75,7 @@ static uint16_t checksum_of_tcp(const struct iphdr *ip, const uint8_t *tcp, size
     return (uint16_t)~sum;
 }
 
-void wire_corrupt(uint8_t *packet, size_t len, uint64_t where)
+void cable_corrupt(uint8_t *packet, size_t len, uint64_t where)
 {
     struct iphdr ip;
     struct tcphdr tcp;
