@@ -220,7 +220,8 @@ static int wait_node(struct local_cluster *c, const struct local_node *node, boo
     } else if (rv != 0 && c->exec != NULL) {
         show_log(c, node->log);
     }
-    return rv == 0 && c->test_faults ? local_cuts_learn_member(c, node, e) : rv;
+    TRY(rv);
+    return c->test_faults ? local_cuts_learn_member(c, node, e) : 0;
 }
 
 /* Starts NODE. If there are cuts, it returns only when NODE has them, so that its peers may start. */

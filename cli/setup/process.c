@@ -318,7 +318,9 @@ static pid_t read_pid(struct process_tree t)
 static int by_age(const void *a, const void *b)
 {
     const struct process *p = a, *q = b;
-    return p->started != q->started ? (p->started > q->started ? 1 : -1) : p->pid - q->pid;
+    int order = (p->started > q->started) - (p->started < q->started);
+
+    return order != 0 ? order : p->pid - q->pid;
 }
 
 /* Lists all processes of the machine, the oldest first. */
