@@ -22,7 +22,14 @@ static struct process_tree tree_of(const struct local_cluster *c, const struct l
 pid_t local_programs_pid(const struct local_cluster *c, const struct local_node *node,
                          enum local_program which)
 {
-    return which == LOCAL_NODE || c->beside != NULL ? process_tree_pid(tree_of(c, node, which)) : 0;
+    struct process_tree t = tree_of(c, node, which);
+
+    /* Finding that a tree is gone reads all of /proc, which would delay the first start. */
+    if (access(t.pid_file, F_OK) != 0 &&
+        access(which == LOCAL_NODE ? node->log : node->beside_log, F_OK) != 0) {
+        return 0;
+    }
+    return process_tree_pid(t);
 }
 
 /* ---- the options of a node ---- */
