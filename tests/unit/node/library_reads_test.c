@@ -148,7 +148,7 @@ CONNECTED_TEST(a_statement_that_stays_compiled_follows_its_table_and_its_connect
 CONNECTED_TEST(a_large_read_needs_no_file_and_has_one_state_while_its_loop_writes)
 {
     fill(c);
-    struct quorate_stmt *s = open_at_first_row(c, "SELECT id, x, zeroblob(10000) FROM t ORDER BY id");
+    struct quorate_stmt *s = open_at_first_row(c, "SELECT id, x, zeroblob(100000) FROM t ORDER BY id");
 
     exec_ok(c->db, "BEGIN; DELETE FROM t WHERE id > 500; COMMIT; ALTER TABLE t RENAME x TO y");
 
