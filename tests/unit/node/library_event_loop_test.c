@@ -8,7 +8,7 @@
 #include "tests/lib/nowhere.h"
 #include "tests/unit/node/embedded.h"
 
-enum { WAIT_MS = 60000, HOUR_MS = 3600000, ENDINGS = 8 };
+enum { PATIENCE_S = 60, WAIT_MS = 60000, HOUR_MS = 3600000, ENDINGS = 8 };
 
 #define MAIL "{\"queue\":\"mail\"}"
 
@@ -444,9 +444,10 @@ LOOP_TEST(a_cancelled_call_of_a_procedure_that_writes_has_an_unknown_outcome)
     embedded_execute(n, "CALL queue.put('mail', 1)");
     holds_next_write = true;
 
-    assert_int_equal(call(n, &cancellable, "queue.take", MAIL), QUORATE_UNKNOWN);
-
+    int rv = call(n, &cancellable, "queue.take", MAIL);
     holds_next_write = false;
+
+    assert_int_equal(rv, QUORATE_UNKNOWN);
 }
 
 /* ---- following changes ---- */
@@ -720,7 +721,9 @@ LOOP_TEST(freeing_a_queue_cancels_the_calls_that_only_wait)
     expect_ok(n, quorate_get_status(n->node, &status, &n->e));
     watch_again(&endings[2], status, NULL);
 
+    alarm(PATIENCE_S); /* quorate_queue_free() has no timeout */
     new_queue(n, 0, 0);
+    alarm(0);
 
     assert_int_equal(endings[2].callbacks, 1);
     expect_ending(n, 0, QUORATE_CANCELLED);
