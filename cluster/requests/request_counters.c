@@ -1,6 +1,6 @@
 #include "cluster/requests/request_counters.h"
 
-const struct metric request_counter_table[REQUESTS_COUNTERS] = {
+const struct metric request_counter_table[REQUEST_COUNTERS] = {
     [C_WRITES] = {METRIC_COUNTER, "quorate_requests_total", "kind=\"write\"", "Requests, by kind."},
     [C_READS_NONE] = {METRIC_COUNTER, "quorate_requests_total", "kind=\"read_none\"", ""},
     [C_READS_WEAK] = {METRIC_COUNTER, "quorate_requests_total", "kind=\"read_weak\"", ""},

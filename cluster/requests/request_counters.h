@@ -2,7 +2,7 @@
 #ifndef QUORATE_CLUSTER_REQUESTS_REQUEST_COUNTERS_H
 #define QUORATE_CLUSTER_REQUESTS_REQUEST_COUNTERS_H
 
-#include "cluster/requests/requests.h"
+#include "base/metrics.h"
 
 enum request_counter {
     C_WRITES,
@@ -18,8 +18,9 @@ enum request_counter {
     C_REPLAYED,
     C_READS_ENDED,
     G_UNDER_WAY,
+    REQUEST_COUNTERS
 };
 
-extern const struct metric request_counter_table[REQUESTS_COUNTERS];
+extern const struct metric request_counter_table[REQUEST_COUNTERS];
 
 #endif

@@ -22,6 +22,8 @@
 #include "storage/engine/readers.h"
 #include "storage/functions/determinism.h"
 
+static_assert((int)REQUEST_COUNTERS == (int)REQUESTS_COUNTERS, "struct requests has each counter");
+
 static void route(struct replica_request *q);
 
 static uint64_t applied(const struct requests *rs)

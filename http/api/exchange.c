@@ -14,6 +14,7 @@
 #include "http/api/admission.h"
 #include "http/api/params.h"
 #include "http/api/refusal.h"
+#include "http/server/connection.h"
 #include "storage/command/command.h"
 #include "stores/work_wait.h"
 

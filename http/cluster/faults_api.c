@@ -1,9 +1,8 @@
 /* faults_api: injects a fault into this node, and lists those in force (node/faults.h). */
-#include <jansson.h>
-
 #include "http/api/api.h"
 #include "http/api/refusal.h"
 #include "http/api/routes.h"
+#include "stores/json_tree.h"
 
 void faults_api_list(void *ctx, struct http_request *r)
 {
@@ -23,7 +22,7 @@ void faults_api_inject(void *ctx, struct http_request *r)
     const struct api_config *config = &((struct api *)ctx)->config;
     size_t n;
     const uint8_t *bytes = http_body(r, &n);
-    json_t *body = json_loadb((const char *)bytes, n, JSON_REJECT_DUPLICATES, NULL);
+    json_t *body = json_tree_parse(bytes, n, JSON_REJECT_DUPLICATES, NULL);
     const char *text;
     struct error e;
 

@@ -19,6 +19,7 @@
 #include "http/api/routes.h"
 #include "http/hrana/client_defaults.h"
 #include "http/hrana/pipeline_json.h"
+#include "http/server/connection.h"
 #include "storage/command/statement_rights.h"
 
 /* A request body above this size is parsed on another thread. Likewise, the answer is rendered there if the

@@ -88,5 +88,7 @@ unsigned http_connections_max(const struct http_request *r);
  * call it inside `admit`. It is safe in any state of R until R is freed, which the release callback of
  * http_set_client() signals. */
 void http_decide(struct http_request *r, enum http_admission admission);
+/* In place of http_respond(): closes the connection without an answer, and invalidates R. */
+void http_drop(struct http_request *r);
 
 #endif

@@ -63,8 +63,6 @@ int http_answer_status(const struct http_request *r);
  * bytes of BODY and leaves the buffer empty. A NULL BODY is an empty body; a BODY that fails buf_check()
  * becomes a 500. If TYPE is NULL, the answer has no Content-Type. */
 void http_respond(struct http_request *r, int status, const char *type, struct buf *body);
-/* In place of http_respond(): closes the connection without an answer, and invalidates R. */
-void http_drop(struct http_request *r);
 /* True if the client has closed its end of the connection, and so probably does not wait for the answer. */
 bool http_client_left(const struct http_request *r);
 /* Calls LEFT once when the client closes its end, unless R is answered first. LEFT must not answer R. */

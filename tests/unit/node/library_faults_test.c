@@ -1,7 +1,7 @@
 /* quorate_fault(): what the program sees of lost writes, aborted transactions and a crash. */
 #include <stdio.h>
-#include <time.h>
 
+#include "env/clock.h"
 #include "tests/unit/node/embedded.h"
 
 #define INSERT "INSERT INTO t (x) VALUES (7)"
@@ -295,7 +295,7 @@ FAULTS_TEST(after_a_crash_nothing_runs_on_the_callers_thread_and_a_start_finds_t
 
 FAULTS_TEST(the_clock_moves_the_time_of_reads_and_writes_until_heal)
 {
-    const int64_t day = 86400, now = time(NULL);
+    const int64_t day = 86400, now = (int64_t)clock_wall_ms() / 1000;
 
     inject(n, "clock -48h");
     assert_in_range(embedded_number(n, "SELECT unixepoch()"), now - 2 * day, now - day);
