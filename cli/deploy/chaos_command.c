@@ -158,8 +158,8 @@ static json_t *report(const struct args *a, const struct chaos_result *result)
         printf("passed: %s\n", result->counts);
     } else if (!args_flag(a, "json")) {
         print_timeline(result->dir);
-        printf("\nfailed after %s: %s\nLogs and data: %s\nRepeat it with: %s\n", result->counts,
-               result->failure, result->dir, answer_text(root, "repeat"));
+        printf("\nfailed: %s\nThe run had %s\nLogs and data: %s\nRepeat it with: %s\n", result->failure,
+               result->counts, result->dir, answer_text(root, "repeat"));
     }
     fflush(stdout);
     return root;
