@@ -71,9 +71,13 @@ static void record(struct ledger *l, uint64_t row, enum outcome outcome)
 
 static void choose_action(struct ledger *l, struct ledger_client *c)
 {
-    uint64_t percent = rng_between(&l->rng, 1, 100);
+    /* Transactions are rare, because that of a paused node blocks all writes. */
+    static const unsigned percent[] = {[WRITE] = 35, [WRITE_KEYED] = 25, [BEGIN] = 5, [READ] = 35};
+    uint64_t at = rng_between(&l->rng, 0, 99);
 
-    c->action = percent <= 35 ? WRITE : percent <= 60 ? WRITE_KEYED : percent <= 65 ? BEGIN : READ;
+    for (c->action = WRITE; at >= percent[c->action]; c->action++) {
+        at -= percent[c->action];
+    }
     c->row = c->action == READ ? l->latest : add_row(l);
     c->may_have_run = false;
 }

@@ -236,8 +236,11 @@ static unsigned resolve(const struct chaos_run *r, int role, unsigned excluded, 
         nodes |= role == CHAOS_ALL || r->nodes[i].link.status != NULL ? 1U << i : 0;
     }
     nodes &= ~excluded;
-    if (role != CHAOS_FOLLOWER) {
-        return role == CHAOS_ALL ? nodes : nodes & (role == CHAOS_LEADER ? leader : 1U << (role - 1));
+    switch (role) {
+    case CHAOS_ALL: return nodes;
+    case CHAOS_LEADER: return nodes & leader;
+    case CHAOS_FOLLOWER: break;
+    default: return nodes & 1U << (role - 1);
     }
     nodes = leader != 0 ? nodes & ~leader : 0;
     for (uint64_t skip = nodes != 0 ? rng_between(rng, 1, (unsigned)__builtin_popcount(nodes)) : 1; skip > 1;

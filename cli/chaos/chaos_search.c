@@ -24,11 +24,12 @@ static enum chaos_attempt run_attempt(void *ctx, const struct chaos_schedule *ca
     snprintf(name, sizeof name, "attempt-%u", ++a->count);
     int rv = chaos_run(&a->config, candidate, a->failed->dir, name, &result, &e);
     bool fails = rv == 0 && result.cause == a->failed->cause;
-    const char *outcome = rv != 0 ? e.text : result.cause == NULL ? "passed" : result.failure;
+    const char *outcome = result.cause == NULL ? "passed" : result.failure;
     const char *obsolete = fails ? a->shortest.dir : result.dir;
 
     reporter_note(a->reporter, "attempt %u, %zu fault%s in %.1f s: %s", a->count, candidate->count,
-                  candidate->count == 1 ? "" : "s", (double)candidate->end_ms / 1000, outcome);
+                  candidate->count == 1 ? "" : "s", (double)candidate->end_ms / 1000,
+                  rv != 0 ? e.text : outcome);
     if (obsolete[0] != 0) {
         chaos_run_delete(obsolete);
     }
