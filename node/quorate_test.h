@@ -1,5 +1,5 @@
-/* A fixture for your tests: a whole cluster in this process, on free ports of 127.0.0.1, whose nodes accept
- * faults. It is part of libquorate; docs/use/testing-services.md has examples.
+/* quorate_test.h: a fixture for your tests. It holds a whole cluster in this process, on free ports of
+ * 127.0.0.1, whose nodes accept faults. It is part of libquorate; docs/use/testing-services.md has examples.
  *
  *     quorate_test_start(3, NULL, &cluster, &e);
  *     quorate_test_crash(cluster, quorate_test_leader(cluster), &e);
