@@ -61,14 +61,31 @@ static bool arm(struct chaos_run *r, struct chaos_fault *f)
     return true;
 }
 
-/* After an error, the last line of the log must name the file and the cause. */
+/* Returns the line of the fatal error in TAIL, the end of a log, or "". Other lines may follow it. */
+static const char *find_fatal(char *tail)
+{
+    const char *fatal = "";
+
+    for (const char *line; (line = strsep(&tail, "\n")) != NULL;) {
+        if (strstr(line, " fault_injected ") != NULL) {
+            fatal = ""; /* it belongs to an earlier run of the node */
+        } else if (strstr(line, " fatal error=") != NULL) {
+            fatal = line;
+        }
+    }
+    return fatal;
+}
+
+/* After an error, the log must name the file and the cause. */
 static void check_exit(struct chaos_run *r, const struct chaos_fault *f)
 {
     const struct local_node *node = &r->cluster.nodes[f->node];
     char tail[LOCAL_LOG_TAIL + 1], failure[TEXT_MAX];
-    const char *line = local_programs_tail(node->log, tail);
-    bool explains = strstr(line, "fatal error=") != NULL && strstr(line, node->dir) != NULL &&
-                    strstr(line, parts[f->own[PART]]) != NULL && strstr(line, strerror(EIO)) != NULL;
+
+    local_programs_tail(node->log, tail);
+    const char *line = find_fatal(tail);
+    bool explains = strstr(line, node->dir) != NULL && strstr(line, parts[f->own[PART]]) != NULL &&
+                    strstr(line, strerror(EIO)) != NULL;
 
     process_tree_failure(tree_of(r, f->node), failure, sizeof failure);
     if (kills(f) ? strcmp(failure, " (signal=9)") != 0 : strcmp(failure, " (status=1)") != 0 || !explains) {
