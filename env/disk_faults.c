@@ -176,7 +176,7 @@ static void delay(struct disk_faults *f, const struct disk_access *a, const char
 static bool is_dispensable(const char *name)
 {
     return name[0] == '\0' || strncmp(name, "/events", strlen("/events")) == 0 ||
-           strncmp(name, "/members", strlen("/members")) == 0;
+           strncmp(name, "/members", strlen("/members")) == 0 || strcmp(name, "/lock") == 0;
 }
 
 /* True if this is the call that fails. The caller holds LOCK. */

@@ -35,7 +35,7 @@ struct disk_fault {
     bool is_on;
     uint64_t hits;
     /* ERROR and SLOW hit these calls to files whose path below the directory contains FILE. If FILE is empty,
-     * ERROR spares `events` and `members`, because the node survives their failure. */
+     * ERROR spares `events`, `members` and `lock`, because the node survives their failure. */
     unsigned calls;
     char file[DISK_FAULT_FILE_MAX];
     uint64_t delay_ms; /* SLOW */
