@@ -30,6 +30,8 @@ foreach(moment "while it runs" "during a vacuum" "during the install" "after a k
         ${CMAKE_CURRENT_SOURCE_DIR}/play $<TARGET_FILE_DIR:quorate> ${CMAKE_CURRENT_SOURCE_DIR}/nightly/directory.py ${moment})
     set_tests_properties(scene_directory_${part} PROPERTIES TIMEOUT 3600)
 endforeach()
+quorate_nightly_test(scene_power_cuts
+    ${CMAKE_CURRENT_SOURCE_DIR}/play $<TARGET_FILE_DIR:quorate> ${CMAKE_CURRENT_SOURCE_DIR}/nightly/power_cuts.py)
 set_tests_properties(scene_directory scene_concurrent_commits scene_deferred scene_side_by_side PROPERTIES COST 700) # they take longest, and begin first
 quorate_short(scene_crash scene_grow_sample scene_scheduler)
 

@@ -11,13 +11,6 @@ from kit import Load, scene
 SMALL_LOG = "--segment-bytes", "64K", "--compact-bytes", "128K"
 
 
-def cut_power(*nodes):
-    for node in nodes:
-        node.fault("power-cut")
-    for node in nodes:
-        assert node.wait_exit() == -signal.SIGKILL
-
-
 def plain_rows(node, sql):
     """What plain SQLite finds in a copy of the files of a node that is down."""
     copy = node.dir.with_name("copy")
@@ -39,7 +32,7 @@ def a_power_cut_takes_rows_from_the_database_that_a_kill_leaves_and_the_log_rest
     nodes.settle()
 
     nodes[0].kill()
-    cut_power(nodes[1])
+    nodes.cut_power(nodes[1])
 
     assert plain_rows(nodes[0], "SELECT x FROM t") == [(1,)]
     assert plain_rows(nodes[1], "SELECT x FROM t") == []
@@ -58,15 +51,15 @@ def survive_power_cuts(nodes, rounds, *options):
             for node in nodes:
                 node.fault("slow-disk 30ms")
             load.wait(written=8)
-        cut_power(*nodes)
+        nodes.cut_power(*nodes)
         nodes.start()
     load.check()
-    assert nodes.log_begins() > 1, "no checkpoint was at stake"
 
 
 @scene
 def all_nodes_lose_power_under_load_and_nothing_acknowledged_is_lost(nodes):
     survive_power_cuts(nodes, 4)
+    assert nodes.log_begins() > 1, "no checkpoint was at stake"
 
 
 @scene
@@ -102,7 +95,7 @@ def a_disk_error_or_a_kill_in_a_write_ends_the_node_and_loses_nothing(nodes):
     for fault, status in ("disk-error", 1), ("disk-error file=db.sqlite-wal calls=w skip=3", 1), ("disk-error file=/log/ kill", -signal.SIGKILL):
         load.wait(written=20)
         node = nodes.leader()
-        node.fault(fault)
+        node.connection.ask("POST", "/faults", {"fault": fault})  # it may end before it responds
         assert node.wait_exit() == status
         nodes.start()
     load.check()

@@ -227,6 +227,13 @@ class Nodes:
         first.arguments.append(STEADY)
         self.start()
 
+    def cut_power(self, *nodes: Node) -> None:
+        """They have ended when this returns. They need --test-faults=true."""
+        for node in nodes:
+            node.fault("power-cut")
+        for node in nodes:
+            assert node.wait_exit() == -signal.SIGKILL
+
     def finish(self) -> None:
         """The end of each scene: all nodes that run must stop with exit status 0, which a leak prevents."""
         running = [node for node in self.all if node.up]
