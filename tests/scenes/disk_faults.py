@@ -89,6 +89,24 @@ def a_full_disk_costs_the_ballast_and_refuses_writes_until_it_is_healed(nodes):
 
 
 @scene
+def a_slow_disk_holds_back_a_write_until_it_is_healed(nodes):
+    nodes.start_steady("--test-faults", "true", *SMALL_LOG)
+    leader, fault = nodes.leader(), "slow-disk 3600s file=/log/ calls=ws"
+    for node in nodes:
+        node.fault(fault)
+
+    (client := leader.connect()).send("PUT", "/v1/kv/app/key?timeout=50s", "held back")
+    nodes.wait(lambda: leader.ask("GET", "/faults").json["faults"] == [{"fault": fault, "hits": 1}])
+
+    assert not client.readable()
+    assert not any(b"held back" in segment.read_bytes() for node in nodes for segment in (node.dir / "log").glob("segment-*"))
+    for node in nodes:
+        node.fault("heal")
+    assert client.receive().status == 200
+    assert any(b"held back" in segment.read_bytes() for node in nodes for segment in (node.dir / "log").glob("segment-*"))
+
+
+@scene
 def a_disk_error_or_a_kill_in_a_write_ends_the_node_and_loses_nothing(nodes):
     nodes.start("--test-faults", "true")
     load = Load(nodes)

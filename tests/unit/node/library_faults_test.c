@@ -96,6 +96,11 @@ FAULTS_TEST(a_text_that_is_no_fault_is_refused_with_the_right_form)
         {"lose-request 0", "N is"},
         {"lose-request 1 2", "nothing may follow"},
         {"crash now", "nothing may follow"},
+        {"disk-full file=log", "nothing may follow"},
+        {"disk-error file=", "PART"},
+        {"disk-error calls=x", "letters"},
+        {"disk-error skip=-1", "N is"},
+        {"slow-disk 1s kill", "nothing else"},
         {NULL, "NULL"},
     };
 
