@@ -211,7 +211,10 @@ static int delay_or_fail(struct disk_faults *f, const struct disk_access *a, con
 {
     pthread_mutex_lock(&f->lock);
     delay(f, a, name);
-    int failure = f->power == POWER_OFF ? ECANCELED : takes_error(f, a, name) ? EIO : 0;
+    int failure = f->power == POWER_OFF ? ECANCELED : 0;
+    if (failure == 0 && takes_error(f, a, name)) {
+        failure = EIO;
+    }
     bool kills = failure == EIO && f->faults[DISK_FAULT_ERROR].kills;
     pthread_mutex_unlock(&f->lock);
     if (kills) {
@@ -264,9 +267,15 @@ static int admit(struct disk_faults *f, struct disk_access *a)
     uint64_t needed = measure(a);
 
     pthread_mutex_lock(&f->lock);
-    int failure = f->power != POWER_ON ? ECANCELED : full->is_on && needed > f->free_bytes ? ENOSPC : 0;
-    full->hits += failure == ENOSPC;
-    f->free_bytes -= failure == 0 && full->is_on ? needed : 0;
+    int failure = 0;
+    if (f->power != POWER_ON) {
+        failure = ECANCELED;
+    } else if (full->is_on && needed > f->free_bytes) {
+        failure = ENOSPC;
+        full->hits++;
+    } else if (full->is_on) {
+        f->free_bytes -= needed;
+    }
     pthread_mutex_unlock(&f->lock);
     return failure;
 }

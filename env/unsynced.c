@@ -216,7 +216,8 @@ static bool save(const struct unsynced *u, struct unsynced_file *f, uint64_t beg
             continue;
         }
         uint8_t block[BLOCK] = {0};
-        size_t n = at >= f->size ? 0 : f->size - at < BLOCK ? (size_t)(f->size - at) : BLOCK;
+        uint64_t left = at < f->size ? f->size - at : 0;
+        size_t n = left < BLOCK ? (size_t)left : BLOCK;
 
         if (pread(f->fd, block, n, (off_t)at) != (ssize_t)n ||
             pwrite(fileno(f->old), block, BLOCK, (off_t)at) != BLOCK) {
