@@ -78,8 +78,8 @@ class Schedulers:
         return self.held, name
 
     def depose(self, fault: str, old: Node, successor_wrote: str) -> None:
-        """Waits until a later leader has recorded a run that meets the condition SUCCESSOR_WROTE."""
-        other, term = self.nodes.other(old), old.status()["term"]
+        """Waits until a run is recorded that meets the condition SUCCESSOR_WROTE."""
+        other = self.nodes.other(old)
         if fault == "kill":
             old.kill()
         elif fault == "pause":
@@ -90,7 +90,7 @@ class Schedulers:
         def is_deposed() -> object:
             if fault == "transfer" and old.status()["state"] == "leader":
                 old.ask("POST", "/v1/cluster/transfer?wait&timeout=5s", {"to": other.number})
-            return other.query(f"SELECT 1 FROM runs WHERE term > {term} AND {successor_wrote}", "none")
+            return other.query(f"SELECT 1 FROM runs WHERE {successor_wrote}", "none")
 
         self.wait(is_deposed)
 
@@ -120,7 +120,8 @@ class Schedulers:
             if during_a_job:
                 self.change_during_a_job(fault, number)
             else:
-                self.depose(fault, old := self.nodes.leader(), "TRUE")
+                status = (old := self.nodes.leader()).status()  # An election may have deposed it already.
+                self.depose(fault, old, f"term {'>' if status['state'] == 'leader' else '>='} {status['term']}")
                 self.heal(old)
 
     def check(self) -> None:
