@@ -284,6 +284,18 @@ LOOP_TEST(the_retry_of_a_take_gets_its_message_although_the_queue_is_idle)
     assert_int_equal(quorate_result_rows(n->result), 1);
 }
 
+LOOP_TEST(the_retry_of_an_empty_take_stays_empty_although_a_message_has_arrived)
+{
+    const struct quorate_call_options keyed = {.size = sizeof keyed, .idempotency_key = "k"};
+    expect_ok(n, call(n, NULL, "queue.take", MAIL));
+    expect_ok(n, call(n, &keyed, "queue.take", MAIL));
+    embedded_execute(n, "CALL queue.put('mail', 1)");
+
+    expect_ok(n, call(n, &keyed, "queue.take", MAIL));
+
+    assert_int_equal(quorate_result_rows(n->result), 0);
+}
+
 static void *cancel_the_second_sleeper(UNUSED void *arg)
 {
     await_sleeps(2);

@@ -119,8 +119,10 @@ REQUEST_TEST(a_malformed_request_is_refused_before_it_runs)
     expect_error(n, send_bytes(n, nullptr, "PUT", "/v1/kv/a/b", nullptr, nullptr, 1), QUORATE_INVALID,
                  "body");
     assert_null(response);
+    alarm(60); /* an event stream would renew the call's timeout */
     expect_response(n, send_text(n, "GET", "/v1/follow/logs/a", "Accept: text/event-stream", ""), 400,
                     "never ends");
+    alarm(0);
 }
 
 REQUEST_TEST(bodies_pass_in_pieces_up_to_the_limit_of_a_response)
