@@ -176,7 +176,9 @@ static int run_load(const struct args *a, struct error *e)
         return OUTCOME_USAGE;
     }
     int rv = command_check_fencing(a, &client->endpoints, e);
-    rv = rv == 0 ? load_file(client, &options, &t, e) : rv;
+    if (rv == 0) {
+        rv = load_file(client, &options, &t, e);
+    }
     client_free(client);
     TRY(rv);
     if (t.tables_before > 0 && args_flag(a, "json")) {
