@@ -83,7 +83,9 @@ static int end_record(struct run *run, struct command_record record, uint64_t *s
 
     TRY(digest_settle(run->s->digest, e));
     TRY(sql_effect(run->s, record.stream.flags, &run->status, &effect, e));
-    *sum += run->has_called ? 0 : effect;
+    /* The open transaction has computed no effect for a read, and a whole one includes sqlite_sequence. */
+    bool is_read = (record.stream.flags & RECORD_VALIDATES_RESULT) != 0 && !run->writes;
+    *sum += run->has_called || is_read ? 0 : effect;
     return 0;
 }
 
