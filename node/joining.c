@@ -417,18 +417,16 @@ int joining_check(const struct joining_config *config, struct error *e)
     return rv;
 }
 
-void joining_warn_if_replace_ignored(const struct settings *settings, struct replica *replica,
+void joining_warn_if_replace_ignored(const struct settings *settings, const struct replica_status *status,
                                      void (*log)(void *ctx, const char *line), void *ctx)
 {
     uint64_t own = settings->replica.id, old = settings->replaces;
-    struct replica_status status;
 
     if (settings->joins > 0 || old == 0) {
         return;
     }
-    replica_status(replica, &status);
-    for (unsigned i = 0; i < status.count; i++) {
-        if (status.members[i].id == old) {
+    for (unsigned i = 0; i < status->count; i++) {
+        if (status->members[i].id == old) {
             log_line(log, ctx,
                      "replace_ignored id=%" PRIu64 " why=\"node %" PRIu64
                      " is a member already: quorate member replace %" PRIu64 " %" PRIu64 " puts it there\"",

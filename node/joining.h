@@ -60,10 +60,10 @@ struct joining_config {
  * directory is initialized, and so stores that number itself. */
 [[nodiscard]] int incarnation_forget(struct env *env, const char *dir, struct error *e);
 
-struct replica;
+struct replica_status;
 /* Warns if the option `replace` is ignored, because this node has joined already. Stays silent if the member
  * to replace is gone, so that the option may remain on the command line after it took effect. */
-void joining_warn_if_replace_ignored(const struct settings *settings, struct replica *replica,
+void joining_warn_if_replace_ignored(const struct settings *settings, const struct replica_status *status,
                                      void (*log)(void *ctx, const char *line), void *ctx);
 
 #endif

@@ -482,7 +482,9 @@ static int open_replica(struct quorate *node, struct error *e)
     node->settings.replica.id = replica_id(node->replica);
     TRY(feature_list_attach(node->replica, settings->backup_role, e));
     TRY(node_credentials_check_id(&node->credentials, e));
-    joining_warn_if_replace_ignored(settings, node->replica, on_log, node);
+    struct replica_status status;
+    replica_status(node->replica, &status);
+    joining_warn_if_replace_ignored(settings, &status, on_log, node);
     return settings->joins > 0 ? incarnation_forget(config.env, config.dir, e) : 0;
 }
 
