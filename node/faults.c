@@ -4,6 +4,8 @@
 
 #include "base/log_line.h"
 #include "cluster/context/context.h"
+#include "cluster/disk/capacity.h"
+#include "cluster/disk/space.h"
 #include "cluster/replica/replica.h"
 #include "env/env_disk.h"
 #include "env/env_uv.h"
@@ -32,6 +34,9 @@ static void apply_to_disk(struct faults *f, const struct fault *fault)
         if (disk.is_on || (fault->kind == FAULT_HEAL && fault->peer == 0)) {
             disk_faults_set(disk_of(f), kind, &disk);
         }
+    }
+    if (fault->kind == FAULT_DISK_FULL) { /* the node would notice only within a second */
+        space_report_full(replica_context(f->replica)->capacity->space);
     }
 }
 

@@ -275,6 +275,14 @@ void space_tick(struct space *s)
     }
 }
 
+void space_report_full(struct space *s)
+{
+    s->lacked_ms = env_now_ms(s->context->env); /* a running job may have measured the disk before */
+    s->free = 0;
+    s->uses_free_pages = false;
+    set_full(s, true);
+}
+
 uint64_t space_floor(uint64_t space_min_bytes, uint64_t segment_bytes)
 {
     return space_min_bytes > 0 ? space_min_bytes : 2 * segment_bytes + LOW_BYTES;

@@ -72,6 +72,8 @@ uint64_t space_floor(uint64_t space_min_bytes, uint64_t segment_bytes);
 /* Call about every 50 ms. Measures every second, more often while the ballast is written, and at once when a
  * write lacks room. CHANGED is called from here, or later on the loop. */
 void space_tick(struct space *s);
+/* Counts the disk as full at once, as after a write that lacked room. */
+void space_report_full(struct space *s);
 uint64_t space_needed_bytes(const struct space *s); /* the free bytes that end FULL */
 /* The bytes that must stay free now: LOW_BYTES, and the part of the ballast that is not written. */
 uint64_t space_spare_bytes(const struct space *s);

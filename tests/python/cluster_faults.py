@@ -55,6 +55,14 @@ def test_a_response_is_lost(quorate_cluster, db):
     assert values(db) == [1, 2]
 
 
+def test_a_full_disk_refuses_the_next_write(quorate_cluster, db):
+    quorate_cluster.fault("all", "disk-full")
+    with pytest.raises(quorate.Error) as refused:
+        quorate.Client(quorate_cluster.urls, timeout=2).execute("INSERT INTO t VALUES (2)")
+    assert refused.value.reason == "no_space"
+    assert values(db) == [1]
+
+
 def test_a_disk_is_lost(quorate_cluster, db):
     (quorate_cluster.directory / "node2/mine").touch()
     quorate_cluster.wipe(2)
