@@ -200,13 +200,18 @@ void chaos_schedule_put(const struct chaos_schedule *s, struct buf *out)
 
 static int parse_time(const char *word, uint64_t *ret_ms, struct error *e)
 {
+    static const struct {
+        const char *name;
+        double ms;
+    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60'000}, {"h", 3'600'000}};
     size_t digits = strspn(word, "0123456789.");
-    bool is_seconds = strcmp(word + digits, "s") == 0;
     char *end;
-    double ms = strtod(word, &end) * (is_seconds ? 1000 : 1);
+    double number = strtod(word, &end), ms = INFINITY;
 
-    if (digits == 0 || end != word + digits || (!is_seconds && strcmp(end, "ms") != 0) ||
-        ms > CHAOS_SECONDS_MAX * 1000.0) {
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        ms = strcmp(end, units[i].name) == 0 ? number * units[i].ms : ms;
+    }
+    if (digits == 0 || end != word + digits || ms > CHAOS_SECONDS_MAX * 1000.0) {
         return error_set(e, Q_INVALID, "\"%s\" is not a time of at most %d s, such as 1.5s or 300ms", word,
                          CHAOS_SECONDS_MAX);
     }

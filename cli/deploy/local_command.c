@@ -195,6 +195,14 @@ static bool differs(const struct args *a, const char *option, const char *stored
     return args_given(a, option) && (stored == NULL || strcmp(args_text(a, option), stored) != 0);
 }
 
+static bool is_running(const struct local_cluster *c)
+{
+    struct endpoints all;
+
+    local_cluster_endpoints(c, NULL, &all);
+    return local_nodes_down(c) < all.count;
+}
+
 /* Refuses options that would change the settings of the existing cluster C. */
 static int check_existing(const struct args *a, const struct local_cluster *c, struct error *e)
 {
@@ -205,7 +213,7 @@ static int check_existing(const struct args *a, const struct local_cluster *c, s
         changed = args_given(a, fixed[i]) ? fixed[i] : changed;
     }
     changed = differs(a, "exec", c->exec) ? "exec" : changed;
-    changed = differs(a, "beside", c->beside) ? "beside" : changed;
+    changed = differs(a, "beside", c->beside) && is_running(c) ? "beside" : changed;
     if (changed != NULL) {
         return error_set(e, Q_INVALID,
                          "the cluster in %s exists, and --%s cannot be changed: leave it out, or choose "
@@ -374,6 +382,7 @@ static int start(const struct args *a, json_t *flags, struct local_cluster *c, s
     }
     TRY(local_directory_load(&d, d.database, c, e));
     TRY(check_existing(a, c, e));
+    TRY(differs(a, "beside", c->beside) ? local_cluster_set_beside(c, args_text(a, "beside"), e) : 0);
     return local_directory_start(&d, c, work_limit_of(a, "timeout"), e);
 }
 

@@ -237,6 +237,7 @@ static int check_unused(const struct local_cluster *c, struct error *e)
 
     for (unsigned i = 0; i < c->count && taken == NULL; i++) {
         taken = access(c->nodes[i].dir, F_OK) == 0 ? c->nodes[i].dir : NULL;
+        taken = c->exec != NULL && access(c->nodes[i].config, F_OK) == 0 ? c->nodes[i].config : taken;
     }
     return taken == NULL
                ? 0
@@ -303,6 +304,14 @@ int local_cluster_create(const char *dir, const struct local_plan *plan, struct 
     return local_cluster_save(c, e);
 }
 
+int local_cluster_set_beside(struct local_cluster *c, const char *command, struct error *e)
+{
+    free(c->beside);
+    c->beside = copy_text(command);
+    c->cwd = c->cwd != NULL ? c->cwd : getcwd(NULL, 0);
+    return local_cluster_save(c, e);
+}
+
 void local_cluster_undo_create(const struct local_cluster *c)
 {
     static const char *const names[] = {
@@ -318,7 +327,9 @@ void local_cluster_undo_create(const struct local_cluster *c)
     for (unsigned i = 0; i < c->count; i++) {
         (void)files_delete(c->nodes[i].pid_file, NULL);
         (void)files_delete(c->nodes[i].beside_pid_file, NULL);
-        (void)files_delete(c->nodes[i].config, NULL);
+        if (c->exec != NULL) {
+            (void)files_delete(c->nodes[i].config, NULL);
+        }
     }
     for (size_t i = 0; i < (c->tls ? sizeof names / sizeof names[0] : 3); i++) {
         (void)setup_files_delete(&files, names[i], NULL);

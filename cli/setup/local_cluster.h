@@ -118,6 +118,9 @@ void local_cluster_close(struct local_cluster *c);
 /* Writes the files `cluster.json` and `endpoints` in C's directory. Errors: Q_IO, Q_INVALID. */
 [[nodiscard]] int local_cluster_save(const struct local_cluster *c, struct error *e);
 
+/* Replaces the command that runs beside each node, and saves cluster.json. No node may run. */
+[[nodiscard]] int local_cluster_set_beside(struct local_cluster *c, const char *command, struct error *e);
+
 /* Returns the value of NAME, such as "--config", among the FLAGS of quorated, or NULL if it is absent. */
 const char *local_flags_value(const json_t *flags, const char *name);
 /* True if FLAGS has --temporary. Such a node has no directory nodeN/, and is the cluster's only node. */

@@ -179,13 +179,28 @@ static bool are_linked(const struct local_cluster *c, const struct local_node *a
     return true;
 }
 
-bool local_cuts_leave_majority(const struct local_cluster *c, const struct local_node *node)
+static bool lacks_vote(const json_t *status, const struct local_node *node)
+{
+    const json_t *members = json_object_get(status, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        if (answer_number(json_array_get(members, i), "id") == node->member) {
+            return !answer_flag(json_array_get(members, i), "voter");
+        }
+    }
+    return false;
+}
+
+bool local_cuts_leave_majority(const struct local_cluster *c, const struct local_node *node,
+                               const json_t *status)
 {
     unsigned all = 0, linked = 0;
 
     for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
-        all += !n->removed;
-        linked += !n->removed && are_linked(c, node, n);
+        bool votes = !n->removed && !lacks_vote(status, n);
+
+        all += votes;
+        linked += votes && are_linked(c, node, n);
     }
     return 2 * linked > all;
 }

@@ -35,7 +35,9 @@ json_t *local_cuts_status(const struct local_cluster *c, const struct local_node
 
 /* True if a recorded cut names NODE. */
 bool local_cuts_name(const struct local_cluster *c, const struct local_node *node);
-/* True if the recorded cuts leave NODE with links in both directions to a majority, itself included. */
-bool local_cuts_leave_majority(const struct local_cluster *c, const struct local_node *node);
+/* True if the recorded cuts leave NODE with links in both directions to a majority, itself included. Nodes do
+ * not count if STATUS, which may be NULL, has them as members without a vote. */
+bool local_cuts_leave_majority(const struct local_cluster *c, const struct local_node *node,
+                               const json_t *status);
 
 #endif

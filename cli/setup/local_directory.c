@@ -111,13 +111,18 @@ static void forget(const struct local_cluster *c)
     }
 }
 
-static int publish(const struct local_directory *d, const struct local_cluster *c, struct error *e)
+static int put_env(const struct local_directory *d, const struct local_cluster *c, struct error *e)
 {
     struct setup_files files = {.dir = c->dir, .top = d->dir};
     char urls[LOCAL_URLS_MAX];
 
-    remember(d, d->database, c);
     return c->tls ? setup_put_env(&files, "env", local_cluster_urls(c, urls), "ca.pem", e) : 0;
+}
+
+static int publish(const struct local_directory *d, const struct local_cluster *c, struct error *e)
+{
+    remember(d, d->database, c);
+    return put_env(d, c, e);
 }
 
 /* ---- finding the databases; a NAME of NULL means the default one ---- */
@@ -287,7 +292,8 @@ int local_directory_create(const struct local_directory *d, const struct local_p
     limit.ms = plan->restore != NULL && limit.is_default ? UINT64_MAX : limit.ms;
     TRY(create_files(d, plan, c, e));
     if ((plan->restore != NULL && plan->restore(plan->ctx, c, e) != 0) ||
-        connect_to(d, d->database, c, e) != 0 || local_nodes_start_all(c, limit, e) != 0) {
+        (c->beside != NULL && put_env(d, c, e) != 0) || connect_to(d, d->database, c, e) != 0 ||
+        local_nodes_start_all(c, limit, e) != 0) {
         if (local_nodes_down(c) == c->count) {
             local_cluster_undo_create(c);
         }

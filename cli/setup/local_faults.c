@@ -22,11 +22,12 @@ static const struct local_node *find_leader(const struct local_cluster *c)
     uint64_t highest = 0, leaders_term = 0;
 
     for (const struct local_node *n = c->nodes; n < c->nodes + c->count; n++) {
-        json_t *own = local_cuts_leave_majority(c, n) ? local_cuts_status(c, n) : NULL;
-        uint64_t term = answer_number(own, "term");
+        json_t *own = local_cuts_status(c, n);
+        bool counts = local_cuts_leave_majority(c, n, own);
+        uint64_t term = counts ? answer_number(own, "term") : 0;
 
         highest = term > highest ? term : highest;
-        if (term == highest && answer_flag(own, "ready") &&
+        if (counts && term == highest && answer_flag(own, "ready") &&
             strcmp(answer_text(own, "state"), "leader") == 0) {
             leader = n;
             leaders_term = term;
@@ -206,29 +207,25 @@ static int await_power_cut(const struct local_node *node, struct error *e)
 
 int local_faults_power_cut(const struct local_cluster *c, const struct local_choice *nodes, struct error *e)
 {
-    struct local_choice running = {};
+    unsigned running = 0;
 
     TRY(check_enabled(c, e));
+    /* One node after the other, because a wrapper may start its node again unless it is killed at once. */
     for (unsigned i = 0; i < nodes->count; i++) {
         const struct local_node *n = nodes->nodes[i];
 
-        if (local_nodes_pid(c, n) == 0) {
-            continue;
+        if (local_nodes_pid(c, n) != 0) {
+            running++;
+            TRY(local_programs_signal(c, n, SIGCONT, e));
+            if (local_cuts_inject(c, n, &(struct fault){.kind = FAULT_POWER_CUT}, e) != 0 &&
+                local_node_check_ports(n, NULL) != 0) {
+                return (int)e->code;
+            }
+            TRY(await_power_cut(n, e));
         }
-        running.nodes[running.count++] = n;
-        TRY(local_programs_signal(c, n, SIGCONT, e));
-        if (local_cuts_inject(c, n, &(struct fault){.kind = FAULT_POWER_CUT}, e) != 0 &&
-            local_node_check_ports(n, NULL) != 0) {
-            return (int)e->code;
-        }
+        TRY(local_programs_signal(c, n, SIGKILL, e));
     }
-    for (unsigned i = 0; i < running.count; i++) {
-        TRY(await_power_cut(running.nodes[i], e));
-    }
-    for (unsigned i = 0; i < nodes->count; i++) {
-        TRY(local_programs_signal(c, nodes->nodes[i], SIGKILL, e));
-    }
-    if (running.count > 0) {
+    if (running > 0) {
         return 0;
     }
     return nodes->count == 1 ? error_set(e, Q_NOT_FOUND, "node %u is not running", nodes->nodes[0]->id)

@@ -262,7 +262,7 @@ static int start_beside(const struct local_cluster *c, const struct local_node *
 /* True if the cuts may keep NODE from becoming ready. */
 static bool is_cut_off(const struct local_cluster *c, const struct local_node *node)
 {
-    return local_cuts_name(c, node) || !local_cuts_leave_majority(c, node);
+    return local_cuts_name(c, node) || !local_cuts_leave_majority(c, node, NULL);
 }
 
 int local_nodes_start(struct local_cluster *c, const struct local_node *node, struct work_limit limit,

@@ -1,6 +1,7 @@
 #include "cli/setup/local_programs.h"
 
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -176,6 +177,7 @@ static int start_command(const struct local_cluster *c, const struct local_node 
     }
     buf_put_u8(&text, 0);
     snprintf(endpoint, sizeof endpoint, "QUORATE_ENDPOINT=%s", local_node_url(c, node, url));
+    setenv("QUORATE_LOCAL_DIR", c->dir, 1);
     const struct process_start start = {.argv = (char *[]){"/bin/sh", "-c", (char *)text.data, NULL},
                                         .log = which == LOCAL_NODE ? node->log : node->beside_log,
                                         .cwd = c->cwd,

@@ -156,7 +156,7 @@ TEST_CASE(a_written_schedule_may_have_comments_numbers_and_either_unit)
     struct chaos_schedule s;
 
     assert_int_equal(parse("# mine\n\n250ms delay 2 leader 0.08s for 2s # slow\r\n"
-                           "1s\tclock all -90s for 1.5s\n1s kill-all for 0s\n2s transfer leader\n5s end",
+                           "1s\tclock all -1.5m for 1.5s\n1s kill-all for 0s\n2s transfer leader\n5s end",
                            &s, NULL),
                      0);
 
