@@ -307,7 +307,7 @@ static int compare_page(struct ledger *l, uint64_t first, struct error *e)
                      json_pack("[[sII]]",
                                "SELECT id, count(*) FROM chaos_writes WHERE id >= ? AND id < ? GROUP BY id "
                                "ORDER BY id",
-                               (json_int_t)first, (json_int_t)(first + PAGE_ROWS)),
+                               (json_int_t)first, (json_int_t)first + PAGE_ROWS),
                      &root, e);
     const json_t *found = rows_of(root);
     size_t at = 0;

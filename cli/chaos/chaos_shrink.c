@@ -64,7 +64,7 @@ bool chaos_shrink(struct chaos_schedule *s, chaos_attempter *attempt, void *ctx)
     if (s->count == 0 || fails(&search, 0, 0, true)) {
         return true;
     }
-    if (s->count > 2 * WINDOW_STEPS) {
+    if (s->count > (size_t)2 * WINDOW_STEPS) {
         try_windows(&search);
     }
     for (size_t part = s->count; part > 1 && !search.has_given_up;) {

@@ -56,6 +56,7 @@ static int64_t read_run(void)
     struct quorate_value run[] = {{.type = QUORATE_INTEGER}, {.type = QUORATE_INTEGER}};
     char verb[8];
 
+    /* NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): the scheduler has printed them */
     ok(fscanf(printed, "%7s report %" SCNd64 " %" SCNd64, verb, &run[0].integer, &run[1].integer) != 3);
     if (strcmp(verb, "undone") == 0) {
         query(

@@ -59,7 +59,7 @@ static volatile uintptr_t handler_frame;
 
 static void cancel(int)
 {
-    handler_frame = (uintptr_t)__builtin_frame_address(0);
+    handler_frame = (uintptr_t)__builtin_frame_address(0); /* NOLINT(bugprone-signal-handler): no call */
     __atomic_store_n(&is_cancelled, 1, __ATOMIC_RELEASE);
 }
 
