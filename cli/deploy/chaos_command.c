@@ -62,6 +62,17 @@ static int check_options(const struct args *a, struct error *e)
                : error_set(e, Q_INVALID, "--dir is missing: the directory for the cluster");
 }
 
+static int parse_schedule(const char *file, const struct buf *text, const struct chaos_kinds *kinds,
+                          unsigned nodes, struct chaos_schedule *ret_schedule, struct error *e)
+{
+    struct cursor lines = cursor_of(text->data, text->len);
+    size_t mark;
+
+    TRY(text_file_mark(text->data, text->len, file, &mark, e));
+    cursor_bytes(&lines, mark);
+    return chaos_schedule_parse(kinds, nodes, lines, ret_schedule, e) == 0 ? 0 : error_wrap(e, "%s", file);
+}
+
 /* RET_NAME gets the name of the run's folder. */
 static int get_schedule(const struct args *a, struct chaos_schedule *ret_schedule,
                         char ret_name[NAME_BYTES_MAX], struct error *e)
@@ -83,9 +94,8 @@ static int get_schedule(const struct args *a, struct chaos_schedule *ret_schedul
     snprintf(ret_name, NAME_BYTES_MAX, "replay");
     buf_init(&text, CHAOS_TEXT_MAX);
     int rv = text_file_read(file, "the schedule ", TEXT_FILE_ANY, &text, e);
-    if (rv == 0 &&
-        chaos_schedule_parse(&kinds, nodes, cursor_of(text.data, text.len), ret_schedule, e) != 0) {
-        rv = error_wrap(e, "%s", file);
+    if (rv == 0) {
+        rv = parse_schedule(file, &text, &kinds, nodes, ret_schedule, e);
     }
     buf_close(&text);
     return rv;
