@@ -227,6 +227,7 @@ SCENE_TEST(what_cannot_be_is_refused)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         print_message("%s\n", cases[i].name);
         assert_int_equal(local_cluster_create(w->dir, &cases[i].plan, &w->cluster, &w->e), cases[i].error);
+        local_cluster_close(&w->cluster);
     }
     assert_int_equal(local_cluster_load(w->dir, &w->loaded, &w->e), Q_NOT_FOUND);
 }
