@@ -53,6 +53,7 @@ struct follow {
     enum kind kind;
     const char *name, *group;
     bool latest;  /* true with --from latest, until a node has reported the position to start at */
+    bool skips;   /* true with --from NUMBER, until the first response */
     int64_t from; /* The position of the next change to fetch; 0 lets the node choose where to start. */
     /* The last response: its changes as lines of JSON, the position behind them, and whether more follow. */
     struct buf lines;
@@ -175,18 +176,18 @@ static int commit(struct follow *f, struct error *e)
 }
 
 /* Delivers the changes of the last response, then saves the consumer group's position. The position also
- * advances over changes that --prefix filtered out. Otherwise it could fall behind the oldest change that the
- * cluster still stores. */
+ * advances over changes that --from skips or --prefix filters out. Otherwise the next run would return to
+ * them, or fall behind the oldest change that the cluster still stores. */
 static int hand_over(struct follow *f, struct error *e)
 {
     const struct buf *changes = &f->lines;
     const char *command = args_text(f->args, "exec");
-    int64_t before = f->from;
+    bool has_skipped = f->skips || (args_given(f->args, "prefix") && f->next != f->from);
 
-    f->latest = false;
+    f->latest = f->skips = false;
     f->from = f->next;
     if (changes->len == 0) {
-        return f->group != NULL && args_given(f->args, "prefix") && f->from != before ? commit(f, e) : 0;
+        return f->group != NULL && has_skipped ? commit(f, e) : 0;
     }
     TRY(command != NULL ? give_to(command, changes, e) : write_to(stdout, changes, e));
     if (f->group != NULL) {
@@ -206,6 +207,7 @@ static int read_from(struct follow *f, struct error *e)
     }
     errno = 0;
     f->from = strtoll(from, &end, 10);
+    f->skips = f->from > 1;
     return *end == '\0' && errno == 0 && f->from >= 1
                ? 0
                : error_set(e, Q_INVALID, "--from: \"%s\" is not a number from 1, or latest", from);
