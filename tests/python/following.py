@@ -46,6 +46,16 @@ class Following(unittest.TestCase):
         self.assertEqual([change.get("row") for change in db.follow(table="followed").read()], [None, {"a": 7}])
         self.assertEqual(next(db.follow(queue="followed")), {"op": "ready"})
 
+    def test_a_text_that_is_not_utf8_stops_the_subscription_until_it_is_skipped(self):
+        db.transaction(r"CALL log.append('latin', char(65533) || '\ufffd')", "CALL log.append('latin', CAST(x'5c5ceb' AS TEXT))", "CALL log.append('latin', 'Ada')")
+        records = db.follow(log="latin")
+
+        self.assertEqual([record["body"] for record in records.read()], ["\ufffd\\ufffd"])
+        for _ in range(2):
+            with self.assertRaisesRegex(quorate.ClientError, "change 2 has a text that is not UTF-8.*from_=3$"):
+                records.read()
+        self.assertEqual(next(db.follow(log="latin", from_=3))["body"], "Ada")
+
     def test_wrong_arguments_are_refused(self):
         for reason, arguments in [("invalid", {}), ("invalid", {"log": "a", "table": "a"}), ("invalid", {"log": "a", "from_": -1}),
                                   ("invalid", {"log": "a", "prefix": "a"}), ("not_found", {"keys": "unknown"})]:

@@ -5,9 +5,11 @@ from __future__ import annotations
 import base64
 import binascii
 import collections
+import json
 from collections.abc import Iterator
 from typing import Any
 
+from ..http import Answer
 from ..transport import Request
 from .encoding import Duration, invalid, url_part, wait_seconds
 from .pool import Pool
@@ -25,6 +27,16 @@ def _with_bytes(change: Change) -> Change:
     if "value" in change:
         change["value"] = binascii.a2b_base64(change["value"])
     return change
+
+
+def _exact_changes(answer: Answer) -> list[Change]:
+    """The changes before the first with a text that is not UTF-8. A node writes the escape of U+FFFD only for such bytes."""
+    changes: list[Change] = answer.json["changes"]
+    body = answer.body
+    if rb"\ufffd" not in body:
+        return changes
+    marked = json.loads(body.replace(rb"\\", rb"\u005c").replace(rb"\ufffd", b"?"))["changes"]
+    return changes[:next((i for i, change in enumerate(changes) if change != marked[i]), None)]
 
 
 class Subscription:
@@ -68,7 +80,14 @@ class Subscription:
 
     def _fetch(self, seconds: float) -> bool:
         """Returns whether the node has more."""
-        page = self._pool.send(Request("GET", f"{self._path}&from={self._next}", member="changes", wait=seconds), writes=False).json
-        self._unread.extend(map(_with_bytes, page["changes"]))
-        self._next = page.get("next", 0)
-        return bool(page["more"])
+        answer = self._pool.send(Request("GET", f"{self._path}&from={self._next}", member="changes", wait=seconds), writes=False)
+        page, exact = answer.json, _exact_changes(answer)
+        self._unread.extend(map(_with_bytes, exact))
+        if len(exact) == len(page["changes"]):
+            self._next = page.get("next", 0)
+            return bool(page["more"])
+        self._next = page["changes"][len(exact)]["position"]
+        if not exact:
+            raise invalid(f"change {self._next} has a text that is not UTF-8, which JSON cannot contain: select it with CAST(x AS BLOB), "
+                          f"then continue with from_={self._next + 1}")
+        return True
