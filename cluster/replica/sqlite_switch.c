@@ -166,7 +166,7 @@ void sqlite_switch_tick(struct sqlite_switch *s)
     metric_set(&s->gauges[SQLITE_GAUGE_PINNED], has_switched);
     metric_set(&s->gauges[SQLITE_GAUGE_KEPT], store_keeps_sqlite(c->store));
     /* Below the minimum, version_raise.h writes the entry. */
-    if (!has_switched && at->command_version >= COMMAND_VERSION_MIN && c->raft->leads &&
+    if (!has_switched && !command_version_is_below_minimum(c) && c->raft->leads &&
         at->term == c->raft->term && !context_is_stopping(c)) {
         switch_as_leader(s);
     }
