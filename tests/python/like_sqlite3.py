@@ -9,6 +9,7 @@ import pickle
 import sqlite3
 import threading
 import unittest
+from unittest import mock
 
 import quorate
 
@@ -359,6 +360,16 @@ class Quorate(Both, Base):
     def test_sqlalchemy_may_register_the_functions_that_the_nodes_have(self):
         exec("db.create_function('floor', 1, int); db.create_function('regexp', 2, min)", {"__name__": "sqlalchemy.dialects.sqlite.pysqlite", "db": self.db})
         self.assertEqual(self.db.execute("SELECT 'abc' REGEXP 'b', floor(1.5)").fetchone(), (1, 1))
+
+    def test_mlflow_may_register_its_regexp(self):
+        exec("db.create_function('regexp', 2, min); db.create_aggregate('percentile', 2, list)", {"__name__": "mlflow.store.db.utils", "db": self.db})
+        self.assertEqual(self.db.execute("SELECT 'abc' REGEXP 'b'").fetchone(), (1,))
+
+    def test_a_registration_is_accepted_also_if_the_sqlite_of_this_python_has_optional_functions(self):
+        with mock.patch("quorate.look_alike.built_in_names", return_value=frozenset(["regexp", "median"])):
+            self.db.create_function("regexp", 2, min)
+            self.db.create_aggregate("median", 1, list)
+        self.fails(sqlite3.NotSupportedError, "SQLITE_MISUSE", self.db.execute, "SELECT median(1)")
 
     def test_what_cannot_work_says_what_does(self):
         self.assertIn("quorate dump", self.fails(sqlite3.NotSupportedError, "SQLITE_MISUSE", self.db.iterdump))

@@ -15,8 +15,10 @@ from .statement import called_names
 IN_NODES = "statements run in the nodes; use their functions and collations (docs/use/sql.md), or compute the value in Python"
 
 _MISSING = re.compile(r"no such (?:function|collation sequence): (\w+)")
-# The nodes have the functions that these packages register.
-_EQUIVALENT = ("django.db.backends.sqlite3.", "sqlalchemy.dialects.sqlite.")
+# A function that these packages register agrees with the nodes' function of that name, if they have one.
+_EQUIVALENT = ("django.db.backends.sqlite3.", "sqlalchemy.dialects.sqlite.", "mlflow.store.db.")
+# Only some builds of SQLite have these, so libraries register them. Whether they may must not depend on the SQLite of this Python.
+_OPTIONAL = frozenset(["regexp", "median", "percentile", "percentile_cont", "percentile_disc"])
 
 
 def _refusal(name: str) -> sqlite3.Error:
@@ -32,7 +34,7 @@ class Registered:
         """CALLER is the module that registers NAME. A built-in name is refused at once, because views, triggers and indexes may use it."""
         if caller.startswith(_EQUIVALENT):
             return
-        if name.lower() in look_alike.built_in_names():
+        if name.lower() in look_alike.built_in_names() - _OPTIONAL:
             raise _refusal(name)
         self._names.add(name.lower())
 
