@@ -55,6 +55,7 @@ def test_a_response_is_lost(quorate_cluster, db):
     assert values(db) == [1, 2]
 
 
+@pytest.mark.quorate(nodes=1)  # of three, the leader may hand over before the other disks are full
 def test_a_full_disk_refuses_the_next_write(quorate_cluster, db):
     quorate_cluster.fault("all", "disk-full")
     with pytest.raises(quorate.Error) as refused:
