@@ -86,8 +86,8 @@ class Subscription:
         if len(exact) == len(page["changes"]):
             self._next = page.get("next", 0)
             return bool(page["more"])
-        self._next = page["changes"][len(exact)]["position"]
+        self._next = position = int(page["changes"][len(exact)]["position"])
         if not exact:
-            raise invalid(f"change {self._next} has a text that is not UTF-8, which JSON cannot contain: select it with CAST(x AS BLOB), "
-                          f"then continue with from_={self._next + 1}")
+            raise invalid(f"change {position} has a text that is not UTF-8, which JSON cannot contain: select it with CAST(x AS BLOB), "
+                          f"then continue with from_={position + 1}")
         return True
